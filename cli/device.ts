@@ -2,7 +2,7 @@
 import { existsSync } from "node:fs";
 import { resolve } from "node:path";
 import type { Command } from "commander";
-import type { HomeFolder } from "../agent/index.ts";
+import type { HomeFolder } from "../hosts/device/index.ts";
 import type { AddCommand, CommandHost } from "../codegen/command.ts";
 import { present } from "../dsl/present.ts";
 import { wallClock } from "../runtime/time/wall-clock.ts";
@@ -48,7 +48,7 @@ export const addDevice: AddCommand = (program, host) => {
     .option("--passphrase", PASSPHRASE)
     .action((name: string, _: unknown, called: Command) =>
       runDevice(name, called, host, async (home) => {
-        const { createAccount } = await import("../agent/index.ts");
+        const { createAccount } = await import("../hosts/device/index.ts");
         await createAccount(home, name, called.opts<DeviceFlags>().relay);
       }),
     );
@@ -57,7 +57,7 @@ export const addDevice: AddCommand = (program, host) => {
     .option("--passphrase", PASSPHRASE)
     .action((name: string, code: readonly string[], _: unknown, called: Command) =>
       runDevice(name, called, host, async (home) => {
-        const { joinAccount } = await import("../agent/index.ts");
+        const { joinAccount } = await import("../hosts/device/index.ts");
         const onFingerprint = (digits: string): void =>
           host.out(`Asking to join. Type yes on the other devices, if they show ${digits}.`);
         const cancel = new AbortController();
@@ -82,7 +82,7 @@ async function runDevice(
   setUp?: (home: HomeFolder) => Promise<void>,
 ): Promise<void> {
   const flags = called.opts<DeviceFlags>();
-  const { needsPassphrase } = await import("../agent/index.ts");
+  const { needsPassphrase } = await import("../hosts/device/index.ts");
   const { DeviceConsole } = await import("./device/console.ts");
   const keyboard = new Keyboard(process.stdin, (line) => host.out(line));
   try {

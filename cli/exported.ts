@@ -2,7 +2,7 @@
 import * as v from "valibot";
 import { allNodes } from "../dsl/projection/script.ts";
 import type { Trial } from "../runtime/simulator/trial.ts";
-import type { AnyProtocol } from "../runtime/parties/requirements.ts";
+import type { AnyProtocol } from "../runtime/session/parties/requirements.ts";
 
 const scriptShape = v.looseObject({
   protocol: v.string(),

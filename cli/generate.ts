@@ -2,9 +2,9 @@
 import type { CommandHost } from "../codegen/command.ts";
 import { existing } from "../codegen/generate.ts";
 import { untilInterrupted } from "./interrupt.ts";
-import { LiveScripts } from "./plugin/live-scripts.ts";
-import type { Refreshed } from "./plugin/live-scripts.ts";
-import { watchScripts } from "./plugin/watch.ts";
+import { LiveScripts } from "../codegen/plugin/live-scripts.ts";
+import type { Refreshed } from "../codegen/plugin/live-scripts.ts";
+import { watchScripts } from "../codegen/plugin/watch.ts";
 
 export async function watch(files: readonly string[], host: CommandHost): Promise<void> {
   existing(files, host.cwd);

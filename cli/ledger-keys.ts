@@ -1,13 +1,13 @@
 /** Gives the commands that read a ledger its keys, and the roster in the key store beside it. */
 import { existsSync } from "node:fs";
 import { join } from "node:path";
-import type { KeyStore } from "../agent/disk/key-store.ts";
-import { keysFolder, unlock } from "../agent/disk/ledger-readers.ts";
-import { isKeyChangeCommitted } from "../agent/disk/vault-key.ts";
-import { readAccount } from "../agent/home/folder.ts";
+import type { KeyStore } from "../hosts/device/disk/key-store.ts";
+import { keysFolder, unlock } from "../hosts/device/disk/ledger-readers.ts";
+import { isKeyChangeCommitted } from "../hosts/device/disk/vault-key.ts";
+import { readAccount } from "../hosts/device/home/folder.ts";
 import type { AccountRoster } from "../runtime/account/authority.ts";
 import type { LedgerAccess } from "../runtime/inspect.ts";
-import { nodeFiles } from "../runtime/store/node-files.ts";
+import { nodeFiles } from "../runtime/platform/node-files.ts";
 
 export function accessToLedger(ledger: string): LedgerAccess {
   const { store, keys } = unlock(ledger, {});

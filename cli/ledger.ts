@@ -5,7 +5,7 @@ import { counted, printable } from "../runtime/event/show.ts";
 import type { LedgerInspection, SessionInspection } from "../runtime/node.ts";
 import { FORMAT_SESSION } from "../runtime/format.ts";
 import { inspectWith } from "../runtime/inspect.ts";
-import { nodeFiles } from "../runtime/store/node-files.ts";
+import { nodeFiles } from "../runtime/platform/node-files.ts";
 import { accessToLedger } from "./ledger-keys.ts";
 import { addPassphraseFlag } from "./passphrase.ts";
 

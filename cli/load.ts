@@ -18,7 +18,7 @@ import { actionsIn, completed } from "./passed.ts";
 import { readJson } from "./run/json.ts";
 import type { TrialFlags } from "./trial-flags.ts";
 import * as hooks from "./typescript-hooks.ts";
-import type { AnyProtocol } from "../runtime/parties/requirements.ts";
+import type { AnyProtocol } from "../runtime/session/parties/requirements.ts";
 
 /** A trial, and the modules that it is in. */
 export interface FoundTrial {

@@ -1,7 +1,7 @@
 /** Finds the actions of the roles that a terminal plays. */
 import { relative } from "node:path";
 import type { CommandHost } from "../codegen/command.ts";
-import type { AnyProtocol } from "../runtime/parties/requirements.ts";
+import type { AnyProtocol } from "../runtime/session/parties/requirements.ts";
 import { bindRoles, unattended } from "../runtime/session/open/passed-actions.ts";
 import { loadActions, trialBeside } from "./load.ts";
 import { actionsInAll, actionsOfTrial, openRoles, requirePassed } from "./passed.ts";

@@ -10,7 +10,7 @@ import { checkReceipt, makeReceipt } from "../runtime/index.ts";
 import type { Ledger, Receipt } from "../runtime/index.ts";
 import { warningsOf } from "../runtime/receipt/warnings.ts";
 import { readWith } from "../runtime/inspect.ts";
-import { nodeFiles } from "../runtime/store/node-files.ts";
+import { nodeFiles } from "../runtime/platform/node-files.ts";
 import { forceFlag, writeOutput } from "./output.ts";
 import { pageOf } from "./page.ts";
 import { addPassphraseFlag, takesNoValue } from "./passphrase.ts";

@@ -2,10 +2,10 @@
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { Home, createAccount } from "../agent/index.ts";
-import type { Policy } from "../agent/index.ts";
-import { requireAccountless } from "../runtime/parties/requirements.ts";
-import type { AnyProtocol } from "../runtime/parties/requirements.ts";
+import { Home, createAccount } from "../hosts/device/index.ts";
+import type { Policy } from "../hosts/device/index.ts";
+import { requireAccountless } from "../runtime/session/parties/requirements.ts";
+import type { AnyProtocol } from "../runtime/session/parties/requirements.ts";
 import type { AddCommand, CommandHost } from "../codegen/command.ts";
 import { onDisk } from "../codegen/text-file.ts";
 import { ProtocolError, rejected } from "../dsl/index.ts";

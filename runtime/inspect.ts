@@ -8,13 +8,17 @@ import { withFormat0Events } from "./compat/format0/inspection.ts";
 import { format0LedgerIn, replayFormat0 } from "./compat/format0/ledger.ts";
 import { toHex } from "./crypto/hash.ts";
 import type { MemoryLedger } from "./ledger/memory.ts";
-import { ArchiveFiles } from "./store/archive-files.ts";
-import { RecordCodec, type LedgerKeys } from "./store/codec.ts";
-import { readFolder, type FolderContents } from "./store/contents.ts";
-import type { Files } from "./store/files.ts";
-import type { Equivocation, LedgerInspection, SessionInspection } from "./store/inspection.ts";
-import type { Origin } from "./store/schema.ts";
-import { loadLedger } from "./store/stored-ledger.ts";
+import { ArchiveFiles } from "./ledger/store/archive-files.ts";
+import { RecordCodec, type LedgerKeys } from "./ledger/store/codec.ts";
+import { readFolder, type FolderContents } from "./ledger/store/contents.ts";
+import type { Files } from "./platform/files.ts";
+import type {
+  Equivocation,
+  LedgerInspection,
+  SessionInspection,
+} from "./ledger/store/inspection.ts";
+import type { Origin } from "./ledger/store/schema.ts";
+import { loadLedger } from "./ledger/store/stored-ledger.ts";
 
 /** What the key store beside a device's ledger knows about it. */
 export interface LedgerAccess {

@@ -46,7 +46,7 @@ describe("documents", () => {
     const named = documents.flatMap(([file, text]) =>
       [
         ...text.matchAll(
-          /`((?:dsl|codegen|runtime|protocols|agent|cli|test|examples|docs)\/[\w./-]*)`/g,
+          /`((?:dsl|codegen|runtime|protocols|hosts|cli|test|examples|docs)\/[\w./-]*)`/g,
         ),
       ]
         .map(([, path = ""]) => path)

@@ -18,7 +18,7 @@ const castBudget: Readonly<Record<(typeof tree.sourceFolders)[number], number>> 
   codegen: 0,
   runtime: 3,
   protocols: 0,
-  agent: 0,
+  hosts: 0,
   cli: 0,
   examples: 0,
 };
@@ -36,7 +36,7 @@ const textReaders = new Set([
 ]);
 
 const all = tree.readSources();
-const published: readonly string[] = tree.publishedFolders;
+const published: readonly string[] = tree.publishedFolders.filter((folder) => folder !== "hosts");
 const folders: readonly string[] = tree.sourceFolders;
 const sources = all.filter(({ path }) => folders.includes(tree.folderOf(path)));
 const written = sources.filter(({ path }) => !tree.isGenerated(path));
@@ -184,6 +184,7 @@ describe("the package", () => {
     const exported = Object.keys(manifest.exports).filter((name) => name !== "./package.json");
     const more = [
       ".",
+      "./agent",
       "./automerge",
       "./client",
       "./server",

@@ -1,5 +1,5 @@
 /** What the commands of the interactive device share. */
-import type { Home } from "../../agent/index.ts";
+import type { Home } from "../../hosts/device/index.ts";
 import type { Duration } from "../../dsl/duration.ts";
 import { secondsOf } from "../../dsl/duration.ts";
 import { ProtocolError } from "../../dsl/errors.ts";

@@ -1,6 +1,6 @@
 /** The interactive device: reads commands and answers, and prints results and questions. */
-import { Home } from "../../agent/index.ts";
-import type { OpenHomeOptions } from "../../agent/index.ts";
+import { Home } from "../../hosts/device/index.ts";
+import type { OpenHomeOptions } from "../../hosts/device/index.ts";
 import type { CommandHost } from "../../codegen/command.ts";
 import { ProtocolError } from "../../dsl/errors.ts";
 import type { Notice, Observer, TimeSource } from "../../runtime/index.ts";

@@ -1,5 +1,5 @@
 /** Commands for locks, counters and presence tickets. */
-import type { OwnLock } from "../../agent/index.ts";
+import type { OwnLock } from "../../hosts/device/index.ts";
 import { durationIn, fromText, toText } from "./command.ts";
 import type { CommandContext, Commands } from "./command.ts";
 

@@ -1,5 +1,5 @@
 /** Commands for membership and recovery. */
-import type { DeviceInvitation } from "../../agent/index.ts";
+import type { DeviceInvitation } from "../../hosts/device/index.ts";
 import type { CommandContext, Commands } from "./command.ts";
 import { durationIn } from "./command.ts";
 

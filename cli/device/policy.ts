@@ -1,5 +1,5 @@
 /** The questions that `aura device` asks its user. */
-import type { KeyChange, Policy } from "../../agent/index.ts";
+import type { KeyChange, Policy } from "../../hosts/device/index.ts";
 import { accepted, rejected } from "../../dsl/index.ts";
 import type { Asking } from "../../protocols/index.ts";
 import { keyFingerprint } from "../../runtime/index.ts";

@@ -1,5 +1,5 @@
 /** Commands that show the state of the account. */
-import type { HomeStatus, Sharing } from "../../agent/index.ts";
+import type { HomeStatus, Sharing } from "../../hosts/device/index.ts";
 import type { CommandContext, Commands } from "./command.ts";
 
 export function statusCommands({ home, print }: CommandContext): Commands {

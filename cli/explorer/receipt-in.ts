@@ -5,7 +5,7 @@ import { ProtocolError } from "../../dsl/index.ts";
 import { checkReceipt, makeReceipt } from "../../runtime/index.ts";
 import type { Receipt } from "../../runtime/index.ts";
 import { readWith } from "../../runtime/inspect.ts";
-import { nodeFiles } from "../../runtime/store/node-files.ts";
+import { nodeFiles } from "../../runtime/platform/node-files.ts";
 import type { Explored, ShownRun } from "./model.ts";
 import { runOfReceipt } from "./signed-run.ts";
 import { accessToLedger } from "../ledger-keys.ts";

@@ -2,9 +2,9 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import * as v from "valibot";
-import { WebSocketLogClient } from "../../agent/network/log/client.ts";
-import { startRelay } from "../../agent/relay/index.ts";
-import type { RelayServer } from "../../agent/relay/index.ts";
+import { WebSocketLogClient } from "../../hosts/device/transport/log-connection.ts";
+import { startRelay } from "../../hosts/relay/index.ts";
+import type { RelayServer } from "../../hosts/relay/index.ts";
 import { ProtocolError } from "../../dsl/errors.ts";
 import { systemEntropy } from "../../runtime/crypto/system-entropy.ts";
 import { wallClock } from "../../runtime/index.ts";

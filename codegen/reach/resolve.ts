@@ -13,7 +13,7 @@ const packageRoot = fileURLToPath(
 /** The published folder of this package that holds `path`, if any. */
 function packageFolderOf(path: string): string | undefined {
   if (!path.startsWith(packageRoot)) return undefined;
-  return /^(?:dist\/)?(dsl|runtime|protocols|agent)\//.exec(path.slice(packageRoot.length))?.[1];
+  return /^(?:dist\/)?(dsl|runtime|protocols|hosts)\//.exec(path.slice(packageRoot.length))?.[1];
 }
 
 /** Whether `path` belongs to a protocol that ships with this package. */

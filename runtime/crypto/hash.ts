@@ -14,7 +14,7 @@ import {
 } from "@noble/hashes/utils.js";
 
 import { ProtocolError } from "../../dsl/errors.ts";
-import { nodeModule } from "../node-module.ts";
+import { nodeModule } from "../platform/node-module.ts";
 import { isAscii, writeAscii } from "../ascii.ts";
 
 /** In constant time. */

@@ -1,5 +1,5 @@
 /** Ed25519 by Node's OpenSSL, without the checks that `signature.ts` adds. Browser bundles leave it out (see package.json). */
-import { nodeModule } from "../node-module.ts";
+import { nodeModule } from "../platform/node-module.ts";
 import { fromHex, labelled } from "./hash.ts";
 import type { SignatureScheme, boundedCache } from "./signature.ts";
 

@@ -6,7 +6,7 @@ import { scrypt } from "@noble/hashes/scrypt.js";
 import type { RandomBytes } from "../../dsl/action.ts";
 import { ProtocolError } from "../../dsl/errors.ts";
 import { concatBytes, equalBytes, lengthPrefixed, utf8ToBytes } from "./hash.ts";
-import { nodeModule } from "../node-module.ts";
+import { nodeModule } from "../platform/node-module.ts";
 import { newerFormat } from "../format.ts";
 
 const KEY_BYTES = 32;

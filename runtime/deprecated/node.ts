@@ -2,10 +2,10 @@
 export {
   /** @deprecated Import it from `aura-choreography/agent`. */
   BurnFolder,
-} from "../../agent/disk/burn-folder.ts";
+} from "../../hosts/device/disk/burn-folder.ts";
 export {
   /** @deprecated Import it from `aura-choreography/agent`. */
   KeyStore,
   /** @deprecated Import it from `aura-choreography/agent`. */
   type KeyStoreOptions,
-} from "../../agent/disk/key-store.ts";
+} from "../../hosts/device/disk/key-store.ts";

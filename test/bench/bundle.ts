@@ -21,7 +21,7 @@ const parts: readonly (readonly [name: string, files: RegExp])[] = [
   ["Interpreter", /runtime\/interpreter/],
   ["Monitor", /runtime\/monitor/],
   ["Events and ledger", /runtime\/(event|ledger|account)/],
-  ["Connection", /agent\//],
+  ["Connection", /hosts\//],
   ["Other", /./],
 ];
 

@@ -2,7 +2,7 @@
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { Home, createAccount, joinAccount } from "../../agent/index.ts";
+import { Home, createAccount, joinAccount } from "../../hosts/device/index.ts";
 import { accepted } from "../../dsl/index.ts";
 import { forkRelay } from "./relay-process.ts";
 

@@ -1,5 +1,5 @@
 /** One device in a process of its own, which does what it is told, and says how long that took. */
-import { Home } from "../../agent/index.ts";
+import { Home } from "../../hosts/device/index.ts";
 import { accepted } from "../../dsl/index.ts";
 import { pingPong } from "../fixtures/protocols/ping-pong/generated/ping-pong.protocol.ts";
 import { wallClock } from "../../runtime/index.ts";

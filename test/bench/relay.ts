@@ -7,9 +7,9 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { WebSocket } from "ws";
-import { WebSocketLogClient } from "../../agent/network/log/client.ts";
+import { WebSocketLogClient } from "../../hosts/device/transport/log-connection.ts";
 import { wallClock } from "../../runtime/time/wall-clock.ts";
-import { Postgres, postgresBin } from "../agent/relay/postgres.ts";
+import { Postgres, postgresBin } from "../hosts/relay/postgres.ts";
 import { row, sum } from "./timing.ts";
 
 const [MESSAGES, IDLE] = [6400, 5000];

@@ -1,11 +1,11 @@
 /** The server of the benchmark of stores, or a process of clients that leave their sessions waiting. */
 import { WebSocket } from "ws";
-import { connect } from "../../agent/parties/web/client.ts";
-import { serve } from "../../agent/parties/web/server.ts";
-import { readFrame, writeFrame } from "../../agent/parties/web/web-frames.ts";
+import { connect } from "../../hosts/client/index.ts";
+import { serve } from "../../hosts/server/index.ts";
+import { readFrame, writeFrame } from "../../hosts/wire/web-frames.ts";
 import { checkout as contract } from "../../examples/02-checkout/generated/checkout.protocol.ts";
 import { shop } from "../../examples/02-checkout/shop.ts";
-import { localServer } from "../agent/parties/http.ts";
+import { localServer } from "../hosts/server/http.ts";
 import { pingPong } from "../fixtures/protocols/ping-pong/generated/ping-pong.protocol.ts";
 
 export interface Figures {

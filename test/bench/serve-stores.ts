@@ -5,7 +5,7 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { connect } from "../../agent/parties/web/client.ts";
+import { connect } from "../../hosts/client/index.ts";
 import { checkout } from "../../examples/02-checkout/generated/checkout.protocol.ts";
 import { pingPong } from "../fixtures/protocols/ping-pong/generated/ping-pong.protocol.ts";
 import type { Figures } from "./serve-process.ts";

@@ -6,11 +6,11 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
 import { WebSocket, WebSocketServer } from "ws";
-import { connect } from "../../agent/parties/web/client.ts";
-import { serve } from "../../agent/parties/web/server.ts";
+import { connect } from "../../hosts/client/index.ts";
+import { serve } from "../../hosts/server/index.ts";
 import { pingPong } from "../fixtures/protocols/ping-pong/generated/ping-pong.protocol.ts";
 import { checkout } from "../fixtures/protocols/checkout/generated/checkout.protocol.ts";
-import { localServer } from "../agent/parties/http.ts";
+import { localServer } from "../hosts/server/http.ts";
 import { median } from "./timing.ts";
 
 type Client = () => Promise<unknown>;

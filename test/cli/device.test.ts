@@ -1,12 +1,12 @@
 /** The interactive device, in the simulator. */
 import { PassThrough } from "node:stream";
 import { beforeEach, expect, it } from "vitest";
-import { createAccount, needsPassphrase } from "../../agent/index.ts";
+import { createAccount, needsPassphrase } from "../../hosts/device/index.ts";
 import { DeviceConsole } from "../../cli/device/console.ts";
 import { Keyboard } from "../../cli/device/keyboard.ts";
 import { Questions } from "../../cli/device/questions.ts";
 import { virtualClock } from "../../runtime/index.ts";
-import { World } from "../agent/world/world.ts";
+import { World } from "../hosts/device/world/world.ts";
 
 let world = new World();
 beforeEach(() => void (world = new World()));

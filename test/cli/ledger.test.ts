@@ -5,12 +5,12 @@ import { join } from "node:path";
 import * as Automerge from "@automerge/automerge";
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
 
-import { saveAccount, storeOf } from "../../agent/home/folder.ts";
+import { saveAccount, storeOf } from "../../hosts/device/home/folder.ts";
 import { addLedger } from "../../cli/ledger.ts";
 import { runCommand } from "../../codegen/command.ts";
 import type { SignedEvent } from "../../runtime/event/envelope.ts";
 import { changedByHand } from "../../runtime/index.ts";
-import { nodeFiles, openLedger } from "../../runtime/store/node-files.ts";
+import { nodeFiles, openLedger } from "../../runtime/platform/node-files.ts";
 import { MemoryLedger } from "../../runtime/ledger/memory.ts";
 import { ROSTER as GROUP, snapshotVotes } from "../runtime/account/fixtures.ts";
 import { sessionOf, story } from "../runtime/ledger/compaction-fixtures.ts";

@@ -2,7 +2,13 @@
 import { mkdirSync, symlinkSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, describe, expect, it } from "vitest";
-import { BurnFolder, Home, createAccount, hasAccount, needsPassphrase } from "../../agent/index.ts";
+import {
+  BurnFolder,
+  Home,
+  createAccount,
+  hasAccount,
+  needsPassphrase,
+} from "../../hosts/device/index.ts";
 import { generate } from "../../codegen/index.ts";
 import { fileError, makeFolders } from "../../dsl/file-error.ts";
 import { ProtocolError } from "../../dsl/index.ts";

@@ -1,8 +1,8 @@
 /** `Home` tells the application what is wrong with its ledger. */
 import { expect, it } from "vitest";
 import { DeviceAgent, MemoryLedger, localAgents, virtualClock } from "../../runtime/index.ts";
-import { World } from "../agent/world/world.ts";
-import { encodeRecord } from "../../runtime/store/record.ts";
+import { World } from "../hosts/device/world/world.ts";
+import { encodeRecord } from "../../runtime/ledger/store/record.ts";
 
 type Accident = (path: string, bytes: Uint8Array) => readonly (readonly [string, Uint8Array])[];
 

@@ -1,7 +1,7 @@
 /** The names of format 0 do what they did, and cost nothing to applications that do not use them. */
 import { build } from "esbuild";
 import { expect, it } from "vitest";
-import * as agent from "../../agent/index.ts";
+import * as agent from "../../hosts/device/index.ts";
 import { runCli } from "../../codegen/index.ts";
 import {
   checkGlobal,
@@ -115,7 +115,7 @@ it.each([
 });
 
 it("leaves them out of a bundle that does not use them", async () => {
-  const contents = `export { Home } from "./agent/index.ts"; export { choreography } from "./dsl/index.ts";
+  const contents = `export { Home } from "./hosts/device/index.ts"; export { choreography } from "./dsl/index.ts";
     export { openLedger } from "./runtime/node.ts"; export { generate } from "./codegen/index.ts";`;
   const { metafile } = await build({
     stdin: { contents, resolveDir: root },
@@ -132,6 +132,6 @@ it("leaves them out of a bundle that does not use them", async () => {
   const files = Object.values(metafile.outputs)
     .flatMap(({ inputs }) => Object.entries(inputs))
     .flatMap(([file, { bytesInOutput }]) => (bytesInOutput > 0 ? [file] : []));
-  expect(files).toContain("runtime/store/open.ts");
+  expect(files).toContain("runtime/ledger/store/open.ts");
   expect(files.filter((file) => /deprecated|format0-derivation|^cli\//.test(file))).toEqual([]);
 });

@@ -4,14 +4,14 @@ import { join } from "node:path";
 import { x25519 } from "@noble/curves/ed25519.js";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { x25519PublicKey } from "../../agent/format0-derivation.ts";
+import { x25519PublicKey } from "../../hosts/device/compat/format0-derivation.ts";
 import {
   KeyStore,
   deriveFormat0Key,
   evaluateFormat0Share,
   format0Account,
   keptDevice,
-} from "../../agent/index.ts";
+} from "../../hosts/device/index.ts";
 import { systemEntropy, toHex } from "../../runtime/index.ts";
 import { inspectLedger, openLedger, readFormat0Ledger, readLedger } from "../../runtime/node.ts";
 import { ROSTER } from "../runtime/ledger/fixtures.ts";

@@ -2,11 +2,11 @@
 import { appendFileSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, it } from "vitest";
-import { BurnFolder, Home, KeyStore, keptDevice } from "../../agent/index.ts";
-import { Mailbox } from "../../agent/network/room/mailbox.ts";
-import { Meeting } from "../../agent/network/room/meeting.ts";
-import { Room } from "../../agent/network/room/room.ts";
-import { startRelay } from "../../agent/relay/server.ts";
+import { BurnFolder, Home, KeyStore, keptDevice } from "../../hosts/device/index.ts";
+import { Mailbox } from "../../hosts/device/network/channel/mailbox.ts";
+import { Meeting } from "../../hosts/device/network/channel/meeting.ts";
+import { Room } from "../../hosts/device/network/channel/relay-channel.ts";
+import { startRelay } from "../../hosts/relay/server.ts";
 import { accepted } from "../../dsl/index.ts";
 import { KeptShares, readOffer } from "../../protocols/index.ts";
 import { encode } from "../../runtime/value/cbor.ts";
@@ -25,12 +25,12 @@ import {
 } from "../../runtime/index.ts";
 import { readLedger } from "../../runtime/node.ts";
 import { SimulatedDisk } from "../../runtime/simulator/world/disk.ts";
-import { encodeRecord, readRecords } from "../../runtime/store/record.ts";
-import { secureChannel } from "../../runtime/sync/secure-channel.ts";
-import { MemoryRelay } from "../agent/world/relay.ts";
-import { World } from "../agent/world/world.ts";
+import { encodeRecord, readRecords } from "../../runtime/ledger/store/record.ts";
+import { secureChannel } from "../../runtime/ledger/sync/secure-channel.ts";
+import { MemoryRelay } from "../hosts/device/world/relay.ts";
+import { World } from "../hosts/device/world/world.ts";
 import { bodyOf, emptyLedger, eventOf } from "../runtime/ledger/fixtures.ts";
-import { openAlice } from "../runtime/store/fixtures.ts";
+import { openAlice } from "../runtime/ledger/store/fixtures.ts";
 import { unpacked } from "./fixture.ts";
 import { contentsOf } from "./tools/archive.ts";
 

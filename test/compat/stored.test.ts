@@ -2,9 +2,9 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, it, onTestFinished, vi } from "vitest";
-import { Home } from "../../agent/index.ts";
-import { RelaySocket } from "../../agent/network/relay-socket.ts";
-import { startRelay } from "../../agent/relay/server.ts";
+import { Home } from "../../hosts/device/index.ts";
+import { RelaySocket } from "../../hosts/device/compat/relay-socket.ts";
+import { startRelay } from "../../hosts/relay/server.ts";
 import { accessToLedger } from "../../cli/ledger-keys.ts";
 import { accepted } from "../../dsl/index.ts";
 import { supportsFormat } from "../../runtime/ledger/format-support.ts";

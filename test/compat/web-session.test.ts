@@ -1,5 +1,5 @@
 import { expect, it, onTestFinished } from "vitest";
-import { temporaryFolder } from "../agent/relay/harness.ts";
+import { temporaryFolder } from "../hosts/relay/harness.ts";
 import { unpack } from "./tools/archive.ts";
 import { webSession } from "./web-session.ts";
 

@@ -1,9 +1,9 @@
 /** A sale between `serve` and `connect`, with a store and a folder. The fixture's writer begins it, and its test finishes it. */
 import { join } from "node:path";
-import { connect } from "../../agent/parties/web/client.ts";
-import { serve } from "../../agent/parties/web/server.ts";
+import { connect } from "../../hosts/client/index.ts";
+import { serve } from "../../hosts/server/index.ts";
 import { virtualClock } from "../../runtime/index.ts";
-import { localServer } from "../agent/parties/http.ts";
+import { localServer } from "../hosts/server/http.ts";
 import { bank, customer, shop } from "../contracts/shop/actions.ts";
 import { sale } from "../contracts/shop/generated/sale.protocol.ts";
 

@@ -1,6 +1,6 @@
 /** A contract on whole Homes: handlers, restarts and roles that a device has no actions for. */
 import { expect, it } from "vitest";
-import { World } from "../agent/world/world.ts";
+import { World } from "../hosts/device/world/world.ts";
 import { chair, member } from "./council/actions.ts";
 import { council } from "./council/generated/council.protocol.ts";
 import { bank, shop } from "./shop/actions.ts";

@@ -1,10 +1,10 @@
 /** A contract that selects members of a family, on whole Homes and in a room. */
 import { expect, it, onTestFinished } from "vitest";
-import { connect } from "../../agent/parties/web/client.ts";
-import { serve } from "../../agent/parties/web/server.ts";
+import { connect } from "../../hosts/client/index.ts";
+import { serve } from "../../hosts/server/index.ts";
 import type { RoleActions } from "../../dsl/index.ts";
-import { site, watched } from "../agent/parties/shop.ts";
-import { World } from "../agent/world/world.ts";
+import { site, watched } from "../hosts/server/shop.ts";
+import { World } from "../hosts/device/world/world.ts";
 import { election } from "./election/generated/election.protocol.ts";
 
 const registrar: RoleActions<typeof election, "registrar"> = { Key: ({ to }) => `key of ${to}` };

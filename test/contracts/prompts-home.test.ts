@@ -1,9 +1,9 @@
 /** Prompts on whole Homes: restarts, quorums, closing and contacts. */
 import { expect, it } from "vitest";
-import { contact } from "../../agent/index.ts";
-import { storeOf } from "../../agent/react/run-store.ts";
+import { contact } from "../../hosts/device/index.ts";
+import { storeOf } from "../../hosts/react/run-store.ts";
 import { ask } from "../../index.ts";
-import { World } from "../agent/world/world.ts";
+import { World } from "../hosts/device/world/world.ts";
 import { form } from "./people/generated/form.protocol.ts";
 import { poll } from "./people/generated/poll.protocol.ts";
 import { Inbox, inboxOf } from "./people/inbox.ts";

@@ -1,12 +1,12 @@
 /** Actions that are passed as `ask`, between `serve` and `connect` and between agents. */
 import { describe, expect, it, onTestFinished } from "vitest";
-import { ask, connect } from "../../agent/parties/web/client.ts";
-import { serve } from "../../agent/parties/web/server.ts";
+import { ask, connect } from "../../hosts/client/index.ts";
+import { serve } from "../../hosts/server/index.ts";
 import { accepted } from "../../dsl/index.ts";
 import { DeviceAgent } from "../../runtime/index.ts";
 import { fleet } from "../../runtime/simulator/testing.ts";
-import { temporaryFolder } from "../agent/relay/harness.ts";
-import { site, watched } from "../agent/parties/shop.ts";
+import { temporaryFolder } from "../hosts/relay/harness.ts";
+import { site, watched } from "../hosts/server/shop.ts";
 import { stageOf } from "../runtime/stage.ts";
 import { member } from "./council/actions.ts";
 import { council } from "./council/generated/council.protocol.ts";

@@ -1,9 +1,9 @@
 /** One set of actions serves sessions of every version of a contract. */
 import { describe, expect, it, onTestFinished } from "vitest";
-import { connect } from "../../agent/parties/web/client.ts";
-import { serve } from "../../agent/parties/web/server.ts";
+import { connect } from "../../hosts/client/index.ts";
+import { serve } from "../../hosts/server/index.ts";
 import { DeviceAgent, virtualClock, withVersions } from "../../runtime/index.ts";
-import { MemoryNetwork, pass } from "../agent/parties/memory-network.ts";
+import { MemoryNetwork, pass } from "../hosts/server/memory-network.ts";
 import { stageOf } from "../runtime/stage.ts";
 import { customer, order, shop } from "./versions/served.ts";
 import { greet as greet1 } from "./versions/v1/generated/greet.protocol.ts";

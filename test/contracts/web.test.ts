@@ -1,9 +1,9 @@
 /** A contract between `serve` and `connect`. */
 import { expect, it, onTestFinished } from "vitest";
-import { connect } from "../../agent/parties/web/client.ts";
-import { serve } from "../../agent/parties/web/server.ts";
+import { connect } from "../../hosts/client/index.ts";
+import { serve } from "../../hosts/server/index.ts";
 import { rejected } from "../../dsl/index.ts";
-import { site, stalled, watched } from "../agent/parties/shop.ts";
+import { site, stalled, watched } from "../hosts/server/shop.ts";
 import { bank, shop } from "./shop/actions.ts";
 import { payment } from "./shop/generated/payment.protocol.ts";
 

@@ -21,18 +21,7 @@ export function writeExamples(examples: readonly Example[]): Workspace {
   const path = (index: number) => join(folder, `example-${index}.ts`);
   const config = {
     extends: "../tsconfig.json",
-    compilerOptions: {
-      moduleDetection: "force",
-      paths: {
-        "aura-choreography/*": [
-          "../*/index.ts",
-          "../*.ts",
-          "../runtime/*/index.ts",
-          "../runtime/simulator/*.ts",
-          "../agent/parties/web/*.ts",
-        ],
-      },
-    },
+    compilerOptions: { moduleDetection: "force" },
     include: ["*.ts"],
     exclude: [],
   };

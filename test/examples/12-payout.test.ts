@@ -3,8 +3,8 @@ import { beforeAll, expect, it } from "vitest";
 import { servePayouts } from "../../examples/12-payout/app.ts";
 import { payout as v1 } from "../../examples/12-payout/frozen/payout.v1/index.ts";
 import type { Payment, Services } from "../../examples/12-payout/services.ts";
-import { World } from "../agent/world/world.ts";
-import type { Backup } from "../agent/world/disk.ts";
+import { World } from "../hosts/device/world/world.ts";
+import type { Backup } from "../hosts/device/world/disk.ts";
 import { sized } from "../seed.ts";
 
 const names = ["server", "phone"];

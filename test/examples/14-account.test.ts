@@ -2,7 +2,7 @@
 import { expect, it } from "vitest";
 import { live } from "../../examples/14-account/life.ts";
 import type { Receipt } from "../../runtime/index.ts";
-import { World } from "../agent/world/world.ts";
+import { World } from "../hosts/device/world/world.ts";
 
 it("an account keeps its keys and its data through a loss and a recovery", async () => {
   const world = new World();

@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { build } from "esbuild";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import manifest from "../../package.json" with { type: "json" };
-import { relayProcess } from "../agent/relay/process.ts";
+import { relayProcess } from "../hosts/relay/process.ts";
 import { root } from "../tidy/source.ts";
 import { install, run, tsc } from "./project.ts";
 

@@ -41,7 +41,7 @@ async function bundle(path: string): Promise<Bundle> {
 
 /** Compressed bytes that a page with a device loads first. */
 async function deviceBytes(plugins: Plugin[] = []): Promise<number> {
-  return (await firstLoad(root, { entryPoints: { stdin: "dist/agent/index.js" }, plugins }))
+  return (await firstLoad(root, { entryPoints: { stdin: "dist/hosts/device/index.js" }, plugins }))
     .gzipped;
 }
 
@@ -74,7 +74,7 @@ describe("the session code that a browser loads on demand", () => {
     platform: "browser",
   } as const;
 
-  it.each(["dist/agent/index.js", "dist/agent/parties/web/client.js"])(
+  it.each(["dist/hosts/device/index.js", "dist/hosts/client/index.js"])(
     "imports no other chunk of %s",
     async (entry) => {
       const options = { entryPoints: [entry], outdir: root, write: false };
@@ -120,7 +120,7 @@ describe("a bundle", () => {
     "runtime/conformance/index.ts",
     "runtime/simulator/index.ts",
     "protocols/index.ts",
-    "agent/index.ts",
+    "hosts/device/index.ts",
   ])("of %s runs outside of Node", async (path) => {
     const { imports, files } = await bundle(path);
     expect(files.length).toBeGreaterThan(10);
@@ -157,7 +157,7 @@ describe("a bundle", () => {
   });
 
   it("of what is for Node does not", async () => {
-    const { imports } = await bundle("agent/relay/server.ts");
+    const { imports } = await bundle("hosts/relay/server.ts");
     expect(imports).toContain("node:fs");
   });
 

@@ -8,7 +8,7 @@ import { tmpdir } from "node:os";
 import { basename, join } from "node:path";
 import { promisify } from "node:util";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { startRelay } from "../../agent/relay/server.ts";
+import { startRelay } from "../../hosts/relay/server.ts";
 import { aura } from "../codegen/workbench.ts";
 import { sampledVersions, versions } from "../messages/compilers.ts";
 import { root } from "../tidy/source.ts";

@@ -2,7 +2,7 @@ import { spawnSync } from "node:child_process";
 import { mkdirSync, symlinkSync, writeFileSync } from "node:fs";
 import { dirname, join, resolve } from "node:path";
 import { expect, it } from "vitest";
-import { temporaryFolder } from "../agent/relay/harness.ts";
+import { temporaryFolder } from "../hosts/relay/harness.ts";
 import impure from "../compat/fixtures/format-1-impure.json" with { type: "json" };
 
 it("explores the scripts of version 0.1, although a later rule refuses their helper's clock", () => {

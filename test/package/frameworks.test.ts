@@ -2,7 +2,7 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, it } from "vitest";
-import { temporaryFolder } from "../agent/relay/harness.ts";
+import { temporaryFolder } from "../hosts/relay/harness.ts";
 import { sampledVersions, versions } from "../messages/compilers.ts";
 import { install, tsc } from "./project.ts";
 

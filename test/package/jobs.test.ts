@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import { pathToFileURL } from "node:url";
 import { describe, expect, it, onTestFinished } from "vitest";
-import { temporaryFolder } from "../agent/relay/harness.ts";
+import { temporaryFolder } from "../hosts/relay/harness.ts";
 import { root } from "../tidy/source.ts";
 import { install, run } from "./project.ts";
 

@@ -7,16 +7,18 @@ import { promisify } from "node:util";
 import { brotliCompressSync, gzipSync } from "node:zlib";
 import { build } from "esbuild";
 import { expect, it, onTestFinished } from "vitest";
-import { checkPartyReceipt } from "../../agent/parties/contacts/receipt.ts";
-import { freePort, localServer } from "../agent/parties/http.ts";
-import { relayWith, temporaryFolder } from "../agent/relay/harness.ts";
+import { checkPartyReceipt } from "../../hosts/device/contacts/receipt.ts";
+import { freePort, localServer } from "../hosts/server/http.ts";
+import { relayWith, temporaryFolder } from "../hosts/relay/harness.ts";
 import { browserTest as test, openBrowser } from "../browser.ts";
 import { install } from "./project.ts";
 
 const PATIENT = { timeout: 60_000 };
 
 function party(relay: string, folder = temporaryFolder()) {
-  const child = fork("dist/test/agent/parties/escrow-party.js", [folder, relay], { execArgv: [] });
+  const child = fork("dist/test/hosts/device/contacts/escrow-party.js", [folder, relay], {
+    execArgv: [],
+  });
   const news: Record<string, string> = {};
   child.on("message", (message: object) => Object.assign(news, message));
   onTestFinished(() => void child.kill("SIGKILL"));

@@ -1,6 +1,6 @@
 /** The bundler plugin from the packed package, in a project that has neither Vite nor webpack. */
 import { expect, it } from "vitest";
-import { deal, shop } from "../cli/plugin/shop.ts";
+import { deal, shop } from "../codegen/plugin/shop.ts";
 import { install, run, tsc } from "./project.ts";
 
 const build = `import { build } from "esbuild";

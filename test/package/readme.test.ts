@@ -5,7 +5,7 @@ import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "nod
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, it, onTestFinished } from "vitest";
-import { freePort } from "../agent/parties/http.ts";
+import { freePort } from "../hosts/server/http.ts";
 import { aura } from "../codegen/workbench.ts";
 import { versions } from "../messages/compilers.ts";
 import { install, run, tsc, tsx, unwrapped } from "./project.ts";

@@ -5,10 +5,10 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { promisify } from "node:util";
 import { afterAll, describe, expect, onTestFinished } from "vitest";
 import { WebSocket } from "ws";
-import { Home, contact, createAccount } from "../../agent/index.ts";
-import { ordering } from "../agent/home/shop.ts";
-import { onPostgres, onSqlite } from "../agent/relay/deployments.ts";
-import type { Deployment } from "../agent/relay/deployments.ts";
+import { Home, contact, createAccount } from "../../hosts/device/index.ts";
+import { ordering } from "../hosts/device/home/shop.ts";
+import { onPostgres, onSqlite } from "../hosts/relay/deployments.ts";
+import type { Deployment } from "../hosts/relay/deployments.ts";
 import {
   bytesOf,
   clientOf,
@@ -17,9 +17,9 @@ import {
   readAll,
   relayWith,
   temporaryFolder,
-} from "../agent/relay/harness.ts";
-import { Postgres, postgresBin } from "../agent/relay/postgres.ts";
-import { mount } from "../agent/relay/small-disk.ts";
+} from "../hosts/relay/harness.ts";
+import { Postgres, postgresBin } from "../hosts/relay/postgres.ts";
+import { mount } from "../hosts/relay/small-disk.ts";
 import { findProgram, testWith } from "../tools.ts";
 
 let cluster: Promise<Postgres> | undefined;

@@ -7,7 +7,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { promisify } from "node:util";
 import { expect, onTestFinished, test } from "vitest";
 import { WebSocket } from "ws";
-import { Home, createAccount, joinAccount } from "../../agent/index.ts";
+import { Home, createAccount, joinAccount } from "../../hosts/device/index.ts";
 import { bookseller } from "../fixtures/protocols/bookseller/generated/bookseller.protocol.ts";
 import { wallClock } from "../../runtime/index.ts";
 import {
@@ -17,10 +17,10 @@ import {
   follow,
   readAll,
   temporaryFolder,
-} from "../agent/relay/harness.ts";
-import { selfSigned } from "../agent/relay/certificate.ts";
-import { Postgres, postgresBin } from "../agent/relay/postgres.ts";
-import { relayProcess } from "../agent/relay/process.ts";
+} from "../hosts/relay/harness.ts";
+import { selfSigned } from "../hosts/relay/certificate.ts";
+import { Postgres, postgresBin } from "../hosts/relay/postgres.ts";
+import { relayProcess } from "../hosts/relay/process.ts";
 import { sized } from "../seed.ts";
 import { findProgram, testWith } from "../tools.ts";
 
@@ -116,7 +116,7 @@ testWith(postgresBin)("two relays on PostgreSQL survive kills and database crash
 
 test("connections that load Automerge at the same time initialise it once", async () => {
   const program = `
-    import { loadAutomerge } from "./dist/agent/network/automerge-wasm.js";
+    import { loadAutomerge } from "./dist/hosts/wire/automerge-wasm.js";
     const { instantiate } = WebAssembly;
     WebAssembly.instantiate = (...args) => (args[0].length > 1e6 && console.log("loaded"), instantiate(...args));
     await Promise.all([loadAutomerge(), loadAutomerge()]);`;

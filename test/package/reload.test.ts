@@ -2,9 +2,9 @@
 import { build } from "esbuild";
 import type { Page } from "playwright-core";
 import { expect, onTestFinished } from "vitest";
-import { serve } from "../../agent/parties/web/server.ts";
-import { localServer } from "../agent/parties/http.ts";
-import { stalled } from "../agent/parties/shop.ts";
+import { serve } from "../../hosts/server/index.ts";
+import { localServer } from "../hosts/server/http.ts";
+import { stalled } from "../hosts/server/shop.ts";
 import { browserTest as test, openBrowser } from "../browser.ts";
 import { checkout } from "../fixtures/protocols/checkout/generated/checkout.protocol.ts";
 
@@ -12,7 +12,7 @@ const PATIENT = { timeout: 60_000 };
 
 /** It orders the item in its URL, and shows how that ends. Like React's StrictMode, it closes its first run at once. */
 const CLIENT = `
-import { connect } from "./dist/agent/parties/web/client.js";
+import { connect } from "./dist/hosts/client/index.js";
 import { checkout } from "./dist/test/fixtures/protocols/checkout/generated/checkout.protocol.js";
 const params = { item: location.pathname.slice(1) };
 const start = () => connect(checkout, { url: location.origin, role: "customer", folder: "shop", params, inputs: {} });

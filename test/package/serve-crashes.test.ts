@@ -1,10 +1,10 @@
 /** Stored sessions survive the death and the pause of real server processes. Needs a build. */
 import { setTimeout as sleep } from "node:timers/promises";
 import { expect, onTestFinished, test } from "vitest";
-import { Deployment } from "../agent/parties/crashes/deployment.ts";
-import { violations } from "../agent/parties/crashes/evidence.ts";
-import { temporaryFolder } from "../agent/relay/harness.ts";
-import { Postgres, postgresBin } from "../agent/relay/postgres.ts";
+import { Deployment } from "../hosts/server/crashes/deployment.ts";
+import { violations } from "../hosts/server/crashes/evidence.ts";
+import { temporaryFolder } from "../hosts/relay/harness.ts";
+import { Postgres, postgresBin } from "../hosts/relay/postgres.ts";
 import { sized } from "../seed.ts";
 import { testWith } from "../tools.ts";
 

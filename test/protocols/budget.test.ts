@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, expect, it } from "vitest";
-import { KeyStore } from "../../agent/index.ts";
+import { KeyStore } from "../../hosts/device/index.ts";
 import { Budget } from "../../protocols/index.ts";
 import { seededEntropy } from "../../runtime/crypto/entropy.ts";
 import { memorySecrets } from "../../runtime/event/erasable.ts";

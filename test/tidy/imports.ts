@@ -17,11 +17,11 @@ const reaches: ReadonlyMap<string, Reach> = new Map([
   ["codegen", { folders: ["dsl"], packages: true, node: true }],
   ["runtime", { folders: ["dsl"], packages: true, node: true }],
   ["protocols", { folders: ["dsl", "runtime"], packages: true, node: false }],
-  ["agent", { folders: ["dsl", "runtime", "protocols"], packages: true, node: true }],
+  ["hosts", { folders: ["dsl", "runtime", "protocols"], packages: true, node: true }],
   [
     "cli",
     {
-      folders: ["dsl", "codegen", "runtime", "protocols", "agent"],
+      folders: ["dsl", "codegen", "runtime", "protocols", "hosts"],
       packages: true,
       node: true,
     },

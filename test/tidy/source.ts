@@ -6,7 +6,7 @@ import { ts } from "ts-morph";
 export const root = resolve(import.meta.dirname, "../..");
 
 /** Folders of the published package, then those beside it. */
-export const publishedFolders = ["dsl", "codegen", "runtime", "protocols", "agent"] as const;
+export const publishedFolders = ["dsl", "codegen", "runtime", "protocols", "hosts"] as const;
 export const sourceFolders = [...publishedFolders, "cli", "examples"] as const;
 
 export interface Source {

@@ -2,9 +2,9 @@
 import type { Server } from "node:http";
 import { expectAssignable, expectError, expectType } from "tsd";
 import { z } from "zod";
-import type { Home } from "../../agent/index.ts";
-import { connect } from "../../agent/parties/web/client.ts";
-import { serve } from "../../agent/parties/web/server.ts";
+import type { Home } from "../../hosts/device/index.ts";
+import { connect } from "../../hosts/client/index.ts";
+import { serve } from "../../hosts/server/index.ts";
 import { accepted, choreography, event, everyone, one, type } from "../../dsl/index.ts";
 import type { ProtocolOf, RoleActions } from "../../dsl/index.ts";
 import { trialOf } from "../../runtime/simulator/index.ts";

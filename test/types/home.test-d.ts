@@ -6,7 +6,7 @@ import {
   expectNotAssignable,
   expectType,
 } from "tsd";
-import { startRelay } from "../../agent/relay/index.ts";
+import { startRelay } from "../../hosts/relay/index.ts";
 import { checkout } from "../fixtures/protocols/checkout/generated/checkout.protocol.ts";
 import { Home, accepted, rejected } from "../../index.ts";
 import type { Policy } from "../../index.ts";

@@ -1,9 +1,9 @@
 /** `serve` and `connect` take their types from the protocol. */
 import type { Server } from "node:http";
 import { expectAssignable, expectError, expectType } from "tsd";
-import { connect } from "../../agent/parties/web/client.ts";
-import type { ClientRun, ConnectOptions } from "../../agent/parties/web/client.ts";
-import { serve } from "../../agent/parties/web/server.ts";
+import { connect } from "../../hosts/client/index.ts";
+import type { ClientRun, ConnectOptions } from "../../hosts/client/index.ts";
+import { serve } from "../../hosts/server/index.ts";
 import type { RoleActions } from "../../dsl/index.ts";
 import type { Protocol } from "../../dsl/protocol.ts";
 import type { SessionRun } from "../../runtime/index.ts";

@@ -1,9 +1,9 @@
 /** Prompts narrow on their step, and a run's values have the types of their steps. */
 import { expectAssignable, expectError, expectType } from "tsd";
-import type { Home } from "../../agent/index.ts";
-import { ask, connect } from "../../agent/parties/web/client.ts";
-import type { ClientRun, PromptOf } from "../../agent/parties/web/client.ts";
-import { useRun } from "../../agent/react/index.ts";
+import type { Home } from "../../hosts/device/index.ts";
+import { ask, connect } from "../../hosts/client/index.ts";
+import type { ClientRun, PromptOf } from "../../hosts/client/index.ts";
+import { useRun } from "../../hosts/react/index.ts";
 import type { ProtocolError } from "../../dsl/index.ts";
 import type { SessionRun } from "../../runtime/index.ts";
 import type { council } from "../contracts/council/generated/council.protocol.ts";

@@ -1,6 +1,6 @@
 /** Which versions one listener can serve, and what its code then knows. */
 import { expectAssignable, expectError, expectType } from "tsd";
-import type { Handler, Home } from "../../agent/index.ts";
+import type { Handler, Home } from "../../hosts/device/index.ts";
 import { trialOf } from "../../runtime/simulator/index.ts";
 import type { Trial, TrialFor } from "../../runtime/simulator/index.ts";
 import type { Agreed, RoleActions } from "../../dsl/index.ts";

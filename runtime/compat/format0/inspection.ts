@@ -1,5 +1,5 @@
 /** Completes the inspection of a format 0 ledger with the events that today's rules do not admit. */
-import type { LedgerInspection, SessionInspection } from "../../store/inspection.ts";
+import type { LedgerInspection, SessionInspection } from "../../ledger/store/inspection.ts";
 import type { Format0Ledger } from "./ledger.ts";
 
 export function withFormat0Events(

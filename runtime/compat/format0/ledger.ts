@@ -4,13 +4,13 @@ import { fileError } from "../../../dsl/file-error.ts";
 import { accountRoster } from "../../account/authority.ts";
 import { eventHash } from "../../event/envelope.ts";
 import { MemoryLedger } from "../../ledger/memory.ts";
-import type { FileProblem, FolderContents } from "../../store/contents.ts";
-import type { Files } from "../../store/files.ts";
-import { kindOf } from "../../store/names.ts";
-import { nodeFiles } from "../../store/node-files.ts";
-import { readRecords } from "../../store/record.ts";
-import type { StoredRecord } from "../../store/record.ts";
-import type { Recovered } from "../../store/recover.ts";
+import type { FileProblem, FolderContents } from "../../ledger/store/contents.ts";
+import type { Files } from "../../platform/files.ts";
+import { kindOf } from "../../ledger/store/names.ts";
+import { nodeFiles } from "../../platform/node-files.ts";
+import { readRecords } from "../../ledger/store/record.ts";
+import type { StoredRecord } from "../../ledger/store/record.ts";
+import type { Recovered } from "../../ledger/store/recover.ts";
 import {
   readFormat0Body,
   readFormat0Closed,

@@ -7,8 +7,8 @@ import { assumeCurrentFormat } from "../../ledger/format-support.ts";
 import { MemoryLedger } from "../../ledger/memory.ts";
 import { passedSessions } from "../../ledger/passed.ts";
 import { leafOf } from "../../ledger/snapshot.ts";
-import { inProcessChannel } from "../../sync/channel.ts";
-import { replicate } from "../../sync/replicator.ts";
+import { inProcessChannel } from "../../ledger/sync/channel.ts";
+import { replicate } from "../../ledger/sync/replicator.ts";
 import { wallClock } from "../../time/wall-clock.ts";
 import { DeviceAgent } from "./agent.ts";
 

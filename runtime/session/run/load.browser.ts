@@ -1,5 +1,5 @@
 /** Replaces `load.ts` in browser bundles (see package.json). */
-import { failLoading } from "../../not-loaded.ts";
+import { failLoading } from "../../platform/not-loaded.ts";
 import { values } from "../bridge/values.ts";
 import type * as onDemand from "./on-demand.ts";
 

@@ -4,7 +4,7 @@
  */
 
 import { concatBytes } from "../../crypto/hash.ts";
-import type { Files } from "../../store/files.ts";
+import type { Files } from "../../platform/files.ts";
 
 interface Node {
   bytes: Uint8Array;

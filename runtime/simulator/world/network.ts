@@ -1,9 +1,9 @@
 /** The network between simulated devices: each pair has a link, over which its two ledgers are replicated. */
 import { EVENT_LIMITS, readEvent } from "../../event/envelope.ts";
 import type { SignedEvent } from "../../event/envelope.ts";
-import type { Channel } from "../../sync/channel.ts";
-import { Inbox } from "../../sync/inbox.ts";
-import { encodeFrame, readFrame } from "../../sync/sync-frames.ts";
+import type { Channel } from "../../ledger/sync/channel.ts";
+import { Inbox } from "../../ledger/sync/inbox.ts";
+import { encodeFrame, readFrame } from "../../ledger/sync/sync-frames.ts";
 import { Chance } from "./chance.ts";
 import type { Happening, SimulationScheduler } from "./scheduler.ts";
 

@@ -4,8 +4,8 @@ import { seededEntropy } from "../../crypto/entropy.ts";
 import { sealingKeyOf } from "../../crypto/hpke.ts";
 import type { Device } from "../../event/device.ts";
 import type { ScriptsByRole } from "../../monitor/local-types.ts";
-import { rosterOf } from "../../parties/roster.ts";
-import type { Party } from "../../parties/roster.ts";
+import { rosterOf } from "../../session/parties/roster.ts";
+import type { Party } from "../../session/parties/roster.ts";
 import { isSealed } from "../../session/sealing/offers.ts";
 
 export interface PrivateRoster {

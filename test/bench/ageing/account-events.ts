@@ -2,7 +2,7 @@
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { KeyStore, createAccount, keptDevice } from "../../../agent/index.ts";
+import { KeyStore, createAccount, keptDevice } from "../../../hosts/device/index.ts";
 import { systemEntropy, wallClock } from "../../../runtime/index.ts";
 import type { TimeSource } from "../../../runtime/index.ts";
 import { cpuMs, openHome } from "./devices.ts";

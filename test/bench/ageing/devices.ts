@@ -1,4 +1,4 @@
-import { Home } from "../../../agent/index.ts";
+import { Home } from "../../../hosts/device/index.ts";
 import { accepted } from "../../../dsl/index.ts";
 import { wallClock } from "../../../runtime/index.ts";
 

@@ -7,7 +7,7 @@ import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
-import { type Home, createAccount, joinAccount } from "../../../agent/index.ts";
+import { type Home, createAccount, joinAccount } from "../../../hosts/device/index.ts";
 import { approvals } from "../../fixtures/protocols/approvals/generated/approvals.protocol.ts";
 import { cpuMs, openHome } from "./devices.ts";
 

@@ -2,9 +2,9 @@
 import { Repo, isValidAutomergeUrl } from "@automerge/automerge-repo";
 import type { DocHandle } from "@automerge/automerge-repo";
 import { WebSocketClientAdapter } from "@automerge/automerge-repo-network-websocket";
-import { documents } from "../../../agent/automerge/index.ts";
-import type { DocumentsAdapter } from "../../../agent/automerge/index.ts";
-import { Home } from "../../../agent/index.ts";
+import { documents } from "../../../hosts/automerge/index.ts";
+import type { DocumentsAdapter } from "../../../hosts/automerge/index.ts";
+import { Home } from "../../../hosts/device/index.ts";
 import { wallClock } from "../../../runtime/index.ts";
 import { cpu } from "../timing.ts";
 import { pause, workloads } from "./workloads.ts";

@@ -1,6 +1,6 @@
 /** Two `Home`s of one account in this process, on disk, and `aura relay` in a process of its own. */
 import { join } from "node:path";
-import { Home, createAccount, joinAccount } from "../../../agent/index.ts";
+import { Home, createAccount, joinAccount } from "../../../hosts/device/index.ts";
 import { pingPong } from "../../fixtures/protocols/ping-pong/generated/ping-pong.protocol.ts";
 import { forkRelay } from "../relay-process.ts";
 import type { Contender } from "./contender.ts";

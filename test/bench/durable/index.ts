@@ -6,8 +6,8 @@ import { closeSync, fsyncSync, mkdtempSync, openSync, rmSync, writeSync } from "
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { freePort } from "../../agent/parties/http.ts";
-import { Postgres, postgresBin } from "../../agent/relay/postgres.ts";
+import { freePort } from "../../hosts/server/http.ts";
+import { Postgres, postgresBin } from "../../hosts/relay/postgres.ts";
 import { median, medianMs } from "../timing.ts";
 import type { Contender } from "./contender.ts";
 import { DBOS_VERSION, startDbos } from "./dbos.ts";

@@ -15,9 +15,11 @@ import type { Expected } from "./archive.ts";
 
 const [checkout = ".", format = FORMAT] = process.argv.slice(2);
 const built = (path: string): string => pathToFileURL(resolve(checkout, "dist", path)).href;
-const agent: typeof import("../../../agent/index.ts") = await import(built("agent/index.js"));
-const server: typeof import("../../../agent/relay/server.ts") = await import(
-  built("agent/relay/server.js")
+const agent: typeof import("../../../hosts/device/index.ts") = await import(
+  built("hosts/device/index.js")
+);
+const server: typeof import("../../../hosts/relay/server.ts") = await import(
+  built("hosts/relay/server.js")
 );
 const runtime: typeof import("../../../runtime/index.ts") = await import(built("runtime/index.js"));
 const node: typeof import("../../../runtime/node.ts") = await import(built("runtime/node.js"));

@@ -8,7 +8,7 @@ import type { Page } from "playwright-core";
 import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
 import example from "../../../examples/16-web-escrow/package.json" with { type: "json" };
 import manifest from "../../../package.json" with { type: "json" };
-import { freePort } from "../../agent/parties/http.ts";
+import { freePort } from "../../hosts/server/http.ts";
 import { browserTest as it, openBrowser } from "../../browser.ts";
 import { tsc } from "../../package/project.ts";
 import { root } from "../../tidy/source.ts";

@@ -3,7 +3,7 @@ import { createRequire } from "node:module";
 import { resolve } from "node:path";
 import { createServer } from "vite";
 import type { Plugin } from "vite";
-import { startRelay } from "../../../agent/relay/index.ts";
+import { startRelay } from "../../../hosts/relay/index.ts";
 
 /** The example imports the package by name, and it is not installed here. */
 const thisPackage: Plugin = {

@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { BrowserContext } from "playwright-core";
 import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
-import { startRelay } from "../../../agent/relay/index.ts";
+import { startRelay } from "../../../hosts/relay/index.ts";
 import manifest from "../../../package.json" with { type: "json" };
 import { browserTest as it, openProfile } from "../../browser.ts";
 import { tsc } from "../../package/project.ts";

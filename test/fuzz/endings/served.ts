@@ -1,14 +1,14 @@
 /** Runs a program between `serve` and `connect`, with cancels, shutdowns and broken connections at random moments. */
-import { connect } from "../../../agent/parties/web/client.ts";
-import type { ClientRun } from "../../../agent/parties/web/client.ts";
-import { serve } from "../../../agent/parties/web/server.ts";
-import type { Service } from "../../../agent/parties/web/server.ts";
+import { connect } from "../../../hosts/client/index.ts";
+import type { ClientRun } from "../../../hosts/client/index.ts";
+import { serve } from "../../../hosts/server/index.ts";
+import type { Service } from "../../../hosts/server/index.ts";
 import { ProtocolError } from "../../../dsl/errors.ts";
 import { virtualClock } from "../../../runtime/index.ts";
 import type { Notice } from "../../../runtime/index.ts";
 import { Chance } from "../../../runtime/simulator/world/chance.ts";
-import { MemoryNetwork, pass } from "../../agent/parties/memory-network.ts";
-import type { Side } from "../../agent/parties/memory-network.ts";
+import { MemoryNetwork, pass } from "../../hosts/server/memory-network.ts";
+import type { Side } from "../../hosts/server/memory-network.ts";
 import { randomProgram, twoRoles } from "./program.ts";
 import type { Program } from "./program.ts";
 import { Traffic } from "./traffic.ts";

@@ -2,11 +2,11 @@
 import { EventEmitter } from "node:events";
 import { vi } from "vitest";
 import { WebSocket } from "ws";
-import { readEvents } from "../../../agent/parties/ledger.ts";
-import { readFrame } from "../../../agent/parties/web/web-frames.ts";
+import { readEvents } from "../../../hosts/wire/ledger.ts";
+import { readFrame } from "../../../hosts/wire/web-frames.ts";
 import type { SignedEvent } from "../../../runtime/event/envelope.ts";
 import type { TimeSource } from "../../../runtime/time/time-source.ts";
-import type { MemoryNetwork, Side } from "../../agent/parties/memory-network.ts";
+import type { MemoryNetwork, Side } from "../../hosts/server/memory-network.ts";
 
 interface Inbound {
   readonly received: SignedEvent[];

@@ -1,5 +1,5 @@
 /** Answers that do not fit their prompt. */
-import { ask, connect } from "../../../agent/parties/web/client.ts";
+import { ask, connect } from "../../../hosts/client/index.ts";
 import { form } from "../../contracts/people/generated/form.protocol.ts";
 
 const visitor = { Draft: ask, Name: ask, Secret: ask };

@@ -1,7 +1,7 @@
 /** The protocol of one role, used for another. */
 import type { Server } from "node:http";
-import { connect } from "../../../agent/parties/web/client.ts";
-import { serve } from "../../../agent/parties/web/server.ts";
+import { connect } from "../../../hosts/client/index.ts";
+import { serve } from "../../../hosts/server/index.ts";
 import { checkout } from "../../fixtures/protocols/checkout/generated/checkout.customer.protocol.ts";
 
 declare const server: Server;

@@ -1,6 +1,6 @@
 /** A device in a tab, for the tests of code that it downloads at first use. */
-import { Home, createAccount, joinAccount } from "../../../agent/index.ts";
-import type { OpenHomeOptions } from "../../../agent/index.ts";
+import { Home, createAccount, joinAccount } from "../../../hosts/device/index.ts";
+import type { OpenHomeOptions } from "../../../hosts/device/index.ts";
 import { ProtocolError } from "../../../dsl/index.ts";
 import { wallClock } from "../../../runtime/index.ts";
 import { payment } from "../../fixtures/protocols/payment/generated/payment.protocol.ts";

@@ -9,7 +9,7 @@ import { signatures } from "../../../runtime/crypto/signature.ts";
 import { toHex } from "../../../runtime/crypto/hash.ts";
 import { seededEntropy } from "../../../runtime/crypto/entropy.ts";
 import { MemoryLedger } from "../../../runtime/index.ts";
-import { BurnFolder } from "../../../agent/index.ts";
+import { BurnFolder } from "../../../hosts/device/index.ts";
 import { errorOf, found, outcomeOf, pass, untilOver } from "../../runtime/stage.ts";
 import { silentAt } from "../lying.ts";
 import { groupKey, message, play, scene, shares, signatureOf, vault, written } from "./scene.ts";

@@ -21,7 +21,7 @@ import { encodeRoster, readRoster } from "../../../runtime/membership/by-hand.ts
 import { AccountKeeper } from "../../../runtime/membership/keeper.ts";
 import { keepSecret } from "../../../runtime/membership/voting-memory.ts";
 import { virtualClock } from "../../../runtime/time/virtual-clock.ts";
-import { Workload, alice, bob, random } from "../store/workload.ts";
+import { Workload, alice, bob, random } from "../ledger/store/workload.ts";
 
 const secret = makeVotingSecret(random(32), 0);
 const votingKey = votingKeyOf(secret);

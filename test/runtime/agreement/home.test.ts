@@ -1,6 +1,6 @@
 /** A generated protocol on whole Homes, with the power cut at the buyer's disk writes. */
 import { expect, it } from "vitest";
-import { World } from "../../agent/world/world.ts";
+import { World } from "../../hosts/device/world/world.ts";
 import { sized } from "../../seed.ts";
 import { order } from "./order/generated/order.protocol.ts";
 

@@ -25,7 +25,7 @@ import { differing } from "../../../runtime/simulator/runs/properties.ts";
 import { fleet } from "../../../runtime/simulator/testing.ts";
 import { conceal, isSecret } from "../../../runtime/value/secret.ts";
 import { snapshotOf } from "../../../runtime/value/snapshot.ts";
-import { ORDER, awaits, openShop, shopProtocol } from "../../agent/parties/shop.ts";
+import { ORDER, awaits, openShop, shopProtocol } from "../../hosts/server/shop.ts";
 import { compute, hear, protocolOf, say, sleep } from "../scripts.ts";
 import { found } from "../stage.ts";
 import { agreed, crash, currentScripts, having, ledgerText, play } from "./play.ts";

@@ -3,8 +3,8 @@ import { describe, test } from "vitest";
 
 import { ledgerConformance } from "../../../runtime/conformance/index.ts";
 import { MemoryLedger } from "../../../runtime/ledger/memory.ts";
-import { AutomergeLedger } from "../../../runtime/sync/automerge-ledger.ts";
-import { openFolder } from "../../../runtime/store/open.ts";
+import { AutomergeLedger } from "../../../runtime/ledger/sync/automerge-ledger.ts";
+import { openFolder } from "../../../runtime/ledger/store/open.ts";
 import { SimulatedDisk } from "../../../runtime/simulator/world/disk.ts";
 import type { AccountRoster } from "../../../runtime/account/authority.ts";
 

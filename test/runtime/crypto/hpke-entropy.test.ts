@@ -9,7 +9,7 @@ import { toHex } from "../../../runtime/crypto/hash.ts";
 import { seal, sealingKeyOf } from "../../../runtime/crypto/hpke.ts";
 import { sealPayload } from "../../../runtime/event/sealed.ts";
 import { inProcessChannel, systemEntropy } from "../../../runtime/index.ts";
-import { secureChannel } from "../../../runtime/sync/secure-channel.ts";
+import { secureChannel } from "../../../runtime/ledger/sync/secure-channel.ts";
 import { Said, sessionOf } from "../scripts.ts";
 import { stageOf } from "../stage.ts";
 

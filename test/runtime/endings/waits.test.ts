@@ -1,7 +1,7 @@
 /** Every wait ends with its session, also one for the user's own function, and none ends early. */
 import * as v from "valibot";
 import { afterEach, describe, expect, it, vi } from "vitest";
-import { inSeconds } from "../../../agent/parties/seconds.ts";
+import { inSeconds } from "../../../hosts/wire/seconds.ts";
 import { accepted, rejected } from "../../../dsl/action.ts";
 import { event } from "../../../dsl/event.ts";
 import { wallClock } from "../../../runtime/index.ts";

@@ -4,7 +4,7 @@ import { expect, test } from "vitest";
 import { toHex } from "../../../runtime/crypto/hash.ts";
 import { MemoryLedger } from "../../../runtime/ledger/memory.ts";
 import { inspectLedger } from "../../../runtime/node.ts";
-import { openFolder } from "../../../runtime/store/open.ts";
+import { openFolder } from "../../../runtime/ledger/store/open.ts";
 import { ROSTER, snapshotVotes, stepEvent } from "../account/fixtures.ts";
 import { SimulatedDisk } from "../../../runtime/simulator/world/disk.ts";
 import { sessionOf, story } from "./compaction-fixtures.ts";

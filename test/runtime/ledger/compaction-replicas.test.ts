@@ -3,12 +3,12 @@ import { expect, test } from "vitest";
 
 import { snapshotOf } from "../../../runtime/ledger/snapshot.ts";
 import type { SignedEvent } from "../../../runtime/event/envelope.ts";
-import { encodeFrame, readFrame } from "../../../runtime/sync/sync-frames.ts";
+import { encodeFrame, readFrame } from "../../../runtime/ledger/sync/sync-frames.ts";
 import { MemoryLedger } from "../../../runtime/ledger/memory.ts";
-import { replicate } from "../../../runtime/sync/replicator.ts";
-import { type Channel, inProcessChannel } from "../../../runtime/sync/channel.ts";
+import { replicate } from "../../../runtime/ledger/sync/replicator.ts";
+import { type Channel, inProcessChannel } from "../../../runtime/ledger/sync/channel.ts";
 import { ROSTER, snapshotVotes, stepEvent } from "../account/fixtures.ts";
-import { mailbox, tapped } from "../sync/mesh.ts";
+import { mailbox, tapped } from "./sync/mesh.ts";
 import { sessionOf, story } from "./compaction-fixtures.ts";
 
 const { id } = sessionOf(1);

@@ -5,7 +5,7 @@ import { FixedLedger } from "../../../runtime/ledger/fixed.ts";
 import type { Ledger } from "../../../runtime/ledger/ledger.ts";
 import { MemoryLedger } from "../../../runtime/ledger/memory.ts";
 import { factEvent } from "../../../runtime/membership/propose.ts";
-import { rosterOf } from "../../../runtime/parties/roster.ts";
+import { rosterOf } from "../../../runtime/session/parties/roster.ts";
 import { makeFixedReceipt, makeReceipt } from "../../../runtime/receipt/make.ts";
 import { forge } from "../forge.ts";
 import { Said, sessionOf } from "../scripts.ts";

@@ -3,14 +3,14 @@
 import { describe, expect, test } from "vitest";
 
 import type { MemoryLedger } from "../../../runtime/ledger/memory.ts";
-import { readFrame } from "../../../runtime/sync/sync-frames.ts";
-import { replicate } from "../../../runtime/sync/replicator.ts";
-import { type Channel, inProcessChannel } from "../../../runtime/sync/channel.ts";
+import { readFrame } from "../../../runtime/ledger/sync/sync-frames.ts";
+import { replicate } from "../../../runtime/ledger/sync/replicator.ts";
+import { type Channel, inProcessChannel } from "../../../runtime/ledger/sync/channel.ts";
 import { seedOfRun } from "../../seed.ts";
 import { emptyLedger, reasonsOf } from "./fixtures.ts";
-import { mailbox } from "../sync/mesh.ts";
-import { type Draw, corruptFiles, corrupted, draws } from "../store/corruption.ts";
-import { hashesOf, heldBy, openAlice, someEvents } from "../store/fixtures.ts";
+import { mailbox } from "./sync/mesh.ts";
+import { type Draw, corruptFiles, corrupted, draws } from "./store/corruption.ts";
+import { hashesOf, heldBy, openAlice, someEvents } from "./store/fixtures.ts";
 import { SimulatedDisk } from "../../../runtime/simulator/world/disk.ts";
 
 const seed = seedOfRun();

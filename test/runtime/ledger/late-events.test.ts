@@ -4,7 +4,7 @@ import { expect, test } from "vitest";
 
 import type { SignedEvent } from "../../../runtime/event/envelope.ts";
 import { MemoryLedger } from "../../../runtime/ledger/memory.ts";
-import { openFolder } from "../../../runtime/store/open.ts";
+import { openFolder } from "../../../runtime/ledger/store/open.ts";
 import { SimulatedDisk } from "../../../runtime/simulator/world/disk.ts";
 import { seedOfRun } from "../../seed.ts";
 import { ROSTER, removalOf, snapshotVotes, stepEvent } from "../account/fixtures.ts";

@@ -15,8 +15,8 @@ import { makeVotingSecret, votingKeyOf } from "../../../runtime/crypto/voting-ke
 import type { VotingSecret } from "../../../runtime/crypto/voting-key.ts";
 import { getOrMake } from "../../../runtime/get-or-make.ts";
 import { virtualClock } from "../../../runtime/time/virtual-clock.ts";
-import { inProcessChannel } from "../../../runtime/sync/channel.ts";
-import { replicate } from "../../../runtime/sync/replicator.ts";
+import { inProcessChannel } from "../../../runtime/ledger/sync/channel.ts";
+import { replicate } from "../../../runtime/ledger/sync/replicator.ts";
 import { found, makeDevice } from "../stage.ts";
 
 const fail = (error: unknown): never => {

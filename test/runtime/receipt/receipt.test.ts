@@ -6,7 +6,7 @@ import { constitutionOf, plainConstitution } from "../../../runtime/account/cons
 import { receiptOf } from "../../../runtime/receipt/receipt.ts";
 import { MemoryLedger, checkReceipt, makeReceipt } from "../../../runtime/index.ts";
 import type { Constitution, Receipt } from "../../../runtime/index.ts";
-import { teamOf } from "../../agent/team.ts";
+import { teamOf } from "../../hosts/device/team.ts";
 import { leaksOf } from "../../protocols/leaks.ts";
 import { seedOfRun } from "../../seed.ts";
 import { write } from "../forge.ts";

@@ -4,7 +4,7 @@ import { seededEntropy } from "../../../runtime/crypto/entropy.ts";
 import { deviceOf, drawDeviceSecrets, makeMember } from "../../../runtime/index.ts";
 import type { Device, Ledger, Session } from "../../../runtime/index.ts";
 import { readRecord } from "../../../runtime/event/record.ts";
-import { teamOf } from "../../agent/team.ts";
+import { teamOf } from "../../hosts/device/team.ts";
 import { found } from "../stage.ts";
 
 export interface Payment {

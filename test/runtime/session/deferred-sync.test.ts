@@ -1,6 +1,6 @@
 /** The answer of a `once` action shares its sync with the next one's intent, and is synced before any effect or wait. */
 import { expect, it, vi } from "vitest";
-import { KeyStore } from "../../../agent/disk/key-store.ts";
+import { KeyStore } from "../../../hosts/device/disk/key-store.ts";
 import type { ScriptNode } from "../../../dsl/projection/script.ts";
 import { seededEntropy } from "../../../runtime/crypto/entropy.ts";
 import { runScript } from "../../../runtime/index.ts";

@@ -3,7 +3,7 @@ import { mkdtempSync, readdirSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, it } from "vitest";
-import { KeyStore } from "../../../agent/index.ts";
+import { KeyStore } from "../../../hosts/device/index.ts";
 import type { ActionContext } from "../../../dsl/action.ts";
 import { DeviceAgent, deviceOf, drawDeviceSecrets, toHex } from "../../../runtime/index.ts";
 import type { Session } from "../../../runtime/index.ts";

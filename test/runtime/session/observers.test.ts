@@ -9,7 +9,7 @@ import { pino } from "pino";
 import { beforeAll, expect, it } from "vitest";
 import { loggingTo, spansTo } from "../../../runtime/index.ts";
 import type { Notice } from "../../../runtime/index.ts";
-import { teamOf } from "../../agent/team.ts";
+import { teamOf } from "../../hosts/device/team.ts";
 import { leaksOf } from "../../protocols/leaks.ts";
 import { found } from "../stage.ts";
 

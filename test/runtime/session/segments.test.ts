@@ -8,7 +8,7 @@ import { recentSessions } from "../../../runtime/ledger/live.ts";
 import { faultKinds, runScenario, swarm } from "../../../runtime/simulator/index.ts";
 import type { Trial } from "../../../runtime/simulator/index.ts";
 import { Chance } from "../../../runtime/simulator/world/chance.ts";
-import { watched } from "../../agent/parties/shop.ts";
+import { watched } from "../../hosts/server/shop.ts";
 import { feed } from "../../fixtures/protocols/feed/generated/feed.protocol.ts";
 import { pulse } from "../../fixtures/protocols/feed/generated/pulse.protocol.ts";
 import { rooms } from "../../fixtures/protocols/feed/generated/rooms.protocol.ts";

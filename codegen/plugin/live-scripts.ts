@@ -1,0 +1,179 @@
+/** Keeps a project's generated scripts current. The plugin and `aura generate --watch` are built on it. */
+import { realpathSync } from "node:fs";
+import { dirname, join, relative, resolve, sep } from "node:path";
+import { existing, generateAll } from "../generate.ts";
+import type { GenerateOutcome, Generation } from "../generate.ts";
+import { sourcesIn } from "../generated.ts";
+import { withFiles } from "../problem.ts";
+import { packageFolder, projectFiles } from "../project-files.ts";
+import type { ProjectFiles } from "../project-files.ts";
+import { graphOf } from "../reach/graph.ts";
+import { generatedFolder } from "../read/source.ts";
+import { explainedFileError } from "../text-file.ts";
+import { ProtocolError } from "../../dsl/errors.ts";
+import type { SourceLocation } from "../../dsl/errors.ts";
+import { problemLines } from "../../cli/check.ts";
+import type { PluginOptions } from "./options.ts";
+import { servedRoleWarnings, servedCode } from "./served-code.ts";
+import type { ServedCode } from "./served-code.ts";
+import { SourceIndex, stampOf } from "./sources.ts";
+
+/** Why scripts were not generated. */
+export interface Failure {
+  readonly message: string;
+  /** With an absolute path. */
+  readonly place?: SourceLocation;
+}
+
+export interface Refreshed {
+  /** The files that were written or removed, relative to the root. */
+  readonly changes: readonly GenerateOutcome[];
+  /** Whether the failures or the warnings differ from the previous ones. */
+  readonly hasNews: boolean;
+}
+
+const nothing: Generation = { outcomes: [], problems: [], warnings: [], sources: [], locals: [] };
+
+export class LiveScripts {
+  readonly root: string;
+  failures: readonly Failure[] = [];
+  readonly #options: PluginOptions;
+  readonly #outputs: readonly string[];
+  readonly #index = new SourceIndex();
+  #project: ProjectFiles = { folders: [], sources: [] };
+  #generation = nothing;
+  #served: readonly ServedCode[] | undefined;
+  /** The stamps of the files that the last generation read or wrote. */
+  #stamps = new Map<string, string>();
+  #listing: string | undefined;
+
+  /** @param outputs the files and folders that the bundler writes */
+  constructor(root: string, options: PluginOptions = {}, outputs: readonly string[] = []) {
+    this.root = realpathSync(root);
+    this.#options = checked(options);
+    this.#outputs = outputs.map((path) => resolve(this.root, relative(root, resolve(root, path))));
+  }
+
+  get warnings(): readonly string[] {
+    return this.#generation.warnings;
+  }
+
+  /** The files that the scripts depend on, and the scripts. */
+  get files(): readonly string[] {
+    return [...this.#stamps.keys()];
+  }
+
+  /** The sources in which a choreography or a call of `serve` can appear. */
+  get sources(): readonly string[] {
+    return this.#project.sources;
+  }
+
+  /** The folders in which a change can matter. */
+  get folders(): readonly string[] {
+    return [...new Set([...this.#project.folders, ...this.files.map(dirname)])];
+  }
+
+  /** Generates, if anything that matters has changed since the last call. */
+  refresh(): Refreshed {
+    this.#served = undefined;
+    this.#project = projectFiles(packageFolder(this.root), this.#outputs);
+    if (!this.#project.folders.includes(this.root))
+      this.#project = projectFiles(this.root, this.#outputs);
+    const before = JSON.stringify([this.failures, this.warnings]);
+    // Taken first, so that a file that is saved while the generator runs counts as changed.
+    const stamps = new Map([...this.sources, ...this.files].map((path) => [path, stampOf(path)]));
+    let [paths, written]: (readonly string[])[] = [];
+    try {
+      paths = this.#options.files?.map((file) => resolve(this.root, file)) ?? this.#find();
+      // A new file can be the one that an import was missing.
+      const listing = [...paths, "", ...this.sources].join("\n");
+      const isSame = [...this.#stamps].every(([path, stamp]) => stamps.get(path) === stamp);
+      if (isSame && listing === this.#listing) return { changes: [], hasNews: false };
+      this.#listing = listing;
+      written = this.#generate(paths);
+    } catch (thrown) {
+      const error = explainedFileError(thrown, this.root);
+      if (!(error instanceof ProtocolError)) throw error;
+      [this.#generation, this.#listing] = [nothing, undefined];
+      this.failures = [{ message: error.message }];
+    }
+    const read = [...(paths ?? []), ...this.#dependencies()];
+    this.#stamps = new Map([
+      ...read.map((path) => [path, stamps.get(path) ?? stampOf(path)] as const),
+      ...(written ?? []).map((path) => [path, stampOf(path)] as const),
+    ]);
+    return {
+      changes: this.#generation.outcomes.filter(({ status }) => status !== "current"),
+      hasNews: before !== JSON.stringify([this.failures, this.warnings]),
+    };
+  }
+
+  /** One warning for each served role that has actions in `modules`, the files of a browser bundle. */
+  leaks(modules: Iterable<string>): readonly string[] {
+    this.#served ??= servedCode(
+      this.#generation.locals,
+      this.sources.filter((path) => this.#index.factsOf(path).mayServe),
+      this.#options.served ?? [],
+    );
+    const paths = new Set([...modules].map((id) => resolve(this.root, id.replace(/\?.*/, ""))));
+    return servedRoleWarnings(this.#served, paths, (path) => relative(this.root, path));
+  }
+
+  /** The choreographies under the root, and those elsewhere that its sources use. */
+  #find(): readonly string[] {
+    const isInside = (path: string) => path.startsWith(join(this.root, sep));
+    const factsOf = (path: string) => this.#index.factsOf(path);
+    const own = this.sources.filter(isInside).map(factsOf);
+    const used = new Set(own.flatMap(({ importsFrom }) => importsFrom));
+    const outside = [...used]
+      .filter((folder) => !isInside(join(folder, sep)) && !folder.includes("node_modules"))
+      .flatMap((folder) => projectFiles(folder).sources.filter((path) => dirname(path) === folder));
+    const declaring = [...own, ...outside.map(factsOf)].flatMap((facts) =>
+      facts.declaresChoreography ? facts.path : [],
+    );
+    return [...new Set([...declaring, ...this.#ownFolders().flatMap(sourcesIn)])].toSorted();
+  }
+
+  #ownFolders(): readonly string[] {
+    return this.#project.folders.filter((each) => join(each, sep).startsWith(join(this.root, sep)));
+  }
+
+  /** @returns the paths of the generated files */
+  #generate(files: readonly string[]): readonly string[] {
+    const [cwd, isNamed] = [this.root, this.#options.files !== undefined];
+    const named = (path: string) => relative(cwd, path);
+    const paths = existing(files.map(named), cwd);
+    const folders = [...new Set([...(isNamed ? [] : this.#ownFolders()), ...paths.map(dirname)])];
+    this.#generation = generateAll({ paths, folders, isNamed, cwd, check: false });
+    this.failures = this.#generation.problems.map((problem) => ({
+      message: problemLines(withFiles(problem, named)).join("\n"),
+      place: problem.places[0],
+    }));
+    return this.#generation.outcomes.map(({ path }) => resolve(cwd, path));
+  }
+
+  /** The modules that the choreographies import, and the files that configure how imports resolve. */
+  #dependencies(): readonly string[] {
+    const modules = this.#generation.sources
+      .flatMap((source) => graphOf(source).modules())
+      .map(({ fileName }) => resolve(fileName))
+      .filter((path) => !dirname(path).endsWith(`${sep}${generatedFolder}`));
+    const settings = [this.root, ...modules.map((path) => packageFolder(dirname(path)))].flatMap(
+      (folder) => [join(folder, "package.json"), join(folder, "tsconfig.json")],
+    );
+    return [...modules, ...settings];
+  }
+}
+
+function checked(options: PluginOptions): PluginOptions {
+  for (const name of ["files", "served"] as const) {
+    const value: unknown = options[name] ?? [];
+    if (Array.isArray(value) && value.every((each) => typeof each === "string")) continue;
+    throw new ProtocolError({
+      code: "InvalidInput",
+      what: `the plugin's option ${name} is invalid`,
+      todo: "Pass an array of strings, or leave it out",
+    });
+  }
+  return options;
+}

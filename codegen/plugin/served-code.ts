@@ -1,0 +1,146 @@
+/** The files that hold the actions of served roles, found in a project's calls of `serve`. */
+import { basename, dirname, join, resolve } from "node:path";
+import { ts } from "ts-morph";
+import type { SourceFile } from "ts-morph";
+import { openProject } from "../compile.ts";
+import { graphOf } from "../reach/graph.ts";
+import { nodesIn } from "../reach/syntax.ts";
+import type { SourceChoreography } from "../read/choreography.ts";
+import { generatedFolder, placeOfNode } from "../read/source.ts";
+import { actionsOnlyOf, sourceFileOf } from "../write/role-code.ts";
+import type { Role } from "../write/role-code.ts";
+import { roleProtocolFile, scriptFile } from "../script-names.ts";
+import { Values, isNode } from "./values.ts";
+import type { Value } from "./values.ts";
+
+export interface ServedCode {
+  readonly role: string;
+  readonly protocol: string;
+  readonly files: readonly string[];
+  readonly todo: string;
+}
+
+/** What one call of `serve` plays. */
+interface Serving {
+  readonly roles: readonly Role[];
+  readonly passed: readonly ServedCode[];
+}
+
+/**
+ * @param servers the sources that may call `serve`
+ * @param named further served roles, as `ROLE` or `PROTOCOL.ROLE`
+ */
+export function servedCode(
+  all: readonly Role[],
+  servers: readonly string[],
+  named: readonly string[],
+): readonly ServedCode[] {
+  const project = openProject();
+  const calls = servers
+    .flatMap((path) => project.addSourceFileAtPathIfExists(path) ?? [])
+    .flatMap((file) => servingsIn(file, all));
+  const served = all.filter(
+    (each) =>
+      calls.some(({ roles }) => roles.includes(each)) ||
+      named.includes(each.role) ||
+      named.includes(`${each.choreography.global.name}.${each.role}`),
+  );
+  const inline = served.map((role) => {
+    const others = all.filter((each) => each.choreography === role.choreography);
+    return inlineCode(
+      role,
+      others.filter((each) => !served.includes(each)),
+    );
+  });
+  return [...inline, ...calls.flatMap(({ passed }) => passed)];
+}
+
+function servingsIn(file: SourceFile, all: readonly Role[]): readonly Serving[] {
+  const values = new Values(graphOf(file));
+  const calls = nodesIn(file.compilerNode).filter(ts.isCallExpression);
+  return calls.flatMap(({ expression, arguments: [protocol, settings] }) => {
+    if (protocol === undefined || settings === undefined) return [];
+    if (!values.of(expression).some(isServe)) return [];
+    const option = (name: string) =>
+      values.of(settings).flatMap((each) => values.members(each, name));
+    const actions = option("actions").flatMap((each) => [each, ...values.results(each)]);
+    const actionsOf = (role: string) =>
+      values.functionsIn(actions.flatMap((each) => values.members(each, role)));
+    const names = option("role")
+      .flatMap((each) => [each, ...values.members(each)])
+      .flatMap((each) => (isNode(each) && ts.isStringLiteralLike(each) ? each.text : []));
+    const modules = values.of(protocol).flatMap(generatedModule);
+    const roles = all.filter(
+      ({ choreography, role }) =>
+        (names.length > 0 ? names.includes(role) : actionsOf(role).length > 0) &&
+        (modules.length === 0 || modules.some((path) => isModuleOf(choreography, path))),
+    );
+    // The protocol may be another package's, and its actions this one's.
+    const passed = [...new Set([...names, ...roles.map(({ role }) => role)])].map((role) => ({
+      role,
+      protocol: roles[0]?.choreography.global.name ?? protocol.getText(),
+      files: actionsOf(role).map(fileOf),
+      todo: "Move what the browser needs from that module into another one",
+    }));
+    return { roles, passed };
+  });
+}
+
+function isServe(value: Value): boolean {
+  return value.kind === "library" && value.module === "aura-choreography" && value.name === "serve";
+}
+
+function generatedModule(value: Value): string | readonly string[] {
+  return value.kind === "library" ? (value.generated ?? []) : [];
+}
+
+function isModuleOf({ file, global }: SourceChoreography, path: string): boolean {
+  const isBeside = resolve(path, "../..") === resolve(file, "..");
+  return isBeside && basename(path).startsWith(`${global.name}.`);
+}
+
+function inlineCode(served: Role, clients: readonly Role[]): ServedCode {
+  const { choreography, role } = served;
+  const values = new Values(graphOf(sourceFileOf(choreography)));
+  const functionsOf = ({ node }: { readonly node: ts.Node }) => values.functionsIn(values.of(node));
+  const shared = new Set(actionsOnlyOf(clients, []).flatMap(functionsOf));
+  const files = actionsOnlyOf([served], clients).flatMap((action) => {
+    const functions = functionsOf(action);
+    const own = functions.filter((each) => !shared.has(each));
+    if (functions.length > 0 && own.length === 0) return [];
+    return [...modulesOf(action.owner), ...[action.node, ...own].map(fileOf)];
+  });
+  const { name, roles } = choreography.global;
+  const client = roleProtocolFile(name, clients[0]?.role ?? role, Object.keys(roles));
+  const todo = `In the browser, import the protocol from ${generatedFolder}/${client}.ts, and nothing from a file with that role's code`;
+  return { role, protocol: name, files, todo };
+}
+
+/** The generated files that can hold a copy of the role's inline actions. */
+function modulesOf({ choreography: { file, global }, role }: Role): readonly string[] {
+  return [scriptFile, roleProtocolFile].map((nameOf) =>
+    join(
+      dirname(file),
+      generatedFolder,
+      `${nameOf(global.name, role, Object.keys(global.roles))}.ts`,
+    ),
+  );
+}
+
+function fileOf(node: ts.Node): string {
+  return resolve(placeOfNode(node).file);
+}
+
+/** @param modules the absolute paths of a browser bundle's modules */
+export function servedRoleWarnings(
+  served: readonly ServedCode[],
+  modules: ReadonlySet<string>,
+  named: (path: string) => string,
+): readonly string[] {
+  const warnings = served.flatMap(({ role, protocol, files, todo }) => {
+    const file = files.find((path) => modules.has(path));
+    if (file === undefined) return [];
+    return `The browser bundle gets ${named(file)}, which holds actions of '${role}', a role of ${protocol} that is served. ${todo}.`;
+  });
+  return [...new Set(warnings)];
+}

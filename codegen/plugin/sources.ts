@@ -1,0 +1,49 @@
+/** What a project's sources hold, judged by their text. A file is read again only after it has changed. */
+import { existsSync, statSync } from "node:fs";
+import { dirname, resolve } from "node:path";
+import { declaresChoreography } from "../search.ts";
+import { readText } from "../text-file.ts";
+import type { SourceLocation } from "../../dsl/errors.ts";
+
+export interface SourceFacts {
+  readonly path: string;
+  readonly stamp: string;
+  readonly declaresChoreography: boolean;
+  readonly mayServe: boolean;
+  /** The folders of the choreographies whose generated modules it imports by a relative path. */
+  readonly importsFrom: readonly string[];
+}
+
+/** Differs after a file is written, replaced or deleted. */
+export function stampOf(path: string): string {
+  if (!existsSync(path)) return "";
+  const found = statSync(path, { throwIfNoEntry: false });
+  return `${found?.ino} ${found?.mtimeMs} ${found?.ctimeMs} ${found?.size}`;
+}
+
+export class SourceIndex {
+  readonly #known = new Map<string, SourceFacts>();
+
+  factsOf(path: string): SourceFacts {
+    const [known, stamp] = [this.#known.get(path), stampOf(path)];
+    if (known?.stamp === stamp) return known;
+    const read = readText(path);
+    const text = typeof read === "string" ? read : "";
+    const isScript = /\.[cm]?[jt]sx?$/.test(path);
+    const imports = text.matchAll(/["'](\.[^"'\n]*)\/generated\/[^"'\n/]+["']/g);
+    const facts = {
+      path,
+      stamp,
+      declaresChoreography: declaresChoreography(path, text),
+      mayServe: isScript && /\bserve\b/.test(text),
+      importsFrom: [...imports].map(([, folder = ""]) => resolve(dirname(path), folder)),
+    };
+    this.#known.set(path, facts);
+    return facts;
+  }
+}
+
+export function lineAt({ file, line }: SourceLocation): string {
+  const text = readText(file);
+  return typeof text === "string" ? (text.split(/\r?\n/)[line - 1] ?? "") : "";
+}

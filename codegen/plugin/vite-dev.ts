@@ -1,0 +1,99 @@
+/** Under `vite dev`: reloads the page with new scripts, and shows refusals in Vite's overlay. */
+import { basename, dirname, resolve } from "node:path";
+import type { VitePlugin } from "unplugin";
+import { generatedFolder } from "../read/source.ts";
+import type { Failure, LiveScripts, Refreshed } from "./live-scripts.ts";
+import { lineAt } from "./sources.ts";
+import { watchScripts } from "./watch.ts";
+
+type Server = Parameters<Extract<VitePlugin["configureServer"], (...args: never) => unknown>>[0];
+
+/** The failures as one error, at the place of the first. */
+export function errorOf(failures: readonly Failure[]) {
+  const message = failures.map((failure) => failure.message).join("\n");
+  const loc = failures[0]?.place;
+  const at = loc && {
+    id: loc.file,
+    loc,
+    frame: `${loc.line} | ${lineAt(loc)}\n${" ".repeat(String(loc.line).length)} | ${"^".padStart(loc.column)}`,
+  };
+  return { message, stack: "", plugin: "aura", ...at };
+}
+
+export class DevServer {
+  readonly #server: Server;
+  readonly #scripts: LiveScripts;
+  /** Vitest runs both sides of a protocol in what Vite takes for a browser. */
+  readonly #isBrowser: boolean;
+  readonly #warned = new Set<string>();
+  #hasFailed = false;
+
+  constructor(server: Server, scripts: LiveScripts) {
+    [this.#server, this.#scripts] = [server, scripts];
+    this.#isBrowser = !server.config.plugins.some(({ name }) => name.startsWith("vitest"));
+    this.#show(scripts.refresh());
+    server.ws.on("connection", () => this.#showOverlay());
+    if (server.config.server.watch === null) return;
+    const stop = watchScripts(scripts, {
+      refreshed: (result) => this.#show(result),
+      failed: (error) => server.config.logger.error(`[aura] ${String(error)}`),
+    });
+    // On a restart the plugin's hooks serve the next server before this one closes.
+    const close = server.watcher.close.bind(server.watcher);
+    server.watcher.close = () => {
+      stop();
+      return close();
+    };
+  }
+
+  /** The failures that keep the import `id` from being current. */
+  failuresFor(id: string): readonly Failure[] {
+    return basename(dirname(id)) === generatedFolder ? this.#scripts.failures : [];
+  }
+
+  /** The browser has asked for the module `id`. */
+  loaded(id: string): void {
+    if (this.#isBrowser) this.#warn(this.#scripts.leaks([id]));
+  }
+
+  /**
+   * Generates before Vite reloads the page for `file`.
+   *
+   * @param read waits until an editor has filled the file
+   * @returns no modules to update while the overlay shows a refusal
+   */
+  async changed(file: string, read: () => unknown): Promise<[] | undefined> {
+    if (!this.#scripts.files.includes(resolve(file))) return undefined;
+    await read();
+    this.#show(this.#scripts.refresh());
+    return this.#hasFailed ? [] : undefined;
+  }
+
+  #show({ changes, hasNews }: Refreshed): void {
+    const { failures, warnings } = this.#scripts;
+    const { config, moduleGraph, ws } = this.#server;
+    if (hasNews) for (const { message } of failures) config.logger.error(`[aura] ${message}`);
+    if (hasNews) this.#warned.clear();
+    this.#warn(warnings);
+    const isFailing = failures.length > 0;
+    if (changes.length === 0 && isFailing === this.#hasFailed && !(hasNews && isFailing)) return;
+    this.#hasFailed = isFailing;
+    moduleGraph.invalidateAll();
+    if (isFailing) this.#showOverlay();
+    else if (ws.clients.size > 0) ws.send({ type: "full-reload" });
+  }
+
+  #showOverlay(): void {
+    const [{ failures }, { ws }] = [this.#scripts, this.#server];
+    // Without a client Vite would keep the error for the next one, even if it is fixed by then.
+    if (failures.length > 0 && ws.clients.size > 0)
+      ws.send({ type: "error", err: errorOf(failures) });
+  }
+
+  #warn(warnings: readonly string[]): void {
+    for (const warning of warnings) {
+      if (!this.#warned.has(warning)) this.#server.config.logger.warn(`[aura] ${warning}`);
+      this.#warned.add(warning);
+    }
+  }
+}

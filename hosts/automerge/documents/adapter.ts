@@ -1,0 +1,171 @@
+/** `documents(home)`: the network adapter through which a `Repo` syncs with the account's other devices. */
+import type {
+  AutomergeUrl,
+  DocumentId,
+  Message,
+  NetworkAdapterEvents,
+  NetworkAdapterInterface,
+  PeerId,
+} from "@automerge/automerge-repo/slim";
+import { EventEmitter } from "eventemitter3";
+import { fits } from "../../../runtime/schema.ts";
+import type { Home } from "../../device/home/home.ts";
+import type { OpenDevice } from "../../device/home/lifecycle.ts";
+import { AccountDocuments } from "./account-documents.ts";
+import { documentId } from "./part.ts";
+import { ephemeralMessage } from "./presence.ts";
+import type { RepoPeer, RepoPort } from "./repo-peer.ts";
+import { requireHome } from "./require-home.ts";
+import type { DocumentsStatus } from "./status.ts";
+import { decodeSync } from "./sync-message.ts";
+
+/** The result of {@link documents}: a network adapter for one `Repo`. */
+export interface DocumentsAdapter extends NetworkAdapterInterface {
+  /** Returns the same object until something changes, as `useSyncExternalStore` needs. */
+  readonly status: () => DocumentsStatus;
+  /** Calls the listener after `status()` has changed. Returns a function that unsubscribes. */
+  readonly subscribe: (listener: () => void) => () => void;
+  /**
+   * Resolves once the relay has every change made so far. While the relay is unreachable, it waits.
+   *
+   * @throws ProtocolError the `error` of `status()`, such as `Storage` over the quota
+   */
+  readonly flush: (options?: { readonly signal?: AbortSignal | undefined }) => Promise<void>;
+  /**
+   * Deletes a document from the account for good, with any change to it that arrives later. Each `Repo` keeps its own
+   * copy until `repo.delete`.
+   */
+  readonly remove: (url: AutomergeUrl) => void;
+}
+
+const opened = new WeakMap<OpenDevice, AccountDocuments>();
+
+/**
+ * Syncs the documents of an automerge-repo `Repo` with the account's other devices, end-to-end encrypted, also when
+ * they are never online together. Pass the result in the `Repo`'s `network`.
+ *
+ * @throws ProtocolError `InvalidState` if the device is closed, `Storage` if its copy of the documents cannot be read
+ */
+export function documents(home: Home): DocumentsAdapter {
+  const open = requireHome(home, "documents");
+  open.requireOpen();
+  const account = opened.get(open) ?? new AccountDocuments(open);
+  opened.set(open, account);
+  return new RepoAdapter(account);
+}
+
+class RepoAdapter extends EventEmitter<NetworkAdapterEvents> implements DocumentsAdapter {
+  readonly #account: AccountDocuments;
+  /** The name under which the `Repo` knows the account. */
+  readonly #name: PeerId;
+  #repo: PeerId | undefined;
+  #peer: RepoPeer | undefined;
+  /** A `Repo` connects its adapters a moment after it is made, even if it has been shut down by then. */
+  #isShutDownEarly = false;
+  #isUnreadableReported = false;
+  #leaving: Promise<void> = Promise.resolve();
+
+  constructor(account: AccountDocuments) {
+    super();
+    const { ledger, device } = account.open;
+    this.#account = account;
+    account.repos.connecting.add(this.#isConnecting);
+    this.#name = branded(`aura-${ledger.account.slice(0, 8)}-${device.id}`);
+  }
+
+  /** A `Repo` listens from its constructor on. */
+  readonly #isConnecting = (): boolean => this.listenerCount("peer-candidate") > 0;
+
+  readonly status = (): DocumentsStatus => this.#account.status;
+
+  readonly subscribe = (listener: () => void): (() => void) =>
+    this.#account.changes.watch(() => this.#account.open.reporting(listener));
+
+  readonly flush: DocumentsAdapter["flush"] = ({ signal } = {}) => this.#account.flush(signal);
+
+  readonly remove = (url: AutomergeUrl): void => {
+    const id = /^automerge:([^#]*)/.exec(url)?.[1];
+    if (fits(documentId, id)) return this.#account.remove(id);
+    throw this.#account.open.error(
+      "InvalidInput",
+      "remove takes a document's URL",
+      "Pass handle.url, which begins with automerge:",
+    );
+  };
+
+  isReady(): boolean {
+    return this.#repo !== undefined;
+  }
+
+  /** Without its peer, a `Repo` would take every document that it lacks to be unavailable. */
+  async whenReady(): Promise<void> {
+    if (!this.isReady()) await new Promise((resolve) => this.once("peer-candidate", resolve));
+  }
+
+  connect(peerId: PeerId): void {
+    if (this.#repo !== undefined && this.#repo !== peerId)
+      return this.#refuse("one adapter was passed to two Repos", "Call documents(home) for each");
+    const isFirst = this.#repo === undefined;
+    this.#repo = peerId;
+    this.#account.repos.connecting.delete(this.#isConnecting);
+    if (isFirst) this.#join(peerId);
+    else this.#leaving = this.#leaving.then(() => this.#join(peerId));
+    if (isFirst && this.#isShutDownEarly) this.disconnect();
+  }
+
+  disconnect(): void {
+    this.#isShutDownEarly = true;
+    if (this.#repo === undefined) return;
+    const leave = async (): Promise<void> => {
+      const peer = this.#peer;
+      if (peer !== undefined) await this.#account.repos.detach(peer);
+    };
+    this.#leaving = this.#leaving.then(leave).catch(this.#account.open.options.onError);
+  }
+
+  send(message: Message): void {
+    const [peer, { type, documentId: id, data }] = [this.#peer, message];
+    if (peer === undefined || !fits(documentId, id) || data === undefined) return;
+    if (type === "ephemeral") {
+      const fields = ephemeralMessage(message);
+      return fields && this.#account.broadcast(peer, id, fields);
+    }
+    if (type !== "sync" && type !== "request") return;
+    const decoded = decodeSync(data);
+    if (decoded !== undefined) return this.#account.receive(peer, id, decoded);
+    if (!this.#isUnreadableReported)
+      this.#refuse("the Repo's sync messages have an unknown format", "Use Automerge 2.2 or 3");
+    this.#isUnreadableReported = true;
+  }
+
+  #join(repo: PeerId): void {
+    if (this.#peer !== undefined) return;
+    const peerId = this.#name;
+    const send = (id: string, fields: Pick<Message, "type" | "data">): void => {
+      const route = { senderId: peerId, targetId: repo, documentId: branded(id) };
+      this.emit("message", { ...route, ...fields });
+    };
+    const port: RepoPort = {
+      sync: (id, data) => send(id, { type: "sync", data }),
+      unavailable: (id) => send(id, { type: "doc-unavailable" }),
+      broadcast: (id, message) => send(id, { ...message, type: "ephemeral" }),
+      close: () => {
+        this.#peer = undefined;
+        this.emit("peer-disconnected", { peerId });
+      },
+    };
+    this.emit("peer-candidate", { peerId, peerMetadata: { isEphemeral: true } });
+    this.#peer = this.#account.attach(port);
+  }
+
+  #refuse(what: string, todo: string): void {
+    const { open } = this.#account;
+    open.options.onError(open.error("InvalidInput", `documents are not syncing: ${what}`, todo));
+  }
+}
+
+/** The library's ids are strings that differ only in their types. */
+function branded(text: string): PeerId & DocumentId;
+function branded(text: string): string {
+  return text;
+}

@@ -1,0 +1,44 @@
+/** Runs one task after a burst of requests, or in a given epoch. */
+import type { OpenDevice } from "../../device/home/lifecycle.ts";
+
+export class Alarm {
+  readonly #open: OpenDevice;
+  readonly #task: () => void;
+  #cancelSoon: (() => void) | undefined;
+  #timer: { readonly epoch: number; readonly cancel: () => void } | undefined;
+  #isClosed = false;
+
+  constructor(open: OpenDevice, task: () => void) {
+    [this.#open, this.#task] = [open, task];
+  }
+
+  /** Without an epoch, the task runs in the next turn of the event loop, even if the application's time stands still. */
+  set(epoch?: number): void {
+    const { clock, time } = this.#open;
+    if (this.#isClosed) return;
+    if (epoch === undefined)
+      this.#cancelSoon ??= clock.at(clock.epoch(), () => {
+        this.#cancelSoon = undefined;
+        this.#open.reporting(this.#task);
+      });
+    else if (epoch < (this.#timer?.epoch ?? Infinity)) {
+      this.#timer?.cancel();
+      const ring = (): void => {
+        this.#timer = undefined;
+        this.set();
+      };
+      this.#timer = { epoch, cancel: time.at(epoch, ring) };
+    }
+  }
+
+  /** Runs the task once its caller has returned. */
+  ringNow(): void {
+    void Promise.resolve().then(() => this.#isClosed || this.#open.reporting(this.#task));
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.#cancelSoon?.();
+    this.#timer?.cancel();
+  }
+}

@@ -1,0 +1,99 @@
+/** Encrypts what a `Repo` stores. A value is the id of a key, and XChaCha20-Poly1305 output bound to its storage key. */
+import type { StorageAdapterInterface, StorageKey } from "@automerge/automerge-repo/slim";
+import type { ProtocolError } from "../../../dsl/errors.ts";
+import { concatBytes, fromHex, lengthPrefixed, toHex } from "../../../runtime/crypto/hash.ts";
+import { hkdf } from "../../../runtime/crypto/kdf.ts";
+import { refuseNewerSealed, sealAtRest } from "../../../runtime/crypto/vault.ts";
+import { partsOf } from "../../device/account/device.ts";
+import { KEY_ID_BYTES } from "../../device/account/secrets/data-keys.ts";
+import type { DataKey } from "../../device/account/secrets/data-keys.ts";
+import type { Home } from "../../device/home/home.ts";
+import type { OpenDevice } from "../../device/home/lifecycle.ts";
+import { requireHome } from "./require-home.ts";
+import { tryOpening } from "./sealed.ts";
+
+/**
+ * Wraps a storage adapter of automerge-repo, so that it stores only ciphertext. The storage keys, which hold document
+ * ids, stay readable. A value that cannot be decrypted is left as it is, counts as absent, and is reported to `onError`.
+ */
+export function encryptedStorage(
+  home: Home,
+  storage: StorageAdapterInterface,
+): StorageAdapterInterface {
+  const open = requireHome(home, "encryptedStorage");
+  if (!isAdapter(storage))
+    throw open.error(
+      "InvalidInput",
+      "encryptedStorage takes a storage adapter as its second argument",
+      "Pass an instance, such as new IndexedDBStorageAdapter()",
+    );
+  const cipher = new StorageCipher(open);
+  return {
+    load: async (key) => cipher.open(key, await storage.load(key)),
+    save: async (key, data) => storage.save(key, await cipher.seal(key, data)),
+    remove: (key) => storage.remove(key),
+    removeRange: (prefix) => storage.removeRange(prefix),
+    loadRange: async (prefix) => {
+      const chunks = await storage.loadRange(prefix);
+      const opened = await Promise.all(
+        chunks.map(async ({ key, data }) => ({ key, data: await cipher.open(key, data) })),
+      );
+      return opened.filter(({ data }) => data !== undefined);
+    },
+  };
+}
+
+/** Keeps working after the `Home` has closed, because a `Repo` saves with a delay. */
+class StorageCipher {
+  readonly #open: OpenDevice;
+  /** For a device that has no current data key: it has just joined, or was removed. */
+  readonly #own: DataKey;
+  #isReported = false;
+
+  constructor(open: OpenDevice) {
+    const { id, signing } = open.device;
+    const key = hkdf(signing.secretKey, "aura/documents/own-storage/v1", id, 32);
+    [this.#open, this.#own] = [open, { id: "0".repeat(2 * KEY_ID_BYTES), key }];
+  }
+
+  async seal(name: StorageKey, data: Uint8Array): Promise<Uint8Array> {
+    const key = (await partsOf(this.#open.account).dataKeys.current()) ?? this.#own;
+    const { random } = this.#open.device;
+    return concatBytes(
+      fromHex(key.id),
+      sealAtRest(data, subkey(key), lengthPrefixed(...name), random),
+    );
+  }
+
+  /** @throws ProtocolError `Outdated` for a value of a newer release */
+  async open(name: StorageKey, value: Uint8Array | undefined): Promise<Uint8Array | undefined> {
+    if (value === undefined) return undefined;
+    const [id, sealed] = [toHex(value.subarray(0, KEY_ID_BYTES)), value.subarray(KEY_ID_BYTES)];
+    refuseNewerSealed("a value in the Repo's storage", sealed);
+    const keys = [this.#own, ...(await partsOf(this.#open.account).dataKeys.all())];
+    const key = keys.find((one) => one.id === id);
+    const data = key && tryOpening(sealed, subkey(key), lengthPrefixed(...name));
+    // The Repo replaces its random id.
+    if (data === undefined && name[0] !== "storage-adapter-id" && !this.#isReported) {
+      this.#isReported = true;
+      this.#open.options.onError(this.#unreadable());
+    }
+    return data;
+  }
+
+  #unreadable(): ProtocolError {
+    return this.#open.error(
+      "Storage",
+      "the Repo's storage has values that this device cannot decrypt: they are unencrypted, damaged, or of another account or device",
+      "Give encryptedStorage a storage of its own. To keep unencrypted documents, first find each in a Repo that has the unwrapped storage and documents(home)",
+    );
+  }
+}
+
+function subkey({ key }: DataKey): Uint8Array {
+  return hkdf(key, "aura/documents/storage/v1", "", 32);
+}
+
+function isAdapter(storage: unknown): boolean {
+  return typeof storage === "object" && storage !== null && "loadRange" in storage;
+}

@@ -1,0 +1,160 @@
+/** The file in which a device keeps its documents: a sequence of encrypted records, each after its length. */
+import { joinBytes, lengthPrefixed, utf8ToBytes } from "../../../runtime/crypto/hash.ts";
+import { hkdf } from "../../../runtime/crypto/kdf.ts";
+import { refuseNewerSealed, sealAtRest } from "../../../runtime/crypto/vault.ts";
+import type { Device } from "../../../runtime/event/device.ts";
+import { FORMAT, refuseNewer } from "../../../runtime/format.ts";
+import {
+  fits,
+  integer,
+  list,
+  oneOf,
+  optional,
+  record,
+  table,
+  text,
+} from "../../../runtime/schema.ts";
+import type { Schema } from "../../../runtime/schema.ts";
+import { writeWhole } from "../../../runtime/platform/files.ts";
+import type { Files } from "../../../runtime/platform/files.ts";
+import { encode } from "../../../runtime/value/cbor.ts";
+import { stored } from "../../device/disk/storage.ts";
+import { documentPart, hashes } from "./part.ts";
+import type { DocumentPart } from "./part.ts";
+import { tryDecoding, tryOpening } from "./sealed.ts";
+
+/** How far the device has read the log of one data key. */
+export interface LogPosition {
+  readonly cursor: string;
+  /** The size of the log up to the cursor. */
+  readonly bytes: number;
+  /** Devices whose later messages do not count. */
+  readonly fenced: readonly string[];
+}
+
+export interface Positions {
+  /** By the id of the data key. */
+  readonly logs: Readonly<Record<string, LogPosition>>;
+  /** The key of the log that the device writes to. */
+  readonly current: string;
+}
+
+export interface JournalRecord {
+  /** Applied in this order. */
+  readonly added: readonly AddedPart[];
+  /** The heads that the current log has up to the cursor, for the documents where they have changed. */
+  readonly posted: Readonly<Record<string, readonly string[]>>;
+  readonly positions?: Positions | undefined;
+}
+
+export interface AddedPart {
+  readonly from: "repo" | "relay";
+  readonly document: DocumentPart;
+}
+
+const FILE = "documents";
+const SEALED = utf8ToBytes("AURV\x01");
+const AAD = utf8ToBytes("aura/documents/journal/v1");
+
+const logPosition = record<LogPosition>({
+  cursor: text({ max: 64 }),
+  bytes: integer({ min: 0 }),
+  fenced: list(text()),
+});
+const schema: Schema<JournalRecord & { readonly version: typeof FORMAT }> = record({
+  version: oneOf(FORMAT),
+  added: list(record<AddedPart>({ from: oneOf("repo", "relay"), document: documentPart })),
+  posted: table(hashes),
+  positions: optional(record<Positions>({ logs: table(logPosition), current: text() })),
+});
+
+export class DocumentJournal {
+  readonly path: string;
+  /** Nothing if the file is missing or may end in half a record. The next write must then replace it. */
+  size: number | undefined;
+  readonly #files: Files;
+  readonly #folder: string;
+  readonly #device: Device;
+  readonly #key: Uint8Array;
+
+  /** The key is derived from the device's identity, so a passphrase protects it, and every backup has it. */
+  constructor(files: Files, folder: string, device: Device) {
+    [this.#files, this.#folder, this.#device] = [files, folder, device];
+    this.path = `${folder}/${FILE}`;
+    this.#key = hkdf(device.signing.secretKey, "aura/documents/journal/v1", device.id, 32);
+  }
+
+  /**
+   * Leaves out what a crash has torn off the end.
+   *
+   * @throws ProtocolError `Storage` if the file cannot be read, `Outdated` if a newer release wrote it
+   */
+  read(): { readonly records: readonly JournalRecord[]; readonly isDamaged: boolean } {
+    const file = stored(`cannot read ${this.path}`, () =>
+      this.#files.list(this.#folder).includes(FILE) ? this.#files.read(this.path) : undefined,
+    );
+    if (file === undefined) return { records: [], isDamaged: false };
+    const view = new DataView(file.buffer, file.byteOffset, file.length);
+    const read: (JournalRecord | undefined)[] = [];
+    let at = 0;
+    while (at + 4 <= file.length) {
+      const end = at + 4 + view.getUint32(at);
+      const one = this.#open(file.subarray(at + 4, end));
+      read.push(one);
+      // The length itself may be damaged.
+      at = one === undefined ? nextRecord(file, at + 1) : end;
+    }
+    if (at === file.length && !read.includes(undefined)) this.size = at;
+    return {
+      records: read.flatMap((one) => one ?? []),
+      // The first record is never torn, because it is renamed into place.
+      isDamaged: read[0] === undefined || hasHole(read),
+    };
+  }
+
+  /** @throws ProtocolError `Storage` */
+  append(added: JournalRecord): void {
+    const [bytes, before = 0] = [this.#seal(added), this.size];
+    this.#write(before + bytes.length, () => {
+      this.#files.append(this.path, bytes);
+      this.#files.sync(this.path);
+    });
+  }
+
+  /** @throws ProtocolError `Storage` */
+  replace(records: readonly JournalRecord[]): void {
+    const bytes = joinBytes(records.map((one) => this.#seal(one)));
+    this.#write(bytes.length, () => writeWhole(this.#files, this.#folder, FILE, bytes));
+  }
+
+  #write(size: number, write: () => void): void {
+    this.size = undefined;
+    stored(`cannot save documents in ${this.path}`, write);
+    this.size = size;
+  }
+
+  #seal({ added, posted, positions }: JournalRecord): Uint8Array {
+    const fields = { version: FORMAT, added, posted };
+    const plain = encode(positions === undefined ? fields : { ...fields, positions });
+    return lengthPrefixed(sealAtRest(plain, this.#key, AAD, this.#device.random));
+  }
+
+  #open(sealed: Uint8Array): JournalRecord | undefined {
+    refuseNewerSealed(this.path, sealed);
+    const value = tryDecoding(tryOpening(sealed, this.#key, AAD));
+    refuseNewer(this.path, value);
+    return fits(schema, value) ? value : undefined;
+  }
+}
+
+/** Where the next length is followed by the header of sealed bytes. */
+function nextRecord(file: Uint8Array, from: number): number {
+  for (let at = from; at < file.length; at += 1)
+    if (SEALED.every((byte, offset) => file[at + 4 + offset] === byte)) return at;
+  return file.length;
+}
+
+function hasHole(records: readonly (JournalRecord | undefined)[]): boolean {
+  const first = records.indexOf(undefined);
+  return first >= 0 && records.slice(first).some((one) => one !== undefined);
+}

@@ -1,0 +1,65 @@
+/** The data keys of an open device, without waiting, and whether more are on their way. */
+import { voterIds } from "../../device/account/calls.ts";
+import { partsOf } from "../../device/account/device.ts";
+import { SECRETS_SESSION, readRecords } from "../../device/account/secret-records.ts";
+import type { DataKey } from "../../device/account/secrets/data-keys.ts";
+import type { OpenDevice } from "../../device/home/lifecycle.ts";
+
+/** Epochs after which a key that the ledger mentions is taken to be out of reach for now. */
+const KEY_WAIT = 30;
+
+export class KeyRing {
+  all: readonly DataKey[] = [];
+  /** The keys that no removed device has. */
+  currentIds: readonly string[] = [];
+  readonly close: () => void;
+  readonly #open: OpenDevice;
+  readonly #wake: (epoch?: number) => void;
+  #missing = "";
+  #isHeldElsewhere = false;
+  #missingSince = -Infinity;
+
+  /** @param wake asks for the keys to be looked at, at once or in that epoch */
+  constructor(open: OpenDevice, wake: (epoch?: number) => void) {
+    [this.#open, this.#wake] = [open, wake];
+    const load = (): void => {
+      // Not after the wait: a key must not stay current for a moment after a removal.
+      this.currentIds = partsOf(open.account).dataKeys.currentIds();
+      // The account reports a damaged key file.
+      this.#load().catch(() => undefined);
+    };
+    const stops = [open.watch(load), open.ledger.subscribe(load, { session: SECRETS_SESSION })];
+    this.close = () => stops.forEach((stop) => stop());
+    load();
+  }
+
+  /** Whether the device has every key that another device can give it. */
+  get isComplete(): boolean {
+    return !this.#isHeldElsewhere && !this.isAwaited;
+  }
+
+  /** Whether a key has been missing only for so long as one usually takes to arrive. */
+  get isAwaited(): boolean {
+    const due = this.#missingSince + KEY_WAIT;
+    if (this.#missing === "" || this.#open.time.epoch() >= due) return false;
+    this.#wake(due);
+    return true;
+  }
+
+  async #load(): Promise<void> {
+    const { account, time } = this.#open;
+    this.all = await partsOf(account).dataKeys.all();
+    const context = partsOf(account);
+    const held = new Set(this.all.map(({ id }) => id));
+    const voters = voterIds(context);
+    const elsewhere = [
+      ...readRecords(context, "NewDataKey").filter(({ isByVoter }) => isByVoter),
+      ...readRecords(context, "WrappedDataKey").filter(({ to }) => voters.includes(to)),
+    ].filter(({ id }) => !held.has(id));
+    const escrowed = readRecords(context, "EscrowedDataKey").filter(({ id }) => !held.has(id));
+    const missing = [...new Set([...elsewhere, ...escrowed].map(({ id }) => id))].join();
+    this.#isHeldElsewhere = elsewhere.length > 0;
+    if (missing !== this.#missing) [this.#missing, this.#missingSince] = [missing, time.epoch()];
+    this.#wake();
+  }
+}

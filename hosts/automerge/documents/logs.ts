@@ -1,0 +1,137 @@
+/** The logs of all data keys that a device has. It reads each into the library, and writes to that of the current key. */
+import type { ProtocolError } from "../../../dsl/errors.ts";
+import { partsOf } from "../../device/account/device.ts";
+import type { DataKey } from "../../device/account/secrets/data-keys.ts";
+import type { OpenDevice } from "../../device/home/lifecycle.ts";
+import type { Positions } from "./journal.ts";
+import { rewound } from "./library.ts";
+import type { DocumentLibrary } from "./library.ts";
+import { DocumentLog } from "./log.ts";
+
+export class DocumentLogs {
+  /** Absent between a removal and the arrival of the next key. */
+  current: DocumentLog | undefined;
+  /** Set when the device starts to find out afresh what the relay has. The uploader clears it. */
+  isSurveying = false;
+  readonly #open: OpenDevice;
+  readonly #library: DocumentLibrary;
+  readonly #wake: (epoch?: number) => void;
+  readonly #logs = new Map<string, DocumentLog>();
+  #currentId: string;
+  #isErasing = false;
+
+  constructor(open: OpenDevice, library: DocumentLibrary, wake: (epoch?: number) => void) {
+    [this.#open, this.#library, this.#wake] = [open, library, wake];
+    this.#currentId = library.positions.current;
+  }
+
+  get all(): readonly DocumentLog[] {
+    return [...this.#logs.values()];
+  }
+
+  /** The logs of earlier keys, and of one that two devices' rotations have made superfluous. */
+  get old(): readonly DocumentLog[] {
+    return this.all.filter((log) => log !== this.current);
+  }
+
+  get isCurrent(): boolean {
+    return this.current !== undefined && this.all.every(({ isCurrent }) => isCurrent);
+  }
+
+  get outdated(): ProtocolError | undefined {
+    return this.all.find(({ outdated }) => outdated !== undefined)?.outdated;
+  }
+
+  /** Whether the device has read the account's own messages, and so knows of every removal that the relay does. */
+  get knowsMembers(): boolean {
+    const { relay } = this.#open;
+    return relay?.isBehind() === false && relay.room.board.aheadOfDevice().length === 0;
+  }
+
+  /**
+   * As `knowsMembers`, but first asks the relay again unless it has just answered. A connection that looks open may have
+   * died long ago, and what is posted to it would be sent on the next one, under a key that a removed device has.
+   */
+  confirmMembers(): boolean {
+    return this.knowsMembers && partsOf(this.#open.account).backlog?.isUnread() !== true;
+  }
+
+  /** Nothing while reading could not resume at the cursors. */
+  get positions(): Positions | undefined {
+    const canResume = this.all.every((log) => log.isBetweenUploads && log.isUnderstood);
+    return canResume && !this.#isErasing && !this.all.some((log) => log.needsRereading)
+      ? this.#positions()
+      : undefined;
+  }
+
+  /** Follows new keys and a move of the relay, and applies what has arrived. */
+  update(keys: readonly DataKey[], currentIds: readonly string[]): void {
+    if (this.#isErasing) return;
+    const [id] = keys
+      .map((key) => key.id)
+      .filter((one) => currentIds.includes(one))
+      .toSorted();
+    const isNew = id !== undefined && id !== this.#currentId;
+    this.#currentId = id ?? this.#currentId;
+    for (const key of keys) this.#follow(key, isNew && key.id === id);
+    this.current = id === undefined ? undefined : this.#logs.get(id);
+    if (isNew) this.#survey();
+    if (this.knowsMembers) for (const log of this.all) this.#read(log);
+  }
+
+  close(): void {
+    for (const log of this.all) log.close();
+    this.current = undefined;
+  }
+
+  /**
+   * Deletes all that the device has read, and reads each log from its start. That is saved first: a cursor behind the
+   * deleted messages would show no gap after a crash.
+   */
+  async erase(): Promise<void> {
+    this.#isErasing = true;
+    try {
+      this.#library.forgetPosted();
+      this.#library.save(rewound(this.#positions()));
+      await Promise.all(this.all.map((log) => log.truncate(log.cursor)));
+    } finally {
+      this.#isErasing = false;
+      this.close();
+    }
+  }
+
+  #positions(): Positions {
+    const open = Object.fromEntries(this.all.map(({ key, position }) => [key.id, position]));
+    return { logs: { ...this.#library.positions.logs, ...open }, current: this.#currentId };
+  }
+
+  #follow(key: DataKey, isFromStart: boolean): void {
+    const { relay, device, ledger, time } = this.#open;
+    const [logs, before] = [relay?.client.logs?.(), this.#logs.get(key.id)];
+    if (logs === undefined || (before?.logs === logs && !before.needsRereading && !isFromStart))
+      return;
+    before?.close();
+    const last = before?.position ?? this.#library.positions.logs[key.id];
+    const isResumed = before === undefined && !isFromStart;
+    const position = isResumed ? last : last && { cursor: "", bytes: 0, fenced: last.fenced };
+    const wake = this.#wake;
+    this.#logs.set(key.id, new DocumentLog({ key, logs, device, ledger, time, position, wake }));
+    if (!isResumed && key.id === this.#currentId) this.#survey();
+  }
+
+  #read(log: DocumentLog): void {
+    const isCurrent = log.key.id === this.#currentId;
+    log.read({
+      onGap: () => isCurrent && this.#survey(),
+      onPart: (document) => {
+        this.#library.add(document, "relay");
+        if (isCurrent) this.#library.confirm(document);
+      },
+    });
+  }
+
+  #survey(): void {
+    this.isSurveying ||= this.#library.documents.size > 0 || this.#logs.size > 1;
+    this.#library.forgetPosted();
+  }
+}

@@ -1,0 +1,85 @@
+/** Why a device cannot sync documents at all. */
+import type { ProtocolError } from "../../../dsl/errors.ts";
+import { getOrMake } from "../../../runtime/get-or-make.ts";
+import type { Constitution } from "../../../runtime/index.ts";
+import { lossesIn } from "../../../runtime/membership/loss.ts";
+import { partsOf } from "../../device/account/device.ts";
+import { devicesAhead } from "../../device/home/left-behind.ts";
+import type { OpenDevice } from "../../device/home/lifecycle.ts";
+import type { DocumentLogs } from "./logs.ts";
+
+const OBSTACLES = {
+  removed: [
+    "this device was removed from the account",
+    "Its copies stay readable. To sync again, join the account as a new device",
+  ],
+  leftBehind: [
+    "the account has continued from a change of members that this device cannot verify, such as a manual override",
+    "If this device is still a member and the owner confirms the change, adopt the roster of a current member",
+  ],
+  guardian: ["a guardian has no keys for them", "Use documents on the account's devices"],
+  noRelay: ["this account has no relay", "Pass `relay` to Home.open to give it one"],
+  noLogs: [
+    "they need a relay of version 0.2 or later, not an Automerge sync server or a `relayAdapter`",
+    "Start one with `aura relay`, and call moveRelay",
+  ],
+} as const;
+
+type Kind = keyof typeof OBSTACLES;
+
+export class Obstacles {
+  readonly #open: OpenDevice;
+  readonly #logs: DocumentLogs;
+  /** One error for each kind, so that it is reported once. */
+  readonly #errors = new Map<Kind, ProtocolError>();
+  #isRemoved: boolean;
+
+  constructor(open: OpenDevice, logs: DocumentLogs) {
+    [this.#open, this.#logs, this.#isRemoved] = [open, logs, isRemoved(open)];
+    open.watch(() => void (this.#isRemoved = isRemoved(open)));
+  }
+
+  get mayRead(): boolean {
+    return this.#kind() === undefined;
+  }
+
+  get error(): ProtocolError | undefined {
+    const kind = this.#kind() ?? this.#suspected();
+    if (kind === undefined) return undefined;
+    const [why, todo] = OBSTACLES[kind];
+    return getOrMake(this.#errors, kind, () =>
+      this.#open.error("InvalidState", `documents are not syncing: ${why}`, todo),
+    );
+  }
+
+  /** The device reads on, because the proof may yet arrive. */
+  #suspected(): Kind | undefined {
+    if (devicesAhead(this.#open).length > 0) return "leftBehind";
+    return this.#logs.current?.shutsOutDevice === true ? "removed" : undefined;
+  }
+
+  #kind(): Kind | undefined {
+    const { ledger, device, relay } = this.#open;
+    if (this.#isRemoved) return "removed";
+    if (ledger.state.member(device.id)?.kind === "guardian") return "guardian";
+    if (relay === undefined) return "noRelay";
+    return relay.client.logs?.() === undefined ? "noLogs" : undefined;
+  }
+}
+
+/** A device does not adopt a loss or a recovery that removes it. */
+function isRemoved({ ledger, device, account }: OpenDevice): boolean {
+  const { recoveries } = partsOf(account);
+  const isFormer = ({ former }: Constitution): boolean => former.some(({ id }) => id === device.id);
+  return (
+    isFormer(ledger.state.constitution) ||
+    lossesIn(ledger).some(
+      ({ outcome }) => outcome !== undefined && isFormer(outcome.constitution),
+    ) ||
+    recoveries.sessions
+      .all()
+      .some(
+        (one) => recoveries.request(one).remove.includes(device.id) && recoveries.isCommitted(one),
+      )
+  );
+}

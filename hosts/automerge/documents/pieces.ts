@@ -1,0 +1,125 @@
+/** The messages in a log of documents. A batch is cut into pieces, and each is compressed, signed and encrypted. */
+import { deflateSync, inflateSync } from "fflate";
+import { concatBytes, labelled, toHex, utf8ToBytes } from "../../../runtime/crypto/hash.ts";
+import { hkdf } from "../../../runtime/crypto/kdf.ts";
+import { signatures } from "../../../runtime/crypto/signature.ts";
+import { sealAtRest } from "../../../runtime/crypto/vault.ts";
+import type { Device } from "../../../runtime/event/device.ts";
+import { FORMAT, versionOf } from "../../../runtime/format.ts";
+import { bytes, deviceId, fits, integer, oneOf, record, text } from "../../../runtime/schema.ts";
+import { encode } from "../../../runtime/value/cbor.ts";
+import type { DataKey } from "../../device/account/secrets/data-keys.ts";
+import { documentChannel } from "../../device/home/document-fences.ts";
+import { tryDecoding, tryOpening } from "./sealed.ts";
+
+/** Small enough that the account's own messages do not wait long behind one. */
+export const PIECE_BYTES: number = 256 * 1024;
+const SIGNATURE_BYTES = 64;
+/** A piece is compressed if this much of it shrinks by a tenth. */
+const SAMPLE_BYTES = 4096;
+
+/** The field names of a batch as CBOR, which would be a tenth of a small edit's message. It is part of the format. */
+const dictionary = utf8ToBytes("epartsbidxdpartdbasex@ddataXeheadsx@gchangesgisWhole");
+
+export interface Piece {
+  readonly version: typeof FORMAT;
+  readonly author: string;
+  /** Names the batch. */
+  readonly upload: string;
+  readonly index: number;
+  readonly count: number;
+  /** The length before compression. The data is compressed if it is shorter. */
+  readonly length: number;
+  readonly data: Uint8Array;
+}
+
+export interface SealedPiece {
+  readonly message: Uint8Array;
+  readonly piece: Piece;
+}
+
+export type OpenedPiece =
+  | {
+      readonly kind: "piece";
+      readonly piece: Piece;
+      readonly isSignedBy: (key: Uint8Array) => boolean;
+    }
+  | { readonly kind: "newer"; readonly version: number }
+  | { readonly kind: "junk" };
+
+const schema = record<Piece>({
+  version: oneOf(FORMAT),
+  author: deviceId,
+  upload: text({ max: 32 }),
+  index: integer({ min: 0 }),
+  count: integer({ min: 1 }),
+  length: integer({ min: 0, max: PIECE_BYTES }),
+  data: bytes({ max: PIECE_BYTES }),
+});
+
+export class PieceCodec {
+  readonly channel: string;
+  readonly #device: Device;
+  readonly #key: Uint8Array;
+  readonly #aad: Uint8Array;
+
+  constructor(key: DataKey, device: Device) {
+    this.channel = documentChannel(key);
+    this.#device = device;
+    this.#key = hkdf(key.key, "aura/documents/messages/v1", "", 32);
+    this.#aad = utf8ToBytes(this.channel);
+  }
+
+  newUpload(): string {
+    return toHex(this.#device.random(4));
+  }
+
+  /** Each message comes with its piece, uncompressed. */
+  *seal(upload: string, batch: Uint8Array): Generator<SealedPiece> {
+    const { id: author, signing, random } = this.#device;
+    const count = Math.ceil(batch.length / PIECE_BYTES);
+    for (let index = 0; index < count; index += 1) {
+      const plain = batch.subarray(index * PIECE_BYTES, (index + 1) * PIECE_BYTES);
+      const { length } = plain;
+      const piece: Piece = { version: FORMAT, author, upload, index, count, length, data: plain };
+      const body = encode({ ...piece, data: compressed(plain) });
+      const signature = signatures.sign(signing.secretKey, this.#signed(body));
+      const message = sealAtRest(concatBytes(signature, body), this.#key, this.#aad, random);
+      yield { message, piece };
+    }
+  }
+
+  open(message: Uint8Array): OpenedPiece {
+    const plain = tryOpening(message, this.#key, this.#aad) ?? new Uint8Array();
+    const [signature, body] = [plain.subarray(0, SIGNATURE_BYTES), plain.subarray(SIGNATURE_BYTES)];
+    const value = tryDecoding(body);
+    if (versionOf(value) > FORMAT) return { kind: "newer", version: versionOf(value) };
+    if (!fits(schema, value)) return { kind: "junk" };
+    const isSignedBy = (key: Uint8Array): boolean =>
+      signatures.verify(key, this.#signed(body), signature);
+    return { kind: "piece", piece: value, isSignedBy };
+  }
+
+  #signed(body: Uint8Array): Uint8Array {
+    return labelled("aura/documents/piece/v1", this.channel, body);
+  }
+}
+
+/** Returns nothing for data that does not inflate. */
+export function contentOf({ length, data }: Piece): Uint8Array | undefined {
+  try {
+    return data.length < length
+      ? inflateSync(data, { out: new Uint8Array(length), dictionary })
+      : data;
+  } catch {
+    return undefined;
+  }
+}
+
+function compressed(plain: Uint8Array): Uint8Array {
+  const sample = plain.subarray(-SAMPLE_BYTES);
+  if (plain.length > 4 * SAMPLE_BYTES && deflateSync(sample).length > 0.9 * sample.length)
+    return plain;
+  const deflated = deflateSync(plain, { dictionary });
+  return deflated.length < plain.length ? deflated : plain;
+}

@@ -1,0 +1,69 @@
+/** Carries the messages of `handle.broadcast` to the devices that are online. The relay stores none. */
+import { utf8ToBytes } from "../../../runtime/crypto/hash.ts";
+import { hkdf } from "../../../runtime/crypto/kdf.ts";
+import { sealAtRest } from "../../../runtime/crypto/vault.ts";
+import type { RandomBytes } from "../../../dsl/action.ts";
+import { bytes, fits, integer, record, text } from "../../../runtime/schema.ts";
+import { encode } from "../../../runtime/value/cbor.ts";
+import { documentChannel } from "../../device/home/document-fences.ts";
+import type { RelayTopic } from "../../wire/relay-client.ts";
+import type { DocumentLog } from "./log.ts";
+import { documentId } from "./part.ts";
+import { PIECE_BYTES } from "./pieces.ts";
+import type { EphemeralMessage } from "./repo-peer.ts";
+import { tryDecoding, tryOpening } from "./sealed.ts";
+
+const AAD = utf8ToBytes("aura/documents/presence/v1");
+
+const fields = record<EphemeralMessage>({
+  senderId: text(),
+  sessionId: text(),
+  count: integer(),
+  data: bytes(),
+});
+const schema = record<{ id: string; message: EphemeralMessage }>({
+  id: documentId,
+  message: fields,
+});
+
+/** The fields that other devices need of a `Repo`'s message. */
+export function ephemeralMessage(
+  message: Partial<Record<keyof EphemeralMessage, unknown>>,
+): EphemeralMessage | undefined {
+  const { senderId, sessionId, count, data } = message;
+  const picked = { senderId, sessionId, count, data };
+  return fits(fields, picked) ? picked : undefined;
+}
+
+export class Presence {
+  readonly log: DocumentLog;
+  readonly #random: RandomBytes;
+  readonly #key: Uint8Array;
+  readonly #topic: RelayTopic;
+
+  constructor(
+    log: DocumentLog,
+    random: RandomBytes,
+    deliver: (id: string, message: EphemeralMessage) => void,
+  ) {
+    [this.log, this.#random] = [log, random];
+    this.#key = hkdf(log.key.key, "aura/documents/presence/v1", "", 32);
+    this.#topic = log.logs.topic(`${documentChannel(log.key)}-presence`, {
+      onConnect: () => undefined,
+      onMessage: (sealed) => {
+        const value = tryDecoding(tryOpening(sealed, this.#key, AAD));
+        if (fits(schema, value)) deliver(value.id, value.message);
+      },
+    });
+  }
+
+  /** Drops a message that is too long, as ephemeral messages may be. */
+  publish(id: string, message: EphemeralMessage): void {
+    if (message.data.length > PIECE_BYTES) return;
+    this.#topic.publish(sealAtRest(encode({ id, message }), this.#key, AAD, this.#random));
+  }
+
+  close(): void {
+    this.#topic.close();
+  }
+}

@@ -1,0 +1,129 @@
+/** The `Repo`s that use a device's documents: when each is sent a document, and how their last changes are collected. */
+import { Notifier } from "../../../runtime/time/notifier.ts";
+import { waitUntil } from "../../../runtime/time/wait-until.ts";
+import type { OpenDevice } from "../../device/home/lifecycle.ts";
+import type { DocumentLibrary } from "./library.ts";
+import { RepoPeer } from "./repo-peer.ts";
+import type { EphemeralMessage, RepoPort } from "./repo-peer.ts";
+
+/**
+ * Epochs that `find` waits for the relay: if the device has a copy, if it is offline without one, and if a part of the
+ * document has arrived. A `Repo` gives up after a minute.
+ */
+const PATIENCE = { copy: 2, offline: 5, part: 45 };
+/** The following are in milliseconds. A `Repo` loads its storage's id before it connects. */
+const CONNECT_WAIT_MS = 3000;
+/** A `Repo` asks its `sharePolicy` before it offers a new document, and sends a change within 100 ms. */
+const [POLICY_WAIT_MS, CHANGE_WAIT_MS] = [50, 120];
+/** With more documents open, waiting for the changes costs less than asking for them. */
+const MAX_POLLED = 32;
+
+export class Repos {
+  /** Each says whether a `Repo` has an adapter that it has not connected yet. */
+  readonly connecting: Set<() => boolean> = new Set();
+  readonly #open: OpenDevice;
+  readonly #library: DocumentLibrary;
+  readonly #peers = new Set<RepoPeer>();
+  readonly #arrivals = new Notifier();
+  /** The documents that the device had before it began to read. */
+  readonly #copies: ReadonlySet<string>;
+  #wasCurrent = false;
+
+  constructor(open: OpenDevice, library: DocumentLibrary) {
+    [this.#open, this.#library] = [open, library];
+    this.#copies = new Set([...library.documents.keys()].filter((id) => this.#isHeld(id)));
+  }
+
+  get areConnected(): boolean {
+    return ![...this.connecting].some((isPending) => isPending());
+  }
+
+  has(peer: RepoPeer): boolean {
+    return this.#peers.has(peer);
+  }
+
+  attach(port: RepoPort): RepoPeer {
+    const peer = new RepoPeer(this.#library, port);
+    this.#peers.add(peer);
+    this.#arrivals.notify();
+    return peer;
+  }
+
+  /** Takes the `Repo`'s last changes first. */
+  async detach(peer: RepoPeer): Promise<void> {
+    await this.#collectFrom([peer]);
+    if (this.#peers.delete(peer)) peer.port.close();
+  }
+
+  /**
+   * Resolves when the changes that the `Repo`s have made so far are in the library.
+   *
+   * @param signal ends the wait for a `Repo` that has not connected. Without one, the wait is brief.
+   */
+  async collect(signal?: AbortSignal): Promise<void> {
+    const epoch = signal === undefined ? this.#after(CONNECT_WAIT_MS) : Infinity;
+    const deadline = { time: this.#open.clock, epoch };
+    await waitUntil(() => this.areConnected, { watch: this.#arrivals.watch, deadline, signal });
+    await this.#collectFrom([...this.#peers]);
+  }
+
+  /** A document that no `Repo` has open is sent to one only if it needs a snapshot, or `isNeeded`. */
+  update(id: string, isNeeded: boolean = false): void {
+    const peers = [...this.#peers].filter((peer) => peer.hasOpened(id));
+    const mustOpen = isNeeded || this.#library.documents.get(id)?.needsSnapshot === true;
+    for (const peer of peers.length === 0 && mustOpen ? this.#peers : peers) peer.update(id);
+  }
+
+  /**
+   * Answers the requests that need wait no longer.
+   *
+   * @param isFinal nothing more is on its way
+   * @returns the epoch in which to look at the others again
+   */
+  answer(isFinal: boolean): number {
+    const { time, relay } = this.#open;
+    const now = time.epoch();
+    let next = Infinity;
+    this.#wasCurrent ||= isFinal;
+    for (const peer of this.#peers)
+      for (const [id, since] of peer.requests()) {
+        if (isFinal || now >= since + this.#patience(id, relay?.isConnected() === true))
+          peer.answer(id);
+        else next = now + 1;
+      }
+    return next;
+  }
+
+  broadcast(id: string, message: EphemeralMessage, except?: RepoPeer): void {
+    for (const peer of this.#peers)
+      if (peer !== except && peer.hasOpened(id)) peer.port.broadcast(id, message);
+  }
+
+  close(): void {
+    for (const { port } of this.#peers) port.close();
+    this.#peers.clear();
+  }
+
+  #patience(id: string, isConnected: boolean): number {
+    const isHeld = this.#isHeld(id);
+    if (isHeld && (this.#wasCurrent || this.#copies.has(id))) return PATIENCE.copy;
+    if (!isConnected) return PATIENCE.offline;
+    return isHeld ? PATIENCE.part : Infinity;
+  }
+
+  #isHeld(id: string): boolean {
+    return (this.#library.documents.get(id)?.parts.length ?? 0) > 0;
+  }
+
+  async #collectFrom(peers: readonly RepoPeer[]): Promise<void> {
+    const few = peers.filter(({ documentCount }) => documentCount <= MAX_POLLED);
+    for (const peer of few) peer.poll();
+    const end = this.#after(few.length < peers.length ? CHANGE_WAIT_MS : POLICY_WAIT_MS);
+    await new Promise<void>((resolve) => this.#open.clock.at(end, resolve, "deadline"));
+  }
+
+  #after(ms: number): number {
+    const { clock } = this.#open;
+    return clock.epoch() + Math.floor(ms / (clock.epochMs ?? 1000));
+  }
+}

@@ -1,0 +1,16 @@
+/** Reaches the parts of a `Home` that the package does not export. */
+import { ProtocolError } from "../../../dsl/errors.ts";
+import type { Home } from "../../device/home/home.ts";
+import { openDevices } from "../../device/home/lifecycle.ts";
+import type { OpenDevice } from "../../device/home/lifecycle.ts";
+
+/** @throws ProtocolError `InvalidInput` for anything but a `Home` of this copy of the package */
+export function requireHome(home: Home, caller: string): OpenDevice {
+  const open = openDevices.get(home);
+  if (open !== undefined) return open;
+  throw new ProtocolError({
+    code: "InvalidInput",
+    what: `${caller} takes an open Home as its first argument`,
+    todo: "Pass the result of `await Home.open(options)`",
+  });
+}

@@ -1,0 +1,220 @@
+/** Posts what the relay lacks, and deletes there what is superseded. */
+import { ProtocolError } from "../../../dsl/errors.ts";
+import { batches } from "../../../runtime/ledger/sync/batches.ts";
+import { onlineMembers } from "../../device/account/context.ts";
+import { partsOf } from "../../device/account/device.ts";
+import type { OpenDevice } from "../../device/home/lifecycle.ts";
+import type { DocumentLibrary } from "./library.ts";
+import type { DocumentLog } from "./log.ts";
+import type { DocumentLogs } from "./logs.ts";
+import { sizeOf } from "./part.ts";
+import type { DocumentPart } from "./part.ts";
+import { PIECE_BYTES } from "./pieces.ts";
+
+/** A log may be this much more than twice the size of the documents. */
+const SLACK_BYTES = 32 * 1024;
+/** The following are in epochs. */
+const MAX_RETRY = 30;
+/** After a survey, each online device waits this much longer than the one before it, which may post the same. */
+const NEXT_AFTER = 2;
+const MAX_HOLD = 60;
+
+export interface UploaderOptions {
+  readonly open: OpenDevice;
+  readonly library: DocumentLibrary;
+  readonly logs: DocumentLogs;
+  /** Asks for `update` to be called, at once or in that epoch. */
+  readonly wake: (epoch?: number) => void;
+  /** Has the `Repo` relate this device's parts of a document to the relay's. */
+  readonly reconcile: (id: string) => void;
+}
+
+export class Uploader {
+  /** Set from a refusal until the relay has everything. */
+  error: ProtocolError | undefined;
+  refusals = 0;
+  isBusy = false;
+  /** Counts tasks. */
+  finished = 0;
+  readonly #options: UploaderOptions;
+  #notBefore = -Infinity;
+  #failures = 0;
+  #hold: { readonly end: number; pieces: number } | undefined;
+  /** Until the relay has everything, another eviction gains nothing unless the documents have shrunk. */
+  #sizeAtEviction = Infinity;
+  #isOwnGap = false;
+  /** The size of the log after a rewrite that failed. The next one waits until the log has grown. */
+  #failedRewriteAt = -Infinity;
+
+  constructor(options: UploaderOptions) {
+    this.#options = options;
+  }
+
+  /** Ends the pause after a failure. */
+  retry(): void {
+    if (this.#failures > 0) this.#notBefore = -Infinity;
+  }
+
+  update(): void {
+    const { open, library, logs, wake } = this.#options;
+    const log = logs.current;
+    if (this.error !== undefined && library.unsent().length === 0) this.error = undefined;
+    if (this.isBusy || log === undefined || !this.#mayPost(log)) return;
+    this.#holdBack(log);
+    if (open.time.epoch() < this.#notBefore) return wake(this.#notBefore);
+    const task = this.#nextTask(log);
+    if (task === undefined || !logs.confirmMembers()) return;
+    this.isBusy = true;
+    void this.#run(task).finally(() => {
+      [this.isBusy, this.finished] = [false, this.finished + 1];
+      wake();
+    });
+  }
+
+  #mayPost(log: DocumentLog): boolean {
+    const { open, logs } = this.#options;
+    const isReady = logs.current === log && logs.isCurrent && logs.knowsMembers;
+    return isReady && !log.shutsOutDevice && open.catchUp === undefined;
+  }
+
+  /** After a survey, leaves time for the `Repo` to show what the relay has after all, and for others to post it. */
+  #holdBack(log: DocumentLog): void {
+    const { open, library, logs, reconcile } = this.#options;
+    const now = open.time.epoch();
+    const unsent = library.unsent();
+    if (logs.isSurveying && unsent.length > 0 && !this.#isOwnGap) {
+      const { voters } = open.ledger.state.constitution;
+      const online = onlineMembers(partsOf(open.account));
+      const rank = voters.filter(({ id }) => id < open.device.id && online.includes(id)).length;
+      this.#hold = { end: now + MAX_HOLD, pieces: log.foreignPieces };
+      this.#notBefore = now + 1 + NEXT_AFTER * rank;
+      for (const id of unsent)
+        if (library.documents.get(id)?.postedHeads.length !== 0) reconcile(id);
+    }
+    if (logs.isSurveying) [logs.isSurveying, this.#isOwnGap] = [false, false];
+    const hold = this.#hold;
+    if (hold === undefined || now < this.#notBefore) return;
+    const isOtherPosting = !log.isBetweenUploads && log.foreignPieces > hold.pieces;
+    hold.pieces = log.foreignPieces;
+    if (isOtherPosting && now < hold.end) this.#notBefore = now + NEXT_AFTER;
+    else this.#hold = undefined;
+  }
+
+  /** A task returns whether it has achieved its aim. */
+  #nextTask(log: DocumentLog): (() => Promise<boolean>) | undefined {
+    const { open, library, logs } = this.#options;
+    // Only a device that has made the log grow rewrites it, so that its readers do not all do so at once.
+    if (library.unsent().length > 0)
+      return async () => (await this.#postUnsent(log)) && this.#rewriteIfBloated(log);
+    if (open.isClosed) return undefined;
+    const old = logs.old.find(({ bytes, isUnderstood }) => bytes > 0 && isUnderstood);
+    return old !== undefined && this.#isKeyEscrowed() ? () => this.#retire(old, log) : undefined;
+  }
+
+  async #run(task: () => Promise<boolean>): Promise<void> {
+    const { open } = this.#options;
+    try {
+      if (await task()) return void (this.#failures = 0);
+    } catch (error) {
+      const code = error instanceof ProtocolError ? error.code : undefined;
+      if (error instanceof ProtocolError && code === "Storage") {
+        if (await this.#evict().catch(() => false)) return;
+        if (this.#options.library.unsent().length > 0) this.error ??= overQuota(open, error);
+        this.refusals += 1;
+      } else if (code !== "Aborted") open.options.onError(error);
+    }
+    this.#notBefore = open.time.epoch() + Math.min(2 ** this.#failures, MAX_RETRY);
+    this.#failures += 1;
+  }
+
+  /** Posts one batch, of the smallest documents, so that a large one holds up no other. */
+  async #postUnsent(log: DocumentLog): Promise<boolean> {
+    const { documents } = this.#options.library;
+    const unsent = [...documents]
+      .filter(([, { hasUnsent }]) => hasUnsent)
+      .toSorted(([, a], [, b]) => a.unsentSize - b.unsentSize);
+    const [first = []] = batches(unsent, Infinity, PIECE_BYTES, ([, one]) => one.unsentSize);
+    const parts = first.map(([id, history]) => ({ id, part: history.unsent() }));
+    if (!(await log.post({ parts }))) return false;
+    if (first.length === unsent.length) this.#sizeAtEviction = Infinity;
+    return true;
+  }
+
+  /** The relay deletes only from the start of a log, so all documents are posted again first. */
+  async #rewriteIfBloated(log: DocumentLog): Promise<boolean> {
+    const { open, library } = this.#options;
+    const [{ cursor, bytes }, { size }] = [log, library];
+    const isBloated = bytes > 2 * size + SLACK_BYTES;
+    // A rewrite that is cut short only adds to the log.
+    const hasTime = !open.isClosed || size <= PIECE_BYTES;
+    const mayCut = log.isUnderstood && log.isBetweenUploads && this.#mayPost(log);
+    if (!isBloated || !hasTime || !mayCut || bytes < this.#failedRewriteAt + SLACK_BYTES)
+      return true;
+    const wholes = [...library.documents]
+      .filter(([, { parts }]) => parts.length > 0)
+      .map(([id, history]) => ({ id, part: history.whole() }));
+    const posting = this.#postAll(log, [...wholes, ...this.#detached()]);
+    if (!(await posting.finally(() => (this.#failedRewriteAt = log.bytes)))) return false;
+    this.#failedRewriteAt = -Infinity;
+    await log.truncate(cursor);
+    return log.post({ parts: [], remaining: Math.max(0, log.bytes - bytes) });
+  }
+
+  async #retire(old: DocumentLog, log: DocumentLog): Promise<boolean> {
+    const { cursor, bytes } = old;
+    if (!(await this.#postAll(log, this.#detached()))) return false;
+    await old.truncate(cursor);
+    old.bytes = Math.max(0, old.bytes - bytes);
+    return true;
+  }
+
+  /**
+   * Over the quota, there is no room to post a replacement first. The logs are deleted all the same if all documents are
+   * sure to fit in their place, and either one message restores what they held or the application has removed documents.
+   */
+  async #evict(): Promise<boolean> {
+    const { open, library, logs } = this.#options;
+    const [log, { size }] = [logs.current, library];
+    const isSafe = logs.all.every(({ isUnderstood }) => isUnderstood) && this.#isKeyEscrowed();
+    if (log === undefined || !this.#mayPost(log) || !isSafe || open.isClosed) return false;
+    const total = logs.all.reduce((sum, { bytes }) => sum + bytes, 0);
+    const isBrief = total === log.bytes && library.postedSize <= PIECE_BYTES;
+    const isAsked = [...library.documents.values()].some(({ isRemoved }) => isRemoved);
+    const gains = Math.min(total, this.#sizeAtEviction) >= size + SLACK_BYTES;
+    if (!gains || !(isBrief || isAsked)) return false;
+    [this.#sizeAtEviction, this.#isOwnGap] = [size, true];
+    await logs.erase();
+    return true;
+  }
+
+  /** A recovery must find the current key before the log of an old one goes. */
+  #isKeyEscrowed(): boolean {
+    const { open, logs } = this.#options;
+    const isNeeded = logs.old.some(({ bytes }) => bytes > 0);
+    return !isNeeded || open.relay?.room.storedSets.isComplete === true;
+  }
+
+  #detached(): readonly DocumentPart[] {
+    return [...this.#options.library.documents].flatMap(([id, { detached }]) =>
+      detached.map((part) => ({ id, part })),
+    );
+  }
+
+  async #postAll(log: DocumentLog, all: readonly DocumentPart[]): Promise<boolean> {
+    const { interruptions } = log;
+    for (const parts of batches(all, Infinity, PIECE_BYTES, ({ part }) => sizeOf([part])))
+      if (!(await log.post({ parts }))) return false;
+    return log.interruptions === interruptions;
+  }
+}
+
+function overQuota(open: OpenDevice, cause: ProtocolError): ProtocolError {
+  return new ProtocolError({
+    code: "Storage",
+    reason: "LimitExceeded",
+    what: "documents are not syncing: the account is over its quota at the relay",
+    todo: "Ask the relay's operator to raise the quota, or remove documents. This device keeps the changes and sends them when there is room",
+    where: { device: open.device.id },
+    cause,
+  });
+}

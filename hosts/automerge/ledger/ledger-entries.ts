@@ -1,0 +1,132 @@
+/** A ledger as a set of entries: its events, and the list of each closed session's events. */
+
+import { ProtocolError } from "../../../dsl/errors.ts";
+import { CLOSED, type Entry, valueAt } from "../../../runtime/ledger/automerge/entries.ts";
+import { sha256Hex } from "../../../runtime/crypto/hash.ts";
+import type { SignedEvent } from "../../../runtime/event/envelope.ts";
+import { FORMAT_SESSION } from "../../../runtime/format.ts";
+import type { Ledger } from "../../../runtime/ledger/ledger.ts";
+import { MemoryLedger } from "../../../runtime/ledger/memory.ts";
+import type { ClosedSession } from "../../../runtime/ledger/snapshot.ts";
+import {
+  MAX_CLOSED_EVENTS,
+  encodeFrame,
+  packHashes,
+  readFrame,
+  unpackLeaves,
+} from "../../../runtime/ledger/sync/sync-frames.ts";
+
+export function checkLedger(ledger: Ledger): void {
+  const has = (method: string): boolean => typeof valueAt(ledger, method) === "function";
+  if (["append", "get", "events", "subscribe"].every(has)) return;
+  let todo = "Pass a Ledger, such as openLedger(folder, options).ledger";
+  if (valueAt(ledger, "ledger") !== undefined) todo = "Pass this object's `ledger` property";
+  if (has("isReadOnly")) todo = "Swap the arguments: replicateWith(ledger, handle)";
+  if (has("then")) todo = "Await the promise, and pass the ledger first and the handle second";
+  const what = "replicateWith takes a Ledger as its first argument";
+  throw new ProtocolError({ code: "InvalidInput", what, todo });
+}
+
+export class LedgerEntries {
+  readonly #ledger: Ledger;
+  /** The same ledger, unless it is an application's own implementation. */
+  readonly #memory: MemoryLedger | undefined;
+  /** The session of each list that was handed out, by key. */
+  readonly #lists = new Map<string, string>();
+  /** The root of each of those sessions at the time. */
+  readonly #listed = new Map<string, Uint8Array>();
+
+  constructor(ledger: Ledger) {
+    this.#ledger = ledger;
+    this.#memory = ledger instanceof MemoryLedger ? ledger : undefined;
+  }
+
+  /** False for an event that waits, was compacted or has expired, too. */
+  lacks(key: string): boolean {
+    if (key.startsWith(CLOSED)) return !this.#lists.has(key);
+    // Every event names the account, whose id looks like a key.
+    if (key === this.#ledger.account) return false;
+    return this.#ledger.lacks?.(key) ?? this.#ledger.get(key) === undefined;
+  }
+
+  /** Only entries that count and are stored. */
+  find(key: string): Entry | undefined {
+    const session = this.#lists.get(key);
+    if (session !== undefined) return this.#listOf(session);
+    const event = this.#memory === undefined ? this.#ledger.get(key) : this.#memory.find(key);
+    return event && { key, bytes: event.bytes };
+  }
+
+  /** Session by session, so that each part of an archive is read once. */
+  keys(): ReadonlySet<string> {
+    const sessions = this.#sessions();
+    const events = sessions.flatMap((session) => this.#ledger.events({ session }));
+    // These include events that came too late for their session: they tell what their author wrote before.
+    const shared = this.#memory?.shared().below("") ?? [];
+    this.newLists(sessions);
+    return new Set([...events.map(({ hash }) => hash), ...shared, ...this.#lists.keys()]);
+  }
+
+  /** Calls back with events once they are stored. Returns how to stop. */
+  onEvents(listener: (events: readonly SignedEvent[]) => void): () => void {
+    return (
+      this.#memory?.connect({ send: listener }) ??
+      this.#ledger.subscribe((event) => listener([event]))
+    );
+  }
+
+  /** Whether entries that the ledger refused before this event may count after it. */
+  mayAdmitOthers({ type, author }: SignedEvent): boolean {
+    const isFormer = this.#ledger.state.member(author) === undefined;
+    return isFormer || type === "AdoptConstitution" || type === "CommitSnapshot";
+  }
+
+  /** Keys of the lists of these sessions that were not handed out before. */
+  newLists(sessions: Iterable<string> = this.#sessions()): readonly string[] {
+    return [...sessions].flatMap((session) => {
+      const root = this.#ledger.state.closedRoot(session);
+      if (root === undefined || this.#listed.get(session) === root) return [];
+      const list = this.#listOf(session);
+      if (list === undefined) return [];
+      this.#listed.set(session, root);
+      this.#lists.set(list.key, session);
+      return [list.key];
+    });
+  }
+
+  /**
+   * @returns the sessions whose lists the ledger has accepted
+   * @throws ProtocolError `Storage` if the ledger cannot store the events
+   */
+  take(entries: readonly Entry[]): readonly string[] {
+    const events = entries.flatMap(({ key, bytes }) => (key.startsWith(CLOSED) ? [] : [bytes]));
+    if (this.#memory !== undefined) this.#memory.receive(events, []);
+    else for (const bytes of events) this.#ledger.append(bytes);
+    return entries.flatMap(({ key, bytes }) => (key.startsWith(CLOSED) ? this.#learn(bytes) : []));
+  }
+
+  noteUnstored(detail: string): void {
+    this.#memory?.refuse("NotStored", detail);
+  }
+
+  #learn(bytes: Uint8Array): readonly string[] {
+    const reading = readFrame(bytes);
+    if (!reading.ok || reading.frame.kind !== "closed") return [];
+    const { session, leaves } = reading.frame;
+    return this.#ledger.learnClosed({ session, leaves: unpackLeaves(leaves) }) ? [session] : [];
+  }
+
+  #sessions(): readonly string[] {
+    const { account, state } = this.#ledger;
+    const others = this.#memory?.sessions() ?? state.sessions().map(({ id }) => id);
+    return [...new Set([account, FORMAT_SESSION, ...others])];
+  }
+
+  #listOf(session: string): Entry | undefined {
+    const closed: ClosedSession | undefined =
+      this.#memory?.leavesWhenClosed(session) ?? this.#ledger.closed(session);
+    if (closed === undefined || closed.leaves.length > MAX_CLOSED_EVENTS) return undefined;
+    const bytes = encodeFrame({ kind: "closed", session, leaves: packHashes(closed.leaves) });
+    return { key: CLOSED + sha256Hex(bytes), bytes };
+  }
+}

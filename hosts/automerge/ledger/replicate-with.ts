@@ -1,0 +1,265 @@
+/** Keeps a ledger and an application's Automerge document in step. The ledger decides; the document only carries. */
+
+import { ProtocolError } from "../../../dsl/errors.ts";
+import {
+  type Entry,
+  entryOf,
+  isEntryKey,
+  putEntries,
+  valueAt,
+} from "../../../runtime/ledger/automerge/entries.ts";
+import type { SignedEvent } from "../../../runtime/event/envelope.ts";
+import type { Ledger } from "../../../runtime/ledger/ledger.ts";
+import { batches } from "../../../runtime/ledger/sync/batches.ts";
+import type { Replicator } from "../../../runtime/ledger/sync/replicator.ts";
+import { type TimeSource, nowOf } from "../../../runtime/time/time-source.ts";
+import { wallClock } from "../../../runtime/time/wall-clock.ts";
+import { type HandleChange, type LedgerHandle, checkHandle } from "./handle.ts";
+import { DocumentHistory } from "./history.ts";
+import { LedgerEntries, checkLedger } from "./ledger-entries.ts";
+
+export interface ReplicateWithOptions {
+  /** Paces repairs and retries: at most one round in each epoch. Defaults to the wall clock, with epochs of a second. */
+  readonly time?: TimeSource;
+}
+
+/**
+ * Copies the ledger's events into the document's root, each under its hash, and offers the document's entries to the
+ * ledger, until `close()` or until the document is deleted. Entries that somebody deletes or overwrites are written
+ * again. Other keys are left alone. A handle that is not ready is waited for, and a read-only one is only read.
+ *
+ * @throws ProtocolError `InvalidInput` if `ledger` is no `Ledger`, `handle` is no `DocHandle`, or its document is deleted
+ * @example
+ * ```ts
+ * import type { DocHandle } from "@automerge/automerge-repo";
+ * import { replicateWith } from "aura-choreography/automerge";
+ * import type { Ledger } from "aura-choreography/runtime";
+ *
+ * declare const ledger: Ledger, handle: DocHandle<{ title: string }>;
+ * const replicator = replicateWith(ledger, handle);
+ * replicator.close();
+ * ```
+ */
+export function replicateWith(
+  ledger: Ledger,
+  handle: LedgerHandle,
+  { time = wallClock({ epochMs: 1000 }) }: ReplicateWithOptions = {},
+): Replicator {
+  checkLedger(ledger);
+  checkHandle(handle);
+  const replicator = new DocumentReplicator(ledger, handle, time);
+  replicator.reconcile();
+  return { reconcile: () => replicator.reconcile(), close: () => replicator.close() };
+}
+
+/** The most that one change writes, that the ledger takes at once, and that one round repairs. */
+const MAX_ENTRIES = 256;
+const MAX_BYTES = 256 * 1024;
+
+class DocumentReplicator {
+  readonly #ledger: LedgerEntries;
+  readonly #handle: LedgerHandle;
+  readonly #time: TimeSource;
+  readonly #stops: (() => void)[];
+  /** Absent until the document is compared with the ledger as a whole. */
+  #history: DocumentHistory | undefined;
+  /** Keys that the document's changes have touched. */
+  readonly #touched = new Set<string>();
+  /** Entries on their way to the ledger. */
+  readonly #incoming = new Map<string, Entry>();
+  /** Keys that are new in the ledger, and their sessions. */
+  readonly #outgoing = new Set<string>();
+  readonly #sessions = new Set<string>();
+  /** Keys that the document had, and has lost. */
+  readonly #damaged = new Set<string>();
+  /** Whether the document has an entry that does not count. A ledger keeps only so many of them waiting. */
+  #hasRefused = false;
+  #mayAdmitRefused = false;
+  #mayHaveClosed = false;
+  #isDiskFull = false;
+  #isQueued = false;
+  #nextRound = Number.NEGATIVE_INFINITY;
+  #cancelTimer: (() => void) | undefined;
+
+  constructor(ledger: Ledger, handle: LedgerHandle, time: TimeSource) {
+    [this.#ledger, this.#handle, this.#time] = [new LedgerEntries(ledger), handle, time];
+    const onChange = ({ patches }: HandleChange): void => {
+      for (const { path } of patches) if (isEntryKey(path[0])) this.#touched.add(path[0]);
+    };
+    const onHeads = (): void => {
+      // An unloaded document may come back with other changes than it had.
+      if (!handle.isReady()) this.#history = undefined;
+      this.#queue();
+    };
+    const stop = (): void => this.#stop();
+    handle.on("change", onChange);
+    handle.on("heads-changed", onHeads);
+    handle.on("delete", stop);
+    this.#stops = [
+      () => handle.off("change", onChange),
+      () => handle.off("heads-changed", onHeads),
+      () => handle.off("delete", stop),
+      this.#ledger.onEvents((events) => this.#onEvents(events)),
+    ];
+  }
+
+  reconcile(): void {
+    this.#history = undefined;
+    this.#step();
+  }
+
+  close(): void {
+    try {
+      this.#step();
+    } finally {
+      this.#stop();
+    }
+  }
+
+  #stop(): void {
+    this.#cancelTimer?.();
+    for (const stop of this.#stops.splice(0)) stop();
+  }
+
+  #onEvents(events: readonly SignedEvent[]): void {
+    for (const event of events) {
+      this.#outgoing.add(event.hash);
+      this.#sessions.add(event.session);
+      this.#mayHaveClosed ||= event.type === "CommitSnapshot";
+      this.#mayAdmitRefused ||= this.#ledger.mayAdmitOthers(event);
+    }
+    this.#queue();
+  }
+
+  /** Neither side is changed from within its own callback, and events that come together share a change. */
+  #queue(): void {
+    if (this.#isQueued) return;
+    this.#isQueued = true;
+    void Promise.resolve().then(() => {
+      this.#isQueued = false;
+      return this.#step();
+    });
+  }
+
+  #isOpen(): boolean {
+    return this.#stops.length > 0 && this.#handle.isReady();
+  }
+
+  #step(): void {
+    if (!this.#isOpen()) return;
+    if (this.#history === undefined) {
+      for (const key of this.#ledger.keys()) this.#outgoing.add(key);
+      this.#rewind();
+    }
+    this.#exchange();
+    if (!this.#isOpen() || !this.#needsRound() || this.#cancelTimer !== undefined) return;
+    if (nowOf(this.#time) >= this.#nextRound) return this.#round();
+    this.#cancelTimer = this.#time.at(this.#nextRound, () => {
+      this.#cancelTimer = undefined;
+      if (this.#isOpen()) this.#round();
+    });
+  }
+
+  #needsRound(): boolean {
+    this.#mayAdmitRefused &&= this.#hasRefused;
+    return this.#damaged.size > 0 || this.#isDiskFull || this.#mayAdmitRefused;
+  }
+
+  /** The work that a hostile peer or a full disk could cause again and again. */
+  #round(): void {
+    this.#nextRound = nowOf(this.#time) + 1;
+    this.#isDiskFull = false;
+    if (this.#mayAdmitRefused && this.#history !== undefined) this.#rewind();
+    this.#repair();
+    this.#step();
+  }
+
+  /** The next exchange reads the whole document. */
+  #rewind(): void {
+    this.#history = new DocumentHistory();
+    this.#hasRefused = this.#mayAdmitRefused = false;
+    for (const key of Object.keys(this.#handle.doc() ?? {}))
+      if (isEntryKey(key) && this.#ledger.lacks(key)) this.#touched.add(key);
+  }
+
+  #exchange(): void {
+    this.#read();
+    this.#admit();
+    const sessions = drain(this.#sessions);
+    const lists = this.#ledger.newLists(this.#mayHaveClosed ? undefined : sessions);
+    this.#mayHaveClosed = false;
+    // A subscriber of the ledger may have closed this, or unloaded the document.
+    if (!this.#isOpen()) return;
+    this.#write([...drain(this.#outgoing), ...lists].flatMap((key) => this.#missing(key) ?? []));
+  }
+
+  #read(): void {
+    const document = this.#handle.doc();
+    const isWanted = (key: string): boolean => !this.#incoming.has(key) && this.#ledger.lacks(key);
+    for (const key of drain(this.#touched)) {
+      const entry = entryOf(key, valueAt(document, key));
+      if (entry !== undefined && isWanted(key)) this.#incoming.set(key, entry);
+      if (entry === undefined && !this.#ledger.lacks(key)) this.#damaged.add(key);
+    }
+    for (const entry of this.#history?.read(document, isWanted) ?? [])
+      if (isWanted(entry.key)) this.#incoming.set(entry.key, entry);
+  }
+
+  #admit(): void {
+    if (this.#isDiskFull) return;
+    // A list is checked against a snapshot, which may be among the events.
+    const all = [...this.#incoming.values()].sort((a, b) => a.key.length - b.key.length);
+    for (const entries of inBatches(all)) {
+      try {
+        for (const session of this.#ledger.take(entries)) this.#sessions.add(session);
+      } catch (error) {
+        if (!(error instanceof ProtocolError) || error.code !== "Storage") throw error;
+        this.#ledger.noteUnstored(error.message);
+        this.#isDiskFull = true;
+        return;
+      }
+      for (const { key } of entries) {
+        this.#incoming.delete(key);
+        this.#hasRefused ||= this.#ledger.find(key) === undefined;
+      }
+    }
+  }
+
+  /** The oldest damage first, so that deleting some entries again and again delays no others. */
+  #repair(): void {
+    const entries: Entry[] = [];
+    let [count, bytes] = [0, 0];
+    for (const key of this.#damaged) {
+      const entry = this.#missing(key);
+      [count, bytes] = [count + 1, bytes + (entry?.bytes.length ?? 0)];
+      if (count > MAX_ENTRIES || (bytes > MAX_BYTES && entries.length > 0)) break;
+      this.#damaged.delete(key);
+      if (entry !== undefined) entries.push(entry);
+    }
+    this.#write(entries);
+  }
+
+  /** The ledger's entry, unless the document shows it. */
+  #missing(key: string): Entry | undefined {
+    const isShown = entryOf(key, valueAt(this.#handle.doc(), key)) !== undefined;
+    const entry = isShown ? undefined : this.#ledger.find(key);
+    return entry?.key === key ? entry : undefined;
+  }
+
+  #write(entries: readonly Entry[]): void {
+    for (const some of inBatches(entries)) {
+      if (!this.#isOpen() || this.#handle.isReadOnly()) return;
+      this.#handle.change((root) => putEntries(root, some));
+    }
+  }
+}
+
+function inBatches(entries: readonly Entry[]): readonly Entry[][] {
+  return batches(entries, MAX_ENTRIES, MAX_BYTES, ({ bytes }) => bytes.length);
+}
+
+function drain(set: Set<string>): readonly string[] {
+  const all = [...set];
+  set.clear();
+  return all;
+}

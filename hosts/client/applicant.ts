@@ -1,0 +1,74 @@
+/** What a client has before the server admits it: its keys and its hello, new or from its folder. */
+import { present } from "../../dsl/present.ts";
+import { sealingKeyOf } from "../../runtime/crypto/hpke.ts";
+import { signatures } from "../../runtime/crypto/signature.ts";
+import { systemEntropy as random } from "../../runtime/crypto/system-entropy.ts";
+import type { Device } from "../../runtime/event/device.ts";
+import { memorySecrets } from "../../runtime/event/erasable.ts";
+import type { AnyProtocol } from "../../runtime/session/parties/requirements.ts";
+import { withSealingSecret } from "../../runtime/session/parties/sealing.ts";
+import { bindRoles } from "../../runtime/session/open/passed-actions.ts";
+import { isSealed } from "../../runtime/session/sealing/offers.ts";
+import type { ClientOptions } from "./options.ts";
+import type { Identity, StoredSession } from "./folder/session.ts";
+import { encodeParams } from "../wire/opening.ts";
+import type { Frame } from "../wire/web-frames.ts";
+
+export interface Applicant {
+  /** The version with the hello's digest. If the client lacks that one, the current version. */
+  readonly version: AnyProtocol;
+  readonly hello: Frame<"hello">;
+  /** The server chooses its id. */
+  readonly device: Omit<Device, "id">;
+}
+
+export async function applicantFor(
+  protocol: AnyProtocol,
+  { room, roles, credential, params, actions }: ClientOptions,
+  stored: StoredSession | undefined,
+  wanted?: string,
+): Promise<Applicant> {
+  // A room may have seated the stored identity, although its welcome was lost.
+  const seated = room === undefined ? undefined : versionOf(protocol, stored?.identity?.digest);
+  const { token, seed, sealingSecret, digest } = await identityFor(
+    wanted ?? (seated ?? protocol).digest,
+    stored,
+  );
+  const version = versionOf(protocol, digest) ?? protocol;
+  // Only the current version's actions have been checked so far.
+  if (version !== protocol)
+    bindRoles(version.scripts, roles, protocol.versions?.actionsFor(version.scripts, actions));
+  const signing = signatures.keyPair(seed);
+  const optional = present({
+    credential,
+    room,
+    sealingKey: isSealed(Object.values(version.scripts))
+      ? await sealingKeyOf(sealingSecret)
+      : undefined,
+    params: room === undefined || params === undefined ? undefined : encodeParams(version, params),
+    isDurable: stored && true,
+  });
+  const erasable = stored?.erasable ?? memorySecrets();
+  return {
+    version,
+    hello: { type: "hello", token, digest, roles, key: signing.publicKey, ...optional },
+    device: withSealingSecret({ id: "", signing, random, erasable }, sealingSecret),
+  };
+}
+
+export function versionOf(
+  protocol: AnyProtocol,
+  digest: string | undefined,
+): AnyProtocol | undefined {
+  return [protocol, ...(protocol.earlier ?? [])].find((each) => each.digest === digest);
+}
+
+/** New secrets are durable before the server hears of them. A client that was never admitted is bound to no version. */
+async function identityFor(digest: string, stored: StoredSession | undefined): Promise<Identity> {
+  const earlier = stored?.identity;
+  if (earlier !== undefined && (stored?.welcome !== undefined || earlier.digest === digest))
+    return earlier;
+  const identity = { token: random(32), seed: random(32), sealingSecret: random(32), digest };
+  await stored?.keepIdentity(identity);
+  return identity;
+}

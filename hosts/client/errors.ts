@@ -1,0 +1,110 @@
+/** The errors of `connect`. Text that the server chose is made printable. */
+import { ProtocolError } from "../../dsl/errors.ts";
+import { reasonNamed } from "../../dsl/reasons.ts";
+import { translateRefusal } from "../../runtime/compat/abort-reasons.ts";
+import type { SignedEvent } from "../../runtime/event/envelope.ts";
+import { printable } from "../../runtime/event/show.ts";
+import { abortCauseOf } from "../../runtime/session/finish/abort-record.ts";
+import { CHECK_FIRST, CONNECT_AGAIN } from "../wire/advice.ts";
+import type { Frame } from "../wire/web-frames.ts";
+
+const RESUME = "Call connect again with the same folder and params to resume the session";
+/** The client has not seen how the session ended on the server. */
+const LOST: ReadonlySet<unknown> = new Set(["Disconnected", "ServerRestarted", "ServerClosing"]);
+/** The codes whose advice is to start again. */
+const ENDINGS: ReadonlySet<string> = new Set(["Aborted", "Timeout", "Rejected"]);
+
+export function invalid(what: string, todo: string, cause?: unknown): ProtocolError {
+  return new ProtocolError({ code: "InvalidInput", what, todo, cause });
+}
+
+/** @param mayHaveActed whether a `once` action or the server's `save` may have begun */
+export function finalError(error: unknown, mayHaveActed: boolean): ProtocolError {
+  if (!(error instanceof ProtocolError))
+    return invalid("an argument of connect is invalid, or threw", "See this error's cause", error);
+  const { code, reason, detail, what, where, blamed, missing, cause } = error;
+  const isLost = LOST.has(reason);
+  if (!mayHaveActed || !(isLost || ENDINGS.has(code))) return error;
+  const rest = { detail, what, where, blamed, missing, cause, todo: CHECK_FIRST };
+  return new ProtocolError({ ...rest, code, reason: isLost ? "OutcomeUnknown" : reason });
+}
+
+export function refused({ code, reason, what, todo }: Frame<"refusal">): ProtocolError {
+  return new ProtocolError({
+    code,
+    reason: reasonNamed(reason ?? translateRefusal(what)) ?? "Failed",
+    what: printable(what),
+    todo: printable(todo),
+  });
+}
+
+/** For a server that ended without a completion. One of an earlier release writes no record if `save` throws. */
+export function unfinished(serverEvents: readonly SignedEvent[]): ProtocolError {
+  const [cause] = serverEvents.flatMap((event) => abortCauseOf(event) ?? []);
+  return new ProtocolError({
+    code: "Aborted",
+    reason: cause?.reason ?? "SaveFailed",
+    detail: cause?.detail,
+    what: "the server did not complete its role",
+    todo: "See the server's onError for the cause",
+  });
+}
+
+export function cancelled({ reason }: AbortSignal): ProtocolError {
+  return new ProtocolError({
+    code: "Aborted",
+    reason: "Cancelled",
+    detail: typeof reason === "string" ? reason : undefined,
+    what: "the session was cancelled before the server answered",
+    todo: CONNECT_AGAIN,
+  });
+}
+
+export function slowHandshake(seconds: number): ProtocolError {
+  return new ProtocolError({
+    code: "InvalidState",
+    reason: "HandshakeTimeout",
+    what: `the handshake timed out: the server did not admit this client within ${seconds} s`,
+    todo: "Check the server and its authenticate, or raise handshakeTimeout",
+  });
+}
+
+export function invalidMessage(kind: "event" | "roster"): ProtocolError {
+  return new ProtocolError({
+    code: "NotAdmitted",
+    what: `the server sent an invalid ${kind}`,
+    todo: "Check the URL, and connect with TLS",
+  });
+}
+
+export function noRooms(): ProtocolError {
+  return new ProtocolError({
+    code: "Outdated",
+    what: "the server's version of aura-choreography has no rooms",
+    todo: "Upgrade the server",
+  });
+}
+
+/** @param hasBegun whether the stored session may have had a side effect */
+export function otherVersion(protocol: string, hasBegun: boolean): ProtocolError {
+  return new ProtocolError({
+    code: "Outdated",
+    what: `the stored session runs another version of ${protocol}, and was ended`,
+    todo: `${hasBegun ? CHECK_FIRST : CONNECT_AGAIN}. To finish such sessions, pass their version with withVersions`,
+  });
+}
+
+export function paused(): ProtocolError {
+  return new ProtocolError({
+    code: "Aborted",
+    reason: "Paused",
+    what: "the run was closed",
+    todo: RESUME,
+  });
+}
+
+/** For a failure that leaves the session in its folder. */
+export function resumable({ code, reason, what, todo, cause }: ProtocolError): ProtocolError {
+  const advice = [CONNECT_AGAIN, CHECK_FIRST].includes(todo) ? RESUME : `${todo}. ${RESUME}`;
+  return new ProtocolError({ code, reason, what, todo: advice, cause });
+}

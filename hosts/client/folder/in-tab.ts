@@ -1,0 +1,79 @@
+/** A client session in a browser: its records in the folder's database, under a Web Lock of its own. */
+import { ProtocolError } from "../../../dsl/errors.ts";
+import { openDatabase, readParts, write } from "../../../runtime/platform/tab-database.ts";
+import type { FileChange, FilePart } from "../../../runtime/platform/tab-database.ts";
+import { lock } from "../../../runtime/platform/tab-lock.ts";
+import type { TimeSource } from "../../../runtime/time/time-source.ts";
+import { wallClock } from "../../../runtime/time/wall-clock.ts";
+import { UNUSED_MS, alreadyOpen } from "./log.ts";
+import type { SessionLog } from "./log.ts";
+
+/** A page that is reloaded can start before the browser has released the previous page's locks. */
+const RELOAD_SECONDS = 2;
+
+export async function openTabLog(
+  folder: string,
+  key: string,
+  time: TimeSource,
+): Promise<SessionLog> {
+  const [name, clock, late] = [
+    `aura-client/${folder}`,
+    wallClock({ epochMs: 1 }),
+    new AbortController(),
+  ];
+  const cancelTimer = time.at(time.epoch() + RELOAD_SECONDS, () => late.abort());
+  let unlock: (() => Promise<void>) | undefined;
+  let opened: IDBDatabase | undefined;
+  try {
+    unlock = await lock(`${name}/${key}`, { ifOpen: "wait", signal: late.signal }).finally(
+      cancelTimer,
+    );
+    const database = (opened = await openDatabase(name));
+    const parts = await readParts(database);
+    const own = parts.filter(({ path }) => path === key);
+    // A record's number is the time of its writing, or the next free number.
+    let number = own.at(-1)?.number ?? 0;
+    const put = (bytes: Uint8Array): FileChange => {
+      const part: FilePart = {
+        path: key,
+        number: (number = Math.max(number + 1, clock.epoch())),
+        bytes,
+      };
+      return (store) => store.put(part);
+    };
+    for (const [path, used] of new Map(parts.map((part) => [part.path, part.number])))
+      if (path !== key && used < clock.epoch() - UNUSED_MS)
+        await lock(`${name}/${path}`, {}).then(
+          (release) => write(database, [removal(path)]).then(release, release),
+          () => undefined,
+        );
+    return {
+      records: own.map(({ bytes }) => bytes),
+      write: (records, isReplacement) =>
+        write(database, [...(isReplacement ? [removal(key)] : []), ...records.map(put)]),
+      close: async (isRemoved) => {
+        try {
+          if (isRemoved) await write(database, [removal(key)]);
+        } finally {
+          database.close();
+          await unlock?.();
+        }
+      },
+    };
+  } catch (cause) {
+    opened?.close();
+    await unlock?.();
+    if (late.signal.aborted) throw alreadyOpen("another tab or run", folder);
+    if (cause instanceof ProtocolError && cause.code === "Outdated") throw cause;
+    throw new ProtocolError({
+      code: "Storage",
+      what: "this page cannot store the session: IndexedDB or Web Locks failed",
+      todo: "Serve the page over https and allow site data, or connect without folder",
+      cause,
+    });
+  }
+}
+
+function removal(path: string): FileChange {
+  return (store) => store.delete(IDBKeyRange.bound([path], [path, []]));
+}

@@ -1,0 +1,275 @@
+/** What a client with a folder stores of one session, so that it can resume. It is a log of named values. */
+import * as v from "valibot";
+import { ProtocolError } from "../../../dsl/errors.ts";
+import { sha256Hex } from "../../../runtime/crypto/hash.ts";
+import type { ErasableSecrets } from "../../../runtime/event/erasable.ts";
+import { Effects } from "../../../runtime/session/journal/effects.ts";
+import { eraseRole } from "../../../runtime/session/journal/erase.ts";
+import { drive } from "../../../runtime/task.ts";
+import type { SignedEvent } from "../../../runtime/event/envelope.ts";
+import { openedStep, readRecord } from "../../../runtime/event/record.ts";
+import { abortUnknownVersion } from "../../../runtime/session/open/unknown-abort.ts";
+import { WriteBehind } from "../../../runtime/platform/write-behind.ts";
+import { Notifier } from "../../../runtime/time/notifier.ts";
+import type { TimeSource } from "../../../runtime/time/time-source.ts";
+import { waitUntil } from "../../../runtime/time/wait-until.ts";
+import { canonicalText } from "../../../runtime/value/canonical.ts";
+import { encode } from "../../../runtime/value/cbor.ts";
+import { VERSION, binary, readAs } from "../../wire/encoding.ts";
+import { PartyLedger, droppedShape } from "../../wire/ledger.ts";
+import type { Dropped } from "../../wire/ledger.ts";
+import type { Applicant } from "../applicant.ts";
+import { cancelled } from "../errors.ts";
+import type { ClientOptions } from "../options.ts";
+import { hasUndo, undone } from "./undo.ts";
+import { readFrame, writeFrame } from "../../wire/web-frames.ts";
+import type { Frame } from "../../wire/web-frames.ts";
+import { alreadyOpen, damaged, stillUndoing } from "./log.ts";
+import type { OpenLog, SessionLog } from "./log.ts";
+
+export interface StoredSessionOptions {
+  readonly folder: string;
+  /** Equal values name the same session. */
+  readonly name: unknown;
+  readonly time: TimeSource;
+  /** The epoch until which it waits for an earlier run to undo its steps. */
+  readonly deadline: number;
+  /** Ends that wait early. */
+  readonly signal: AbortSignal;
+  /** Whether the run has been closed or cancelled, so that the next one may wait for it. */
+  readonly isLeaving: () => boolean;
+  /** Writing has failed. Nothing is written or sent afterwards. */
+  readonly onError: (error: ProtocolError) => void;
+}
+
+/** A client's secrets for one session, and the version that it runs. */
+export interface Identity {
+  readonly token: Uint8Array;
+  readonly seed: Uint8Array;
+  readonly sealingSecret: Uint8Array;
+  readonly digest: string;
+}
+
+interface Holder extends Pick<StoredSessionOptions, "isLeaving"> {
+  stored?: StoredSession;
+}
+
+const EVENT = "event ";
+const recordShape = v.object({ name: v.string(), value: binary() });
+const identityShape = v.object({
+  token: binary(32),
+  seed: binary(32),
+  sealingSecret: binary(32),
+  digest: v.string(),
+});
+/** The log is rewritten when replaced values take more than this, and more than the current ones. */
+const MAX_WASTE = 256 * 1024;
+
+/** The sessions that this process or page is running. */
+const holders = new Map<string, Holder>();
+const releases = new Notifier();
+
+/** @throws ProtocolError `Storage` if it is locked, damaged or cannot be stored; `Outdated` if a later release wrote it */
+export async function openStored(
+  openLog: OpenLog,
+  options: StoredSessionOptions,
+): Promise<StoredSession> {
+  const { folder, name, time, deadline, signal, isLeaving } = options;
+  const key = `session-${sha256Hex(encode(canonicalText(name))).slice(0, 32)}`;
+  const place = `${folder}/${key}`;
+  for (let holder = holders.get(place); holder !== undefined; holder = holders.get(place)) {
+    if (!holder.isLeaving()) throw alreadyOpen("another call of connect", folder);
+    const { watch } = releases;
+    const isFree = (): boolean => holders.get(place) !== holder;
+    if (await waitUntil(isFree, { watch, signal, deadline: { time, epoch: deadline } })) continue;
+    if (holder.stored?.isUndoing === true)
+      throw signal.aborted ? cancelled(signal) : stillUndoing(folder);
+    await waitUntil(isFree, { watch });
+  }
+  const own: Holder = { isLeaving };
+  holders.set(place, own);
+  let log: SessionLog | undefined;
+  const close = async (isRemoved: boolean): Promise<void> => {
+    // A session that could not be removed is found to have ended when it is next opened.
+    await log?.close(isRemoved).catch(() => undefined);
+    holders.delete(place);
+    releases.notify();
+  };
+  try {
+    log = await openLog(folder, key, time);
+    return (own.stored = new StoredSession({ ...log, close }, key, options));
+  } catch (error) {
+    await close(false);
+    throw error;
+  }
+}
+
+export class StoredSession {
+  /** These six are as an earlier run left them. */
+  readonly identity: Identity | undefined;
+  readonly welcome: Frame<"welcome"> | undefined;
+  readonly roster: Frame<"roster"> | undefined;
+  /** The server has said that its roles failed. It may have forgotten the session since. */
+  readonly refusal: Frame<"refusal"> | undefined;
+  readonly events: readonly Uint8Array[];
+  readonly dropped: Dropped | undefined;
+  /** It puts erasing off until the whole session is removed: a missed result is computed again from the journal. */
+  readonly erasable: ErasableSecrets = {
+    load: (name) => this.#values.get(name),
+    save: (name, secret) => (this.#put(name, secret), this.#writing.settle()),
+    erase: () => undefined,
+    discard: (name) => this.#delete(name),
+  };
+  /** The run has ended, and keeps the session until its steps are undone. */
+  isUndoing = false;
+  readonly #log: SessionLog;
+  readonly #time: TimeSource;
+  readonly #values = new Map<string, Uint8Array>();
+  readonly #writing: WriteBehind<Uint8Array>;
+  #size = 0;
+  #waste = 0;
+  /** The next write replaces the log. */
+  #isNew: boolean;
+  /** In the name of the next event. */
+  #serial = 0;
+  #isClosed = false;
+
+  constructor(log: SessionLog, key: string, { folder, time, onError }: StoredSessionOptions) {
+    const read = <Value>(shape: v.GenericSchema<Value>, bytes: Uint8Array): Value => {
+      const value = readAs(shape, bytes, `the stored ${key} in ${folder}`);
+      if (value === undefined) throw damaged(folder, key);
+      return value;
+    };
+    for (const record of log.records) {
+      const { name, value } = read(recordShape, record);
+      this.#set(name, value);
+      if (name.startsWith(EVENT))
+        this.#serial = Math.max(this.#serial, Number(name.slice(EVENT.length)) + 1);
+    }
+    const [identity, dropped] = ["identity", "dropped"].map((name) => this.#values.get(name));
+    const [first, second, third] = ["welcome", "roster", "refusal"]
+      .map((name) => this.#values.get(name))
+      .map((bytes) => bytes && readFrame(bytes));
+    this.identity = identity && read(identityShape, identity);
+    this.dropped = dropped && read(v.object({ dropped: droppedShape }), dropped).dropped;
+    this.welcome = first?.type === "welcome" ? first : undefined;
+    this.roster = second?.type === "roster" ? second : undefined;
+    this.refusal = third?.type === "refusal" ? third : undefined;
+    this.events = [...this.#values].flatMap(([name, value]) =>
+      name.startsWith(EVENT) ? [value] : [],
+    );
+    [this.#log, this.#time, this.#isNew] = [log, time, identity === undefined];
+    this.#writing = new WriteBehind(
+      (records) => this.#write(records),
+      (error) => onError(unwritten(folder, error)),
+    );
+  }
+
+  /** Durable when it resolves. */
+  keepIdentity(identity: Identity): Promise<void> {
+    this.#put("identity", encode({ ...identity }));
+    return this.#writing.settle();
+  }
+
+  keepFrame(frame: Frame<"welcome" | "roster" | "refusal">): void {
+    this.#put(frame.type, writeFrame(frame));
+  }
+
+  keepEvent(bytes: Uint8Array): void {
+    this.#put(EVENT + this.#serial, bytes);
+    this.#serial += 1;
+  }
+
+  /** Call after the ledger has dropped events. The log is replaced at once, so it never has the counts without the drop. */
+  replaceEvents({ events, dropped }: PartyLedger): void {
+    for (const name of this.#values.keys()) if (name.startsWith(EVENT)) this.#delete(name);
+    for (const [at, { bytes }] of events.entries()) this.#set(EVENT + at, bytes);
+    [this.#serial, this.#isNew] = [events.length, true];
+    this.#put("dropped", encode({ version: VERSION, dropped }));
+  }
+
+  /** Calls `send` once everything that was kept so far is durable, and never if that fails. */
+  afterWriting(send: () => void): void {
+    this.#writing.after(send);
+  }
+
+  /** Aborts a session whose version the client lacks, and reports its `once` actions. Returns all of the client's events. */
+  async decline(
+    { device, version }: Applicant,
+    { roles, time, onOrphan }: ClientOptions,
+  ): Promise<readonly SignedEvent[]> {
+    const { roster, welcome } = this;
+    if (roster === undefined || welcome === undefined) return [];
+    const party = new PartyLedger(roster.parties, welcome.client, (events) =>
+      events.forEach(({ bytes }) => this.keepEvent(bytes)),
+    );
+    for (const bytes of this.events) party.restore(bytes);
+    party.dropped = this.dropped;
+    const [{ ledger }, [script]] = [party, Object.values(version.scripts)];
+    const [opened] = ledger
+      .events({ session: party.session?.id ?? "", step: openedStep })
+      .map(readRecord);
+    if (opened?.kind !== "opened" || script === undefined) return [];
+    const session = { ...opened.session, account: ledger.account, origin: opened.origin };
+    const own = { device: { ...device, id: welcome.client }, ledger, time };
+    abortUnknownVersion({ ...own, session }, script);
+    const effects = new Effects({ onOrphan });
+    for (const role of roles) await drive(eraseRole({ ...own, effects }, session.id, role));
+    return party.events.filter(({ author }) => author === welcome.client);
+  }
+
+  /**
+   * Finishes writing, and releases the lock. Never rejects. If steps are left to undo, it does the rest in the background,
+   * after them, so that the next run continues if this process stops first.
+   */
+  async close(isRemoved: boolean, effects?: Effects): Promise<void> {
+    if (isRemoved && effects !== undefined && hasUndo(effects)) {
+      this.isUndoing = true;
+      void undone(effects, this.#time).then((isDone) => this.close(isDone));
+      return this.#writing.settle().catch(() => undefined);
+    }
+    this.#isClosed = true;
+    await this.#writing.settle().catch(() => undefined);
+    await this.#log.close(isRemoved);
+  }
+
+  #set(name: string, value: Uint8Array): void {
+    const replaced = this.#values.get(name)?.length ?? 0;
+    this.#waste += replaced;
+    this.#size += value.length - replaced;
+    this.#values.set(name, value);
+  }
+
+  /** The log keeps the value until it is next replaced. */
+  #delete(name: string): void {
+    this.#set(name, new Uint8Array());
+    this.#values.delete(name);
+  }
+
+  #put(name: string, value: Uint8Array): void {
+    this.#set(name, value);
+    if (!this.#isClosed) this.#writing.add(recordOf([name, value]));
+  }
+
+  #write(records: readonly Uint8Array[]): Promise<void> {
+    if (!this.#isNew && this.#waste <= Math.max(MAX_WASTE, this.#size))
+      return this.#log.write(records, false);
+    [this.#isNew, this.#waste] = [false, 0];
+    return this.#log.write([...this.#values].map(recordOf), true);
+  }
+}
+
+function recordOf([name, value]: readonly [string, Uint8Array]): Uint8Array {
+  return encode({ version: VERSION, name, value });
+}
+
+function unwritten(folder: string, error: unknown): ProtocolError {
+  const cause = error instanceof Error ? (error.cause ?? error) : error;
+  if (cause instanceof ProtocolError) return cause;
+  return new ProtocolError({
+    code: "Storage",
+    what: `the session cannot be written to ${folder} (${String(cause)})`,
+    todo: "Free some space",
+    cause,
+  });
+}

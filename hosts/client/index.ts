@@ -1,0 +1,164 @@
+/** The client's side of a session with a server. It needs no account, relay or storage. */
+import type { Awaitable } from "../../dsl/action.ts";
+import type { Duration } from "../../dsl/duration.ts";
+import type { OfRoles, Passing } from "../../dsl/passing.ts";
+import type { Prompt, PromptsIn, Values, ValuesIn } from "../../dsl/prompt.ts";
+import type { GivenParams, OnlyFor, Protocol } from "../../dsl/protocol.ts";
+import type { Participants } from "../../dsl/role.ts";
+import type { Receipt } from "../../runtime/receipt/receipt.ts";
+import type { Orphan } from "../../runtime/session/journal/orphan.ts";
+import type { Observer } from "../../runtime/session/observe/notices.ts";
+import { Progress } from "../../runtime/session/observe/progress.ts";
+import type { FollowedRun } from "../../runtime/session/observe/progress.ts";
+import type { TimeSource } from "../../runtime/time/time-source.ts";
+import type { AnyProtocol } from "../../runtime/session/parties/requirements.ts";
+import { finalError } from "./errors.ts";
+import { checked } from "./options.ts";
+import type { GivenOptions } from "./options.ts";
+import { ClientSession } from "./session.ts";
+import type { ClientRoster } from "./session.ts";
+import type { Playing, RolesOf } from "../wire/roles.ts";
+
+export type { Prompt, PromptOf } from "../../dsl/prompt.ts";
+export { ask } from "../../runtime/session/actions/ask.ts";
+export type { ClientRoster } from "./session.ts";
+
+interface ClientSettings<Who> {
+  /** The server's URL: `wss://` or `https://`. `ws://` and `http://` are not encrypted. */
+  readonly url: string | URL;
+  /** The role or roles that the client plays. Without a `room`, the server plays the rest. */
+  readonly role: RolesOf<Who>;
+  /** Passed to the server's `authenticate`. It is not written to the ledger. */
+  readonly credential?: string | undefined;
+  /** Clients that pass the same room share one session. At most 256 characters. */
+  readonly room?: string | undefined;
+  /**
+   * Stores the session, so that a later call with the same protocol, room, roles and params resumes it. In a browser it
+   * names an IndexedDB database.
+   */
+  readonly folder?: string | undefined;
+  /** Cancels the session. */
+  readonly signal?: AbortSignal;
+  /** How long the server has to admit this client: a duration, or seconds. Defaults to `"60s"`. */
+  readonly handshakeTimeout?: number | Duration;
+  /** Receives each of the client's actions whose answer is in no result. Without it, those of `once` steps are logged. */
+  readonly onOrphan?: (orphan: Orphan) => Awaitable<void>;
+  /** Receives each step of the session, without payloads. */
+  readonly observe?: Observer;
+  /** Defaults to the wall clock. */
+  readonly time?: TimeSource;
+}
+
+/** Options of `connect`. `params` is optional if `Params` admits `undefined`, as in a room. */
+export type ConnectOptions<Params, Who, Inputs, Actions = unknown> = ClientSettings<Who> &
+  Passing<Actions> &
+  (object extends (undefined extends Params ? object : Params)
+    ? {
+        /** The session's public parameters. In a room, the first client that passes them sets them. */
+        readonly params?: Params;
+      }
+    : {
+        /** The session's public parameters. */
+        readonly params: Params;
+      }) &
+  (unknown extends Inputs
+    ? { readonly inputs?: undefined }
+    : {
+        /** The client's private inputs, which its actions read as `device`. */
+        readonly inputs: Inputs;
+      });
+
+/** Infers whether the client is in a room. */
+interface Joining<Role, Room> extends Playing<Role> {
+  readonly room?: Room;
+}
+
+/** A session that `connect` has started. */
+export interface ClientRun<Result> {
+  /** The session's result. It resolves once the server has completed its role too. */
+  readonly result: Promise<Result>;
+  /** Aborts the session. The server can read the reason. */
+  readonly cancel: (reason?: string) => void;
+  /** The signed record of the session, once both sides have ended. */
+  readonly receipt: () => Promise<Receipt>;
+}
+
+/** What `connect` returns: a {@link ClientRun} with its notices, prompts and roster. */
+export interface ConnectedRun<
+  Result,
+  Params = unknown,
+  Who = Participants,
+  Asked = Prompt,
+  Known = Values,
+>
+  extends ClientRun<Result>, FollowedRun<Asked, Known> {
+  /** Stops the run as a reload does: `result` rejects with the reason `Paused`. Without a `folder`, it cancels the session. */
+  readonly close: () => Promise<void>;
+  /** Resolves when the session begins: in a room, once every role is taken. */
+  readonly roster: () => Promise<ClientRoster<Params, Who>>;
+}
+
+/**
+ * Runs one session against a server that calls `serve`. It never throws: for an invalid option, or a protocol that needs
+ * an account, `result` rejects with `InvalidInput`.
+ */
+export function connect<
+  Params,
+  Who extends Participants,
+  Inputs,
+  Result,
+  Input = unknown,
+  Actions = unknown,
+  Own extends string = string,
+  Role extends Own = Own,
+  Room extends string | undefined = string | undefined,
+>(
+  protocol: Protocol<Params, Who, Inputs, Result, Input, Actions> & OnlyFor<Own>,
+  options: NoInfer<
+    ConnectOptions<
+      GivenParams<Params, Input> | ([Room] extends [string] ? undefined : never),
+      Who,
+      Inputs,
+      OfRoles<Actions, Role>
+    >
+  > &
+    Joining<Role, Room>,
+): ConnectedRun<
+  Result,
+  Params,
+  Who,
+  PromptsIn<OfRoles<Actions, Role>>,
+  ValuesIn<OfRoles<Actions, Role>>
+>;
+export function connect(protocol: AnyProtocol, options: GivenOptions): ConnectedRun<unknown> {
+  const cancelling = new AbortController();
+  const progress = new Progress();
+  let session: ClientSession | undefined;
+  let result: Promise<unknown>;
+  try {
+    session = new ClientSession(protocol, {
+      ...checked(protocol, options, cancelling.signal),
+      progress,
+    });
+    result = session.run();
+  } catch (error) {
+    result = Promise.reject(finalError(error, false));
+  }
+  const failure = result.catch((error: unknown) => error).finally(progress.end);
+  const orFailure = async <Value>(value: Value | undefined): Promise<Value> =>
+    value ?? Promise.reject(await failure);
+  return {
+    ...progress.followed,
+    result,
+    cancel: (reason) => cancelling.abort(reason),
+    close: async () => {
+      if (session?.pause() === false) cancelling.abort();
+      await failure;
+    },
+    roster: async () => orFailure(await session?.roster()),
+    receipt: async () => {
+      await failure;
+      return orFailure(await session?.receipt());
+    },
+  };
+}

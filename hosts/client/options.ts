@@ -1,0 +1,77 @@
+/** Checks the options of `connect`, as a caller that was not type-checked may give them. */
+import type { Duration } from "../../dsl/duration.ts";
+import { requireAccountless } from "../../runtime/session/parties/requirements.ts";
+import type { AnyProtocol } from "../../runtime/session/parties/requirements.ts";
+import type { OrphanHandlers } from "../../runtime/session/journal/orphan.ts";
+import type { Progress } from "../../runtime/session/observe/progress.ts";
+import type { Observer } from "../../runtime/session/observe/notices.ts";
+import { requireParams } from "../../runtime/session/open/arguments.ts";
+import { bindRoles, ownActions } from "../../runtime/session/open/passed-actions.ts";
+import type { TimeSource } from "../../runtime/time/time-source.ts";
+import { wallClock } from "../../runtime/time/wall-clock.ts";
+import { inSeconds } from "../wire/seconds.ts";
+import { invalid } from "./errors.ts";
+import { otherRoles } from "../wire/roles.ts";
+import { MAX_ROOM_NAME } from "../wire/web-frames.ts";
+
+export interface GivenOptions extends Pick<OrphanHandlers, "onOrphan"> {
+  readonly url: string | URL;
+  readonly role: string | readonly string[];
+  readonly credential?: string | undefined;
+  readonly room?: string | undefined;
+  readonly folder?: string | undefined;
+  readonly params?: unknown;
+  readonly inputs?: unknown;
+  readonly actions?: unknown;
+  readonly signal?: AbortSignal;
+  readonly handshakeTimeout?: number | Duration;
+  readonly observe?: Observer;
+  readonly time?: TimeSource;
+}
+
+export interface ClientOptions extends GivenOptions {
+  readonly url: string;
+  /** Sorted. */
+  readonly roles: string[];
+  readonly signal: AbortSignal;
+  readonly progress: Progress;
+  /** In seconds. */
+  readonly time: TimeSource;
+}
+
+const MAX_CREDENTIAL = 16_384;
+
+export function checked(
+  protocol: AnyProtocol,
+  options: GivenOptions,
+  cancel: AbortSignal,
+): Omit<ClientOptions, "progress"> {
+  if (![protocol, options].every(Boolean))
+    throw invalid("an argument is missing", "Call connect(protocol, { url, role })");
+  const { credential, room, folder, params, signal = cancel } = options;
+  const url = String(options.url).trim().replace(/^http/i, "ws").replace(/#.*/, "");
+  const roles = [...new Set([options.role].flat())].toSorted();
+  requireAccountless(protocol);
+  otherRoles(protocol, roles, room !== undefined);
+  bindRoles(protocol.scripts, roles, ownActions(protocol, options.actions));
+  if (room === undefined || params !== undefined) requireParams(protocol, params ?? {});
+  if (!/^wss?:/i.test(url) || !URL.canParse(url))
+    throw invalid(
+      "invalid server URL",
+      "Pass a whole URL, such as wss://shop.example or location.origin",
+    );
+  requireText("credential", credential, 0, MAX_CREDENTIAL);
+  requireText("room", room, 1, MAX_ROOM_NAME);
+  requireText("folder", folder, 1, 4096);
+  const time = inSeconds(options.time ?? wallClock({ epochMs: 1000 }));
+  return { ...options, url, roles, time, signal: AbortSignal.any([cancel, signal]) };
+}
+
+function requireText(name: string, text: unknown, min: number, max: number): void {
+  if (text === undefined) return;
+  if (typeof text !== "string" || text.length < min || text.length > max || /\p{Cs}/u.test(text))
+    throw invalid(
+      `invalid ${name}`,
+      `Pass a string of ${min} to ${max} characters, without lone surrogates`,
+    );
+}

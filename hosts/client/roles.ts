@@ -1,0 +1,192 @@
+/** Runs a client's roles on the session's ledger, and answers what that ledger says of the other parties. */
+import type { Device } from "../../runtime/event/device.ts";
+import type { SignedEvent } from "../../runtime/event/envelope.ts";
+import { completedStep } from "../../runtime/event/record.ts";
+import { readOrigin } from "../../runtime/event/session.ts";
+import type { Session } from "../../runtime/event/session.ts";
+import type { AnyProtocol } from "../../runtime/session/parties/requirements.ts";
+import { abortCauseOf } from "../../runtime/session/finish/abort-record.ts";
+import type { Notice } from "../../runtime/session/observe/notices.ts";
+import type { Progress } from "../../runtime/session/observe/progress.ts";
+import { bindRoles } from "../../runtime/session/open/passed-actions.ts";
+import { SessionRunner } from "../../runtime/session/open/session-runner.ts";
+import type { SessionRun } from "../../runtime/session/open/session-runner.ts";
+import { PartyLedger, countsOf } from "../wire/ledger.ts";
+import type { ClientOptions } from "./options.ts";
+import type { StoredSession } from "./folder/session.ts";
+import type { Link } from "../wire/link.ts";
+import { sessionOf } from "../wire/opening.ts";
+import type { Roster } from "../wire/opening.ts";
+import { hasOnceStep } from "../wire/roles.ts";
+import { ENDLESS_SECONDS } from "../wire/web-frames.ts";
+import type { Frame } from "../wire/web-frames.ts";
+import { SERVER } from "../wire/roles.ts";
+
+interface ClientRolesOptions {
+  /** With all versions. */
+  readonly protocol: AnyProtocol;
+  readonly version: AnyProtocol;
+  readonly options: ClientOptions;
+  readonly roster: Roster;
+  readonly device: Device;
+  readonly link: Link;
+  readonly stored: StoredSession | undefined;
+  /** Stops the roles so that they can resume. */
+  readonly off: AbortSignal;
+  /** Whether the server may have events that cannot be fetched now. */
+  readonly isOffline: () => boolean;
+  readonly isInDoubt: () => boolean;
+  /** The server has ended the session, and has said that it has no result. */
+  readonly isRefused: () => boolean;
+  readonly observe: (notice: Notice) => void;
+  /** Resolves when the server has completed. The answers of `once` actions are orphans unless it does. */
+  readonly save: () => Promise<void>;
+}
+
+export class ClientRoles {
+  readonly party: PartyLedger;
+  readonly runner: SessionRunner;
+  /** With the params as the application reads them. */
+  readonly session: Session;
+  readonly roster: Roster;
+  /** Tells a room's server of a changed wait. */
+  readonly reportWait: (() => void) | undefined;
+  run: SessionRun<unknown> | undefined;
+  readonly #options: ClientRolesOptions;
+  readonly #opened: Session;
+  /** Of the current waits. Each of them is announced again after every event. */
+  #deadline = Infinity;
+
+  constructor(given: ClientRolesOptions) {
+    const { protocol, version, options, roster, device, link, stored, off, isOffline } = given;
+    const offer = (events: readonly SignedEvent[]): void =>
+      link.offer(events.filter(({ author }) => author === device.id));
+    [this.#options, this.roster] = [given, roster];
+    const party = (this.party = new PartyLedger(roster.parties, device.id, (events) => {
+      for (const { bytes } of events) stored?.keepEvent(bytes);
+      this.#deadline = Infinity;
+      offer(events);
+    }));
+    for (const bytes of stored?.events ?? []) party.restore(bytes);
+    party.dropped = stored?.dropped;
+    this.#offerKept();
+    const counts = Object.values(countsOf(party.events, party.dropped?.counts));
+    link.received = counts.reduce((sum, count) => sum + count, 0) - link.offered;
+    const session = (this.#opened = sessionOf(version, party.ledger, roster));
+    const versions = version === protocol ? undefined : protocol.versions;
+    const params = versions?.paramsFor(session.params, readOrigin(session.origin)?.params);
+    this.session = { ...session, params: params ?? session.params };
+    this.reportWait = options.room === undefined ? undefined : reportWaits(options.progress, link);
+    this.runner = new SessionRunner({
+      device,
+      ledger: party.ledger,
+      time: options.time,
+      off,
+      backlog: {
+        watch: link.backlog.watch,
+        // A timeout would end a session whose outcome a later connection can still fetch.
+        isUnread: () =>
+          link.backlog.isUnread() || (stored !== undefined && isOffline() && this.isOverdue),
+      },
+      isInDoubt: given.isInDoubt,
+      server: SERVER,
+      isServerDone: () => link.isPeerDone || given.isRefused(),
+      keepsDeadlines: stored !== undefined,
+      // Only a paused session stays in the folder.
+      get isVolatile() {
+        return !off.aborted;
+      },
+      observe: (notice) => this.#observe(notice),
+    });
+  }
+
+  get isOverdue(): boolean {
+    return this.#options.options.time.epoch() >= this.#deadline;
+  }
+
+  /** The current wait, as a room's server is told of it. */
+  get waiting(): Frame<"events">["waiting"] {
+    const { progress, time } = this.#options.options;
+    const [wait] = progress.waits;
+    if (wait === undefined) return undefined;
+    const { step, from, epoch } = wait;
+    const seconds = Math.min(epoch - time.epoch(), ENDLESS_SECONDS);
+    return { step, from: [...from], seconds: Math.max(seconds, 0) };
+  }
+
+  /** The parties that have recorded an abort. */
+  get aborted(): readonly string[] {
+    const events = this.party.ledger.events({ session: this.session.id });
+    return events.flatMap((event) => (abortCauseOf(event) ? event.author : []));
+  }
+
+  /** Whether each of these parties has completed all of its roles. */
+  haveCompleted(isMeant: (id: string) => boolean): boolean {
+    const [{ ledger }, session] = [this.party, this.session.id];
+    return this.roster.parties.every(
+      ({ id, roles }) =>
+        !isMeant(id) ||
+        roles.every(
+          (role) => ledger.events({ session, step: completedStep(role), authors: [id] }).length > 0,
+        ),
+    );
+  }
+
+  /** Drops the old segments of streams, once the server has this client's events in them. */
+  dropPassed(): void {
+    const [{ party }, { link, stored, device }] = [this, this.#options];
+    const delivered = (): number => {
+      const own = party.events.flatMap(({ author }, at) => (author === device.id ? at : []));
+      return own[Math.max(0, own.length - link.undelivered)] ?? Infinity;
+    };
+    if (party.dropPassed(delivered).length === 0) return;
+    stored?.replaceEvents(party);
+    this.#offerKept();
+  }
+
+  #offerKept(): void {
+    const [{ events, dropped }, { link, device }] = [this.party, this.#options];
+    link.rebase(
+      dropped?.counts[device.id] ?? 0,
+      events.filter(({ author }) => author === device.id),
+    );
+  }
+
+  /** Starts or resumes the roles, unless they have been started. */
+  start(): SessionRun<unknown> {
+    if (this.run !== undefined) return this.run;
+    const { protocol, version, options, device, save } = this.#options;
+    const { inputs, onOrphan, signal, progress } = options;
+    const params = version === protocol ? undefined : this.session.params;
+    const actions =
+      protocol.versions?.actionsFor(version.scripts, options.actions, params) ?? options.actions;
+    return (this.run = this.runner.play(version, this.#opened, {
+      inputs,
+      actions,
+      onOrphan,
+      progress,
+      // Roles that have completed only compute their result again, and cannot be cancelled.
+      ...(!this.haveCompleted((id) => id === device.id) && { signal }),
+      ...(hasOnceStep(bindRoles(version.scripts, options.roles, actions)) && { save }),
+    }));
+  }
+
+  #observe(notice: Notice): void {
+    if (notice.kind === "waiting")
+      this.#deadline = this.isOverdue ? notice.deadline : Math.min(this.#deadline, notice.deadline);
+    this.#options.observe(notice);
+  }
+}
+
+/** Sends each change of the first wait. The server records waits only once its own roles have ended. */
+function reportWaits(progress: Progress, link: Link): () => void {
+  let told = "";
+  const report = (): void => {
+    const [wait] = progress.waits;
+    const news = String([link.isPeerDone, wait?.step, wait?.epoch, wait?.from]);
+    if (link.isPeerDone && !link.isDone && news !== told) link.flush();
+    told = news;
+  };
+  progress.watch(report);
+  return report;
+}

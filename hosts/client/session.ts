@@ -1,0 +1,435 @@
+/** One client session: the handshake, the run, and the exchange of the last events. */
+import { ProtocolError } from "../../dsl/errors.ts";
+import { present } from "../../dsl/present.ts";
+import type { Participants } from "../../dsl/role.ts";
+import type { AnyProtocol } from "../../runtime/session/parties/requirements.ts";
+import type { Receipt } from "../../runtime/receipt/receipt.ts";
+import type { Notice } from "../../runtime/session/observe/notices.ts";
+import { cancelRun } from "../../runtime/session/run/cancel.ts";
+import { epochsOf } from "../../runtime/time/durations.ts";
+import { Notifier } from "../../runtime/time/notifier.ts";
+import { waitUntil } from "../../runtime/time/wait-until.ts";
+import { sameValue } from "../../runtime/value/canonical.ts";
+import { secondAfter } from "../wire/seconds.ts";
+import { applicantFor, versionOf } from "./applicant.ts";
+import type { Applicant } from "./applicant.ts";
+import { cancelled, finalError, invalid, invalidMessage, noRooms, otherVersion } from "./errors.ts";
+import { paused, refused, resumable, slowHandshake, unfinished } from "./errors.ts";
+import type { ClientOptions } from "./options.ts";
+import { ClientRoles } from "./roles.ts";
+import { isValidRoster, pairRoster } from "./roster.ts";
+import { ClientSocket } from "./socket.ts";
+import { openFolder } from "./folder/open.ts";
+import type { StoredSession } from "./folder/session.ts";
+import { Link } from "../wire/link.ts";
+import { LinkBacklog } from "../wire/link-backlog.ts";
+import { encodeParams } from "../wire/opening.ts";
+import { SERVER, hasOnceStep } from "../wire/roles.ts";
+import { FINISHED, subprotocolOf } from "../wire/web-frames.ts";
+import type { Frame } from "../wire/web-frames.ts";
+
+/** Who takes part in a session. */
+export interface ClientRoster<Params = unknown, Who = Participants> {
+  /** The session's id. It covers every party's keys and roles, so people who compare it rule out a server in the middle. */
+  readonly session: string;
+  /** This client's id in `participants`. */
+  readonly self: string;
+  readonly participants: Who;
+  readonly params: Params;
+}
+
+/** How long a client whose run has ended stays, to tell the server and to get the others' last events. */
+const FAREWELL_SECONDS = 10;
+/** How long the roles get to fail with a recorded abort, which says more than the refusal that follows it. */
+const ABORT_SECONDS = 3;
+
+export class ClientSession {
+  readonly #protocol: AnyProtocol;
+  readonly #options: ClientOptions;
+  readonly #link: Link;
+  readonly #changes = new Notifier();
+  readonly #pausing = new AbortController();
+  #stored: StoredSession | undefined;
+  #socket: ClientSocket | undefined;
+  #welcome: Frame<"welcome"> | undefined;
+  #roles: ClientRoles | undefined;
+  #failure: ProtocolError | undefined;
+  #cancelTimer: (() => void) | undefined;
+  /** The current connection has been admitted. */
+  #isOnline = false;
+  /** The roles have nothing left to do but wait for the server. */
+  #isSaving = false;
+  #isRefused = false;
+  /** Every party of the room has ended its roles. */
+  #isOver = false;
+  /** The run's outcome is decided. */
+  #isEnded = false;
+  /** No connection follows. */
+  #isClosed = false;
+  /** Whether the server's session can have a side effect, or has had one. A server of version 0.2 does not say. */
+  #hasEffects: boolean | undefined;
+
+  constructor(protocol: AnyProtocol, options: ClientOptions) {
+    [this.#protocol, this.#options] = [protocol, options];
+    const backlog = new LinkBacklog(options.time, () => this.#socket?.isOpen === true);
+    this.#link = new Link(backlog, options.folder !== undefined || options.room !== undefined);
+  }
+
+  async run(): Promise<unknown> {
+    try {
+      await this.#handshake();
+      return await this.#play();
+    } catch (thrown) {
+      throw this.#pausing.signal.reason ?? this.#errorFor(thrown);
+    } finally {
+      this.#isEnded = true;
+      this.#cancelTimer?.();
+      this.#changes.notify();
+      void this.#leave();
+      // An invalid option of this call must not cost a stored session.
+      const isUntouched = !this.#socket && this.#welcome !== undefined && !this.#isRefused;
+      if (this.#stored !== undefined)
+        await this.#stored.close(
+          !this.#pausing.signal.aborted && !isUntouched,
+          this.#roles?.runner.effects,
+        );
+    }
+  }
+
+  /** Stops the run, and leaves its session to the next one. Returns false if it has no folder to leave it in. */
+  pause(): boolean {
+    const { folder, signal } = this.#options;
+    if (folder !== undefined && !signal.aborted && !this.#isEnded) this.#pause(paused());
+    return folder !== undefined;
+  }
+
+  /** Returns nothing if the run ends before its session begins. */
+  async roster(): Promise<ClientRoster | undefined> {
+    await waitUntil(() => this.#roles?.run !== undefined || this.#isEnded, this.#changes);
+    if (this.#roles?.run === undefined || this.#welcome === undefined) return undefined;
+    const { id, participants, params } = this.#roles.session;
+    return { session: id, self: this.#welcome.client, participants, params };
+  }
+
+  /** Call once `run` has ended. Returns nothing if no session was opened. */
+  async receipt(): Promise<Receipt | undefined> {
+    const party = this.#roles?.party;
+    if (party?.session === undefined) return undefined;
+    await this.#until(() => false);
+    const { makeFixedReceipt } = await import("./receipt.ts");
+    return makeFixedReceipt(party.ledger, party.session.id);
+  }
+
+  async #handshake(): Promise<void> {
+    const { folder, signal, time, handshakeTimeout = 60 } = this.#options;
+    const seconds = epochsOf("handshakeTimeout", handshakeTimeout, time);
+    const deadline = secondAfter(time, seconds);
+    // An invalid clock must throw here, and not in a socket's listener.
+    time.at(deadline, () => undefined)();
+    if (folder !== undefined) await this.#openFolder(folder, deadline);
+    const applicant = await applicantFor(this.#protocol, this.#options, this.#stored);
+    const isKnown = applicant.hello.digest === applicant.version.digest;
+    const roster = this.#stored?.roster;
+    if (isKnown && roster !== undefined) this.#begin(applicant, roster);
+    if (!isKnown && !this.#isClosed) {
+      this.#isEnded = true;
+      const dropped = this.#stored?.dropped?.counts[this.#welcome?.client ?? ""] ?? 0;
+      this.#link.rebase(dropped, (await this.#stored?.decline(applicant, this.#options)) ?? []);
+      this.#connect(applicant);
+      await this.#leave();
+      throw otherVersion(this.#protocol.name, roster !== undefined);
+    }
+    const refusal = this.#stored?.refusal;
+    if (refusal !== undefined) return this.#close(this.#refusedWith(refusal));
+    // Even a cancelled run tells the server of a stored session.
+    if (!signal.aborted || this.#welcome !== undefined) this.#connect(applicant);
+    if (await this.#until(() => this.#isOnline, signal, deadline)) return;
+    const isUnreachable = this.#welcome !== undefined && this.#socket?.isOpen === false;
+    if (!signal.aborted)
+      this.#lose(isUnreachable ? this.#socket?.failure : slowHandshake(seconds), true);
+  }
+
+  async #openFolder(folder: string, deadline: number): Promise<void> {
+    const { room, roles, params, time, signal } = this.#options;
+    this.#stored = await openFolder({
+      folder,
+      name: [this.#protocol.name, room, roles, params ?? {}],
+      time,
+      deadline,
+      signal: AbortSignal.any([signal, this.#pausing.signal]),
+      isLeaving: () => signal.aborted || this.#isClosed || this.#isEnded,
+      onError: (error) => this.#pause(resumable(error)),
+    });
+    this.#welcome = this.#stored.welcome;
+    this.#hasEffects = this.#welcome?.hasEffects;
+  }
+
+  async #play(): Promise<unknown> {
+    const [{ signal, room }, link] = [this.#options, this.#link];
+    const isNew = (): boolean =>
+      this.#roles !== undefined && this.#roles.party.session === undefined;
+    await this.#until(() => isNew() || this.#roles?.run !== undefined, signal);
+    this.#pausing.signal.throwIfAborted();
+    if (this.#roles === undefined || (isNew() && this.#isClosed)) throw cancelled(signal);
+    const run = this.#roles.start();
+    this.#changes.notify();
+    const result = await run.result.finally(() => link.finish());
+    const isAccepted = (): boolean => room !== undefined && link.isDelivered;
+    await this.#until(() => isAccepted() && link.isPeerDone, signal);
+    this.#pausing.signal.throwIfAborted();
+    // This side has completed, so it can write no abort. Only leaving stops the server.
+    if (room === undefined) this.#close();
+    this.#requireServerCompleted();
+    if (!isAccepted() && !this.#hasAllEvents()) throw this.#failure ?? cancelled(signal);
+    return result;
+  }
+
+  #errorFor(thrown: unknown): ProtocolError {
+    const roles = this.#roles;
+    const hasOthersActions = this.#options.room !== undefined || this.#stored?.roster !== undefined;
+    const mayHaveActed =
+      roles?.party.session !== undefined &&
+      (this.#hasEffects !== false ||
+        roles.runner.effects.hasBegun ||
+        (hasOthersActions && hasOnceStep(Object.values(this.#protocol.scripts))));
+    const isExplained = this.#cancelTimer !== undefined;
+    return finalError(isExplained ? thrown : (this.#failure ?? thrown), mayHaveActed);
+  }
+
+  /** The connection stays until the server has the abort. A lost one is restored only if someone depends on it. */
+  async #leave(): Promise<void> {
+    const [link, { room, time, folder }] = [this.#link, this.#options];
+    const isAwaited =
+      this.#hasEffects === true ||
+      this.#welcome?.isDurable === true ||
+      (room ?? folder) !== undefined;
+    if (this.#welcome && this.#socket && (isAwaited || this.#socket.isOpen)) {
+      const isTold = (): boolean =>
+        link.isDone ? room === undefined && link.isDelivered : this.#isOnline;
+      if ((await this.#until(isTold, undefined, time.epoch() + FAREWELL_SECONDS)) && link.isDone)
+        return;
+    }
+    this.#close();
+  }
+
+  #connect(applicant: Applicant): void {
+    if (this.#isClosed) return;
+    const [{ url, time }, { hello }, link] = [this.#options, applicant, this.#link];
+    try {
+      this.#socket = new ClientSocket({
+        url,
+        subprotocol: subprotocolOf(this.#protocol),
+        time,
+        greeting: () =>
+          this.#welcome === undefined
+            ? hello
+            : { type: "resume", token: hello.token, have: link.received },
+        ping: () => link.flush(),
+        isPatient: (wasAdmitted) =>
+          wasAdmitted
+            ? this.#welcome?.isDurable === true && this.#isPlaying()
+            : this.#welcome !== undefined && !this.#hasAllEvents(),
+        onLoss: () => {
+          this.#isOnline = false;
+          link.detach();
+        },
+        onFailure: (error, isTemporary) => this.#lose(error, isTemporary),
+        onFrame: (frame, send) => {
+          if (!this.#isClosed) this.#receive(applicant, frame, send);
+          this.#changes.notify();
+        },
+      });
+    } catch (error) {
+      throw invalid(
+        "cannot open a WebSocket",
+        "Check that this platform has WebSockets, and that an https page uses a wss URL",
+        error,
+      );
+    }
+  }
+
+  #receive(applicant: Applicant, frame: Frame, send: (frame: Frame) => void): void {
+    const [{ version, hello }, welcome, roles] = [applicant, this.#welcome, this.#roles];
+    if (frame.type === "refusal") {
+      const wanted = versionOf(this.#protocol, frame.digest);
+      if (wanted !== undefined && wanted !== version) return this.#applyAgain(wanted);
+      // A recorded abort says more than the refusal that follows it.
+      if (frame.hasFailed === true && roles?.aborted.length === 0) this.#stored?.keepFrame(frame);
+      throw this.#refusedWith(frame);
+    }
+    if (frame.type === "welcome") this.#admitted(applicant, frame, send);
+    // A run that has ended without a session only waits to say so.
+    else if (welcome === undefined || (this.#isEnded && roles === undefined)) return;
+    if (frame.type === "events") this.#take(frame);
+    if (frame.type === "roster" && welcome !== undefined) {
+      const isValid =
+        roles === undefined
+          ? isValidRoster(version, hello, welcome, frame)
+          : sameValue([frame.parties, frame.params], [roles.roster.parties, roles.roster.params]);
+      if (!isValid) throw invalidMessage("roster");
+      if (roles === undefined) this.#begin(applicant, frame);
+    }
+  }
+
+  #refusedWith(refusal: Frame<"refusal">): ProtocolError {
+    this.#hasEffects = refusal.hasActed ?? this.#hasEffects;
+    this.#isRefused = refusal.hasFailed === true;
+    return refused(refusal);
+  }
+
+  /** For a room that began to fill under another version. */
+  #applyAgain({ digest }: AnyProtocol): void {
+    this.#socket?.close();
+    applicantFor(this.#protocol, this.#options, this.#stored, digest)
+      .then((applicant) => this.#connect(applicant))
+      .catch((error: unknown) => this.#close(error));
+  }
+
+  #admitted(applicant: Applicant, frame: Frame<"welcome">, send: (frame: Frame) => void): void {
+    const [{ version, hello }, { room, params }] = [applicant, this.#options];
+    if (room !== undefined && frame.isRoom !== true) throw noRooms();
+    if (this.#welcome === undefined) this.#stored?.keepFrame(frame);
+    const welcome = (this.#welcome ??= frame);
+    [this.#hasEffects, this.#isOnline] = [frame.hasEffects, true];
+    if (room === undefined && this.#roles === undefined && !this.#isEnded)
+      this.#begin(
+        applicant,
+        pairRoster(version, hello, welcome, encodeParams(version, params ?? {})),
+      );
+    // The server hears of no event, and gets no acknowledgement, that a restart could lose.
+    this.#link.attach((events) => {
+      const waiting = room === undefined ? undefined : this.#roles?.waiting;
+      this.#afterWriting(() => send({ ...events, ...present({ waiting }) }));
+    }, frame.have);
+  }
+
+  #begin({ version, device }: Applicant, roster: Frame<"roster">): void {
+    const [stored, link] = [this.#stored, this.#link];
+
+    this.#roles = new ClientRoles({
+      protocol: this.#protocol,
+      version,
+      options: this.#options,
+      roster,
+      device: { ...device, id: this.#welcome?.client ?? "" },
+      link,
+      stored,
+      off: this.#pausing.signal,
+      isOffline: () => !this.#isOnline && !this.#isClosed,
+      isInDoubt: () => this.#isInDoubt(),
+      isRefused: () => this.#isRefused,
+      observe: (notice) => this.#observe(notice),
+      save: async () => {
+        this.#isSaving = true;
+        await this.#until(() => link.isPeerDone, this.#options.signal);
+        this.#requireServerCompleted();
+      },
+    });
+    if (stored?.roster === undefined) stored?.keepFrame(roster);
+  }
+
+  #observe(notice: Notice): void {
+    const { observe, signal } = this.#options;
+    try {
+      observe?.(notice);
+    } catch (error) {
+      // A cancellation runs in an event listener, where nothing would catch it.
+      if (!signal.aborted && !this.#isClosed) throw error;
+    }
+  }
+
+  #take(frame: Frame<"events">): void {
+    const [link, roles] = [this.#link, this.#roles];
+    // A party writes the opening itself before it admits any event, so that no other can open another session.
+    if (roles?.party.session === undefined) roles?.start();
+    link.receive(frame);
+    link.received = (frame.from ?? link.received) + frame.events.length;
+    roles?.dropPassed();
+    if (frame.events.length > 0 && roles?.party.receiveBytes(frame.events) !== true)
+      throw invalidMessage("event");
+    this.#isOver = frame.isOver === true && frame.hasMore !== true;
+    // A resumed session waits until here, so that it acts on nothing outdated.
+    roles?.start();
+    roles?.reportWait?.();
+    const isLast = this.#options.room === undefined ? link.isPeerDone : this.#isOver;
+    if (link.isDone && link.isDelivered && isLast) this.#close();
+  }
+
+  /** Whether the roles are still working towards a deadline. */
+  #isPlaying(): boolean {
+    const isHeld = this.#stored !== undefined && this.#roles?.isOverdue === true;
+    return this.#roles !== undefined && !this.#link.isDone && !this.#isSaving && !isHeld;
+  }
+
+  /** Whether the server may have saved a result unseen: after this side's last step, or while it was away. */
+  #isInDoubt(): boolean {
+    const [failure, hasEffects] = [this.#failure, this.#hasEffects !== false];
+    const isStored = this.#welcome?.isDurable === true || this.#stored?.roster !== undefined;
+    if (failure === undefined)
+      return hasEffects && !this.#link.isPeerDone && (this.#isSaving || !this.#isOnline);
+    const isUnknown = finalError(failure, hasEffects).reason === "OutcomeUnknown";
+    return isUnknown && !this.#isRefused && (this.#isSaving || isStored);
+  }
+
+  /** Whether this side can finish alone. */
+  #hasAllEvents(): boolean {
+    return (
+      this.#isOver || this.#roles?.haveCompleted((id) => id !== this.#welcome?.client) === true
+    );
+  }
+
+  #requireServerCompleted(): void {
+    const roles = this.#roles;
+    if (roles?.haveCompleted((id) => id === SERVER) !== false) return;
+    if (!this.#link.isPeerDone) throw this.#failure ?? cancelled(this.#options.signal);
+    throw unfinished(roles.party.ledger.events({ session: roles.session.id, authors: [SERVER] }));
+  }
+
+  /** @param isTemporary whether the server may still have the session */
+  #lose(failure: unknown, isTemporary: boolean): void {
+    const isAborted = this.#roles?.aborted.includes(SERVER) === true;
+    const isOpen = isTemporary && !this.#isEnded && !this.#hasAllEvents() && !isAborted;
+    if (isOpen && this.#stored !== undefined && failure instanceof ProtocolError)
+      this.#pause(resumable(failure));
+    else this.#close(failure);
+  }
+
+  #pause(error: ProtocolError): void {
+    if (!this.#isEnded) this.#pausing.abort(error);
+    this.#socket?.close();
+    this.#isClosed = true;
+    this.#link.backlog.clear();
+    this.#changes.notify();
+  }
+
+  #close(failure?: unknown): void {
+    const [roles, { time }] = [this.#roles, this.#options];
+    if (this.#isClosed) return;
+    this.#isClosed = true;
+    this.#afterWriting(() => this.#socket?.close(FINISHED));
+    if (failure !== undefined && !this.#isEnded && !this.#hasAllEvents()) {
+      const stop = (): void => {
+        this.#cancelTimer = undefined;
+        if (roles?.party.session !== undefined)
+          cancelRun(roles.start(), "Disconnected", "the connection was lost");
+      };
+      this.#failure = finalError(failure, false);
+      if (roles?.aborted[0] !== undefined && !this.#stored?.refusal)
+        this.#cancelTimer = time.at(time.epoch() + ABORT_SECONDS, stop);
+      else stop();
+    }
+    this.#link.backlog.clear();
+    this.#changes.notify();
+  }
+
+  #afterWriting(send: () => void): void {
+    if (this.#stored === undefined) send();
+    else this.#stored.afterWriting(send);
+  }
+
+  /** Also returns true when the session is closed. */
+  #until(condition: () => boolean, signal?: AbortSignal, epoch = Infinity): Promise<boolean> {
+    const [{ watch }, deadline] = [this.#changes, { time: this.#options.time, epoch }];
+    return waitUntil(() => condition() || this.#isClosed, { watch, signal, deadline });
+  }
+}

@@ -1,0 +1,129 @@
+/** What a PostgreSQL failure means for an operator. No error repeats any part of the password. */
+import { ProtocolError } from "../../dsl/errors.ts";
+import { fileError } from "../../dsl/file-error.ts";
+import type { Fault } from "../../dsl/file-error.ts";
+import { errorCode } from "../../runtime/platform/node-host.ts";
+import { unusable } from "./owner.ts";
+import type { DatabaseOwner } from "./owner.ts";
+
+const ENCODE =
+  "Percent-encode the user name and password: # is %23, / is %2F, ? is %3F, @ is %40 and % is %25";
+
+type Advice = readonly [codes: RegExp, todo: string];
+
+function reach({ postgres }: DatabaseOwner): string {
+  return `Check the URL's host and port, and that the ${postgres} is running and reachable`;
+}
+
+/** By SQLSTATE, or by Node's error code. */
+function adviceFor(owner: DatabaseOwner): readonly Advice[] {
+  const { program, postgres, makeRoom } = owner;
+  return [
+    [/^28P01$/, `Check the URL's user name and password. ${ENCODE}`],
+    [
+      /^28000$/,
+      `Check the URL's user name and sslmode against the ${postgres}'s roles and pg_hba.conf`,
+    ],
+    [/^3D000$/, "Create that database, or correct its name in the URL"],
+    [
+      /^(?:42501|3F000)$/,
+      "Grant the user CONNECT on the database, CREATE on its schema, and access to the aura_* tables",
+    ],
+    [/^42P01$/, `Finish restoring the database, or restart the ${program} to create empty tables`],
+    [/^53100$/, `Free space on the database server, or ${makeRoom}`],
+    [/^53300$/, `Raise the ${postgres}'s connection limit: a ${program} process uses up to seven`],
+    [
+      /^(?:57014|55P03|40P01)$/,
+      `End the transaction that locks the aura_* tables (see pg_stat_activity), or reduce the ${postgres}'s load`,
+    ],
+    [/^25006$/, "Point the URL at the primary server"],
+    [/^57P0/, `Wait until the ${postgres} has restarted`],
+    [/^ERR_TLS_CERT_ALTNAME_INVALID$/, `Use the host name that the ${postgres}'s certificate has`],
+    [
+      /^CERT_(?:HAS_EXPIRED|NOT_YET_VALID)$/,
+      `Renew the ${postgres}'s certificate, or correct this clock`,
+    ],
+    [/^ERR_OSSL/, "Check that sslcert and sslkey name a PEM certificate and its unencrypted key"],
+    [
+      /CERT|SIGNATURE/,
+      `Add sslrootcert=FILE to the URL, with the certificate of the ${postgres}'s CA`,
+    ],
+    [/^E(?!RR_)[A-Z_]+$/, reach(owner)],
+    [/^[\dA-Z]{5}$/, `See the ${postgres}'s log`],
+  ];
+}
+
+export class PostgresErrors {
+  /** The server and database, unless they may be a part of the password. */
+  readonly #name: string | undefined;
+  readonly #owner: DatabaseOwner;
+
+  constructor(url: string, name: string, owner: DatabaseOwner) {
+    this.#owner = owner;
+    this.#name = isAmbiguous(url) ? undefined : name;
+  }
+
+  of(cause: unknown): ProtocolError {
+    if (cause instanceof ProtocolError) return cause;
+    const first: unknown = cause instanceof AggregateError ? cause.errors[0] : cause;
+    const code = errorCode(first);
+    const advice = adviceFor(this.#owner).find(([codes]) => codes.test(code));
+    return this.#with({
+      what:
+        this.#name !== undefined && first instanceof Error ? first.message : code || "it failed",
+      todo:
+        advice?.[1] ??
+        `Check the URL's host, port, password and sslmode, and that the ${this.#owner.postgres} is running and reachable`,
+    });
+  }
+
+  silent(): ProtocolError {
+    return this.#with({ what: "it did not answer in time", todo: reach(this.#owner) });
+  }
+
+  closed(): ProtocolError {
+    return this.#with(this.#owner.closed);
+  }
+
+  #with({ what, todo }: Fault): ProtocolError {
+    if (this.#name !== undefined) return unusable(this.#owner, this.#name, { what, todo });
+    return unusable(this.#owner, "at the given URL", {
+      what: `${what}, and the URL has an @ after a /, ? or #`,
+      todo: `${ENCODE}. Otherwise: ${todo}`,
+    });
+  }
+}
+
+/** The error for a URL that `pg` refuses before it connects. It reads the certificate files then. */
+export function urlError(url: string, cause: unknown): ProtocolError {
+  const code = errorCode(cause);
+  if (cause instanceof Error && "syscall" in cause) {
+    // Reading a folder fails without a path. A value that is no path may be the key itself.
+    const given = [...url.matchAll(/[?&]ssl(?:root)?(?:cert|key)=([^&#]*)/g)].map(
+      ([, path]) => path,
+    );
+    const paths = "path" in cause ? String(cause.path) : given.join(" or ");
+    if (paths.includes("-----"))
+      return new ProtocolError({
+        code: "Storage",
+        what: "a TLS parameter of the database URL does not name a file",
+        todo: "Pass the path of a PEM file, not its contents",
+      });
+    return fileError("Storage", `the database URL's TLS file ${paths} cannot be read`, cause);
+  }
+  const isSyntax = code === "ERR_INVALID_URL" || cause instanceof URIError;
+  return new ProtocolError({
+    code: "Storage",
+    what: `the database URL is invalid${!isSyntax && cause instanceof Error ? ` (${cause.message})` : ""}`,
+    todo: isSyntax
+      ? `Use postgres://user:password@host:port/database. ${ENCODE}`
+      : "Correct its parameters",
+  });
+}
+
+/** An unencoded `/`, `?` or `#` in a password ends the URL's authority early, and leaves the real `@` behind it. */
+function isAmbiguous(url: string): boolean {
+  return /^[a-z]+:\/\/[^/?#]*:[^/?#]*[/?#].*@/s.test(
+    url.replace(/[?&](?:user|password)=[^&]*/g, ""),
+  );
+}

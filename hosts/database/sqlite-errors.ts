@@ -1,0 +1,94 @@
+/** What SQLite's result codes mean for an operator. */
+import { ProtocolError } from "../../dsl/errors.ts";
+import { fileFault } from "../../dsl/file-error.ts";
+import type { Fault } from "../../dsl/file-error.ts";
+import { errorCode } from "../../runtime/platform/node-host.ts";
+import { unusable } from "./owner.ts";
+import type { DatabaseOwner } from "./owner.ts";
+
+export function noRoomToGrow({ makeRoom }: DatabaseOwner): Fault {
+  return { what: "the disk is full", todo: `Free space on that disk, or ${makeRoom}` };
+}
+
+export function replaced({ program }: DatabaseOwner): Fault {
+  return {
+    what: "the file was moved, replaced or deleted while it was open",
+    todo: `Restart the ${program}. Stop it before you replace its files`,
+  };
+}
+
+/** By primary result code: https://www.sqlite.org/rescode.html */
+const [BUSY, READONLY, IOERR, CORRUPT, FULL, CANTOPEN, NOTADB] = [5, 8, 10, 11, 13, 14, 26];
+const NO_ACCESS: Fault = {
+  what: "it or its folder is not writable",
+  todo: "Give this user write access to the folder and its files",
+};
+const FAULTS: ReadonlyMap<number, Fault> = new Map([
+  [
+    BUSY,
+    {
+      what: "another program has kept it locked",
+      todo: "End that program's transaction, then try again",
+    },
+  ],
+  [READONLY, NO_ACCESS],
+  [CANTOPEN, NO_ACCESS],
+  [
+    IOERR,
+    {
+      what: "the disk failed to read or write it",
+      todo: "Check the disk, its free space and this user's disk quota",
+    },
+  ],
+  [FULL, noRoomToWrite(0)],
+]);
+const DAMAGE: ReadonlyMap<number, string> = new Map([
+  [CORRUPT, "it is damaged"],
+  [NOTADB, "it is not a SQLite database"],
+]);
+
+/** A checkpoint may need as much space again as the log has. */
+export function noRoomToWrite(logBytes: number): Fault {
+  return {
+    what: "the disk is full",
+    todo: `Free ${Math.ceil(logBytes / 1e6) + 4} MB on that disk, and end any long read of the database by another program`,
+  };
+}
+
+export function isBusy(error: unknown): boolean {
+  return resultCode(error) === BUSY;
+}
+
+/** SQLite reports an exceeded quota, and no room for its index file, as I/O errors. */
+export function mayLackSpace(error: unknown): boolean {
+  return (
+    [FULL, IOERR].includes(resultCode(error)) || ["ENOSPC", "EDQUOT"].includes(errorCode(error))
+  );
+}
+
+export function sqliteError(owner: DatabaseOwner, path: string, cause: unknown): ProtocolError {
+  if (cause instanceof ProtocolError) return cause;
+  const code = resultCode(cause);
+  const what = DAMAGE.get(code);
+  if (what !== undefined)
+    return unusable(owner, path, {
+      what,
+      todo: `Stop the ${owner.program}, and restore its folder from a backup or move the file away`,
+    });
+  return unusable(
+    owner,
+    path,
+    FAULTS.get(code) ?? (code === 0 ? fileFault(cause) : unexpected(cause)),
+  );
+}
+
+function unexpected(cause: unknown): Fault {
+  return {
+    what: fileFault(cause).what,
+    todo: "Check that no other program has changed its tables",
+  };
+}
+
+function resultCode(error: unknown): number {
+  return error instanceof Error && "rawCode" in error ? Number(error.rawCode) & 0xff : 0;
+}

@@ -1,0 +1,40 @@
+/** Keeps a second process from serving a SQLite database: neither would hear of the other's writes. */
+import { dirname } from "node:path";
+import type { ProtocolError } from "../../dsl/errors.ts";
+import { fileError } from "../../dsl/file-error.ts";
+import { lockFolder } from "../../runtime/platform/folder-lock.ts";
+import { nodeFiles } from "../../runtime/platform/node-files.ts";
+import type { TimeSource } from "../../runtime/time/time-source.ts";
+import { pause } from "../relay/store/database.ts";
+import type { DatabaseOwner } from "./owner.ts";
+import { mayLackSpace } from "./sqlite-errors.ts";
+import { DiskSpace } from "./sqlite-space.ts";
+
+const POLL_MS = 250;
+
+/** Returns how to unlock. */
+export async function lockForServing(
+  path: string,
+  clock: TimeSource,
+  owner: DatabaseOwner,
+): Promise<() => void> {
+  const deadline = clock.epoch() + owner.lockWaitMs;
+  let refusal: ProtocolError | undefined;
+  const inUse = (holder: string): ProtocolError => (refusal = owner.inUse(holder, dirname(path)));
+  // A folder of its own, since the database's may also hold a ledger.
+  nodeFiles.makeFolder(`${path}.lock`);
+  for (;;) {
+    try {
+      return lockFolder(`${path}.lock`, inUse);
+    } catch (error) {
+      if (mayLackSpace(error) && new DiskSpace(path).releaseReserve()) continue;
+      if (error !== refusal || clock.epoch() >= deadline)
+        throw fileError(
+          "Storage",
+          `the ${owner.program} cannot take its lock in ${path}.lock`,
+          error,
+        );
+    }
+    await pause(clock, POLL_MS);
+  }
+}

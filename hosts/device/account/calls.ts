@@ -1,0 +1,212 @@
+/** Shared by the everyday operations: cancellation, waiting, and retrying after a stale view. */
+import type { Awaitable } from "../../../dsl/action.ts";
+import { ProtocolError } from "../../../dsl/index.ts";
+import type { ProtocolErrorCode, ProtocolErrorReason } from "../../../dsl/errors.ts";
+import { unlessAborted } from "../../../protocols/approval.ts";
+import type { TimeSource } from "../../../runtime/time/time-source.ts";
+import { wallClock } from "../../../runtime/time/wall-clock.ts";
+import { waitUntil } from "../../../runtime/time/wait-until.ts";
+import type { AccountContext } from "./context.ts";
+import { isSameSet } from "./sharing.ts";
+
+/** Options of a call that can be cancelled. */
+export interface CallOptions {
+  /** Cancels the call, which then rejects with `Aborted`. */
+  readonly signal?: AbortSignal;
+}
+
+/** Options of a call that asks the users of other devices for approval. */
+export interface ApprovalOptions extends CallOptions {
+  /** Multiplies the 30 epochs that users have to answer. Above 1, offline devices are asked too. */
+  readonly pace?: number;
+}
+
+/** Epochs to wait for a peer that may be connecting or synchronizing. */
+export const PEER_WAIT = 30;
+const ATTEMPTS = 3;
+
+/**
+ * Statements and link offers leave the account, whose epochs may have any length, so they expire in Unix time. The
+ * clock has whole seconds, so that a credential is never valid for longer than its duration.
+ */
+export function unixClock(): TimeSource {
+  const clock = wallClock({ epochMs: 1000 });
+  return { epoch: () => clock.epoch(), at: (...timer) => clock.at(...timer) };
+}
+
+/** One call of an operation. */
+export class Call {
+  /** Fires when the caller cancels. */
+  readonly signal: AbortSignal;
+  readonly #context: AccountContext;
+  readonly #name: string;
+
+  /** @param name the subject of error messages, for example "signing" */
+  constructor(context: AccountContext, name: string, { signal }: CallOptions = {}) {
+    this.#context = context;
+    this.#name = name;
+    this.signal = signal ?? new AbortController().signal;
+    this.#requireActive();
+  }
+
+  /** @param what continues a sentence that starts with the call's name */
+  error(
+    code: Exclude<ProtocolErrorCode, "Aborted">,
+    what: string,
+    todo: string,
+    missing: readonly string[] = [],
+  ): ProtocolError {
+    return new ProtocolError({ code, ...this.about(what), todo, missing });
+  }
+
+  /** Like `error`, with the code `Aborted`. */
+  aborted(
+    reason: ProtocolErrorReason,
+    what: string,
+    todo: string,
+    missing: readonly string[] = [],
+  ): ProtocolError {
+    return new ProtocolError({ code: "Aborted", reason, ...this.about(what), todo, missing });
+  }
+
+  /** The fields that all errors of this call have. */
+  about(what: string): Pick<ProtocolError, "what" | "where"> {
+    return { what: `${this.#name} ${what}`, where: { device: this.#context.device.id } };
+  }
+
+  /** @throws ProtocolError `InvalidState` on a guardian, a removed device, or one whose recovery is not complete */
+  requireVoter(): void {
+    const { ledger, device } = this.#context;
+    if (voterIds(this.#context).includes(device.id)) return;
+    const kind = ledger.state.member(device.id)?.kind ?? "removed";
+    const state = { guardian: "is a guardian", device: "has no vote yet", removed: "was removed" };
+    const todo = `Use one of the account's devices: ${voterIds(this.#context).join(", ")}`;
+    throw this.error("InvalidState", `is not possible here: ${device.id} ${state[kind]}`, todo);
+  }
+
+  /**
+   * Checks the condition after each ledger event and each epoch. Returns whether it held in time.
+   *
+   * @param waitingFor the members that `status().pending` names meanwhile
+   */
+  async waitFor(
+    condition: () => Awaitable<boolean>,
+    epochs: number = PEER_WAIT,
+    waitingFor: () => readonly string[] = () => [],
+  ): Promise<boolean> {
+    const { ledger, time, reconciler, signal: closing } = this.#context;
+    let hide: (() => void) | undefined;
+    const deadline = { time, epoch: time.epoch() + epochs };
+    const check = async (): Promise<boolean> => {
+      this.#requireActive();
+      if (await condition()) return true;
+      hide ??= reconciler.show(() => ({
+        kind: "call",
+        subject: this.#name,
+        waitingFor: waitingFor(),
+      }));
+      return false;
+    };
+    const watch = (wake: () => void): (() => void) => {
+      const tick = (): void => {
+        cancelTick = time.at(time.epoch() + 1, tick);
+        wake();
+      };
+      let cancelTick = time.at(time.epoch() + 1, tick);
+      const unsubscribe = ledger.subscribe(wake);
+      return () => {
+        cancelTick();
+        unsubscribe();
+      };
+    };
+    try {
+      return await waitUntil(check, {
+        watch,
+        deadline,
+        signal: AbortSignal.any([closing, this.signal]),
+      });
+    } finally {
+      hide?.();
+    }
+  }
+
+  /** Waits for earlier work, unless the caller cancels first. */
+  async after(earlier: Promise<unknown>): Promise<void> {
+    await unlessAborted(earlier, this.signal);
+    this.#requireActive();
+  }
+
+  /**
+   * Repeats an attempt that failed because this device's view was out of date, as it is just after connecting: the
+   * session named an earlier key package, membership or one-time sealing key.
+   */
+  async retryIfStale<Result>(attempt: () => Promise<Result>): Promise<Result> {
+    const { ledger, signal: closing } = this.#context;
+    for (let attempts = 1; ; attempts += 1) {
+      const { hash } = ledger.state.constitution;
+      try {
+        return await attempt();
+      } catch (error) {
+        if (!(error instanceof ProtocolError) || error.blamed.length > 0) throw error;
+        const { code, reason } = error;
+        // Nobody waits for the result after a restart, so the call does not resume.
+        if (reason === "Paused") throw this.#closed();
+        const isPeerOutdated = code === "Aborted" && reason === "Outdated";
+        const isStale =
+          hash !== ledger.state.constitution.hash || reason === "StaleKey" || isPeerOutdated;
+        if (!isStale || attempts === ATTEMPTS || closing.aborted || this.signal.aborted)
+          throw error;
+      }
+    }
+  }
+
+  #requireActive(): void {
+    const suspension = this.#context.suspension();
+    if (suspension !== undefined) throw suspension;
+    if (this.#context.signal.aborted) throw this.#closed();
+    if (this.signal.aborted)
+      throw this.aborted("Cancelled", "was cancelled", "Call it again if it is still needed");
+  }
+
+  #closed(): ProtocolError {
+    return this.aborted(
+      "Closed",
+      "stopped because the device was closed",
+      "Try again on the open device",
+    );
+  }
+}
+
+export function voterIds({ ledger }: Pick<AccountContext, "ledger">): readonly string[] {
+  return ledger.state.constitution.voters.map(({ id }) => id);
+}
+
+/** Selects the devices that a call asks. */
+export interface DeviceChoice {
+  /** Ids of the devices to ask. */
+  readonly devices?: readonly string[] | undefined;
+  /** @deprecated Use `devices`. */
+  readonly present?: readonly string[];
+}
+
+/** Some calls take a list of devices in place of their options. */
+export function isDeviceList(value: readonly string[] | object): value is readonly string[] {
+  return Array.isArray(value);
+}
+
+/**
+ * The devices that a call is to ask, under either name of the option.
+ *
+ * @throws ProtocolError `InvalidInput` if they are not a list, or the two names differ
+ */
+export function devicesIn(choice: DeviceChoice): readonly string[] | undefined {
+  const present = choice.present ?? undefined;
+  const devices = choice.devices ?? present;
+  const isList = isDeviceList(devices ?? []) && isDeviceList(present ?? []);
+  if (isList && isSameSet(devices ?? [], present ?? devices ?? [])) return devices;
+  throw new ProtocolError({
+    code: "InvalidInput",
+    what: isList ? "devices and its deprecated alias present differ" : "devices is not a list",
+    todo: 'Pass only devices, as a list of ids: { devices: ["laptop", "phone"] }',
+  });
+}

@@ -1,0 +1,71 @@
+/** The parts of a device that every account operation uses. */
+import type { ProtocolError } from "../../../dsl/errors.ts";
+import type { Protocol } from "../../../dsl/protocol.ts";
+import type { Participants } from "../../../dsl/role.ts";
+import type { KeptShares } from "../../../protocols/index.ts";
+import type { AccountKeeper, DeviceAgent, Invitation } from "../../../runtime/index.ts";
+import { answerInvitations } from "../../../runtime/session/open/answer-invitations.ts";
+import type { AccountKeys } from "./keys.ts";
+import type { AccountDeviceOptions } from "./options.ts";
+import type { Reconciler } from "./reconcile.ts";
+
+export interface AccountContext extends AccountDeviceOptions {
+  readonly agent: DeviceAgent;
+  readonly keeper: AccountKeeper;
+  readonly shares: KeptShares;
+  readonly keys: AccountKeys;
+  readonly reconciler: Reconciler;
+  /** Fires when the device closes. */
+  readonly signal: AbortSignal;
+  /** While a restored device must not write: the error that says what it is waiting for. */
+  readonly suspension: () => ProtocolError | undefined;
+}
+
+/** The context for a call that writes nothing, and so also runs on a suspended device. */
+export function readOnly<Context extends AccountContext>(context: Context): Context {
+  if (context.suspension() === undefined) return context;
+  return { ...context, signal: new AbortController().signal, suspension: () => undefined };
+}
+
+/** Ids of the members that are online, including this device. Without `connected`, all members. */
+export function onlineMembers({ ledger, device, connected }: AccountContext): readonly string[] {
+  const peers = connected?.();
+  return ledger.state.constitution.members
+    .map(({ id }) => id)
+    .filter((id) => id === device.id || (peers?.includes(id) ?? true));
+}
+
+/** Handles each invitation to the protocol until the device closes, including sessions interrupted by a restart. */
+export function respondTo<Params, Who extends Participants, Inputs, Result>(
+  { agent, signal, onError }: AccountContext,
+  protocol: Protocol<Params, Who, Inputs, Result>,
+  respond: (invitation: Invitation<Params, Who, Inputs, Result>) => Promise<void>,
+): void {
+  answerInvitations(agent, protocol, {
+    answer: respond,
+    onError: (error) => signal.aborted || onError(error),
+    // A derived signal avoids Node's listener-leak warning on the shared one.
+    signal: AbortSignal.any([signal]),
+  }).catch(onError);
+}
+
+/**
+ * Declines a session that another device opened with this one as its proposer, since a policy may trust its own
+ * device's proposals.
+ *
+ * @returns whether it declined
+ */
+export function declineIfImpersonated<Params, Who extends Participants, Inputs, Result>(
+  { agent, device }: AccountContext,
+  invitation: Invitation<Params, Who, Inputs, Result>,
+  proposer: string,
+): boolean {
+  const isImpersonated = proposer === device.id && invitation.from !== device.id;
+  if (isImpersonated) agent.decline(invitation, "this device has not proposed that");
+  return isImpersonated;
+}
+
+/** Runs the cleanup when the device closes. A derived signal avoids Node's listener-leak warning on the shared one. */
+export function onClose(signal: AbortSignal, cleanup: () => void): void {
+  AbortSignal.any([signal]).addEventListener("abort", cleanup);
+}

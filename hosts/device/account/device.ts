@@ -1,0 +1,405 @@
+/** A device of an account. It assembles the operations in `operations/` and delegates to them. */
+import type { Verdict } from "../../../dsl/action.ts";
+import type { ProtocolError } from "../../../dsl/errors.ts";
+import { KeptShares, NonceVault } from "../../../protocols/common.ts";
+import { countersigner } from "../../../protocols/signing/countersigner.ts";
+import type {
+  Asking,
+  CountedValues,
+  DerivedKey,
+  DkdRequest,
+  KeyShare,
+  Link,
+} from "../../../protocols/index.ts";
+import { AccountKeeper, DeviceAgent } from "../../../runtime/index.ts";
+import type {
+  AccountRoster,
+  Constitution,
+  ConstitutionChange,
+  PresenceTicket,
+  Proposal,
+} from "../../../runtime/index.ts";
+
+import { AccountKeys } from "./keys.ts";
+import type { ApprovalOptions, CallOptions } from "./calls.ts";
+import { respondToCounts } from "./operations/count-member.ts";
+import type { CountOptions, Counters } from "./operations/count.ts";
+import { Derivations } from "./operations/derive.ts";
+import type { DeriveOptions } from "./operations/derive.ts";
+import { Encryption } from "./operations/encrypt.ts";
+import type { EncryptionOptions } from "./operations/encrypt.ts";
+import { watchForLinks } from "./operations/link-watch.ts";
+import type { LinkOfferOptions, LinkOffers, Links, OfferedLink } from "./operations/link.ts";
+import { keyContext } from "./key-change/context.ts";
+import type { KeyContext } from "./key-change/context.ts";
+import { KeyChanges } from "./operations/key-changes.ts";
+import { respondToLocks } from "./locks/member.ts";
+import { Recoveries } from "./operations/recover.ts";
+import type { Sponsor } from "./operations/sponsor.ts";
+import { loadInitiator } from "./operations/load-initiator.ts";
+import { Rewrap } from "./operations/rewrap.ts";
+import { Signing } from "./operations/sign.ts";
+import type { SignOptions } from "./operations/sign.ts";
+import { supportRevocations } from "./operations/tickets-member.ts";
+import type { TicketOptions, Tickets } from "./operations/tickets.ts";
+import type {
+  AccountDeviceOptions,
+  OwnLockOptions,
+  NewRecovery,
+  KeyChangeOptions,
+  NewKey,
+  RemovalOptions,
+  SlowSharing,
+  NewStatement,
+  OwnLock,
+  Sharing,
+  SignedStatement,
+} from "./options.ts";
+import { checkPolicy } from "./policy.ts";
+import { Reconciler } from "./reconcile.ts";
+import type { DataKeys } from "./secrets/data-keys.ts";
+import { statusOf } from "./status.ts";
+import type { AccountStatus } from "./status.ts";
+import { retentionOf, startRetention } from "./history/retention.ts";
+import { dueShareReports } from "./key-change/missing-shares.ts";
+import { startHighMarks } from "./recovery-set/lost-history.ts";
+
+type Parts = KeyContext & { readonly dataKeys: DataKeys };
+
+const contexts = new WeakMap<AccountDevice, Parts>();
+
+/** The device's parts, for `Home`. The package does not export it. */
+export function partsOf(account: AccountDevice): Parts {
+  const context = contexts.get(account);
+  if (context === undefined) throw new TypeError("the account device is not constructed yet");
+  return context;
+}
+
+/**
+ * The account operations of one device, without storage or networking; most applications use `Home`. Create one per
+ * device and keep it open, since the other devices may need its help at any time.
+ */
+export class AccountDevice {
+  /** Starts and joins your protocols. */
+  readonly agent: DeviceAgent;
+  /** Casts this device's votes. Pass it as the `keeper` input of protocols that use locks or counters. */
+  readonly keeper: AccountKeeper;
+  /** This device's stored key shares. */
+  readonly shares: KeptShares;
+  readonly #context: KeyContext;
+  readonly #keyChanges: KeyChanges;
+  readonly #recoveries: Recoveries;
+  readonly #closing = new AbortController();
+  readonly #signing: Signing;
+  readonly #derivations: Derivations;
+  readonly #encryption: Encryption;
+  readonly #linkEncryption: Encryption;
+  readonly #rewrap: Rewrap;
+  #counters: Counters | undefined;
+  #suspension: ProtocolError | undefined;
+
+  constructor(options: AccountDeviceOptions) {
+    const { device, ledger, time, onError } = options;
+    checkPolicy(options);
+    retentionOf(options);
+    const { signal } = this.#closing;
+    const shares = new KeptShares(device.erasable);
+    const nonces = new NonceVault({ marks: options.marks, random: device.random });
+    const keys = new AccountKeys({ device: device.id, ledger, time, shares, signal });
+    const group = countersigner(
+      { key: () => keys.present("sig"), nonces, onError, signal },
+      loadInitiator,
+    );
+    const agent = new DeviceAgent({ ...options, off: signal, group, hasBuiltIns: true });
+    const approve = (proposal: Proposal, asking: Asking): Promise<boolean | Verdict> =>
+      this.#keyChanges.consent.toVote(proposal, asking);
+    const keeper = new AccountKeeper({ device, ledger, time, approve, onError });
+    signal.addEventListener("abort", () => keeper.close());
+    const suspension = (): ProtocolError | undefined => this.#suspension;
+    const reconciler = new Reconciler({ ledger, time, signal, suspension, onError });
+    const context = { ...options, agent, keeper, shares, keys, reconciler, signal, suspension };
+    this.agent = agent;
+    this.keeper = keeper;
+    this.shares = shares;
+
+    respondToLocks(context);
+    this.#context = keyContext(context);
+    const rewrap = new Rewrap(this.#context);
+    contexts.set(this, { ...this.#context, dataKeys: rewrap.keys });
+    this.#rewrap = rewrap;
+    rewrap.start();
+    this.#encryption = new Encryption(context, rewrap, "application");
+    this.#signing = new Signing(context, nonces, new Encryption(context, rewrap, "statement"));
+    this.#signing.respond();
+    this.#derivations = new Derivations(context);
+    this.#linkEncryption = new Encryption(context, rewrap, "link");
+    watchForLinks(this.#context);
+    respondToCounts(context);
+    supportRevocations(context);
+
+    if (ledger.state.member(device.id) !== undefined) {
+      agent.offerSealingKey().catch((error: unknown) => {
+        if (!signal.aborted) onError(error);
+      });
+    }
+    keys.forgetPast(onError);
+    startRetention(context, loadInitiator);
+    startHighMarks(context);
+    reconciler.add({ kind: "record", due: () => dueShareReports(this.#context) });
+
+    this.#keyChanges = new KeyChanges(this.#context, rewrap);
+    this.#recoveries = new Recoveries(this.#context, this.#keyChanges.resharings, rewrap);
+  }
+
+  /** Each key's holders, threshold and guardians, whether the account is recoverable, and what is pending. */
+  status(): Promise<AccountStatus> {
+    return statusOf(this.#context, this.#recoveries, this.#rewrap);
+  }
+
+  /** Waits until the keys that a former member held have been reshared. */
+  async reshared({ signal }: Pick<KeyChangeOptions, "signal"> = {}): Promise<void> {
+    await this.#keyChanges.removals.reshared(signal);
+    await this.#rewrap.settle();
+  }
+
+  /** After this device has adopted a recovery, waits until every entrusted key is back and old tickets are refused. */
+  recovered({ signal }: Pick<KeyChangeOptions, "signal"> = {}): Promise<void> {
+    return this.#recoveries.completion.completed(signal);
+  }
+
+  /** Retries pending follow-up work now. Call it when `connected` changes; `Home` does. */
+  reconcile(): void {
+    this.#context.reconciler.retry();
+  }
+
+  /** The current membership configuration: members, quorum and group keys. */
+  get constitution(): Constitution {
+    return this.#context.ledger.state.constitution;
+  }
+
+  /** This device's share of the account's current key of this name, if it has one. */
+  key(keyset: string): Promise<KeyShare | undefined> {
+    return this.#context.keys.present(keyset);
+  }
+
+  /**
+   * Runs distributed key generation. Any `threshold` of the members can then use the key together, and no device ever
+   * holds all of it unless the threshold is 1. All members must take part in generating it.
+   *
+   * @param keyset the key's name: `derive` uses `dkd`, and `sign` uses `sig`
+   */
+  async makeKey(keyset: string, sharing: NewKey): Promise<void> {
+    return (await this.#keyChanges.requests()).makeKey(keyset, sharing);
+  }
+
+  /**
+   * Replaces a key with a new one, as after a theft. Devices stop helping with the old key, so keys derived from it
+   * cannot be derived again. Derive the keys that protect your data first, and re-encrypt the data afterwards.
+   *
+   * @param sharing the holders of the new key, who must all take part
+   * @param devices overrides `sharing.devices`
+   * @throws ProtocolError `InvalidState` if the account has no such key, or another device has replaced it meanwhile
+   */
+  async replaceKey(
+    keyset: string,
+    sharing: SlowSharing,
+    devices?: readonly string[],
+  ): Promise<void> {
+    return (await this.#keyChanges.requests()).replaceKey(keyset, sharing, devices);
+  }
+
+  /**
+   * Issues new shares of a key, optionally for other members or another threshold, and records them in the
+   * constitution.
+   *
+   * @param devices overrides `sharing.devices`
+   */
+  async reshare(keyset: string, sharing: SlowSharing, devices?: readonly string[]): Promise<void> {
+    return (await this.#keyChanges.requests()).reshare(keyset, sharing, devices);
+  }
+
+  /** Proposes a change of members or keys, and resolves with the new constitution once a quorum has voted for it. */
+  change(change: ConstitutionChange): Promise<Constitution> {
+    return this.keeper.change(change);
+  }
+
+  /**
+   * Removes a device or a guardian, and reshares every key that it holds. A threshold drops only if too few devices remain.
+   *
+   * @param options a list is short for `{ devices }`
+   * @throws ProtocolError `InvalidInput` if a threshold would have to drop below `options.threshold`
+   */
+  async removeDevice(id: string, options?: readonly string[] | RemovalOptions): Promise<void> {
+    return (await this.#keyChanges.requests()).removeDevice(id, options);
+  }
+
+  /**
+   * Gives guardians shares of one or more keys, with which a threshold of them can recover the account. Waits up to
+   * two weeks for guardians that are offline.
+   *
+   * @param devices overrides `guardians.devices`
+   * @throws ProtocolError `InvalidInput` for a member that is not a guardian
+   */
+  async entrust(
+    keyset: string | readonly string[],
+    guardians: Sharing & KeyChangeOptions,
+    devices?: readonly string[],
+  ): Promise<void> {
+    return (await this.#keyChanges.requests()).entrust(keyset, guardians, devices);
+  }
+
+  /**
+   * Takes a named lock that one device holds at a time. Of concurrent requests, one is granted. The devices vote
+   * without asking their users.
+   *
+   * @param operation the lock's name
+   * @throws ProtocolError `Aborted` if another device holds the lock or wins it, or too few devices answer
+   */
+  async lock(operation: string, options: OwnLockOptions = {}): Promise<OwnLock> {
+    const initiator = await loadInitiator();
+    initiator.requireNotReplaced(this.#context, this.#recoveries.outcomes, "take a lock");
+    return initiator.takeLock(this.#context, operation, options);
+  }
+
+  /**
+   * Signs a statement with the account's threshold key `sig`. Each other signer asks its `policy.sign`. Anyone can
+   * check the result with `verifyStatement`.
+   *
+   * @param options a list is short for `{ devices }`
+   * @throws ProtocolError `Aborted` if too few devices approve. A device may still have seen enough signature shares to
+   *   complete the signature, which is valid until the statement expires
+   */
+  sign(
+    statement: NewStatement,
+    options?: readonly string[] | SignOptions,
+  ): Promise<SignedStatement> {
+    return this.#signing.sign(statement, options);
+  }
+
+  /**
+   * On a guardian: asks the other guardians to hand the account to new devices. It takes at least the cooldown. Each
+   * participant receives the new roster through `onRoster`.
+   *
+   * @throws ProtocolError `Aborted` if too few guardians approve, or one of the owner's devices vetoes
+   */
+  async recover(recovery: NewRecovery): Promise<void> {
+    return (await this.#sponsor()).recover(recovery);
+  }
+
+  /** As a guardian, withdraws from any recovery that is not committed yet. A sponsor's withdrawal ends it for all. */
+  async cancelRecovery(): Promise<void> {
+    return (await this.#sponsor()).cancel();
+  }
+
+  /**
+   * Checks that this guardian could start a recovery now.
+   *
+   * @throws ProtocolError `InvalidState` if it has no usable share, or the other guardians support another recovery
+   */
+  async requireRecovering(): Promise<void> {
+    await (await this.#sponsor()).requireSponsoring();
+  }
+
+  /**
+   * Notes that this guardian is about to adopt the roster for `recover`, so that a crash in between undoes it.
+   *
+   * @internal
+   */
+  prepareRecovery(roster: AccountRoster): Promise<void> {
+    return this.#recoveries.admission.begin(roster);
+  }
+
+  /**
+   * Derives the key for a request from the account's `dkd` key. Every device that helps learns it.
+   *
+   * @param options a list is short for `{ devices }`
+   */
+  derive(request: DkdRequest, options?: readonly string[] | DeriveOptions): Promise<DerivedKey> {
+    return this.#derivations.derive(request, options);
+  }
+
+  /** Encrypts for all present, future and recovered devices of the account. Works offline and asks nobody. */
+  encrypt(plaintext: Uint8Array, options?: EncryptionOptions): Promise<Uint8Array> {
+    return this.#encryption.encrypt(plaintext, options);
+  }
+
+  /**
+   * Decrypts the output of `encrypt`.
+   *
+   * @throws ProtocolError `InvalidInput` for changed bytes or another context, `InvalidState` if this device lacks the
+   *   key
+   */
+  decrypt(ciphertext: Uint8Array, options?: EncryptionOptions): Promise<Uint8Array> {
+    return this.#encryption.decrypt(ciphertext, options);
+  }
+
+  /** Takes the next value of a named counter, or a range of values. A quorum of devices must be online. */
+  async count(name: string, options?: CountOptions): Promise<CountedValues> {
+    const initiator = await loadInitiator();
+    initiator.requireNotReplaced(this.#context, this.#recoveries.outcomes, "count");
+    return (this.#counters ??= new initiator.Counters(this.#context)).count(name, options);
+  }
+
+  /** Makes a signed, single-use offer to link with another account. Needs the `link` and `sig` keys. */
+  async offerLink(options?: LinkOfferOptions): Promise<OfferedLink> {
+    return (await this.#links()).offer(options);
+  }
+
+  /** Computes the secret shared with the other account, and stores it for all devices. Helpers ask `policy.link`. */
+  async link(offers: LinkOffers, options?: ApprovalOptions): Promise<Link> {
+    return (await this.#links()).link(offers, options);
+  }
+
+  /** The latest link with each other account, whichever device made it. */
+  async links(options?: CallOptions): Promise<readonly Link[]> {
+    return (await this.#links()).all(options);
+  }
+
+  /** Issues a bearer token that shows this device's presence to any member. It replaces the device's previous one. */
+  async issueTicket(options?: TicketOptions): Promise<Uint8Array> {
+    return (await this.#tickets()).issue(options);
+  }
+
+  /**
+   * Verifies a ticket from `issueTicket`, and returns its device and expiry.
+   *
+   * @throws ProtocolError `NotAdmitted` if the ticket is unknown, expired, replaced or revoked, or its device was
+   *   removed
+   */
+  async checkTicket(ticket: Uint8Array, options?: CallOptions): Promise<PresenceTicket> {
+    return (await this.#tickets()).check(ticket, options);
+  }
+
+  /** Invalidates all tickets by bumping the session epoch, as a recovery does. A quorum of devices must be online. */
+  async revokeTickets(options?: CallOptions): Promise<void> {
+    return (await this.#tickets()).revoke(options);
+  }
+
+  /**
+   * Stops like `close`, for a restored device that must not write yet. Calls that would write reject with the latest reason.
+   *
+   * @internal
+   */
+  suspend(reason: ProtocolError): void {
+    this.#suspension = reason;
+    this.#closing.abort(reason);
+  }
+
+  /** Stops taking part in sessions and votes. Unfinished sessions resume when the device is opened again. */
+  close(): void {
+    this.#suspension = undefined;
+    this.#closing.abort("the device was closed");
+  }
+
+  async #sponsor(): Promise<Sponsor> {
+    return new (await loadInitiator()).Sponsor(this.#context, this.#recoveries);
+  }
+
+  async #tickets(): Promise<Tickets> {
+    return new (await loadInitiator()).Tickets(this.#context);
+  }
+
+  async #links(): Promise<Links> {
+    return new (await loadInitiator()).Links(this.#context, this.#signing, this.#linkEncryption);
+  }
+}

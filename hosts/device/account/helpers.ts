@@ -1,0 +1,71 @@
+/** Finds the other devices that a call needs. */
+import { ProtocolError } from "../../../dsl/errors.ts";
+import type { ProtocolErrorCode } from "../../../dsl/errors.ts";
+import type { KeyShare } from "../../../protocols/index.ts";
+import { PEER_WAIT } from "./calls.ts";
+import type { Call } from "./calls.ts";
+import { onlineMembers } from "./context.ts";
+import type { AccountContext } from "./context.ts";
+
+/** Waits until `needed` of the devices are online, and returns those that are. */
+export async function findOnline(
+  context: AccountContext,
+  call: Call,
+  devices: readonly string[],
+  needed: number,
+  code: ProtocolErrorCode = "Timeout",
+): Promise<readonly string[]> {
+  const online = (): string[] => devices.filter((id) => onlineMembers(context).includes(id));
+  const offline = (): string[] => devices.filter((id) => !online().includes(id));
+  if (await call.waitFor(() => online().length >= needed, PEER_WAIT, offline)) return online();
+  throw unanswered(context, call, code, offline(), needed);
+}
+
+/** The error for devices that were needed and stayed silent. */
+export function unanswered(
+  context: AccountContext,
+  call: Call,
+  code: ProtocolErrorCode,
+  missing: readonly string[],
+  needed: number,
+): ProtocolError {
+  const online = onlineMembers(context);
+  const causes = missing.map(
+    (id) => `${id} ${online.includes(id) ? "did not answer" : "is offline"}`,
+  );
+  const todo = `Try again when ${missing.join(", ")} can answer. If a device is lost for good, remove it with Home.lost or a recovery`;
+  const about = call.about(`needs ${needed} devices, but ${causes.join(" and ")}`);
+  return new ProtocolError({ code, reason: "NoQuorum", ...about, todo, missing });
+}
+
+/** The share holders that are still members. */
+export function remainingHolders(
+  { ledger }: AccountContext,
+  call: Call,
+  { publicPackage }: KeyShare,
+): readonly string[] {
+  const { members, threshold, keyset } = publicPackage;
+  const removed = members.filter((id) => ledger.state.member(id) === undefined);
+  if (members.length - removed.length >= threshold)
+    return members.filter((id) => !removed.includes(id));
+  const what = `needs ${threshold} shares of the ${keyset} key, and too few are left without ${removed.join(", ")}`;
+  throw call.error(
+    "InvalidState",
+    what,
+    "Recover the account through its guardians, or call replaceKey",
+    removed,
+  );
+}
+
+/** The devices to invite: the online holders, all holders for a slow session, or only this device if it is enough. */
+export async function helpersFor(
+  context: AccountContext,
+  call: Call,
+  share: KeyShare,
+  pace: number = 1,
+): Promise<readonly string[]> {
+  const { threshold } = share.publicPackage;
+  if (threshold === 1) return [context.device.id];
+  const holders = remainingHolders(context, call, share);
+  return pace > 1 ? holders : findOnline(context, call, holders, threshold);
+}

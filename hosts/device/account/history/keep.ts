@@ -1,0 +1,99 @@
+/** The finished sessions and old key offers that account operations still read through `recentSessions` and `recentEvents`. */
+import {
+  genesisProtocol,
+  lockParams,
+  protectedResharingProtocol,
+  recoveryProtocol,
+  resharingProtocol,
+  takeLockProtocol,
+} from "../../../../protocols/common.ts";
+import { RequestOperationLock, lockRequest } from "../../../../protocols/locking/events.ts";
+import { MAX_SKEW, isVoid } from "../../../../protocols/locking/rules.ts";
+import { signedForSession } from "../../../../protocols/signing/event-signing.ts";
+import { type SessionState, isOver } from "../../../../runtime/account/sessions.ts";
+import { openedStep, readRecord } from "../../../../runtime/event/record.ts";
+import { secretOfKey } from "../../../../runtime/event/sealed.ts";
+import { rolesPlayedBy } from "../../../../runtime/event/session.ts";
+import type { Ledger } from "../../../../runtime/index.ts";
+import type { KeepPolicy } from "../../../../runtime/ledger/archive/finished.ts";
+import { recentSessions } from "../../../../runtime/ledger/live.ts";
+import { fits } from "../../../../runtime/schema.ts";
+import { nameOfKey } from "../../../../runtime/session/sealing/offers.ts";
+import { roleSecretName } from "../../../../runtime/session/journal/secret.ts";
+import { keyChangeProtocol } from "../../../../protocols/key-change/index.ts";
+
+/** Packages, guardians' shares and recoveries are read from these sessions for the life of the account. */
+const KEY_MANAGEMENT: ReadonlySet<string> = new Set(
+  [
+    genesisProtocol,
+    keyChangeProtocol,
+    protectedResharingProtocol,
+    recoveryProtocol,
+    resharingProtocol,
+  ].map(({ name }) => name),
+);
+
+/** What every device needs. It never expires. */
+export function keptByAccount(ledger: Ledger, now: number): KeepPolicy {
+  const open = new Set(
+    recentSessions(ledger)
+      .filter((session) => !isOver(session))
+      .map(({ id }) => id),
+  );
+  const named = new Set(
+    [...open].flatMap((id) => Object.values(openingOf(ledger, id)?.sealingKeys ?? {})),
+  );
+  return {
+    now,
+    keepsOffer: (key) => named.has(nameOfKey(key)),
+    keepsSession: (session) =>
+      KEY_MANAGEMENT.has(session.protocol) ||
+      mayHoldLock(ledger, session, now) ||
+      open.has(
+        signedForSession(session.protocol, () => openingOf(ledger, session.id)?.params) ?? "",
+      ),
+  };
+}
+
+/** That, and what this device has yet to resume or to erase a secret for. */
+export function keptByDevice(
+  ledger: Ledger,
+  now: number,
+  device: string,
+  hasSecret: (name: string) => boolean,
+): KeepPolicy {
+  const account = keptByAccount(ledger, now);
+  return {
+    now,
+    keepsOffer: (key, author) =>
+      account.keepsOffer(key, author) ||
+      (author === device && hasSecret(secretOfKey(nameOfKey(key)))),
+    keepsSession: (session) =>
+      account.keepsSession(session) ||
+      rolesPlayedBy(session.participants, device).some((role) =>
+        hasSecret(roleSecretName(session.id, role)),
+      ),
+  };
+}
+
+/** After a crash, the holder finds the tokens to release through this session. */
+function mayHoldLock(ledger: Ledger, { id, protocol }: SessionState, now: number): boolean {
+  if (protocol !== takeLockProtocol.name) return false;
+  const params = openingOf(ledger, id)?.params;
+  if (!fits(lockParams, params)) return false;
+  return ledger
+    .events({ session: id, type: RequestOperationLock.name })
+    .some(
+      ({ author, payload }) =>
+        fits(lockRequest, payload) &&
+        now < payload.from + params.lease + 2 * MAX_SKEW &&
+        !isVoid(ledger, { operation: params.operation, token: payload.token, holder: author }),
+    );
+}
+
+function openingOf(ledger: Ledger, session: string) {
+  return ledger
+    .events({ session, step: openedStep })
+    .map(readRecord)
+    .find((record) => record.kind === "opened")?.session;
+}

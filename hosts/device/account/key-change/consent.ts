@@ -1,0 +1,256 @@
+/** Asks this device's user about a plan once, and applies the answer to the sessions and votes that carry it out. */
+import { accepted, rejected } from "../../../../dsl/index.ts";
+import type { Verdict } from "../../../../dsl/index.ts";
+import { groupKeyOf } from "../../../../protocols/common.ts";
+import type { Asking, Resharing } from "../../../../protocols/index.ts";
+import type { KeyPlan } from "../../../../protocols/key-change/context.ts";
+import { amended } from "../../../../runtime/account/amendment.ts";
+import { isOutdated } from "../../../../protocols/key-change/checks.ts";
+import { show } from "../../../../runtime/event/show.ts";
+import type { GroupKey, Proposal } from "../../../../runtime/index.ts";
+import { hasRecentGap } from "../../../../runtime/ledger/gaps.ts";
+import { waitUntil } from "../../../../runtime/time/wait-until.ts";
+import { askWhileWanted } from "../asking.ts";
+import { askPolicy } from "../policy.ts";
+import type { DueWork } from "../reconcile.ts";
+import { guardiansOf, idsOf, isSameSet, isSameSharing, sharingOf } from "../sharing.ts";
+import { ROUND_TRIP, generatesKey } from "./context.ts";
+import type { KeyContext, Plan } from "./context.ts";
+import type { PlanQuestion } from "./plan-question.ts";
+import { answersTo, reply } from "./quorums.ts";
+import type { Answer } from "./quorums.ts";
+import { dueSharing } from "./targets.ts";
+
+export const NO: Answer = { deals: false, votes: false };
+
+export class Consent {
+  readonly #context: KeyContext;
+  readonly #loadQuestion: () => Promise<PlanQuestion>;
+
+  constructor(context: KeyContext, loadQuestion: () => Promise<PlanQuestion>) {
+    this.#context = context;
+    this.#loadQuestion = loadQuestion;
+    context.reconciler.add({ kind: "consent", due: () => this.#dueAnswers() });
+  }
+
+  /** Whether this device takes part in generating the key. */
+  async toGenerate(request: Resharing, asking: Asking): Promise<Verdict> {
+    const { policy, keys } = this.#context;
+    const replaces = keys.named(request.keyset) !== undefined;
+    return (
+      (await this.#caughtUp(request.proposer, asking, () => this.#planned(request, true))) ??
+      askPolicy(policy, "reshare", { ...request, replaces }, asking)
+    );
+  }
+
+  /** Whether this device deals its share. Without a plan, the user is asked now. */
+  async toDeal(request: Resharing, asking: Asking): Promise<Verdict> {
+    const { policy, keys, ledger } = this.#context;
+    const planned = await this.#caughtUp(request.proposer, asking, async () =>
+      isSameSharing(request, dueSharing(this.#context, request.keyset))
+        ? accepted
+        : this.#planned(request, false),
+    );
+    if (planned !== undefined) return planned;
+    const verdict = await askPolicy(policy, "reshare", { ...request, replaces: false }, asking);
+    const isEntrusting = request.members.every((id) => guardiansOf(ledger).includes(id));
+    const lowers =
+      !isEntrusting && request.threshold < (keys.named(request.keyset)?.threshold ?? 0);
+    if (!verdict.accepted || !lowers) return verdict;
+    const proposal = previewOf(this.#context, request.proposer, { keys: [request], remove: [] });
+    const vote = await askPolicy(policy, "change", proposal, asking);
+    return vote.accepted
+      ? accepted
+      : rejected(vote.reason ?? "LowerThreshold", "the user refuses a lower threshold");
+  }
+
+  /** Whether this device votes for the proposal. */
+  async toVote(proposal: Proposal, withdrawn: Asking): Promise<boolean | Verdict> {
+    const { ledger, policy, signal: closing } = this.#context;
+    const signal = AbortSignal.any([closing, withdrawn.signal]);
+    const known =
+      proposal.added.length === 0
+        ? await this.#caughtUp(proposal.from, { signal }, () => this.#knownVote(proposal)).catch(
+            (error: unknown) => {
+              if (signal.aborted) return false;
+              throw error;
+            },
+          )
+        : undefined;
+    if (known !== undefined) return known;
+    const isLate = (): boolean => ledger.state.constitution.height >= proposal.next.height;
+    const verdict = await askWhileWanted({ ledger, signal, isLate }, (asking) =>
+      askPolicy(policy, "change", proposal, asking),
+    );
+    return verdict ?? false;
+  }
+
+  /**
+   * Looks an answer up. A session or a proposal can overtake its plan, for example on a device that has just joined. So
+   * if there is no answer and recent events of the proposer are missing, it waits up to a round trip and looks again.
+   */
+  async #caughtUp<Known>(
+    proposer: string,
+    { signal }: Asking,
+    lookUp: () => Promise<Known | undefined>,
+  ): Promise<Known | undefined> {
+    const { ledger, time } = this.#context;
+    const isComplete = (): boolean => !hasRecentGap(ledger, proposer, ROUND_TRIP);
+    const wasComplete = isComplete();
+    const known = await lookUp();
+    if (known !== undefined || wasComplete) return known;
+    await waitUntil(isComplete, {
+      watch: (wake) => ledger.subscribe(wake),
+      deadline: { time, epoch: time.epoch() + ROUND_TRIP },
+      signal,
+    });
+    signal.throwIfAborted();
+    return lookUp();
+  }
+
+  /** The vote that follows from a plan or from the account's state; `undefined` if the user has to decide. */
+  async #knownVote({ from, keys: proposed, removed }: Proposal): Promise<boolean | undefined> {
+    const { keys, policy, device } = this.#context;
+    const [key, ...more] = proposed;
+    if (more.length > 0) return undefined;
+    const isKeyOnly = key !== undefined && removed.length === 0;
+    if (isKeyOnly && (await keys.isExpected(key, from))) return true;
+    const request = key && (await this.#describe(key, from));
+    if (key !== undefined && request === undefined) return undefined;
+    const isNew =
+      key !== undefined && show(keys.named(key.keyset)?.groupKey) !== show(key.groupKey);
+    if (isKeyOnly && !isNew && isSameSharing(request, dueSharing(this.#context, key.keyset)))
+      return true;
+    // `policy.change` is shown the public key, which did not exist when the plan was answered.
+    if (isNew && policy?.keyChange === undefined && from !== device.id) return undefined;
+    const plan = this.#openPlans(from).findLast(
+      ({ params }) =>
+        params.operation !== "entrust" &&
+        (isKeyOnly || isSameSet(params.remove, idsOf(removed))) &&
+        (request === undefined ? !generatesKey(params) : this.#covers(params, request, isNew)),
+    );
+    return plan && ((await this.#answered(plan))?.votes ?? false);
+  }
+
+  /** Who would hold the proposed key, if the proposal describes its package truthfully and has the lock's token. */
+  async #describe(key: GroupKey, proposer: string): Promise<Resharing | undefined> {
+    const { packages, shares, keys, ledger, device, reconciler, time } = this.#context;
+    const own = (await shares.of(key.packageHash))?.publicPackage;
+    const hasToken = (): boolean => {
+      const lock = ledger.state.lock("resharing");
+      if (keys.named(key.keyset) === undefined) return key.token === 0;
+      return lock?.holder === proposer && lock.token === key.token;
+    };
+    // The proposal can overtake the events that it rests on.
+    if (
+      this.#openPlans(proposer).length > 0 ||
+      dueSharing(this.#context, key.keyset) !== undefined
+    ) {
+      const hasArrived = (): boolean =>
+        hasToken() && (own ?? packages.find(key.packageHash)) !== undefined;
+      await reconciler.until(hasArrived, { deadline: time.epoch() + ROUND_TRIP });
+    }
+    const shared = own ?? packages.find(key.packageHash);
+    if (shared === undefined || !hasToken() || show(key) !== show(groupKeyOf(shared, key.token)))
+      return undefined;
+    if (own === undefined && shared.members.includes(device.id)) return undefined;
+    return { ...sharingOf(shared), keyset: key.keyset, proposer };
+  }
+
+  async #planned(request: Resharing, isNew: boolean): Promise<Verdict | undefined> {
+    const plan = this.#openPlans(request.proposer).findLast(({ params }) =>
+      this.#covers(params, request, isNew),
+    );
+    if (plan === undefined) return undefined;
+    const answer = await this.#answered(plan);
+    return answer?.deals === true
+      ? accepted
+      : rejected(answer?.reason ?? "NoConsent", "the user has not consented");
+  }
+
+  #covers(plan: KeyPlan, request: Resharing, isNew: boolean): boolean {
+    const named = this.#context.keys.named(request.keyset);
+    const key = plan.keys.find(({ keyset }) => keyset === request.keyset);
+    if (key === undefined || generatesKey(plan) !== isNew || !isSameSharing(key, request))
+      return false;
+    return !isOutdated(plan, key, named);
+  }
+
+  #openPlans(proposer?: string): readonly Plan[] {
+    const { plans, time, device, ledger } = this.#context;
+    return plans
+      .open(time.epoch())
+      .filter(
+        ({ leader, caller, params }) =>
+          caller === undefined &&
+          leader === (proposer ?? leader) &&
+          params.asked.includes(device.id),
+      )
+      .filter((plan) => ledger.state.member(plan.leader)?.kind === "device");
+  }
+
+  async #answered(plan: Plan): Promise<Answer | undefined> {
+    const { reconciler, plans, time } = this.#context;
+    await reconciler.until(
+      () => ownAnswer(this.#context, plan) !== undefined || !plans.isOpen(plan, time.epoch()),
+    );
+    return ownAnswer(this.#context, plan);
+  }
+
+  #dueAnswers(): readonly DueWork[] {
+    const { ledger, device } = this.#context;
+    if (ledger.state.member(device.id)?.kind !== "device") return [];
+    return this.#openPlans()
+      .filter(
+        (plan) =>
+          plan.params.height <= ledger.state.constitution.height &&
+          ownAnswer(this.#context, plan) === undefined,
+      )
+      .map((plan) => ({
+        subject: plan.id,
+        waitingFor: [device.id],
+        run: () => this.#answer(plan),
+      }));
+  }
+
+  async #answer(plan: Plan): Promise<void> {
+    const { ledger, plans, time, signal, device, onError } = this.#context;
+    if (!answersTo(this.#context, plan).has(device.id)) reply(this.#context, plan);
+    const isLate = (): boolean => !plans.isOpen(plan, time.epoch());
+    // A failed download is no answer: the reconciler reports it and tries again.
+    const question = await this.#loadQuestion();
+    const answer = await askWhileWanted({ ledger, signal, isLate }, (asking) =>
+      question.ask(plan, asking),
+    ).catch((error: unknown) => {
+      if (signal.aborted || isLate()) return undefined;
+      onError(error);
+      return { ...NO, isUnable: true, reason: "its policy threw an error" };
+    });
+    if (answer !== undefined && !signal.aborted) reply(this.#context, plan, answer);
+  }
+}
+
+export function ownAnswer(context: KeyContext, plan: Plan): Answer | undefined {
+  return answersTo(context, plan).get(context.device.id);
+}
+
+/** The proposal that would follow. Its package hashes are the current ones, since no share has moved yet. */
+export function previewOf(
+  context: KeyContext,
+  from: string,
+  { keys: planned, remove }: Pick<KeyPlan, "keys" | "remove">,
+): Proposal {
+  const { ledger } = context;
+  const keys = planned.map(({ keyset, threshold }) => {
+    const named = context.keys.require(keyset);
+    return { ...named, threshold, token: named.token + 1 };
+  });
+  const next = amended(ledger.state.constitution, { keys, remove }, (id) => ledger.ends(id));
+  return {
+    from,
+    next,
+    added: [],
+    removed: next.former.filter(({ id }) => remove.includes(id)),
+    keys,
+  };
+}

@@ -1,0 +1,62 @@
+/** What the operations on keys share, beyond the account's context. */
+import { protectedResharingProtocol } from "../../../../protocols/common.ts";
+import type { ProtectedParams } from "../../../../protocols/index.ts";
+import { protectedParams } from "../../../../protocols/resharing/context.ts";
+import { keyPlan } from "../../../../protocols/key-change/context.ts";
+import type { KeyPlan } from "../../../../protocols/key-change/context.ts";
+import { keyChangeProtocol } from "../../../../protocols/key-change/index.ts";
+import { formatOf } from "../../../../runtime/ledger/format-support.ts";
+import type { AccountContext } from "../context.ts";
+import { Packages } from "../packages.ts";
+import { RecoverySet } from "../recovery-set/recovery-set.ts";
+import { RecoveryLog } from "../recovery-log.ts";
+import { SessionLog } from "../session-log.ts";
+import type { LoggedSession } from "../session-log.ts";
+
+/** Epochs to wait for a person: a week, where an epoch is a second. */
+export const WEEK = 7 * 86_400;
+/** Epochs to wait for a device that is online. */
+export const ROUND_TRIP = 30;
+/** Epochs that a guardian listens for a veto after it starts, before it deals. */
+export const CATCH_UP = 5;
+
+export type Plan = LoggedSession<KeyPlan>;
+
+export interface KeyContext extends AccountContext {
+  readonly packages: Packages;
+  readonly plans: SessionLog<KeyPlan>;
+  readonly lockedResharings: SessionLog<ProtectedParams>;
+  readonly recoveries: RecoveryLog;
+  readonly recoverySet: RecoverySet;
+}
+
+export function keyContext(context: AccountContext): KeyContext {
+  const packages = new Packages(context);
+  const plans = new SessionLog(context, {
+    protocol: keyChangeProtocol.name,
+    params: keyPlan,
+    leader: "proposer",
+  });
+  const lockedResharings = new SessionLog(context, {
+    protocol: protectedResharingProtocol.name,
+    params: protectedParams,
+    leader: "proposer",
+  });
+  return {
+    ...context,
+    packages,
+    plans,
+    lockedResharings,
+    recoveries: new RecoveryLog(context, packages),
+    recoverySet: new RecoverySet(context, packages),
+  };
+}
+
+/** Whether the member answers plans and runs follow-up work. Format 1 devices do neither. */
+export function isUpgraded({ ledger }: AccountContext, id: string): boolean {
+  return formatOf(ledger, id) >= 2;
+}
+
+export function generatesKey({ operation }: KeyPlan): boolean {
+  return operation === "make" || operation === "replace";
+}

@@ -1,0 +1,96 @@
+/** Turns a caller's arguments into the keys of a plan. */
+import { ProtocolError } from "../../../../dsl/index.ts";
+import type { PlannedKey } from "../../../../protocols/key-change/context.ts";
+import type { NewSharing, Sharing } from "../options.ts";
+import { filledUp, idsOf, sharingOf, withoutFormer } from "../sharing.ts";
+import { requireMembers } from "./valid-sharing.ts";
+import type { KeyContext } from "./context.ts";
+import { ableHolders, dueSharing, holdersOf, isStranded } from "./targets.ts";
+
+export function plannedKey({ keys }: KeyContext, keyset: string, sharing: Sharing): PlannedKey {
+  const { groupKey, packageHash, threshold } = keys.require(keyset);
+  return { keyset, ...sharingOf(sharing), before: { groupKey, packageHash, threshold } };
+}
+
+/** Makes sure that the holders of this device's own keys are known, even right after an upgrade. */
+export async function recordOwnPackages({
+  ledger,
+  keys,
+  packages,
+  device,
+}: KeyContext): Promise<void> {
+  if (ledger.state.member(device.id) === undefined) return;
+  for (const { keyset } of ledger.state.constitution.keys) {
+    const share = await keys.present(keyset);
+    if (share !== undefined) packages.record(share.publicPackage);
+  }
+}
+
+/**
+ * Completes a sharing from the current one. Other devices stand in for holders that leave, as far as the threshold needs.
+ * If the members are still too few, the threshold drops to their number, unless the caller has set one.
+ */
+export function nextSharing(context: KeyContext, keyset: string, wanted: NewSharing): Sharing {
+  const { ledger, device } = context;
+  if (wanted.members !== undefined) requireMembers(wanted);
+  const current = dueSharing(context, keyset) ?? withoutFormer(ledger, holdersOf(context, keyset));
+  const { remove = [], threshold = current.threshold } = wanted;
+  const stays = (id: string): boolean => !remove.includes(id);
+  const candidates = [device.id, ...idsOf(ledger.state.constitution.voters)].filter(stays);
+  const members =
+    wanted.members ??
+    filledUp({ members: current.members.filter(stays), threshold }, candidates).members;
+  const leaver = members.find((id) => !stays(id));
+  if (leaver !== undefined) {
+    const what = `${leaver} cannot both leave the account and hold the ${keyset} key`;
+    throw new ProtocolError({
+      code: "InvalidInput",
+      what,
+      todo: "List it in members or in remove",
+    });
+  }
+  return {
+    members,
+    threshold: wanted.threshold ?? Math.min(threshold, Math.max(members.length, 1)),
+  };
+}
+
+/**
+ * The keys to reshare when members leave. A key that this device does not hold is left to its holders' reconcilers.
+ *
+ * @param lowest the lowest threshold that the caller accepts when too few devices remain
+ * @param except a key that the caller plans itself
+ * @throws ProtocolError `InvalidInput` if a threshold would have to drop below `lowest`
+ */
+export async function keysWithout(
+  context: KeyContext,
+  remove: readonly string[],
+  { lowest = 1, except }: { readonly lowest?: number | undefined; readonly except?: string },
+): Promise<readonly PlannedKey[]> {
+  const { ledger, keys } = context;
+  const planned: PlannedKey[] = [];
+  for (const { keyset, threshold } of ledger.state.constitution.keys) {
+    const { members } = withoutFormer(ledger, holdersOf(context, keyset));
+    const staying = members.filter((id) => !remove.includes(id));
+    if (keyset === except || staying.length === members.length || isStranded(context, keyset))
+      continue;
+    if ((await keys.present(keyset)) !== undefined) {
+      const next = nextSharing(context, keyset, { remove });
+      if (next.threshold < Math.min(threshold, lowest))
+        throw new ProtocolError({
+          code: "InvalidInput",
+          what: `the ${keyset} key takes ${threshold} devices, and only ${next.members.join(", ")} would hold it`,
+          todo: `Add another device first, or accept a lower threshold by passing { threshold: ${next.threshold} }`,
+        });
+      planned.push(plannedKey(context, keyset, next));
+    } else if (
+      ableHolders(context, keyset).members.filter((id) => staying.includes(id)).length < threshold
+    ) {
+      throw keys.refused(
+        `the ${keyset} key would be lost with ${remove.join(", ")}, and this device holds none of it`,
+        `Call this on ${members.join(" or ")}. If they are lost, recover the key through the guardians or replace it with replaceKey`,
+      );
+    }
+  }
+  return planned;
+}

@@ -1,0 +1,161 @@
+/** Decides this device's answer to a plan: checks the plan, and asks the user unless the answer is implied. */
+import type { Verdict } from "../../../../dsl/index.ts";
+import { present } from "../../../../dsl/present.ts";
+import type { Asking } from "../../../../protocols/index.ts";
+import type { KeyPlan, PlannedKey } from "../../../../protocols/key-change/context.ts";
+import { equalBytes } from "../../../../runtime/crypto/hash.ts";
+import type { KeyChange } from "../options.ts";
+import type { GuardianPackage } from "../packages.ts";
+import { askPolicy } from "../policy.ts";
+import { isSameSharing, sharingOf, withoutFormer } from "../sharing.ts";
+import { NO, ownAnswer, previewOf } from "./consent.ts";
+import { generatesKey } from "./context.ts";
+import type { KeyContext, Plan } from "./context.ts";
+import type { Answer } from "./quorums.ts";
+import { holdersOf, sourceOf } from "./targets.ts";
+
+const YES: Answer = { deals: true, votes: true };
+
+function answerTo(verdict: Verdict, ifAccepted: Answer): Answer {
+  return verdict.accepted ? ifAccepted : { ...NO, ...present({ reason: verdict.reason }) };
+}
+
+export class PlanQuestion {
+  readonly #context: KeyContext;
+
+  constructor(context: KeyContext) {
+    this.#context = context;
+  }
+
+  async ask(plan: Plan, asking: Asking): Promise<Answer> {
+    const { policy, device, keys } = this.#context;
+    const { params, leader } = plan;
+    if (!this.#isTruthful(params))
+      return { ...NO, isUnable: true, reason: "the plan does not match the account" };
+    const dealt = params.keys.filter(
+      (key) =>
+        (generatesKey(params) ? key : sourceOf(this.#context, key.keyset))?.members.includes(
+          device.id,
+        ) === true,
+    );
+    let answer = YES;
+    if (!this.#isImplied(params)) {
+      if (policy?.keyChange === undefined) answer = await this.#askSeparately(plan, dealt, asking);
+      else if (leader !== device.id || params.automatic)
+        answer = answerTo(await askPolicy(policy, "keyChange", this.#question(plan), asking), YES);
+    }
+    for (const { keyset } of generatesKey(params) ? [] : dealt) {
+      if ((await keys.usable(keyset)) === undefined)
+        return {
+          ...answer,
+          deals: false,
+          isUnable: true,
+          reason: `it has lost its share of the ${keyset} key`,
+        };
+    }
+    return answer;
+  }
+
+  /** Whether the plan's label, which the user is shown, fits what it does. */
+  #isTruthful({ operation, keys, remove }: KeyPlan): boolean {
+    const { state } = this.#context.ledger;
+    const kind = operation === "entrust" ? "guardian" : "device";
+    return (
+      remove.every((id) => state.member(id) !== undefined) &&
+      keys.every(
+        ({ keyset, before, members }) =>
+          members.every((id) => state.member(id)?.kind === kind) &&
+          (operation === "make"
+            ? before === undefined
+            : before !== undefined && this.#context.keys.named(keyset) !== undefined),
+      )
+    );
+  }
+
+  /** For a policy without `keyChange`: `reshare` for each key that this device deals, then `change` if it applies. */
+  async #askSeparately(
+    { params, leader: proposer }: Plan,
+    dealt: readonly PlannedKey[],
+    asking: Asking,
+  ): Promise<Answer> {
+    const { policy, device } = this.#context;
+    const isOwn = proposer === device.id;
+    let answer: Answer = { deals: dealt.length > 0, votes: true };
+    for (const key of isOwn && generatesKey(params) ? [] : dealt) {
+      const request = {
+        ...sharingOf(key),
+        keyset: key.keyset,
+        proposer,
+        replaces: params.operation === "replace",
+      };
+      const verdict = await askPolicy(policy, "reshare", request, asking);
+      if (verdict.accepted) continue;
+      answer = { ...answerTo(verdict, answer), votes: true };
+      break;
+    }
+    if (isOwn || generatesKey(params) || params.operation === "entrust") return answer;
+    const isRoutine = ({ members, threshold, before }: PlannedKey): boolean =>
+      members.includes(device.id) && threshold >= (before?.threshold ?? 0);
+    if (params.remove.length === 0 && params.keys.every(isRoutine)) return answer;
+    const proposal = previewOf(this.#context, proposer, params);
+    return answerTo(await askPolicy(policy, "change", proposal, asking), answer);
+  }
+
+  /** Whether the sharing only adds to the guardians' package, and nobody has chosen guardians for this key since. */
+  #completes(key: PlannedKey, current: GuardianPackage): boolean {
+    const { plans, ledger } = this.#context;
+    const isChoice = ({ params }: Plan): boolean =>
+      params.operation === "entrust" &&
+      !params.automatic &&
+      params.keys.some(
+        ({ before }) => before !== undefined && equalBytes(before.groupKey, current.groupKey),
+      );
+    return (
+      key.threshold === current.threshold &&
+      withoutFormer(ledger, current).members.every((id) => key.members.includes(id)) &&
+      !plans.all().some(isChoice)
+    );
+  }
+
+  /** Whether the plan only refreshes guardians that hold the key, or that this user approved when it was generated. */
+  #isImplied({ operation, automatic, keys }: KeyPlan): boolean {
+    const { packages, plans, ledger, policy } = this.#context;
+    if (operation !== "entrust" || !automatic) return false;
+    return keys.every((key) => {
+      const current = packages.ofGuardians(key.keyset);
+      const isHeld = current !== undefined && packages.isOfCurrentKey(current);
+      if (isHeld && isSameSharing(key, withoutFormer(ledger, current))) return true;
+      if (isHeld && !this.#completes(key, current)) return false;
+      const approved = plans
+        .all()
+        .filter(
+          (plan) => generatesKey(plan.params) && ownAnswer(this.#context, plan)?.deals === true,
+        );
+      const latest = approved
+        .toSorted((a, b) => a.params.height - b.params.height)
+        .flatMap(({ params }) => params.keys)
+        .findLast(({ keyset }) => keyset === key.keyset);
+      return (
+        policy?.keyChange !== undefined &&
+        key.threshold === latest?.guardians?.threshold &&
+        key.members.every((id) => latest.guardians?.members.includes(id) === true)
+      );
+    });
+  }
+
+  #question({ params: { operation, keys, remove }, leader: proposer }: Plan): KeyChange {
+    const described = keys.map((key) => {
+      const { keyset, guardians } = key;
+      const held =
+        operation === "entrust"
+          ? this.#context.packages.ofGuardians(keyset)
+          : key.before && holdersOf(this.#context, keyset);
+      return {
+        keyset,
+        after: sharingOf(key),
+        ...present({ before: held && sharingOf(held), guardians }),
+      };
+    });
+    return { operation, proposer, keys: described, remove };
+  }
+}

@@ -1,0 +1,287 @@
+/** Takes one of this device's plans from consent to completion. No lock is held while people decide. */
+import { ProtocolError } from "../../../../dsl/index.ts";
+import { present } from "../../../../dsl/present.ts";
+import type { KeyChangeDevice, KeyPlan } from "../../../../protocols/key-change/context.ts";
+import { keyChangeProtocol } from "../../../../protocols/key-change/index.ts";
+import { isHeld } from "../../../../runtime/account/locks.ts";
+import { because } from "../../../../runtime/membership/proposal-notes.ts";
+import { requirePace } from "../../../../runtime/session/open/arguments.ts";
+import { onlineMembers } from "../context.ts";
+import { idsOf } from "../sharing.ts";
+import { requireSharing } from "./valid-sharing.ts";
+import { isOutdated } from "../../../../protocols/key-change/checks.ts";
+import { ROUND_TRIP, WEEK, generatesKey, isUpgraded } from "./context.ts";
+import type { KeyContext, Plan } from "./context.ts";
+import { answersTo, blockers, quorumsOf, refusersOf, remainingKeys } from "./quorums.ts";
+import { describePlan, planBlockers, readiness } from "./progress.ts";
+import type { Draft, Execution, Proposing } from "./proposer.ts";
+import { outdone } from "./outdone.ts";
+
+const ATTEMPTS = 4;
+/** A peer that failed for one of these may succeed in the next attempt. */
+const TRANSIENT_REASONS = new Set<ProtocolError["reason"]>(["Timeout", "Expired", "StaleKey"]);
+
+export class PlanRunner {
+  readonly #context: KeyContext;
+  readonly #execute: (execution: Execution) => Promise<void>;
+  /** Sessions whose plan has turned out to need a leaving device that it did not ask. */
+  readonly #needingLeaver = new Set<string>();
+
+  constructor(context: KeyContext, execute: (execution: Execution) => Promise<void>) {
+    this.#context = context;
+    this.#execute = execute;
+  }
+
+  /** Returns false if the plan has to be made again with the leaving device. */
+  async tryPlan(draft: Draft | undefined, options: Proposing): Promise<boolean> {
+    const { agent, device } = this.#context;
+    if (draft === undefined) return true;
+    const params = this.#plan(draft, options);
+    const { session, result } = agent.start(keyChangeProtocol, {
+      params,
+      participants: { proposer: device.id },
+      expires: params.deadline + 2 * WEEK,
+      inputs: this.steps(options),
+      ...present({ signal: options.signal }),
+    });
+    try {
+      await result;
+    } catch (error) {
+      if (this.#needingLeaver.delete(session.id)) return false;
+      // A device that has removed itself cannot write the session's end record.
+      if (!params.remove.includes(device.id) || !this.#isDone(params)) throw error;
+    }
+    return true;
+  }
+
+  #plan(draft: Draft, options: Proposing): KeyPlan {
+    const { devices: listed, pace = 1, automatic = false, asksLeaver = false } = options;
+    const { ledger, time, device, keys } = this.#context;
+    const { height, devices } = ledger.state.constitution;
+    if (ledger.state.member(device.id)?.kind !== "device")
+      throw keys.refused(
+        "only a device of the account can change its keys or members",
+        "Call this on one of the account's devices",
+      );
+    requirePace(keyChangeProtocol, pace);
+    const deadline = time.epoch() + Math.max(WEEK, 2 * ROUND_TRIP * pace);
+    const plan = { ...draft, asked: [], height, deadline, pace, automatic };
+    this.#requireCurrent(plan);
+    const quorums = quorumsOf(this.#context, plan);
+    const receivers = new Set(draft.keys.flatMap(({ members }) => members));
+    const available = idsOf(devices).filter(
+      (id) => id === device.id || (listed?.includes(id) ?? true),
+    );
+    for (const { duty, devices: group, count } of quorums) {
+      const missing = group.filter((id) => !available.includes(id));
+      if (duty === "receives" || group.length - missing.length >= count) continue;
+      const what = `it takes ${count} devices with a ${duty === "votes" ? "vote" : "share"}, and ${missing.length === 0 ? `the account has ${group.length}` : `${group.length - missing.length} are online`}`;
+      throw this.#unavailable("InvalidState", what, missing);
+    }
+    const staying = available.filter((id) => id === device.id || !draft.remove.includes(id));
+    const online = onlineMembers(this.#context);
+    const needsLeaver =
+      asksLeaver ||
+      blockers(quorums, (id) => staying.includes(id) && online.includes(id)).length > 0;
+    const asked = idsOf(devices)
+      .filter((id) => (needsLeaver ? available : staying).includes(id) || receivers.has(id))
+      .filter((id) => quorums.some((quorum) => quorum.devices.includes(id)));
+    return { ...plan, asked };
+  }
+
+  /** @param call absent for a plan that a restart has resumed */
+  steps(call?: Proposing): KeyChangeDevice {
+    const planOf = (session: string): Plan => {
+      const plan = this.#context.plans.get(session);
+      if (plan === undefined) throw new TypeError("a running plan is not on the ledger");
+      return plan;
+    };
+    return {
+      awaitConsent: async (session, signal) => {
+        if (call !== undefined) await this.#reach(planOf(session), signal, call);
+        await this.#ready(planOf(session), signal, call);
+      },
+      apply: (session, signal) => this.#apply(planOf(session), signal, call),
+    };
+  }
+
+  /** Fails early if the question reaches too few devices: nobody is there to answer it. */
+  async #reach(plan: Plan, signal: AbortSignal, call: Proposing): Promise<void> {
+    const { reconciler, time } = this.#context;
+    const silent = (): readonly string[] => {
+      const [answers, isReady] = [answersTo(this.#context, plan), readiness(this.#context, plan)];
+      return planBlockers(
+        this.#context,
+        plan,
+        (id, duty) => answers.has(id) || (!isUpgraded(this.#context, id) && isReady(id, duty)),
+      );
+    };
+    const deadline = time.epoch() + ROUND_TRIP * plan.params.pace;
+    const isReached = (): boolean => {
+      this.#requireAsked(plan, call);
+      return silent().length === 0;
+    };
+    if (await reconciler.until(isReached, { deadline, signal })) return;
+    this.#requireAsked(plan, call, silent());
+    throw this.#unavailable(
+      "Timeout",
+      `${describePlan(plan.params)} cannot reach ${silent().join(", ")}`,
+      silent(),
+    );
+  }
+
+  /** Waits until enough devices have consented and are online. */
+  async #ready(plan: Plan, signal: AbortSignal, call?: Proposing): Promise<void> {
+    const { reconciler, device } = this.#context;
+    const waitingFor = (): readonly string[] =>
+      planBlockers(this.#context, plan, readiness(this.#context, plan));
+    const isReady = (): boolean => {
+      if (this.#isDone(plan.params)) return true;
+      this.#requireCurrent(plan.params);
+      if (call !== undefined) this.#requireAsked(plan, call);
+      this.#requireUnrefused(plan);
+      return waitingFor().length === 0;
+    };
+    if (await reconciler.until(isReady, { deadline: plan.params.deadline, signal })) return;
+    throw new ProtocolError({
+      code: "Timeout",
+      reason: "Expired",
+      what: `${describePlan(plan.params)} expired while waiting for ${waitingFor().join(", ")}`,
+      todo: "Try again, answer the question on these devices and keep them online",
+      where: { device: device.id },
+      missing: waitingFor(),
+    });
+  }
+
+  async #apply(plan: Plan, signal: AbortSignal, call?: Proposing): Promise<void> {
+    const { ledger, reconciler, time, device } = this.#context;
+    const { state } = ledger;
+    const usesLock =
+      plan.params.keys.length > 0 && !["make", "entrust"].includes(plan.params.operation);
+    if (usesLock) await this.#awaitFormats(signal);
+    for (let attempt = 1; ; attempt++) {
+      if (usesLock) await this.#awaitLock(signal);
+      await this.#ready(plan, signal, call);
+      if (this.#isDone(plan.params)) return;
+      const [{ height }, token] = [state.constitution, state.nextToken("resharing")];
+      const isReady = readiness(this.#context, plan);
+      try {
+        return await this.#execute({ plan, isReady, signal });
+      } catch (error) {
+        if (!(error instanceof ProtocolError) || error.blamed.length > 0 || attempt === ATTEMPTS)
+          throw error;
+        const missedLock =
+          usesLock &&
+          (state.nextToken("resharing") === token || state.lock("resharing")?.holder !== device.id);
+        const timedOut = error.code === "Timeout" || TRANSIENT_REASONS.has(error.reason);
+        const wentOffline =
+          planBlockers(this.#context, plan, readiness(this.#context, plan)).length > 0;
+        const isTransient =
+          missedLock || wentOffline || timedOut || state.constitution.height > height;
+        if (!isTransient || time.epoch() >= plan.params.deadline) throw error;
+        await reconciler.until(() => false, { deadline: time.epoch() + attempt, signal });
+      }
+    }
+  }
+
+  /** A device that has just joined is online a moment before its format is known, which the lock's terms depend on. */
+  async #awaitFormats(signal: AbortSignal): Promise<void> {
+    const context = this.#context;
+    const areKnown = (): boolean => onlineMembers(context).every((id) => isUpgraded(context, id));
+    await context.reconciler.until(areKnown, { deadline: context.time.epoch() + 2, signal });
+  }
+
+  /** Waits for the key lock's holder, and for a resharing of this device that a restart has resumed. */
+  async #awaitLock(signal: AbortSignal): Promise<void> {
+    const { ledger, reconciler, time, device, lockedResharings } = this.#context;
+    const isIdle = (): boolean =>
+      lockedResharings.open(time.epoch()).every(({ leader }) => leader !== device.id);
+    await reconciler.until(isIdle, { signal });
+    const isFree = (): boolean => !isHeld(ledger.state.lock("resharing"), time.epoch());
+    await reconciler.until(isFree, {
+      deadline: ledger.state.lock("resharing")?.until ?? 0,
+      signal,
+    });
+  }
+
+  /** Ends the session if devices have gone offline or stay silent, and the leaving device could stand in for them. */
+  #requireAsked(
+    { id: session, params }: Plan,
+    call: Proposing,
+    silent: readonly string[] = [],
+  ): void {
+    const online = new Set(onlineMembers(this.#context).filter((id) => !silent.includes(id)));
+    const leavers = params.remove.filter(
+      (id) => !params.asked.includes(id) && (call.devices?.includes(id) ?? true),
+    );
+    const suffice = (devices: readonly string[]): boolean =>
+      blockers(quorumsOf(this.#context, params), (id) => devices.includes(id) && online.has(id))
+        .length === 0;
+    if (
+      call.asksLeaver === true ||
+      suffice(params.asked) ||
+      !suffice([...params.asked, ...leavers])
+    )
+      return;
+    this.#needingLeaver.add(session);
+    throw new ProtocolError({
+      code: "Aborted",
+      reason: "NoQuorum",
+      what: `${describePlan(params)} needs the consent of ${leavers.join(", ")}`,
+      todo: "Nothing: the change is proposed again",
+    });
+  }
+
+  #isDone(plan: KeyPlan): boolean {
+    const { state } = this.#context.ledger;
+    return (
+      remainingKeys(this.#context, plan).length === 0 &&
+      plan.remove.every((id) => state.member(id) === undefined)
+    );
+  }
+
+  #requireCurrent(plan: KeyPlan): void {
+    const { keys, ledger } = this.#context;
+    for (const key of remainingKeys(this.#context, plan)) {
+      requireSharing(ledger, key, plan.operation === "entrust" ? "guardian" : "device");
+      if (!isOutdated(plan, key, keys.named(key.keyset))) continue;
+      if (generatesKey(plan)) throw outdone(keys, key.keyset);
+      throw keys.refused(
+        `the ${key.keyset} key has changed meanwhile`,
+        "Check status(), and try again if the change is still wanted",
+      );
+    }
+  }
+
+  #requireUnrefused(plan: Plan): void {
+    const answers = answersTo(this.#context, plan);
+    const refusers = refusersOf(this.#context, plan).map(
+      (id) => id + because(answers.get(id)?.reason),
+    );
+    if (refusers.length === 0) return;
+    throw new ProtocolError({
+      code: "Aborted",
+      reason: "Declined",
+      what: `${describePlan(plan.params)} was refused by ${refusers.join(", ")}`,
+      todo: "Try again when they can agree",
+    });
+  }
+
+  #unavailable(
+    code: "InvalidState" | "Timeout",
+    what: string,
+    missing: readonly string[],
+  ): ProtocolError {
+    const todo =
+      missing.length === 0
+        ? "Recover the key through the guardians, or generate another with replaceKey"
+        : `Bring ${missing.join(", ")} online and try again, or pass pace to wait longer. For a permanently lost device, use Home.lost or a recovery`;
+    return new ProtocolError({
+      code,
+      what,
+      todo,
+      missing,
+      where: { device: this.#context.device.id },
+    });
+  }
+}

@@ -1,0 +1,36 @@
+/** Guardians whose share of a new key was put off, so that their absence does not keep it from the others. */
+import { equalBytes } from "../../../../runtime/crypto/hash.ts";
+import { devicesEver } from "../../../../runtime/ledger/kept-notes.ts";
+import { noteType } from "../../../../runtime/ledger/notes.ts";
+import { bytes, deviceId, list, record } from "../../../../runtime/schema.ts";
+import { guardiansOf, idsOf } from "../sharing.ts";
+import type { KeyContext } from "./context.ts";
+
+interface Postponed {
+  readonly groupKey: Uint8Array;
+  /** Empty once the user has chosen the key's guardians anew. That ends every postponement for the key. */
+  readonly guardians: readonly string[];
+}
+
+export const notes = noteType(
+  "keys",
+  "PostponeGuardians",
+  record<Postponed>({ groupKey: bytes({ max: 64 }), guardians: list(deviceId, { max: 64 }) }),
+);
+
+/** The guardians that are meant to hold the key, but may be missing from its current package. */
+export function postponedGuardians(context: KeyContext, keyset: string): readonly string[] {
+  const shared = context.packages.ofGuardians(keyset);
+  return shared === undefined ? [] : postponedFor(context, shared.groupKey);
+}
+
+export function postponedFor({ ledger }: KeyContext, groupKey: Uint8Array): readonly string[] {
+  const devices = idsOf(devicesEver(ledger));
+  const lists = notes
+    .read(ledger)
+    .filter(({ author }) => devices.includes(author))
+    .filter(({ payload }) => equalBytes(payload.groupKey, groupKey))
+    .map(({ payload }) => payload.guardians);
+  if (lists.some(({ length }) => length === 0)) return [];
+  return guardiansOf(ledger).filter((id) => lists.flat().includes(id));
+}

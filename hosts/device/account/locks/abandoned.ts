@@ -1,0 +1,89 @@
+/**
+ * Gives back the lock tokens that a device has asked for and has no use for. A voter that has voted for a token votes for
+ * no other until it is given back: else one kill or cancellation would lock everybody out for a whole lease.
+ */
+import { lockParams, takeLockProtocol } from "../../../../protocols/common.ts";
+import { RequestOperationLock, lockRequest } from "../../../../protocols/locking/events.ts";
+import { grantAt, isVoid } from "../../../../protocols/locking/rules.ts";
+import { isOver } from "../../../../runtime/account/sessions.ts";
+import type { SessionState } from "../../../../runtime/account/sessions.ts";
+import { openedStep, readRecord, recordStep } from "../../../../runtime/event/record.ts";
+import { callerOf, rolesPlayedBy } from "../../../../runtime/event/session.ts";
+import type { AccountKeeper } from "../../../../runtime/index.ts";
+import { fits } from "../../../../runtime/schema.ts";
+import { hasEnded } from "../../../../runtime/session/journal/secret.ts";
+import { recentSessions } from "../../../../runtime/ledger/live.ts";
+
+export class AbandonedLocks {
+  readonly #keeper: AccountKeeper;
+  readonly #device: string;
+  /** Ids of the sessions of which all tokens are given back. */
+  readonly #settled = new Set<string>();
+
+  /** @param device its id */
+  constructor(keeper: AccountKeeper, device: string) {
+    this.#keeper = keeper;
+    this.#device = device;
+  }
+
+  /** Gives back what is left from before the device started, and then what each of its sessions leaves. */
+  watch(signal: AbortSignal, onError: (error: unknown) => void): void {
+    try {
+      this.#sweep(true);
+    } catch (error) {
+      // The device must open even if it cannot write. A restored one starts again once it has caught up.
+      onError(error);
+    }
+    const stop = this.#keeper.ledger.subscribe(({ author, step }) => {
+      if (author !== this.#device || recordStep(step) === undefined) return;
+      // Not while the ledger tells of an event.
+      Promise.resolve()
+        .then(() => signal.aborted || this.#sweep(false))
+        .catch(onError);
+    });
+    signal.addEventListener("abort", stop);
+  }
+
+  #sweep(isStarting: boolean): void {
+    const { ledger } = this.#keeper;
+    if (ledger.state.member(this.#device)?.kind !== "device") return;
+    for (const state of recentSessions(ledger)) {
+      const { id, protocol, participants } = state;
+      const isOwn = protocol === takeLockProtocol.name && participants["holder"] === this.#device;
+      if (!isOwn || this.#settled.has(id)) continue;
+      const [opened] = ledger.events({ session: id, step: openedStep }).map(readRecord);
+      if (opened?.kind !== "opened" || !fits(lockParams, opened.session.params)) continue;
+      const isWanted = this.#isWanted(state, callerOf(opened.origin), isStarting);
+      if (!isWanted || isOver(state)) this.#release(id, opened.session.params.operation, isWanted);
+    }
+  }
+
+  /** An application's lock ends with its process. That of a calling session lasts as long as the device plays there. */
+  #isWanted({ status }: SessionState, caller: string | undefined, isStarting: boolean): boolean {
+    if (status === "Aborted") return false;
+    if (caller === undefined) return !isStarting;
+    const own = { ledger: this.#keeper.ledger, device: this.#device };
+    const calling = own.ledger.state.session(caller);
+    if (calling?.status !== "Aborted") return true;
+    const roles = rolesPlayedBy(calling.participants, own.device);
+    return !isStarting && !roles.every((role) => hasEnded(own, caller, role));
+  }
+
+  /** Each try of the session has asked for a token. */
+  #release(session: string, operation: string, isWanted: boolean): void {
+    const { ledger } = this.#keeper;
+    const tokens = ledger
+      .events({ session, type: RequestOperationLock.name, authors: [this.#device] })
+      .flatMap(({ payload }) => (fits(lockRequest, payload) ? [payload.token] : []));
+    const unused = tokens.filter((token) => {
+      const grant = grantAt(ledger, operation, token);
+      if (grant?.holder !== this.#device) return true;
+      // Another session of this device may have been granted the same token.
+      return grant.session === session && !(isWanted && token === tokens.at(-1));
+    });
+    for (const token of unused) this.#keeper.release(operation, token);
+    const holder = this.#device;
+    if (tokens.every((token) => isVoid(ledger, { operation, token, holder })))
+      this.#settled.add(session);
+  }
+}

@@ -1,0 +1,91 @@
+/** Watches the locks that this device holds, and fires the signal of one that is lost. */
+import { ProtocolError } from "../../../../dsl/index.ts";
+import { latestGrant } from "../../../../protocols/locking/rules.ts";
+import type { AccountContext } from "../context.ts";
+import type { OwnLock } from "../options.ts";
+
+interface Granted {
+  readonly operation: string;
+  readonly token: number;
+  readonly until: number;
+}
+
+interface Held extends Granted {
+  readonly lost: AbortController;
+  cancelTimer?: () => void;
+}
+
+export class OwnLocks {
+  readonly #held = new Set<Held>();
+  readonly #context: AccountContext;
+
+  constructor(context: AccountContext) {
+    this.#context = context;
+    const { ledger, signal } = context;
+    const stop = ledger.subscribe(() => this.#check(), { session: ledger.account });
+    signal.addEventListener("abort", () => {
+      stop();
+      for (const held of this.#held) this.#lose(held, "the device was closed");
+    });
+  }
+
+  add(granted: Granted): OwnLock {
+    const context = this.#context;
+    const { time } = context;
+    const held: Held = { ...granted, lost: new AbortController() };
+    const { operation, token, until } = granted;
+    this.#held.add(held);
+    const expire = (): void => this.#lose(held, "its lease has expired");
+    // The timer keeps the process alive, so it starts only when the application reads the signal.
+    const watch = (): AbortSignal => {
+      if (time.epoch() >= until) expire();
+      if (this.#held.has(held)) held.cancelTimer ??= time.at(until, expire);
+      return held.lost.signal;
+    };
+    return {
+      token,
+      until,
+      get signal() {
+        return watch();
+      },
+      release: () => {
+        this.#drop(held);
+        // A closed device releases the lock when it opens again. A removed device's lock is void.
+        if (!context.signal.aborted && isMember(context)) context.keeper.release(operation, token);
+      },
+    };
+  }
+
+  #check(): void {
+    const context = this.#context;
+    for (const held of this.#held) {
+      const latest = latestGrant(context.ledger, held.operation);
+      if (!isMember(context)) this.#lose(held, "this device was removed from the account");
+      else if (context.time.epoch() >= held.until) this.#lose(held, "its lease has expired");
+      else if (latest !== undefined && latest.token > held.token)
+        this.#lose(held, `it was granted to ${latest.holder}`);
+    }
+  }
+
+  #lose(held: Held, cause: string): void {
+    if (!this.#drop(held)) return;
+    const what = `the lock "${held.operation}" was lost: ${cause}`;
+    held.lost.abort(
+      new ProtocolError({
+        code: "Aborted",
+        reason: "LockLost",
+        what,
+        todo: "Stop the work that it protects",
+      }),
+    );
+  }
+
+  #drop(held: Held): boolean {
+    held.cancelTimer?.();
+    return this.#held.delete(held);
+  }
+}
+
+function isMember({ ledger, device }: AccountContext): boolean {
+  return ledger.state.member(device.id) !== undefined;
+}

@@ -1,0 +1,40 @@
+/** Remembers a threshold that a removal or a recovery has forced down, until the user restores it or accepts the new one. */
+import { keptNotes } from "../../../runtime/ledger/kept-notes.ts";
+import { noteType } from "../../../runtime/ledger/notes.ts";
+import type { NoteType } from "../../../runtime/ledger/notes.ts";
+import { integer, record, text } from "../../../runtime/schema.ts";
+import type { AccountContext } from "./context.ts";
+
+interface IntendedThreshold {
+  readonly keyset: string;
+  readonly threshold: number;
+  /** The key's fencing token at the time. It orders the notes. */
+  readonly token: number;
+}
+
+export const thresholdNotes: NoteType<IntendedThreshold> = noteType(
+  "keys",
+  "IntendThreshold",
+  record<IntendedThreshold>({
+    keyset: text({ max: 32 }),
+    threshold: integer({ min: 1, max: 64 }),
+    token: integer({ min: 0 }),
+  }),
+);
+
+/** The threshold that the key had before it was forced down, while it is still lower. */
+export function loweredFrom(context: AccountContext, keyset: string): number | undefined {
+  const intended = latestIntended(context, keyset)?.threshold ?? 0;
+  return intended > context.keys.require(keyset).threshold ? intended : undefined;
+}
+
+export function latestIntended(
+  { ledger, keys }: AccountContext,
+  keyset: string,
+): IntendedThreshold | undefined {
+  const { token } = keys.require(keyset);
+  return keptNotes(ledger, thresholdNotes)
+    .map(({ note }) => note.payload)
+    .filter((intended) => intended.keyset === keyset && intended.token <= token)
+    .toSorted((a, b) => b.token - a.token || b.threshold - a.threshold)[0];
+}

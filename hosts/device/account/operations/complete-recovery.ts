@@ -1,0 +1,112 @@
+/** The work after a recovery's constitution is adopted: fetching the other entrusted keys, and ending old tickets. */
+import { equalBytes } from "../../../../runtime/crypto/hash.ts";
+import { isUpgraded } from "../key-change/context.ts";
+import type { KeyContext } from "../key-change/context.ts";
+import { isStranded } from "../key-change/targets.ts";
+import { loadInitiator } from "./load-initiator.ts";
+import type { Resharings } from "./reshare.ts";
+import type { Rewrap } from "./rewrap.ts";
+import type { DueWork } from "../reconcile.ts";
+import { authorsOf } from "../session-log.ts";
+import { idsOf } from "../sharing.ts";
+
+export class RecoveryCompletion {
+  readonly #context: KeyContext;
+  readonly #resharings: Resharings;
+  readonly #rewrap: Rewrap;
+
+  constructor(context: KeyContext, resharings: Resharings, rewrap: Rewrap) {
+    this.#context = context;
+    this.#rewrap = rewrap;
+    this.#resharings = resharings;
+    context.reconciler.add({ kind: "restore", due: () => this.#dueKeys() });
+    context.reconciler.add({ kind: "session-epoch", due: () => this.#dueBump() });
+  }
+
+  /** Waits until the recovery that this device has adopted leaves nothing to do. */
+  async completed(signal?: AbortSignal): Promise<void> {
+    const { members } = this.#context.recoveries.latest()?.newDevices ?? {};
+    // A format 1 device leaves this work to its application.
+    if (members?.every((id) => isUpgraded(this.#context, id)) !== true) return;
+    await (await loadInitiator()).recoveryFollowedUp(this.#context, signal);
+    await this.#rewrap.settle();
+  }
+
+  async #dueKeys(): Promise<readonly DueWork[]> {
+    const { ledger, recoveries, packages, shares, device, time } = this.#context;
+    const work: DueWork[] = [];
+    for (const { keyset } of ledger.state.constitution.keys) {
+      const recovery = recoveries.awaitingKey(keyset);
+      const shared = recovery && packages.recoverable(keyset);
+      if (recovery === undefined || shared === undefined || !isStranded(this.#context, keyset))
+        continue;
+      const { newDevices } = recovery;
+      const isLeader = newDevices.members[0] === device.id;
+      if (
+        isLeader
+          ? recoveries.recoveredShare(await shares.all(), keyset) !== undefined
+          : keyset === recovery.keyset
+      )
+        continue;
+      const session = packages.resharings
+        .open(time.epoch())
+        .find(
+          ({ leader, params }) =>
+            leader === newDevices.members[0] && equalBytes(params.packageHash, shared.hash),
+        );
+      const holders = packages.holdersOf(shared);
+      const dealers = holders.filter((id) => isUpgraded(this.#context, id));
+      const areEnough = dealers.length >= shared.threshold;
+      const ready = areEnough
+        ? session && authorsOf(ledger, session, "dealer", "DistributeSubShare")
+        : dealers;
+      const run =
+        isLeader && areEnough && session === undefined
+          ? async () =>
+              (await loadInitiator()).fetchKey(
+                this.#context,
+                this.#resharings,
+                shared,
+                dealers,
+                newDevices,
+              )
+          : undefined;
+      work.push({
+        subject: keyset,
+        waitingFor: holders.filter((id) => ready?.includes(id) === false),
+        run,
+      });
+    }
+    return work;
+  }
+
+  #dueBump(): readonly DueWork[] {
+    const { ledger, recoveries, keeper, device } = this.#context;
+    const recovery = recoveries.latest();
+    if (recovery === undefined) return [];
+    const { sessionEpoch, constitution } = ledger.state;
+    const votes = ledger
+      .events({ session: ledger.account, type: "BumpSessionEpoch" })
+      .map(({ author, iteration, authorization }) => {
+        const under =
+          authorization.kind === "vote" ? ledger.state.past(authorization.constitution) : undefined;
+        return { author, to: iteration, height: under?.height ?? 0 };
+      });
+    const earlier = votes.filter(
+      (vote) => vote.height < recovery.constitution.height && vote.to <= sessionEpoch,
+    );
+    const to = Math.max(0, ...earlier.map((vote) => vote.to)) + 1;
+    if (sessionEpoch >= to) return [];
+    const waitingFor = idsOf(constitution.voters).filter(
+      (id) =>
+        !votes.some(
+          (vote) => vote.author === id && vote.to === to && vote.height === constitution.height,
+        ),
+    );
+    const run = (): Promise<unknown> =>
+      keeper.vote(() => ({ type: "BumpSessionEpoch", payload: { to } }));
+    return [
+      { subject: String(to), waitingFor, run: waitingFor.includes(device.id) ? run : undefined },
+    ];
+  }
+}

@@ -1,0 +1,95 @@
+/** Counters whose values are each given to one device, once. */
+import type { Duration } from "../../../../dsl/duration.ts";
+import { ProtocolError } from "../../../../dsl/index.ts";
+import { present } from "../../../../dsl/present.ts";
+import { floorOf } from "../../../../protocols/ballot/high-marks.ts";
+import { ShowCount, countProtocol } from "../../../../protocols/common.ts";
+import type { CountParams, CountedValues } from "../../../../protocols/index.ts";
+import { labelled, toHex } from "../../../../runtime/crypto/hash.ts";
+import { epochsOf } from "../../../../runtime/time/durations.ts";
+import { Call, voterIds } from "../calls.ts";
+import type { CallOptions } from "../calls.ts";
+import type { AccountContext } from "../context.ts";
+import { unanswered } from "../helpers.ts";
+import { silentVoters } from "../silent-voters.ts";
+import { upgradedVoters } from "../voting.ts";
+import { PREFIX } from "./count-member.ts";
+
+/** Options of `Home.count`. */
+export interface CountOptions extends CallOptions {
+  /** Reserves this many consecutive values, at most 2^20. */
+  readonly size?: number;
+  /**
+   * How long the reserved values may be used: a duration such as `"1h"`, or a number of epochs. At most 2^20 epochs,
+   * which is the default for a range.
+   */
+  readonly lifetime?: number | Duration;
+}
+
+const MAX_LIFETIME = 2 ** 20;
+
+export class Counters {
+  readonly #context: AccountContext;
+  /** The last call for each counter. Voters remember one request per device, so calls take turns. */
+  readonly #queues = new Map<string, Promise<unknown>>();
+
+  constructor(context: AccountContext) {
+    this.#context = context;
+  }
+
+  async count(name: string, options: CountOptions = {}): Promise<CountedValues> {
+    const call = new Call(this.#context, `the counter ${JSON.stringify(name)}`, options);
+    if (typeof name !== "string") throw call.error("InvalidInput", "has no name", "Pass a string");
+    const { size, lifetime } = options;
+    const epochs = epochsOf("lifetime", lifetime ?? MAX_LIFETIME, this.#context.time, {
+      max: MAX_LIFETIME,
+    });
+    const range = (size ?? lifetime) === undefined ? undefined : { size: size ?? 1, epochs };
+    const earlier = Promise.allSettled([this.#queues.get(name)]);
+    const result = call
+      .after(earlier)
+      .then(() => call.retryIfStale(() => this.#take(call, name, range)));
+    const queue = Promise.allSettled([earlier, result]).then(
+      (): unknown => this.#queues.get(name) === queue && this.#queues.delete(name),
+    );
+    this.#queues.set(name, queue);
+    return result;
+  }
+
+  async #take(call: Call, name: string, range: CountParams["range"]): Promise<CountedValues> {
+    const context = this.#context;
+    const { agent, keeper, device, ledger } = context;
+    call.requireVoter();
+    const { quorum } = ledger.state.constitution;
+    const voter = await upgradedVoters(context, call, {
+      feature: "counting",
+      voters: voterIds(context),
+      needed: quorum,
+    });
+    const relationship = PREFIX + toHex(labelled("aura/counter/v1", name).subarray(0, 24));
+    const { session, result } = agent.start(countProtocol, {
+      participants: { counter: device.id, voter },
+      params: { relationship, quorum, tries: 4 * voter.length, ...present({ range }) },
+      inputs: { keeper },
+      signal: call.signal,
+    });
+    return result.catch((error: unknown) => {
+      if (!(error instanceof ProtocolError) || error.reason !== "AbortStep") throw error;
+      const silent = silentVoters(context, session.id, ShowCount.name);
+      if (voter.length - silent.length < quorum)
+        throw unanswered(this.#context, call, "Aborted", silent, quorum);
+      const step = `Counter.${relationship}`;
+      // Version 0.2 knows no skips, and refuses a value that is far ahead.
+      const others = voter.filter((id) => id !== device.id);
+      const hasSkipped =
+        others.length > 0 && floorOf(ledger, step) > ledger.state.counter(relationship).value;
+      throw call.aborted(
+        hasSkipped ? "NoQuorum" : "Conflict",
+        `did not get ${quorum} votes from ${voter.join(", ")}`,
+        hasSkipped
+          ? `The counter has skipped ahead after a recovery or a restore: upgrade aura-choreography on ${others.join(", ")}, and try again`
+          : "Try again. If devices count at the same time, reserve ranges with size",
+      );
+    });
+  }
+}

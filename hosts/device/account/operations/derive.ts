@@ -1,0 +1,86 @@
+/** Deterministic key derivation. */
+import { accepted } from "../../../../dsl/action.ts";
+import { present } from "../../../../dsl/present.ts";
+import { Deriver } from "../../../../protocols/common.ts";
+import type { DerivedKey, DkdRequest, KeyShare } from "../../../../protocols/index.ts";
+import { memorySecrets } from "../../../../runtime/event/erasable.ts";
+import { DeviceAgent, MemoryLedger } from "../../../../runtime/index.ts";
+import { Call, devicesIn, isDeviceList } from "../calls.ts";
+import type { ApprovalOptions, DeviceChoice } from "../calls.ts";
+import type { AccountContext } from "../context.ts";
+import { askPolicy } from "../policy.ts";
+import { contextFor, ownShare } from "../share-holders.ts";
+import { loadInitiator } from "./load-initiator.ts";
+
+/** Options of `Home.derive`. */
+export interface DeriveOptions extends ApprovalOptions, DeviceChoice {
+  /** The devices that take part and learn the key, including this one. By default, the share holders that are online. */
+  readonly devices?: readonly string[];
+}
+
+export class Derivations {
+  readonly #context: AccountContext;
+  readonly #deriver: Deriver;
+
+  constructor(context: AccountContext) {
+    this.#context = context;
+    const { signal, agent, policy, keys } = context;
+    this.#deriver = new Deriver({
+      signal,
+      agent,
+      approve: (...asked) => askPolicy(policy, "derive", ...asked),
+      key: (about) => (about === undefined ? keys.present("dkd") : keys.shareOf(about)),
+    });
+  }
+
+  async derive(
+    request: DkdRequest,
+    given: readonly string[] | DeriveOptions = {},
+  ): Promise<DerivedKey> {
+    const context = await contextFor(this.#context, "dkd");
+    const options: DeriveOptions = isDeviceList(given) ? { devices: given } : given;
+    const [devices, { pace }] = [devicesIn(options), options];
+    const call = new Call(context, "key derivation", options);
+    if (typeof request.application !== "string" || typeof request.context !== "string")
+      throw call.error(
+        "InvalidInput",
+        "takes two strings, application and context",
+        'Pass { application: "mail", context: "ada@example.org" }',
+      );
+    return call.retryIfStale(async () => {
+      if (devices !== undefined) await context.keys.requireFor("dkd", devices);
+      const helpers = devices ?? (await chooseDevices(context, call, pace));
+      const session = { signal: call.signal, ...present({ pace }) };
+      return context === this.#context
+        ? this.#deriver.derive(request, helpers, session)
+        : this.#deriveAlone(request, call.signal);
+    });
+  }
+
+  /** Runs the session on a ledger that is then discarded, since a suspended device must not publish events. */
+  async #deriveAlone(request: DkdRequest, signal: AbortSignal): Promise<DerivedKey> {
+    const { device, ledger, time, keys } = this.#context;
+    const agent = new DeviceAgent({
+      device: { ...device, erasable: memorySecrets() },
+      ledger: new MemoryLedger(ledger.state.roster),
+      time,
+    });
+    await agent.offerSealingKey();
+    const done = new AbortController();
+    const key = (): Promise<KeyShare | undefined> => keys.present("dkd");
+    return new Deriver({ agent, key, approve: () => accepted, signal: done.signal })
+      .derive(request, [device.id], { signal })
+      .finally(() => done.abort());
+  }
+}
+
+/** A page needs no download for a key that it can use alone. */
+async function chooseDevices(
+  context: AccountContext,
+  call: Call,
+  pace: number | undefined,
+): Promise<readonly string[]> {
+  const share = await ownShare(context, call, "dkd");
+  if (share.publicPackage.threshold === 1) return [context.device.id];
+  return (await loadInitiator()).helpersFor(context, call, share, pace);
+}

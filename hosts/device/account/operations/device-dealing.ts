@@ -1,0 +1,102 @@
+/** Proposes resharings among devices, with or without the removal of members. */
+import { present } from "../../../../dsl/present.ts";
+import { aboutKey, protectedResharingProtocol } from "../../../../protocols/common.ts";
+import type { KeyShare, ProtectedParams } from "../../../../protocols/index.ts";
+import { MOST_LEASE } from "../../../../protocols/locking/context.ts";
+import { mayReadComputed } from "../../../../runtime/ledger/format-support.ts";
+import { ROUND_TRIP, isUpgraded } from "../key-change/context.ts";
+import type { KeyContext } from "../key-change/context.ts";
+import type { Execution } from "../key-change/proposer.ts";
+import { remainingKeys } from "../key-change/quorums.ts";
+import type { Test } from "../key-change/quorums.ts";
+import { isStranded } from "../key-change/targets.ts";
+import { lockTerms } from "../locks/locks.ts";
+import type { Sharing } from "../options.ts";
+import { idsOf } from "../sharing.ts";
+import type { Resharings } from "./reshare.ts";
+
+interface RunOptions {
+  readonly isReady: Test;
+  readonly remove?: readonly string[];
+  readonly pace?: number;
+  readonly signal?: AbortSignal;
+}
+
+export class DeviceDealing {
+  readonly #context: KeyContext;
+  readonly #resharings: Resharings;
+
+  constructor(context: KeyContext, resharings: Resharings) {
+    this.#context = context;
+    this.#resharings = resharings;
+  }
+
+  /** Members leave with the last key, so that they can still deal the others. */
+  async execute({ plan: { params }, isReady, signal }: Execution): Promise<void> {
+    const { keeper, ledger, device } = this.#context;
+    const remaining = remainingKeys(this.#context, params);
+    for (const key of remaining) {
+      // A proposer that removed itself could not finish the session.
+      const remove =
+        key === remaining.at(-1) && !params.remove.includes(device.id) ? params.remove : [];
+      await this.run(key.keyset, key, { isReady, remove, pace: params.pace, signal });
+    }
+    const remove = params.remove.filter((id) => ledger.state.member(id) !== undefined);
+    if (remove.length > 0) await keeper.change({ remove }, { signal, resumable: true });
+  }
+
+  /** Reshares one key under the lock, and has the account adopt the new package. */
+  async run(keyset: string, { members, threshold }: Sharing, options: RunOptions): Promise<void> {
+    const { agent, ledger, device } = this.#context;
+    const { isReady, remove = [], pace = 1, signal } = options;
+    const share = await sourceShare(this.#context, keyset);
+    await agent.start(protectedResharingProtocol, {
+      participants: {
+        proposer: device.id,
+        member: members,
+        dealer: share.publicPackage.members.filter((id) => isReady(id, "deals")),
+        voter: idsOf(ledger.state.constitution.voters).filter((id) => isReady(id, "votes")),
+      },
+      params: {
+        key: { ...aboutKey(share.publicPackage), nextThreshold: threshold },
+        lock: this.#lockTerms(pace),
+      },
+      pace,
+      inputs: { ...this.#resharings.inputs(share), remove },
+      ...present({ signal }),
+    }).result;
+  }
+
+  /**
+   * A rival's plan is on the ledger before it asks for the lock. Without one, the voters need not wait for rivals. If
+   * the vote splits all the same, the usual tries follow.
+   */
+  #lockTerms(pace: number): ProtectedParams["lock"] {
+    const { ledger, plans, lockedResharings, device, time } = this.#context;
+    const terms = lockTerms(this.#context, Math.min(600 * pace, MOST_LEASE));
+    const open = [plans, lockedResharings].flatMap((log) => [...log.open(time.epoch())]);
+    const hasRival = open.some(({ leader }) => leader !== device.id);
+    // The release that reads `SessionComputed` records is also the first that accepts `uncontended`.
+    const allAccept = ledger.state.constitution.members.every(
+      ({ id }) => isUpgraded(this.#context, id) && mayReadComputed(ledger, id),
+    );
+    return allAccept && !hasRival ? { ...terms, tries: terms.tries + 1, uncontended: true } : terms;
+  }
+}
+
+/** The share to deal from. Right after a recovery, it may still be on its way from the guardians. */
+export async function sourceShare(context: KeyContext, keyset: string): Promise<KeyShare> {
+  const { keys, recoveries, reconciler, time, packages, shares, device } = context;
+  const recovery = recoveries.awaitingKey(keyset);
+  if (recovery?.newDevices.members.includes(device.id) !== true) return keys.need(keyset);
+  const find = async (): Promise<KeyShare | undefined> =>
+    (await keys.present(keyset)) ??
+    (isStranded(context, keyset)
+      ? recoveries.recoveredShare(await shares.all(), keyset)
+      : undefined);
+  if (packages.recoverable(keyset) !== undefined)
+    await reconciler.until(async () => (await find()) !== undefined, {
+      deadline: time.epoch() + ROUND_TRIP,
+    });
+  return (await find()) ?? keys.need(keyset);
+}

@@ -1,0 +1,131 @@
+/** Encryption for all devices of the account. A ciphertext is a header, a version, a key id and XChaCha20-Poly1305 output. */
+import { ProtocolError } from "../../../../dsl/index.ts";
+import {
+  concatBytes,
+  equalBytes,
+  fromHex,
+  lengthPrefixed,
+  toHex,
+  utf8ToBytes,
+} from "../../../../runtime/crypto/hash.ts";
+import { hkdf } from "../../../../runtime/crypto/kdf.ts";
+import { openAtRest, sealAtRest } from "../../../../runtime/crypto/vault.ts";
+import { refuseNewer } from "../../../../runtime/format.ts";
+import { Call } from "../calls.ts";
+import type { CallOptions } from "../calls.ts";
+import { readOnly } from "../context.ts";
+import type { AccountContext } from "../context.ts";
+import { KEY_ID_BYTES } from "../secrets/data-keys.ts";
+import type { Rewrap } from "./rewrap.ts";
+
+/** Options of `Home.encrypt` and `Home.decrypt`. */
+export interface EncryptionOptions extends CallOptions {
+  /** Associated data, such as a record's id. `decrypt` needs the same value. */
+  readonly context?: string;
+}
+
+const MAGIC = utf8ToBytes("AURE");
+const VERSION = 2;
+const HEADER_BYTES = MAGIC.length + 1 + KEY_ID_BYTES;
+/** Epochs to wait for a key that may be on its way. */
+const KEY_WAIT = 10;
+
+export class Encryption {
+  readonly #context: AccountContext;
+  readonly #rewrap: Rewrap;
+  readonly #domain: string;
+
+  /** Each domain has its own subkeys, so the application's `decrypt` cannot open a link or a statement. */
+  constructor(
+    context: AccountContext,
+    rewrap: Rewrap,
+    domain: "application" | "link" | "statement",
+  ) {
+    this.#context = context;
+    this.#rewrap = rewrap;
+    this.#domain = domain;
+  }
+
+  async encrypt(plaintext: Uint8Array, options: EncryptionOptions = {}): Promise<Uint8Array> {
+    const call = new Call(readOnly(this.#context), "encryption", options);
+    call.requireVoter();
+    if (!(plaintext instanceof Uint8Array))
+      throw call.error("InvalidInput", "takes a Uint8Array", "Encode text with TextEncoder first");
+    const { id, key } = await this.#rewrap.currentKey();
+    const header = concatBytes(MAGIC, Uint8Array.of(VERSION), fromHex(id));
+    const aad = lengthPrefixed(header, contextOf(call, options));
+    return concatBytes(
+      header,
+      sealAtRest(plaintext, this.#subkey(key), aad, this.#context.device.random),
+    );
+  }
+
+  async decrypt(ciphertext: Uint8Array, options: EncryptionOptions = {}): Promise<Uint8Array> {
+    const call = new Call(readOnly(this.#context), "decryption", options);
+    const todo = "Pass the unchanged bytes that encrypt returned, with the same context";
+    if (!hasHeader(ciphertext))
+      throw call.error("InvalidInput", "failed: the input is not a ciphertext", todo);
+    refuseNewer("the ciphertext", { version: ciphertext[MAGIC.length] });
+    const header = ciphertext.subarray(0, HEADER_BYTES);
+    const context = contextOf(call, options);
+    const key = await this.#keyFor(call, toHex(header.subarray(-KEY_ID_BYTES)));
+    try {
+      return openAtRest(
+        ciphertext.subarray(HEADER_BYTES),
+        this.#subkey(key),
+        lengthPrefixed(header, context),
+      );
+    } catch (error) {
+      if (!(error instanceof ProtocolError)) throw error;
+      throw call.error(
+        "InvalidInput",
+        "failed: the ciphertext was changed, or the context differs",
+        todo,
+      );
+    }
+  }
+
+  async #keyFor(call: Call, id: string): Promise<Uint8Array> {
+    const hasKey = async (): Promise<boolean> => (await this.#rewrap.find(id)) !== undefined;
+    await call.waitFor(hasKey, KEY_WAIT, () => this.#rewrap.holdersOf(id));
+    const found = await this.#rewrap.find(id);
+    if (found !== undefined) return found.key;
+    call.requireVoter();
+    const holders = this.#rewrap.holdersOf(id);
+    if (holders.length > 0) {
+      const todo = `Bring this device and one of ${holders.join(", ")} online`;
+      throw call.error(
+        "InvalidState",
+        "needs a key that this device has not received yet",
+        todo,
+        holders,
+      );
+    }
+    const todo =
+      "Check that the ciphertext belongs to this account, and bring this device and the one that encrypted it online";
+    throw call.error("InvalidState", "needs a key that this device does not know", todo);
+  }
+
+  #subkey(key: Uint8Array): Uint8Array {
+    return hkdf(key, "aura/encryption/v1", this.#domain, 32);
+  }
+}
+
+function contextOf(call: Call, options: EncryptionOptions): string {
+  // A context passed in place of the options would otherwise go unauthenticated.
+  const context = typeof options === "object" ? (options.context ?? "") : undefined;
+  if (typeof context === "string") return context;
+  throw call.error(
+    "InvalidInput",
+    "takes its context as a string in the options",
+    "Pass { context: String(id) }",
+  );
+}
+
+function hasHeader(bytes: unknown): boolean {
+  return (
+    bytes instanceof Uint8Array &&
+    bytes.length > HEADER_BYTES &&
+    equalBytes(bytes.subarray(0, MAGIC.length), MAGIC)
+  );
+}

@@ -1,0 +1,139 @@
+/** Finds the keys whose guardians need fresh shares, because keys or guardians have changed. */
+import type { PlannedKey } from "../../../../protocols/key-change/context.ts";
+import { show } from "../../../../runtime/event/show.ts";
+import { onlineMembers } from "../context.ts";
+import { isOutdated } from "../../../../protocols/key-change/checks.ts";
+import { generatesKey, isUpgraded } from "../key-change/context.ts";
+import type { KeyContext } from "../key-change/context.ts";
+import { answersTo, blockers, refusersOf } from "../key-change/quorums.ts";
+import { dueSharing, isStranded, sourceOf } from "../key-change/targets.ts";
+import type { Sharing } from "../options.ts";
+import type { DueWork } from "../reconcile.ts";
+import {
+  filledUp,
+  guardiansOf,
+  isSameSet,
+  isSameSharing,
+  sharingOf,
+  withoutFormer,
+} from "../sharing.ts";
+import type { KeyRequests } from "./key-requests.ts";
+import { postponedGuardians } from "../key-change/postponed.ts";
+
+export class Entrusting {
+  readonly #context: KeyContext;
+  readonly #requests: () => Promise<KeyRequests>;
+
+  constructor(context: KeyContext, requests: () => Promise<KeyRequests>) {
+    this.#context = context;
+    this.#requests = requests;
+    context.reconciler.add({ kind: "guardians", due: () => this.due() });
+  }
+
+  planned(keyset: string, guardians: Sharing): PlannedKey {
+    const { keys, packages } = this.#context;
+    const { groupKey, packageHash, threshold } = keys.require(keyset);
+    const before = {
+      groupKey,
+      threshold,
+      packageHash: packages.ofGuardians(keyset)?.id ?? packageHash,
+    };
+    return { keyset, ...sharingOf(guardians), before };
+  }
+
+  due(): readonly DueWork[] {
+    const { ledger, device } = this.#context;
+    return ledger.state.constitution.keys.flatMap(({ keyset }) => {
+      const target = this.target(keyset);
+      const source = target && sourceOf(this.#context, keyset);
+      if (target === undefined || source === undefined) return [];
+      const online = onlineMembers(this.#context);
+      const dealers = blockers(
+        [{ duty: "deals", devices: source.members, count: source.threshold }],
+        (id) => online.includes(id),
+      );
+      const offline = target.members.filter((id) => !online.includes(id));
+      const leaders = source.members.filter(
+        (id) => online.includes(id) && isUpgraded(this.#context, id),
+      );
+      const canRun =
+        !this.isUnderWay(keyset) &&
+        dealers.length === 0 &&
+        dueSharing(this.#context, keyset) === undefined &&
+        // A format 1 guardian does not wait for the others.
+        (offline.length === 0 || target.members.every((id) => isUpgraded(this.#context, id))) &&
+        leaders.includes(device.id);
+      return {
+        subject: keyset,
+        waitingFor: [...dealers, ...offline],
+        run: canRun
+          ? async () => (await this.#requests()).guardianPlans.refresh(keyset, leaders)
+          : undefined,
+      };
+    });
+  }
+
+  isUnderWay(keyset: string): boolean {
+    const { plans, time } = this.#context;
+    return plans
+      .open(time.epoch())
+      .some(
+        ({ params }) =>
+          params.operation === "entrust" && params.keys.some((key) => key.keyset === keyset),
+      );
+  }
+
+  /** The guardians who should get fresh shares of the key, if any. The threshold never changes. */
+  target(keyset: string): Sharing | undefined {
+    const { packages, ledger } = this.#context;
+    const current = packages.ofGuardians(keyset);
+    const intended = current ?? this.#inherited(keyset);
+    if (intended === undefined || isStranded(this.#context, keyset)) return undefined;
+    const remaining = withoutFormer(ledger, intended);
+    const { threshold } = remaining;
+    const meant = new Set([...remaining.members, ...postponedGuardians(this.#context, keyset)]);
+    const newcomers = guardiansOf(ledger).filter((id) => current?.excluded.includes(id) === false);
+    // With threshold 1, a second guardian would be given the whole key.
+    const members = threshold === 1 ? remaining.members : [...new Set([...meant, ...newcomers])];
+    const isIntact =
+      current !== undefined &&
+      packages.isOfCurrentKey(current) &&
+      isSameSet(packages.holdersOf(current), current.members);
+    const all = filledUp({ members, threshold }, guardiansOf(ledger));
+    return [all, ...(threshold === 1 ? [] : [{ members: [...meant], threshold }]), remaining].find(
+      (target) =>
+        target.members.length >= threshold &&
+        !(isIntact && isSameSharing(target, current)) &&
+        !this.wasRefused(this.planned(keyset, target)),
+    );
+  }
+
+  /** The guardians that the key was generated for. */
+  #inherited(keyset: string): Sharing | undefined {
+    return this.#context.plans
+      .all()
+      .filter(({ params }) => generatesKey(params))
+      .toSorted((a, b) => a.params.deadline - b.params.deadline)
+      .flatMap(({ params }) => params.keys)
+      .findLast((key) => key.keyset === keyset)?.guardians;
+  }
+
+  /** The reconciler does not ask again after a no. */
+  wasRefused(key: PlannedKey): boolean {
+    return this.#context.plans
+      .all()
+      .some(
+        (plan) =>
+          plan.params.automatic &&
+          plan.params.keys.some(
+            (one) =>
+              isSameSharing(one, key) &&
+              show(one.before?.packageHash) === show(key.before?.packageHash) &&
+              !isOutdated(plan.params, one, this.#context.keys.named(key.keyset)),
+          ) &&
+          refusersOf(this.#context, plan).some(
+            (id) => answersTo(this.#context, plan).get(id)?.isUnable !== true,
+          ),
+      );
+  }
+}

@@ -1,0 +1,134 @@
+/** Carries out a plan that gives guardians their shares. */
+import { ProtocolError } from "../../../../dsl/index.ts";
+import { aboutKey, resharingProtocol } from "../../../../protocols/common.ts";
+import type { ResharingParams } from "../../../../protocols/index.ts";
+import type { PlannedKey } from "../../../../protocols/key-change/context.ts";
+import { equalBytes } from "../../../../runtime/crypto/hash.ts";
+import { membersOf } from "../../../../runtime/event/session.ts";
+import { show } from "../../../../runtime/event/show.ts";
+import { isOutdated } from "../../../../protocols/key-change/checks.ts";
+import { WEEK } from "../key-change/context.ts";
+import type { KeyContext, Plan } from "../key-change/context.ts";
+import type { Execution } from "../key-change/proposer.ts";
+import { remainingKeys } from "../key-change/quorums.ts";
+import { authorsOf } from "../session-log.ts";
+import type { LoggedSession } from "../session-log.ts";
+import { isSameSet } from "../sharing.ts";
+import { sourceShare } from "./device-dealing.ts";
+import type { Resharings } from "./reshare.ts";
+import { endPostponement } from "../key-change/postpone.ts";
+import { readAbort } from "../../../../runtime/session/finish/abort-record.ts";
+
+export class GuardianDealing {
+  readonly #context: KeyContext;
+  readonly #resharings: Resharings;
+
+  constructor(context: KeyContext, resharings: Resharings) {
+    this.#context = context;
+    this.#resharings = resharings;
+  }
+
+  /** All keys go at once, so that each guardian has to come online as seldom as possible. */
+  async execute(execution: Execution): Promise<void> {
+    const keys = remainingKeys(this.#context, execution.plan.params);
+    const results = await Promise.allSettled(keys.map((key) => this.#deal(key, execution)));
+    const { params } = execution.plan;
+    const failed = remainingKeys(this.#context, params);
+    for (const key of params.automatic ? [] : params.keys)
+      if (!failed.includes(key)) endPostponement(this.#context, key.keyset);
+    for (const result of results) if (result.status === "rejected") throw result.reason;
+  }
+
+  async #deal(key: PlannedKey, execution: Execution): Promise<void> {
+    const { agent, packages, reconciler, time, ledger, keys, signal: closing } = this.#context;
+    const { plan, signal } = execution;
+    const session = await this.#sessionFor(key, execution);
+    const isDealt = (): boolean => !remainingKeys(this.#context, plan.params).includes(key);
+    const isOver = (): boolean => !packages.resharings.isOpen(session, time.epoch());
+    const isSuperseded = (): boolean => !isDealt() && this.#isSuperseded(plan, key);
+    try {
+      await reconciler.until(() => isOver() || isSuperseded(), { signal });
+    } finally {
+      if (!isOver() && !closing.aborted)
+        agent.playing
+          .find((run) => run.session.id === session.id)
+          ?.cancel("its plan was withdrawn");
+    }
+    if (isDealt()) return;
+    if (isSuperseded())
+      throw keys.refused(
+        `the ${key.keyset} key or its guardians have changed meanwhile`,
+        "Check status(), and entrust it again if needed",
+      );
+    const { reason: record = "Timeout", blamed = [] } = ledger.state.session(session.id) ?? {};
+    const { code, reason, detail, sentence } = readAbort(record);
+    const joined = authorsOf(ledger, session, "member", "Join");
+    const heard =
+      joined.length < key.members.length
+        ? joined
+        : authorsOf(ledger, session, "member", "Acknowledge");
+    const missing = key.members.filter((id) => !heard.includes(id));
+    throw new ProtocolError({
+      code: code === "Timeout" ? code : "Aborted",
+      reason,
+      detail,
+      what: `the ${key.keyset} key did not reach ${missing.join(", ") || "the guardians"}: ${JSON.stringify(sentence)}`,
+      todo: "Bring these guardians online and entrust the key again",
+      missing,
+      blamed,
+    });
+  }
+
+  /** The session that a restart has resumed, or a new one. */
+  async #sessionFor(
+    key: PlannedKey,
+    { plan, isReady }: Execution,
+  ): Promise<LoggedSession<ResharingParams>> {
+    const { agent, device, packages, time } = this.#context;
+    const share = await sourceShare(this.#context, key.keyset);
+    const params = { ...aboutKey(share.publicPackage), nextThreshold: key.threshold };
+    const expires = plan.params.deadline + WEEK;
+    const resumed = packages.resharings
+      .open(time.epoch())
+      .find(
+        (one) =>
+          one.leader === device.id &&
+          one.expires === expires &&
+          equalBytes(one.params.packageHash, params.packageHash) &&
+          isSameSet(membersOf(one.participants, "member"), key.members),
+      );
+    if (resumed !== undefined) return resumed;
+    const dealer = share.publicPackage.members.filter((id) => isReady(id, "deals"));
+    const { session } = agent.start(resharingProtocol, {
+      participants: { proposer: device.id, dealer, member: key.members },
+      params,
+      expires,
+      untilExpiry: true,
+      pace: plan.params.pace,
+      inputs: this.#resharings.inputs(share),
+    });
+    return { ...session, params, leader: device.id, caller: undefined };
+  }
+
+  #isSuperseded({ params }: Plan, key: PlannedKey): boolean {
+    const { ledger, keys, plans } = this.#context;
+    const hasLeft = (id: string): boolean => ledger.state.member(id) === undefined;
+    if (
+      isOutdated(params, key, keys.named(key.keyset)) ||
+      [...key.members, ...params.asked].some(hasLeft)
+    )
+      return true;
+    return plans
+      .all()
+      .some(
+        ({ id, params: other }) =>
+          other.operation === "entrust" &&
+          !other.automatic &&
+          (params.automatic || other.deadline > params.deadline) &&
+          other.keys.some(
+            (one) => one.keyset === key.keyset && show(one.before) === show(key.before),
+          ) &&
+          ledger.state.session(id)?.status === "Completed",
+      );
+  }
+}

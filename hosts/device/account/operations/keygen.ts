@@ -1,0 +1,175 @@
+/** Leads a distributed key generation: a new key, or one that replaces another. */
+import { ProtocolError } from "../../../../dsl/index.ts";
+import { present } from "../../../../dsl/present.ts";
+import { genesisProtocol, groupKeyOf, packageHash } from "../../../../protocols/common.ts";
+import type { PublicPackage } from "../../../../protocols/index.ts";
+import type { PlannedKey } from "../../../../protocols/key-change/context.ts";
+import { abortedStep, completedStep, openedStep } from "../../../../runtime/event/record.ts";
+import { show } from "../../../../runtime/event/show.ts";
+import type { SignedEvent } from "../../../../runtime/index.ts";
+import { isOutdated } from "../../../../protocols/key-change/checks.ts";
+import { takeLock } from "../locks/locks.ts";
+import type { KeyContext } from "../key-change/context.ts";
+import { keysWithout, nextSharing, plannedKey } from "../key-change/drafts.ts";
+import type { Draft, Execution } from "../key-change/proposer.ts";
+import { holdersOf } from "../key-change/targets.ts";
+import type { NewKey, NewSharing, Sharing } from "../options.ts";
+import { idsOf, isSameSharing, sharingOf, withoutFormer } from "../sharing.ts";
+import { recentSessions } from "../../../../runtime/ledger/live.ts";
+import { genesisInputs } from "./keygen-member.ts";
+import { postponedGuardians } from "../key-change/postponed.ts";
+import { outdone } from "../key-change/outdone.ts";
+
+const MOST_KEYS = 16;
+
+export class KeyGeneration {
+  readonly #context: KeyContext;
+
+  constructor(context: KeyContext) {
+    this.#context = context;
+  }
+
+  draftNew(keyset: string, { entrust = true, ...sharing }: NewKey): Draft {
+    const { keys, ledger } = this.#context;
+    const existing = ledger.state.constitution.keys.map((key) => key.keyset);
+    if (existing.includes(keyset))
+      throw keys.refused(
+        `the account has a ${keyset} key already`,
+        "Use that one, change its holders with reshare, or replace it with replaceKey",
+      );
+    if (existing.length >= MOST_KEYS)
+      throw keys.refused(`an account has at most ${MOST_KEYS} keys`, "Use derive for further keys");
+    if (!/^[a-z][a-z0-9-]{0,31}$/.test(keyset)) {
+      const todo = "Use up to 32 lower-case letters, digits and hyphens, starting with a letter";
+      throw new ProtocolError({
+        code: "InvalidInput",
+        what: `${JSON.stringify(keyset)} is not a valid key name`,
+        todo,
+      });
+    }
+    this.#requireSelf(sharing);
+    const guardians = entrust ? this.#guardiansOf(["dkd", ...existing]) : undefined;
+    return {
+      operation: "make",
+      keys: [{ keyset, ...sharingOf(sharing), ...present({ guardians }) }],
+      remove: [],
+    };
+  }
+
+  async draftReplacement(keyset: string, wanted: NewSharing): Promise<Draft> {
+    const { remove = [] } = wanted;
+    const key = plannedKey(this.#context, keyset, nextSharing(this.#context, keyset, wanted));
+    this.#requireSelf(key);
+    for (const other of await keysWithout(this.#context, remove, { except: keyset })) {
+      const { members, threshold } = holdersOf(this.#context, other.keyset);
+      if (members.filter((id) => !remove.includes(id)).length >= threshold) continue;
+      throw this.#context.keys.refused(
+        `the ${other.keyset} key would be lost with ${remove.join(", ")}`,
+        "Reshare or replace that key first",
+      );
+    }
+    return {
+      operation: "replace",
+      keys: [{ ...key, ...present({ guardians: this.#guardiansOf([keyset]) }) }],
+      remove,
+    };
+  }
+
+  async execute(execution: Execution): Promise<void> {
+    const { keeper, keys, ledger } = this.#context;
+    const {
+      plan: { params },
+      isReady,
+      signal,
+    } = execution;
+    const voters = idsOf(ledger.state.constitution.voters).filter((id) => isReady(id, "votes"));
+    const lock =
+      params.operation === "replace"
+        ? await takeLock(this.#context, "resharing", { devices: voters, signal })
+        : undefined;
+    try {
+      for (const key of params.keys) {
+        if (isOutdated(params, key, keys.named(key.keyset))) throw outdone(keys, key.keyset);
+        const made =
+          (await this.#resumed(key, execution)) ?? (await this.#generate(key, execution));
+        this.#context.packages.record(made);
+        await keeper.change(
+          { keys: [groupKeyOf(made, lock?.token ?? 0)], remove: params.remove },
+          { signal, resumable: true },
+        );
+      }
+    } finally {
+      lock?.release();
+    }
+  }
+
+  /** The key of a session that this plan started before a restart; they share their expiry. */
+  async #resumed(key: PlannedKey, { plan, signal }: Execution): Promise<PublicPackage | undefined> {
+    const { ledger, reconciler, shares, device } = this.#context;
+    if (plan.params.operation !== "make") return undefined;
+    for (const { id: session, protocol, expires } of recentSessions(ledger)) {
+      const own = (step: string): SignedEvent | undefined =>
+        ledger.events({ session, step, authors: [device.id] })[0];
+      if (
+        protocol !== genesisProtocol.name ||
+        expires !== plan.expires ||
+        own(openedStep) === undefined
+      )
+        continue;
+      const hasFailed = (): boolean =>
+        own(abortedStep("member")) !== undefined ||
+        ledger.state.session(session)?.status === "Aborted";
+      const isComplete = (): boolean => own(completedStep("member")) !== undefined;
+      await reconciler.until(() => hasFailed() || isComplete(), {
+        deadline: plan.params.deadline,
+        signal,
+      });
+      const made = (await shares.latest(key.keyset))?.publicPackage;
+      if (made === undefined || !isComplete() || !isSameSharing(made, key)) continue;
+      if (
+        show(own("Confirm")?.payload) === show({ packageHash: packageHash(made), complaints: [] })
+      )
+        return made;
+    }
+    return undefined;
+  }
+
+  async #generate(
+    { keyset, members, threshold }: PlannedKey,
+    { plan, signal }: Execution,
+  ): Promise<PublicPackage> {
+    const { agent, shares, keys } = this.#context;
+    const [confirmed] = await agent.start(genesisProtocol, {
+      params: { keyset, threshold },
+      participants: { member: members },
+      inputs: genesisInputs(this.#context),
+      pace: plan.params.pace,
+      ...present({ expires: plan.expires }),
+      signal,
+    }).result;
+    const made = confirmed && (await shares.of(confirmed.payload.packageHash));
+    if (made === undefined) throw outdone(keys, keyset);
+
+    return made.publicPackage;
+  }
+
+  /** The guardians of the first of these keys that is recoverable. */
+  #guardiansOf(keysets: readonly string[]): Sharing | undefined {
+    const { packages, ledger } = this.#context;
+    const [shared] = keysets.flatMap((keyset) => packages.recoverable(keyset) ?? []);
+    if (shared === undefined) return undefined;
+    const { members, threshold } = withoutFormer(ledger, shared);
+    const postponed = postponedGuardians(this.#context, shared.keyset);
+    return { members: [...new Set([...members, ...postponed])], threshold };
+  }
+
+  #requireSelf({ members }: Sharing): void {
+    const { id } = this.#context.device;
+    if (members.includes(id)) return;
+    throw new ProtocolError({
+      code: "InvalidInput",
+      what: `${id} is not among the members of the new key`,
+      todo: "List it in members, or call this on one of the members",
+    });
+  }
+}

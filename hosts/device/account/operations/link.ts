@@ -1,0 +1,193 @@
+/** Pairwise secrets with other accounts, stored for all devices of this one. */
+import type { Duration } from "../../../../dsl/duration.ts";
+import { ProtocolError, accepted } from "../../../../dsl/index.ts";
+import { present } from "../../../../dsl/present.ts";
+import {
+  aboutKey,
+  drawEphemeral,
+  encodeOffer,
+  linkProtocol,
+  linkStatement,
+  readOffer,
+  sideOf,
+} from "../../../../protocols/index.ts";
+import type { Link, LinkDevice, LinkSide } from "../../../../protocols/index.ts";
+import { offerFault } from "../../../../protocols/link/checks.ts";
+import { equalBytes, toHex } from "../../../../runtime/crypto/hash.ts";
+import { encode, readCbor } from "../../../../runtime/value/cbor.ts";
+import { EVENT_LIMITS } from "../../../../runtime/event/envelope.ts";
+import type { Note } from "../../../../runtime/ledger/notes.ts";
+import { bytes, fits, record, text } from "../../../../runtime/schema.ts";
+import { deadlineOf } from "../../../../runtime/time/durations.ts";
+import { Call, unixClock, voterIds } from "../calls.ts";
+import type { ApprovalOptions, CallOptions } from "../calls.ts";
+import { readOnly } from "../context.ts";
+import type { KeyContext } from "../key-change/context.ts";
+import { secretNotes, writeRecord } from "../secret-records.ts";
+import type { SecretRecords } from "../secret-records.ts";
+import { helpersFor } from "../helpers.ts";
+import { ownShare } from "../share-holders.ts";
+import { formatOf, requireFormat } from "../../../../runtime/ledger/format-support.ts";
+import type { Encryption } from "./encrypt.ts";
+import { now } from "./link-member.ts";
+import type { Signing } from "./sign.ts";
+
+/** Options of `Home.offerLink`. */
+export interface LinkOfferOptions extends ApprovalOptions {
+  /** When the offer expires: a duration from now such as `"1h"`, or a Unix time in seconds. Defaults to `"1d"`. */
+  readonly until?: number | Duration;
+}
+
+/** The result of `Home.offerLink`. Send it to the other account; it holds no secret. */
+export interface OfferedLink {
+  /** The encoded, signed offer. */
+  readonly offer: Uint8Array;
+  /** The account's signing key. The other side must check that it is yours, for example by scanning it in person. */
+  readonly publicKey: Uint8Array;
+}
+
+/** The other account's offer and key, with this account's offer. */
+export interface LinkOffers extends OfferedLink {
+  /** The `offer` that `offerLink` returned on this device. */
+  readonly own: Uint8Array;
+}
+
+const MAX_SERIAL_GAP = 2 ** 20;
+
+const storedLink = record<Link>({
+  peer: text(),
+  secret: bytes(32),
+  shown: bytes(16),
+  expected: bytes(16),
+});
+
+export class Links {
+  readonly #context: KeyContext;
+  readonly #signing: Signing;
+  readonly #encryption: Encryption;
+
+  constructor(context: KeyContext, signing: Signing, encryption: Encryption) {
+    this.#context = context;
+    this.#signing = signing;
+    this.#encryption = encryption;
+  }
+
+  async offer({ until: given = "1d", ...options }: LinkOfferOptions = {}): Promise<OfferedLink> {
+    const until = deadlineOf("until", given, unixClock());
+    const { device } = this.#context;
+    const key = await ownShare(
+      this.#context,
+      new Call(this.#context, "offering a link", options),
+      "link",
+    );
+    const ephemeral = drawEphemeral(device.random);
+    const offer = { ...sideOf(key.publicPackage, ephemeral), until };
+    const { signature, publicKey } = await this.#signing.sign(linkStatement(offer), options);
+    await device.erasable.save(secretName(offer), ephemeral);
+    return { offer: encodeOffer({ ...offer, signature }), publicKey };
+  }
+
+  async link(offers: LinkOffers, options: ApprovalOptions = {}): Promise<Link> {
+    const { device, ledger, keys } = this.#context;
+    const call = new Call(this.#context, "linking", options);
+    if (![offers.own, offers.offer, offers.publicKey].every((field) => field instanceof Uint8Array))
+      throw call.error(
+        "InvalidInput",
+        "takes own, offer and publicKey as bytes",
+        "Pass { own: mine.offer, ...theirs }",
+      );
+    const [own, offer] = [readOffer(offers.own), readOffer(offers.offer)];
+    const refuse = (fault: string): never => {
+      throw call.error(
+        "InvalidInput",
+        `failed: ${fault}`,
+        "Exchange new offers, and call link on the device that called offerLink",
+      );
+    };
+    const fault = offerFault(offer, offers.publicKey, ledger);
+    if (fault !== undefined) refuse(fault);
+    if (now() >= offer.until) refuse("the other account's offer has expired");
+    const ephemeral =
+      (await device.erasable.load(secretName(own))) ??
+      refuse("this account's offer was already used, or made on another device");
+    if (!equalBytes(own.linkKey, keys.require("link").groupKey))
+      refuse("the link key was replaced after the offer");
+    const link = await call.retryIfStale(() =>
+      this.#coordinate(call, { ephemeral, offer, groupKey: offers.publicKey }, options),
+    );
+    writeRecord(this.#context, "StoredLink", {
+      serial: this.#nextSerial(),
+      ciphertext: await this.#encryption.encrypt(encode({ ...link })),
+    });
+    await device.erasable.erase(secretName(own));
+    return link;
+  }
+
+  /** The latest link with each account. */
+  async all(options: CallOptions = {}): Promise<readonly Link[]> {
+    new Call(readOnly(this.#context), "reading links", options).requireVoter();
+    const links = new Map<string, Link>();
+    for (const { payload, author } of this.#stored()) {
+      const isByVoter = voterIds(this.#context).includes(author);
+      const plaintext = await this.#encryption
+        .decrypt(payload.ciphertext, options)
+        .catch((error: unknown) => {
+          // A malformed record, or one whose key a removed device never shared, must not hide the other links.
+          if (!(error instanceof ProtocolError)) throw error;
+          const isOrphan =
+            error.code === "InvalidState" && !isByVoter && error.missing.length === 0;
+          if (error.code !== "InvalidInput" && !isOrphan) throw error;
+          return new Uint8Array();
+        });
+      const reading = readCbor(plaintext, EVENT_LIMITS);
+      if (reading.ok && fits(storedLink, reading.value))
+        links.set(reading.value.peer, reading.value);
+    }
+    return [...links.values()];
+  }
+
+  /** After a recovery, earlier records may be missing. A serial far beyond the others is a Byzantine device's. */
+  #nextSerial(): number {
+    const serials = this.#stored().map(({ payload }) => payload.serial);
+    return serials.reduce(
+      (next, serial) => (serial < next + MAX_SERIAL_GAP ? Math.max(next, serial + 1) : next),
+      serials.length,
+    );
+  }
+
+  /** Oldest first. */
+  #stored(): readonly Note<SecretRecords["StoredLink"]>[] {
+    return this.#context.recoverySet
+      .trusted(secretNotes.StoredLink)
+      .toSorted((a, b) => a.payload.serial - b.payload.serial);
+  }
+
+  async #coordinate(
+    call: Call,
+    request: Omit<NonNullable<LinkDevice["request"]>, "save">,
+    { pace }: ApprovalOptions,
+  ): Promise<Link> {
+    const { agent, device, ledger } = this.#context;
+    const key = await ownShare(this.#context, call, "link");
+    const helpers = await helpersFor(this.#context, call, key, pace);
+    const upgraded = (): string[] => helpers.filter((id) => formatOf(ledger, id) >= 2);
+    // The advertisement of a device that has just joined may still be on its way.
+    if (!(await call.waitFor(() => upgraded().length >= key.publicPackage.threshold)))
+      requireFormat(ledger, helpers, 2, "linking");
+    const params = { ...aboutKey(key.publicPackage), managed: true };
+    let save: (link: Link) => void = () => undefined;
+    const made = new Promise<Link>((resolve) => (save = resolve));
+    await agent.start(linkProtocol, {
+      participants: { coordinator: device.id, participant: upgraded() },
+      params,
+      inputs: { key, now, approve: () => accepted, request: { ...request, save } },
+      signal: call.signal,
+      ...present({ pace }),
+    }).result;
+    return made;
+  }
+}
+
+function secretName({ ephemeral }: LinkSide): string {
+  return `link-offer-${toHex(ephemeral)}`;
+}

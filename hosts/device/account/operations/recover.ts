@@ -1,0 +1,229 @@
+/** This device's part in a recovery session: as sponsor, guardian, new device, or an owner's device that can veto. */
+import { accepted, rejected } from "../../../../dsl/index.ts";
+import type { Verdict } from "../../../../dsl/index.ts";
+import { present } from "../../../../dsl/present.ts";
+import type { Protocol } from "../../../../dsl/protocol.ts";
+import {
+  isRecovering,
+  recoveringRoster,
+  recoveryProtocol,
+  recoveryRequest,
+} from "../../../../protocols/common.ts";
+import type { KeyShare, RecoveryDevice } from "../../../../protocols/index.ts";
+import { membersOf } from "../../../../runtime/event/session.ts";
+import { votingKeyMade } from "../../../../runtime/index.ts";
+import type { Invitation } from "../../../../runtime/index.ts";
+import { askWhileWanted } from "../asking.ts";
+import { CATCH_UP } from "../key-change/context.ts";
+import { respondTo } from "../context.ts";
+import type { KeyContext } from "../key-change/context.ts";
+import { cooldownOf, recoveryPolicyNote } from "../policy.ts";
+import { RecoveryCompletion } from "./complete-recovery.ts";
+import type { Attempt } from "../recovery-log.ts";
+import { RecoveryOutcomes } from "../recovery/outcome.ts";
+import { confirmRecovery } from "../recovery/release.ts";
+import { abortedBy, authorsOf } from "../session-log.ts";
+import { guardiansOf, idsOf } from "../sharing.ts";
+import type { Resharings } from "./reshare.ts";
+import type { Rewrap } from "./rewrap.ts";
+import { loadInitiator } from "./load-initiator.ts";
+import { SponsorAdmission } from "../recovery/admission.ts";
+import { SUPERSEDED, isSuperseded } from "../recovery/superseded.ts";
+
+type RecoveryInvitation =
+  typeof recoveryProtocol extends Protocol<infer Params, infer Who, infer Inputs, infer Result>
+    ? Invitation<Params, Who, Inputs, Result>
+    : never;
+
+export class Recoveries {
+  readonly outcomes: RecoveryOutcomes;
+  readonly completion: RecoveryCompletion;
+  readonly admission: SponsorAdmission;
+  readonly #context: KeyContext;
+  readonly #resharings: Resharings;
+  readonly #startedAt: number;
+
+  constructor(context: KeyContext, resharings: Resharings, rewrap: Rewrap) {
+    this.#context = context;
+    this.#resharings = resharings;
+    this.#startedAt = context.time.epoch();
+    this.admission = new SponsorAdmission(context);
+    this.outcomes = new RecoveryOutcomes(context);
+    this.completion = new RecoveryCompletion(context, resharings, rewrap);
+    respondTo(context, recoveryProtocol, (invitation) => this.#respond(invitation));
+  }
+
+  /** The members whose next step the session needs. */
+  waitingFor(attempt: Attempt): readonly string[] {
+    const { ledger, recoveries, packages } = this.#context;
+    const { threshold } = attempt.params;
+    const guardians = this.remainingGuardians(attempt);
+    const answered = authorsOf(ledger, attempt, "guardian", "CollectGuardianApproval").filter(
+      (id) => guardians.includes(id),
+    );
+    if (answered.length < threshold) return guardians.filter((id) => !answered.includes(id));
+    const child = packages.resharings.all().find(({ caller }) => caller === attempt.id);
+    if (child === undefined) return [];
+    const dealt = recoveries.dealersOf(attempt);
+    const isDealing =
+      authorsOf(ledger, child, "member", "Join").length > 0 && dealt.length < threshold;
+    return isDealing
+      ? answered.filter((id) => !dealt.includes(id))
+      : [attempt.leader, ...membersOf(attempt.participants, "seeker")];
+  }
+
+  /** Leaving at the expiry is no refusal. */
+  remainingGuardians(attempt: Attempt): readonly string[] {
+    const { ledger, time } = this.#context;
+    const left =
+      time.epoch() < (attempt.expires ?? Infinity) ? abortedBy(ledger, attempt, "guardian") : [];
+    return membersOf(attempt.participants, "guardian").filter((id) => !left.includes(id));
+  }
+
+  isSuperseded(attempt: Attempt): boolean {
+    const { ledger, recoveries, packages } = this.#context;
+    if (packages.isReplaced(attempt.params.packageHash)) return true;
+    const base = recoveries.baseOf(attempt);
+    return base !== undefined && isSuperseded(ledger, attempt, base);
+  }
+
+  /** Only an approved attempt counts as vetoed, because that is what raises the terms of the next one. */
+  isVetoed(attempt: Attempt): boolean {
+    const { ledger } = this.#context;
+    const { vetoes, threshold } = attempt.params;
+    return (
+      abortedBy(ledger, attempt, "owner").length >= vetoes &&
+      authorsOf(ledger, attempt, "guardian", "CollectGuardianApproval").length >= threshold
+    );
+  }
+
+  async inputs(key: KeyShare | undefined, session: () => string): Promise<RecoveryDevice> {
+    const { device, ledger } = this.#context;
+    return {
+      account: ledger.account,
+      ledger,
+      cooldown: cooldownOf(this.#context) ?? 1,
+      confirm: (request, asking) => confirmRecovery(this.#context, session(), request, asking),
+      approve: () => this.#mayDeal(session()),
+      save: (share) => this.#resharings.inputs(key, session()).save(share),
+      ...present({ key, publicVotingKey: await votingKeyMade(device) }),
+    };
+  }
+
+  /** A guardian that was offline while its cooldown ran out may not have heard a veto yet. */
+  async #mayDeal(session: string): Promise<Verdict> {
+    const { reconciler, recoveries, ledger, device } = this.#context;
+    if (this.#resharings.hasWritten(session, "DistributeSubShare")) return accepted;
+    const [approval] = ledger.events({
+      session,
+      step: "CollectGuardianApproval",
+      authors: [device.id],
+    });
+    if ((approval?.epoch ?? 0) < this.#startedAt)
+      await reconciler.until(() => false, { deadline: this.#startedAt + CATCH_UP });
+    const attempt = recoveries.sessions.get(session);
+    if (attempt !== undefined && this.isSuperseded(attempt))
+      return rejected("AccountChanged", SUPERSEDED);
+    return attempt === undefined || this.isVetoed(attempt)
+      ? rejected("Vetoed", "the owner has vetoed the recovery")
+      : accepted;
+  }
+
+  async #respond(invitation: RecoveryInvitation): Promise<void> {
+    const { agent, recoveries, reconciler, shares, ledger, device, signal } = this.#context;
+    const { session, roles } = invitation;
+    const attempt = recoveries.sessions.get(session.id);
+    // Guardians refuse a session that its sponsor has not opened; an owner's refusal is a veto.
+    if (attempt === undefined) return agent.decline(invitation, "its sponsor has not asked for it");
+    if (recoveries.isCommitted(attempt)) {
+      const steps = ["DistributeSubShare", "Acknowledge", "Finalize"];
+      if (!steps.some((step) => this.#resharings.hasWritten(session.id, step))) return;
+    } else {
+      const fault = this.#faultOf(invitation);
+      if (fault !== undefined) return agent.decline(invitation, fault);
+      if (roles.includes("sponsor")) await this.outcomes.markAdmitted(session.id);
+      else if (roles.includes("guardian") && !(await this.#admit(invitation, attempt))) return;
+    }
+    const inputs = await this.inputs(await shares.of(session.params.packageHash), () => session.id);
+    const isSponsoring = attempt.leader === device.id && !recoveries.isCommitted(attempt);
+    const initiator = isSponsoring ? await loadInitiator() : undefined;
+    if (signal.aborted) return;
+    const run = agent.join(invitation, { inputs, untilExpiry: true });
+    const wake = (): void => reconciler.wake();
+    if (initiator === undefined) run.result.then(wake, wake);
+    else new initiator.Sponsor(this.#context, this).supervise(run, attempt);
+    if (roles.includes("guardian") || recoveries.isCommitted(attempt)) return;
+    const isSurvivor =
+      roles.includes("owner") && session.params.remove.every((one) => one.device !== device.id);
+    const isWanted = await this.#ask(invitation, attempt, isSurvivor);
+    if (isWanted === false && ledger.state.member(device.id) !== undefined)
+      run.cancel(`the user of ${device.id} does not want it${recoveryPolicyNote(this.#context)}`);
+  }
+
+  /** @param isSurvivor a device that stays must still answer after the commit */
+  #ask(
+    { session, roles }: RecoveryInvitation,
+    attempt: Attempt,
+    isSurvivor: boolean,
+  ): Promise<boolean | undefined> {
+    const { ledger, signal, recoveries, time } = this.#context;
+    const isLate = (): boolean =>
+      recoveries.isCommitted(attempt)
+        ? !isSurvivor
+        : !recoveries.sessions.isOpen(attempt, time.epoch());
+    return askWhileWanted({ ledger, signal, isLate }, (asking) =>
+      confirmRecovery(
+        this.#context,
+        session.id,
+        recoveryRequest(session, roles.includes("owner") ? undefined : ledger),
+        asking,
+      ),
+    );
+  }
+
+  /** Admits the new devices once this guardian's user has compared the code. Returns whether to join the session. */
+  async #admit(invitation: RecoveryInvitation, attempt: Attempt): Promise<boolean> {
+    const { agent, ledger, onRoster, reconciler, recoveries, signal, time } = this.#context;
+    const { params } = attempt;
+    // The code depends on the constitution, so catch up with the ledger and with earlier attempts first.
+    const height = Math.min(...params.add.map(({ votingKey }) => votingKey.from)) - 2;
+    const isCurrent = async (): Promise<boolean> =>
+      ledger.state.constitution.height >= height &&
+      !(await this.outcomes.isAdmittedForOther(attempt));
+    await reconciler.until(isCurrent, { deadline: time.epoch() + 2 * CATCH_UP });
+    if (isRecovering(ledger, params)) return true;
+    if (await this.outcomes.isAdmittedForOther(attempt)) {
+      agent.decline(invitation, "this guardian takes part in another recovery");
+      return false;
+    }
+    const isWanted = await this.#ask(invitation, attempt, false);
+    if (signal.aborted || recoveries.isCommitted(attempt)) return false;
+    if (isWanted !== true) {
+      agent.decline(
+        invitation,
+        `this guardian does not approve of it${recoveryPolicyNote(this.#context)}`,
+      );
+      return false;
+    }
+    await this.outcomes.markAdmitted(attempt.id);
+    onRoster?.(
+      recoveringRoster(
+        ledger,
+        params.add.map(({ device: id, signingKey }) => ({ id, signingKey })),
+      ),
+    );
+    return reconciler.until(() => isRecovering(ledger, params));
+  }
+
+  /** The opener has chosen the roles, and the result changes the account without a vote. */
+  #faultOf({ session: { params, participants } }: RecoveryInvitation): string | undefined {
+    const { ledger } = this.#context;
+    const { sponsor, guardian, seeker } = participants;
+    const guardians = guardiansOf(ledger);
+    const old = new Set([...guardians, ...idsOf(ledger.state.constitution.voters)]);
+    if (![sponsor, ...guardian].every((id) => guardians.includes(id)))
+      return "it names a guardian that the account does not have";
+    const added = [...seeker, ...params.add.map(({ device }) => device)];
+    return added.some((id) => old.has(id)) ? "it names a new device that is not new" : undefined;
+  }
+}

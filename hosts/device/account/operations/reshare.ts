@@ -1,0 +1,98 @@
+/** This device's part in every resharing. */
+import { accepted, rejected } from "../../../../dsl/index.ts";
+import type { Verdict } from "../../../../dsl/index.ts";
+import { present } from "../../../../dsl/present.ts";
+import { protectedResharingProtocol, resharingProtocol } from "../../../../protocols/common.ts";
+import type {
+  Asking,
+  KeyShare,
+  Resharing,
+  ResharingDevice,
+  VotingDevice,
+} from "../../../../protocols/index.ts";
+import { show } from "../../../../runtime/event/show.ts";
+import type { GroupKey } from "../../../../runtime/index.ts";
+import { declineIfImpersonated, respondTo } from "../context.ts";
+import type { Consent } from "../key-change/consent.ts";
+import { ROUND_TRIP } from "../key-change/context.ts";
+import type { KeyContext } from "../key-change/context.ts";
+import { askPolicy } from "../policy.ts";
+import { releasesShare } from "../recovery/release.ts";
+import { guardiansOf } from "../sharing.ts";
+
+export class Resharings {
+  readonly #context: KeyContext;
+  readonly #consent: Consent;
+
+  constructor(context: KeyContext, consent: Consent) {
+    this.#context = context;
+    this.#consent = consent;
+    const { agent, shares } = context;
+    respondTo(context, protectedResharingProtocol, async (invitation) => {
+      const { id, params, participants } = invitation.session;
+      if (declineIfImpersonated(context, invitation, participants.proposer)) return;
+      agent.join(invitation, { inputs: this.inputs(await shares.of(params.key.packageHash), id) });
+    });
+    respondTo(context, resharingProtocol, async (invitation) => {
+      const { id, params, participants } = invitation.session;
+      if (declineIfImpersonated(context, invitation, participants.proposer)) return;
+      agent.join(invitation, {
+        inputs: this.inputs(await shares.of(params.packageHash), id),
+        untilExpiry: true,
+      });
+    });
+  }
+
+  /** @param session absent for a session that this device is about to open */
+  inputs(key: KeyShare | undefined, session?: string): ResharingDevice & VotingDevice {
+    const { ledger, keeper, keys } = this.#context;
+    return {
+      account: ledger.account,
+      keeper,
+      ...present({ key }),
+      approve: (request, asking) =>
+        this.hasWritten(session, "DistributeSubShare") ? accepted : this.#approve(request, asking),
+      // A replay must not bring back a share that has been erased since.
+      save: (share) => (this.hasWritten(session, "Acknowledge") ? undefined : this.#save(share)),
+      adopt: async (next: GroupKey, remove: readonly string[], asking?: Asking): Promise<void> => {
+        if (show(keys.named(next.keyset)) === show(next)) return;
+        // A format 1 voter says no by silence, which must not hold up later changes beyond the lease.
+        const expires = ledger.state.lock("resharing")?.until;
+        await keeper.change(
+          { keys: [next], remove },
+          { signal: asking?.signal, expires, resumable: true },
+        );
+      },
+    };
+  }
+
+  /** Whether this device has written the step in the resharing that the session is or calls. */
+  hasWritten(session: string | undefined, step: string): boolean {
+    const { ledger, packages, device } = this.#context;
+    return packages.resharings
+      .all()
+      .filter(({ id, caller }) => (caller ?? id) === session)
+      .some(({ id }) => ledger.events({ session: id, step, authors: [device.id] }).length > 0);
+  }
+
+  async #save(share: KeyShare): Promise<void> {
+    const { keys, reconciler, time, ledger, device, plans } = this.#context;
+    const { height } = ledger.state.constitution;
+    const isBehind = plans.open(time.epoch()).some(({ params }) => params.height > height);
+    // A guardian, or a device whose vote was not needed, may hear of a new key after the session that shares it.
+    if (isBehind || guardiansOf(ledger).includes(device.id))
+      await reconciler.until(() => keys.isOwn(share), { deadline: time.epoch() + ROUND_TRIP });
+    await keys.saveReshared(share);
+  }
+
+  async #approve(request: Resharing, asking: Asking): Promise<Verdict> {
+    const { ledger, device, policy } = this.#context;
+    const guardians = guardiansOf(ledger);
+    if (!guardians.includes(device.id)) return this.#consent.toDeal(request, asking);
+    if (request.members.every((id) => guardians.includes(id)))
+      return askPolicy(policy, "reshare", { ...request, replaces: false }, asking);
+    return (await releasesShare(this.#context, request, asking))
+      ? accepted
+      : rejected("NoRecovery", "guardians deal to devices only in a recovery that they approve");
+  }
+}

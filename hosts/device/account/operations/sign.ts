@@ -1,0 +1,123 @@
+/** Threshold signatures on statements, sealed from guardians. */
+import { ProtocolError } from "../../../../dsl/index.ts";
+import { present } from "../../../../dsl/present.ts";
+import {
+  signByOne,
+  signingPackage,
+  signingProtocol,
+  statementBytes,
+} from "../../../../protocols/common.ts";
+import type { NonceVault, SigningDevice } from "../../../../protocols/index.ts";
+import type { UnsealedStatement } from "../../../../protocols/signing/sealed-statement.ts";
+import { EVENT_LIMITS } from "../../../../runtime/event/envelope.ts";
+import { readCbor } from "../../../../runtime/value/cbor.ts";
+import { bytes, fits, integer, record, text } from "../../../../runtime/schema.ts";
+import { deadlineOf } from "../../../../runtime/time/durations.ts";
+import { Call, devicesIn, isDeviceList, unixClock } from "../calls.ts";
+import type { ApprovalOptions, DeviceChoice } from "../calls.ts";
+import { declineIfImpersonated, respondTo } from "../context.ts";
+import type { AccountContext } from "../context.ts";
+import type { NewStatement, SignedStatement } from "../options.ts";
+import { askPolicy } from "../policy.ts";
+import { contextFor, ownShare } from "../share-holders.ts";
+import type { Encryption } from "./encrypt.ts";
+import { loadInitiator } from "./load-initiator.ts";
+import type { SigningCoordinator } from "./sign-coordinator.ts";
+import { SEALED, forgetNonces } from "./sign-session.ts";
+
+/** Options of `Home.sign`. */
+export interface SignOptions extends ApprovalOptions, DeviceChoice {
+  /** The devices to ask. By default, all share holders: the first to approve sign. */
+  readonly devices?: readonly string[];
+}
+
+const unsealedStatement = record<UnsealedStatement>({
+  purpose: text({ max: 1 << 8 }),
+  message: bytes(),
+  until: integer({ min: 0 }),
+  mask: bytes(32),
+});
+
+export class Signing {
+  readonly #context: AccountContext;
+  readonly #nonces: NonceVault;
+  readonly #encryption: Encryption;
+
+  constructor(context: AccountContext, nonces: NonceVault, encryption: Encryption) {
+    this.#context = context;
+    this.#nonces = nonces;
+    this.#encryption = encryption;
+  }
+
+  respond(): void {
+    const context = this.#context;
+    const { agent, keys, policy, signal } = context;
+    const approve: SigningDevice["approve"] = (...asked) => askPolicy(policy, "sign", ...asked);
+    respondTo(context, signingProtocol, async (invitation) => {
+      const { params, participants } = invitation.session;
+      if (declineIfImpersonated(context, invitation, participants.coordinator)) return;
+      const key = await keys.shareOf(params);
+      const isSealed =
+        "purpose" in params && params.purpose === SEALED.purpose && params.until === SEALED.until;
+      const unsealed = isSealed ? await this.#unseal(params.message) : undefined;
+      if (signal.aborted) return;
+      // A device that was offline does not ask its user about a statement that is already signed.
+      const signed = {
+        session: invitation.session.id,
+        step: "Finalize",
+        authors: [participants.coordinator],
+      };
+      if (participants.coordinator !== agent.device.id && agent.ledger.events(signed).length > 0)
+        return agent.decline(invitation, "the statement was signed without this device");
+      if (key === undefined)
+        return agent.decline(invitation, "this device has no share of the key");
+      if (isSealed && unsealed === undefined)
+        return agent.decline(invitation, "this device cannot decrypt the statement");
+      const inputs = { key, nonces: this.#nonces, approve, ...present({ unsealed }) };
+      forgetNonces(this.#nonces, agent.join(invitation, { inputs }));
+    });
+  }
+
+  async sign(
+    { purpose, message, until: expiry }: NewStatement,
+    given: readonly string[] | SignOptions = {},
+  ): Promise<SignedStatement> {
+    const options: SignOptions = isDeviceList(given) ? { devices: given } : given;
+    const devices = devicesIn(options);
+    const call = new Call(await contextFor(this.#context, "sig"), "signing", options);
+    const until = deadlineOf("until", expiry, unixClock());
+    if (typeof until !== "number")
+      throw call.error(
+        "InvalidInput",
+        "takes until as a duration or a number",
+        'Pass a duration from now such as "10m", or a Unix time in seconds',
+      );
+    return call.retryIfStale(async () => {
+      const key = await ownShare(this.#context, call, "sig");
+      const { account, threshold } = key.publicPackage;
+      const statement = { account, purpose, message, until };
+      const signature =
+        threshold === 1
+          ? signByOne(statementBytes(statement), key, this.#context.device.random)
+          : await (
+              await this.#coordinator()
+            ).sign(call, key, { purpose, message, until }, devices, options.pace);
+      return { statement, signature, publicKey: signingPackage(key.publicPackage).groupKey };
+    });
+  }
+
+  async #coordinator(): Promise<SigningCoordinator> {
+    const initiator = await loadInitiator();
+    return new initiator.SigningCoordinator(this.#context, this.#nonces, this.#encryption);
+  }
+
+  async #unseal(ciphertext: Uint8Array): Promise<UnsealedStatement | undefined> {
+    try {
+      const reading = readCbor(await this.#encryption.decrypt(ciphertext), EVENT_LIMITS);
+      return reading.ok && fits(unsealedStatement, reading.value) ? reading.value : undefined;
+    } catch (error) {
+      if (error instanceof ProtocolError && error.code !== "Storage") return undefined;
+      throw error;
+    }
+  }
+}

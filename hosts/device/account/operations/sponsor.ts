@@ -1,0 +1,236 @@
+/** A guardian's calls that start, supervise and withdraw a recovery. */
+import { ProtocolError } from "../../../../dsl/index.ts";
+import { present } from "../../../../dsl/present.ts";
+import { planRecovery, recoveryProtocol } from "../../../../protocols/index.ts";
+import type { KeyShare } from "../../../../protocols/index.ts";
+import { amended } from "../../../../runtime/account/amendment.ts";
+import { votedConstitutions } from "../../../../runtime/membership/voted.ts";
+import { changedBack } from "../../../../runtime/index.ts";
+import type { AccountRoster, SessionRun } from "../../../../runtime/index.ts";
+import { WEEK } from "../key-change/context.ts";
+import type { KeyContext } from "../key-change/context.ts";
+import type { NewRecovery } from "../options.ts";
+import type { Attempt } from "../recovery-log.ts";
+import { guardiansOf, idsOf, withoutFormer } from "../sharing.ts";
+import { abortReasons, hasApproved } from "../../../../protocols/recovery/account.ts";
+import { CATCH_UP } from "../key-change/context.ts";
+import { PACKAGES_SESSION } from "../packages.ts";
+import { readAbort } from "../../../../runtime/session/finish/abort-record.ts";
+import { cancelRun } from "../../../../runtime/session/run/cancel.ts";
+import { lossReports } from "../../../../runtime/membership/loss.ts";
+import { because } from "../../../../runtime/membership/proposal-notes.ts";
+import { SUPERSEDED } from "../recovery/superseded.ts";
+import { abortedBy } from "../session-log.ts";
+import type { Recoveries } from "./recover.ts";
+
+export class Sponsor {
+  readonly #context: KeyContext;
+  readonly #recoveries: Recoveries;
+
+  constructor(context: KeyContext, recoveries: Recoveries) {
+    this.#context = context;
+    this.#recoveries = recoveries;
+  }
+
+  /** This guardian's share of the key that the session hands over; `dkd` if possible, the only one format 1 knows. */
+  async #share(): Promise<KeyShare> {
+    const { ledger, packages, shares, keys, device } = this.#context;
+    const keysets = ledger.state.constitution.keys.map(({ keyset }) => keyset);
+    if (keysets.length === 0) keys.require("dkd");
+    if (!guardiansOf(ledger).includes(device.id))
+      throw keys.refused(
+        "only a guardian can start a recovery",
+        "Call recover on a guardian's device",
+      );
+    let what = "this guardian has no share of any of the account's keys";
+    for (const keyset of ["dkd", ...keysets]) {
+      const recorded = packages.ofGuardians(keyset);
+      const share = await (recorded === undefined
+        ? shares.latest(keyset)
+        : shares.of(recorded.hash));
+      if (share === undefined || !keys.isOwn(share)) continue;
+      const holders =
+        recorded === undefined
+          ? withoutFormer(ledger, share.publicPackage).members
+          : packages.holdersOf(recorded);
+      const { threshold } = share.publicPackage;
+      if (holders.length >= threshold) return share;
+      what = `the ${keyset} key takes ${threshold} guardians, and is now held only by ${holders.join(", ")}`;
+    }
+    throw keys.refused(
+      what,
+      "Ask another guardian, or call entrust on a device that holds the key",
+    );
+  }
+
+  /** @throws ProtocolError `InvalidState` if a recovery that this device starts now could not succeed */
+  async requireSponsoring(): Promise<void> {
+    const { ledger, device, keys, recoveries, time } = this.#context;
+    const { threshold } = (await this.#share()).publicPackage;
+    for (const attempt of recoveries.sessions.open(time.epoch())) {
+      if (attempt.leader === device.id || recoveries.isCommitted(attempt)) continue;
+      const supporters = this.#recoveries
+        .remainingGuardians(attempt)
+        .filter(
+          (id) =>
+            id !== device.id &&
+            guardiansOf(ledger).includes(id) &&
+            hasApproved(ledger, attempt.id, id),
+        );
+      if (supporters.length < threshold) continue;
+      throw keys.refused(
+        `${supporters.join(", ")} support a recovery that ${attempt.leader} has started`,
+        `Let it finish. To replace it, call cancelRecovery on ${attempt.leader}, or else on the other supporters`,
+      );
+    }
+  }
+
+  async #start({
+    signal,
+    ...recovery
+  }: NewRecovery): Promise<readonly [SessionRun<unknown>, Attempt]> {
+    const { ledger, agent, device, time } = this.#context;
+    const share = await this.#share();
+    let id = "";
+    const inputs = await this.#recoveries.inputs(share, () => id);
+    const plan = planRecovery(device.id, {
+      ...recovery,
+      ledger,
+      shared: share.publicPackage,
+      cooldown: inputs.cooldown,
+    });
+    const expires = time.epoch() + plan.params.cooldown + 2 * WEEK;
+    const run = agent.start(recoveryProtocol, {
+      ...plan,
+      inputs,
+      expires,
+      untilExpiry: true,
+      ...present({ signal }),
+    });
+    id = run.session.id;
+    const attempt = { ...run.session, params: plan.params, leader: device.id, caller: undefined };
+    await this.#recoveries.outcomes.markAdmitted(id);
+    return [run, attempt];
+  }
+
+  /** Resolves once `onRoster` has been given the recovered roster. */
+  async recover(recovery: NewRecovery): Promise<void> {
+    const { time, recoveries, reconciler, signal: closing } = this.#context;
+    const [run, attempt] = await this.#start(recovery).finally(() =>
+      this.#recoveries.admission.end(),
+    );
+    const ended = this.supervise(run, attempt);
+    try {
+      await reconciler.until(() => ended.aborted || recoveries.isCommitted(attempt));
+      await this.#recoveries.outcomes.follow(attempt);
+    } catch (error) {
+      // An application may close this device in `onRoster`.
+      if (!closing.aborted) throw error;
+    }
+    if (recoveries.isCommitted(attempt)) return;
+    await run.result.catch((error: unknown) => {
+      throw time.epoch() >= (attempt.expires ?? Infinity) ? this.#expired(attempt) : error;
+    });
+  }
+
+  /** Leaves the uncommitted recoveries that this guardian supports, and waits until their new devices are dropped. */
+  async cancel(): Promise<void> {
+    const { ledger, agent, device, recoveries, reconciler, time, onRoster } = this.#context;
+    if (!guardiansOf(ledger).includes(device.id)) return;
+    const running = agent.playing.filter(({ session }) => {
+      const attempt = recoveries.sessions.get(session.id);
+      return attempt !== undefined && !recoveries.isCommitted(attempt);
+    });
+    for (const run of running) run.cancel("the recovery was withdrawn");
+    await Promise.allSettled(running.map(({ result }) => result));
+    const isClear = (): boolean => this.#beforeAdmission() === undefined;
+    await reconciler.until(isClear, { deadline: time.epoch() + CATCH_UP });
+    // A crash may have come between admitting a device and opening its session.
+    const before = this.#beforeAdmission();
+    if (before !== undefined) onRoster?.(before);
+    await reconciler.until(isClear, { deadline: time.epoch() + CATCH_UP });
+    for (const attempt of recoveries.sessions.all())
+      await this.#recoveries.outcomes.follow(attempt);
+  }
+
+  /**
+   * Ends a session that cannot succeed, instead of waiting for it to expire.
+   *
+   * @returns a signal that fires when this device's part has ended
+   */
+  supervise(run: SessionRun<unknown>, attempt: Attempt): AbortSignal {
+    const { reconciler, ledger, device, recoveries } = this.#context;
+    const ended = new AbortController();
+    const stops = [attempt.id, ledger.account, lossReports.session, PACKAGES_SESSION].map(
+      (session) =>
+        ledger.subscribe(
+          ({ author }) => author !== device.id && void Promise.resolve().then(check),
+          {
+            session,
+          },
+        ),
+    );
+    const check = (): void => {
+      if (recoveries.isCommitted(attempt)) return;
+      const able = new Set([
+        ...this.#recoveries.remainingGuardians(attempt),
+        ...recoveries.dealersOf(attempt),
+      ]);
+      const role = able.size < attempt.params.threshold ? "guardian" : "seeker";
+      const refusers = abortedBy(ledger, attempt, role);
+      if (
+        this.#recoveries.isVetoed(attempt) &&
+        recoveries.dealersOf(attempt).length < attempt.params.threshold
+      )
+        cancelRun(
+          run,
+          "Vetoed",
+          `the user of ${abortedBy(ledger, attempt, "owner").join(", ")} does not want it${because(abortReasons(ledger, attempt, "owner")[0])}`,
+        );
+      else if (refusers.length > 0)
+        cancelRun(
+          run,
+          "Declined",
+          `${refusers.join(", ")} refused the recovery or left it (${JSON.stringify(readAbort(abortReasons(ledger, attempt, role)[0] ?? "").sentence)})`,
+        );
+      else if (this.#recoveries.isSuperseded(attempt)) cancelRun(run, "Conflict", SUPERSEDED);
+    };
+    const end = (): void => {
+      for (const stop of stops) stop();
+      ended.abort();
+      reconciler.wake();
+    };
+    run.result.then(end, end);
+    check();
+    return ended.signal;
+  }
+
+  /** The previous roster, if the latest change did nothing but admit devices without a vote, and nobody voted for it. */
+  #beforeAdmission(): AccountRoster | undefined {
+    const { ledger } = this.#context;
+    const { constitution, roster } = ledger.state;
+    const before = changedBack(roster);
+    if (before === undefined) return undefined;
+    const known = new Set(idsOf(before.constitution.members));
+    const add = constitution.devices.filter(
+      ({ id, votingKey }) => !known.has(id) && votingKey === undefined,
+    );
+    const isVoted = votedConstitutions(ledger).has(constitution.hash);
+    const isAdmission =
+      add.length > 0 &&
+      constitution.previous === before.constitution.hash &&
+      amended(before.constitution, { add }, () => []).hash === constitution.hash;
+    return isAdmission && !isVoted ? before : undefined;
+  }
+
+  #expired(attempt: Attempt): ProtocolError {
+    const missing = this.#recoveries.waitingFor(attempt).filter((id) => id !== attempt.leader);
+    return new ProtocolError({
+      code: "Timeout",
+      reason: "Expired",
+      what: `the recovery expired while waiting for ${missing.join(", ") || "its participants"}`,
+      todo: "Call recover again, and ask them to come online and answer",
+      missing,
+    });
+  }
+}

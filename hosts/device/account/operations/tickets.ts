@@ -1,0 +1,107 @@
+/** Presence tickets: short-lived bearer tokens that any member can check against its ledger. */
+import type { Duration } from "../../../../dsl/duration.ts";
+import { concatBytes, equalBytes, labelled } from "../../../../runtime/crypto/hash.ts";
+import type { PresenceTicket } from "../../../../runtime/index.ts";
+import { factEvent, factsIn } from "../../../../runtime/membership/propose.ts";
+import { requireAdmitted } from "../../../../runtime/membership/cast-vote.ts";
+import { epochsOf } from "../../../../runtime/time/durations.ts";
+import { Call, PEER_WAIT, voterIds } from "../calls.ts";
+import type { CallOptions } from "../calls.ts";
+import type { AccountContext } from "../context.ts";
+import { unanswered } from "../helpers.ts";
+import { upgradedVoters } from "../voting.ts";
+import { missingVotes, voteToRevoke } from "./tickets-member.ts";
+
+/** Options of `Home.issueTicket`. */
+export interface TicketOptions extends CallOptions {
+  /** Time until the ticket expires: a duration such as `"1h"`, or a number of epochs. 3,600 epochs by default. */
+  readonly lifetime?: number | Duration;
+}
+
+const VERSION = 2;
+/** Epochs to wait for the digest of a ticket that was issued a moment ago. */
+const DIGEST_WAIT = 5;
+
+export class Tickets {
+  readonly #context: AccountContext;
+
+  constructor(context: AccountContext) {
+    this.#context = context;
+  }
+
+  async issue(options: TicketOptions = {}): Promise<Uint8Array> {
+    const { ledger, device, time } = this.#context;
+    const { lifetime = 3600 } = options;
+    const call = new Call(this.#context, "issuing a ticket", options);
+    call.requireVoter();
+    const expires = time.epoch() + epochsOf("lifetime", lifetime, time);
+    const ticket = concatBytes(Uint8Array.of(VERSION), device.random(32));
+    const issued = factsIn(ledger, "CachePresenceTicket", device.id);
+    const payload = {
+      serial: issued.reduce((next, fact) => Math.max(next, fact.payload.serial + 1), 0),
+      sessionEpoch: ledger.state.sessionEpoch,
+      digest: digestOf(device.id, ticket),
+      expires,
+    };
+    requireAdmitted(
+      ledger,
+      factEvent(ledger, device, "CachePresenceTicket", payload, time.epoch()),
+    );
+    return ticket;
+  }
+
+  async check(ticket: Uint8Array, options: CallOptions = {}): Promise<PresenceTicket> {
+    const { ledger, time } = this.#context;
+    const call = new Call(this.#context, "the ticket", options);
+    if (!(ticket instanceof Uint8Array))
+      throw call.error(
+        "InvalidInput",
+        "is not a Uint8Array",
+        "Pass the bytes that issueTicket returned",
+      );
+    const find = () =>
+      factsIn(ledger, "CachePresenceTicket").findLast(({ author, payload }) =>
+        equalBytes(payload.digest, digestOf(author, ticket)),
+      );
+    await call.waitFor(
+      () => (find()?.payload.sessionEpoch ?? Infinity) <= ledger.state.sessionEpoch,
+      DIGEST_WAIT,
+    );
+    const refuse = (cause: string): never => {
+      throw call.error(
+        "NotAdmitted",
+        cause,
+        "Ask for a new ticket from an online device of the account",
+      );
+    };
+    const { author, payload } = find() ?? refuse("is not known to this device");
+    if (!voterIds(this.#context).includes(author))
+      refuse(`is from ${author}, which is not a device of the account`);
+    if (payload.sessionEpoch !== ledger.state.sessionEpoch) refuse(`of ${author} was revoked`);
+    if (Math.max(time.epoch(), ledger.state.epoch) >= payload.expires)
+      refuse(`of ${author} has expired`);
+    const current = ledger.state.ticket(author);
+    const isCurrent = current !== undefined && equalBytes(current.digest, payload.digest);
+    return isCurrent ? current : refuse(`of ${author} was replaced by a newer one`);
+  }
+
+  async revoke(options: CallOptions = {}): Promise<void> {
+    const context = this.#context;
+    const { state } = context.ledger;
+    const feature = "revoking tickets";
+    const call = new Call(context, feature, options);
+    call.requireVoter();
+    const needed = state.constitution.quorum;
+    await upgradedVoters(context, call, { feature, voters: voterIds(context), needed });
+    const to = state.sessionEpoch + 1;
+    await voteToRevoke(context, to);
+    const missing = (): readonly string[] => missingVotes(context, to);
+    if (!(await call.waitFor(() => state.sessionEpoch >= to, PEER_WAIT, missing)))
+      throw unanswered(this.#context, call, "Timeout", missing(), needed);
+  }
+}
+
+/** Bound to the issuer, so that another device cannot claim the ticket by copying its digest. */
+function digestOf(device: string, ticket: Uint8Array): Uint8Array {
+  return labelled("aura/presence-ticket/v1", device, ticket);
+}

@@ -1,0 +1,361 @@
+/**
+ * Who holds each key. The constitution names only the hash of the devices' package, and nothing of the guardians'.
+ * Both are read from resharing sessions and recorded in notes, which outlast compaction. No author is trusted: a
+ * devices' package is checked by its hash, a guardians' package by its certificate.
+ */
+import { packageHash, resharingProtocol } from "../../../protocols/common.ts";
+import type { PublicPackage, ResharingParams } from "../../../protocols/index.ts";
+import {
+  certificateOf,
+  certifiedPackage,
+  describedPackage,
+  packageCertificate,
+  packageDescription,
+} from "../../../protocols/resharing/certificate.ts";
+import type { PackageCertificate } from "../../../protocols/resharing/certificate.ts";
+import { resharingParams } from "../../../protocols/resharing/context.ts";
+import { equalBytes, labelled, toHex } from "../../../runtime/crypto/hash.ts";
+import { getOrMake } from "../../../runtime/get-or-make.ts";
+import { membersOf, rolesPlayedBy } from "../../../runtime/event/session.ts";
+import { show } from "../../../runtime/event/show.ts";
+import { noteType } from "../../../runtime/ledger/notes.ts";
+import { bytes, deviceId, integer, list, record } from "../../../runtime/schema.ts";
+import { onClose } from "./context.ts";
+import type { AccountContext } from "./context.ts";
+import type { DueWork } from "./reconcile.ts";
+import { SessionLog } from "./session-log.ts";
+import type { LoggedSession } from "./session-log.ts";
+import { guardiansOf, withoutFormer } from "./sharing.ts";
+
+interface GuardianRecord {
+  readonly certificate: PackageCertificate;
+  /** Of a key's packages, the highest serial is current. */
+  readonly serial: number;
+  /** Guardians who belonged to the account at the time and were given no share. */
+  readonly excluded: readonly string[];
+}
+
+export interface GuardianPackage extends PublicPackage, GuardianRecord {
+  readonly hash: Uint8Array;
+  /** Identifies this dealing. The hash does not: every 1-of-1 package of a key and a holder is the same. */
+  readonly id: Uint8Array;
+  /** The serial that each author recorded. */
+  readonly recordedBy: ReadonlyMap<string, number>;
+}
+
+type Hashed = PublicPackage & { readonly hash: Uint8Array };
+
+const deviceRecords = noteType("keys", "RecordPackage", packageDescription);
+const guardianRecords = noteType(
+  "keys",
+  "RecordGuardianPackage",
+  record<GuardianRecord>({
+    certificate: packageCertificate,
+    serial: integer({ min: 0, max: 2 ** 52 }),
+    excluded: list(deviceId, { max: 64 }),
+  }),
+);
+/** A guardian no longer has its share, for example after restoring a backup. */
+const missingShares = noteType(
+  "keys",
+  "ReportMissingShare",
+  record<{ readonly id: Uint8Array }>({ id: bytes(32) }),
+);
+
+export const PACKAGES_SESSION: string = guardianRecords.session;
+
+export class Packages {
+  readonly resharings: SessionLog<ResharingParams>;
+  readonly #context: AccountContext;
+  /** Results of the elliptic-curve checks, by note hash or by content. */
+  readonly #checked = new Map<string, Hashed | undefined>();
+  readonly #certificates = new Map<string, PackageCertificate | undefined>();
+  readonly #found = new Map<string, PublicPackage | undefined>();
+  #guardianPackages: readonly GuardianPackage[] | undefined;
+
+  constructor(context: AccountContext) {
+    this.#context = context;
+    const { ledger, reconciler, signal } = context;
+    const protocol = resharingProtocol.name;
+    this.resharings = new SessionLog(context, {
+      protocol,
+      params: resharingParams,
+      leader: "proposer",
+    });
+    const stop = ledger.subscribe(({ session, type }) => {
+      const isRelevant =
+        session === guardianRecords.session ||
+        type === "AdoptConstitution" ||
+        this.resharings.get(session) !== undefined;
+      if (!isRelevant) return;
+      this.#guardianPackages = undefined;
+      reconciler.wake();
+    });
+    onClose(signal, stop);
+    reconciler.add({ kind: "record", due: () => this.#dueRecords() });
+    reconciler.add({ kind: "erase", due: () => this.#dueErasures() });
+  }
+
+  /** The devices' package with this hash. */
+  find(hash: Uint8Array): PublicPackage | undefined {
+    const found = this.#found.get(toHex(hash)) ?? this.#recorded(hash) ?? this.#reshared(hash);
+    this.#found.set(toHex(hash), found);
+    return found;
+  }
+
+  #reshared(hash: Uint8Array): PublicPackage | undefined {
+    const { ledger } = this.#context;
+    const wanted = show({ packageHash: hash });
+    return this.resharings
+      .all()
+      .filter(({ id }) =>
+        ledger
+          .events({ session: id, step: "Finalize" })
+          .some(({ payload }) => show(payload) === wanted),
+      )
+      .map((session) => this.#certificateOf(session))
+      .map((certificate) => certificate && this.#verify(certificate.session, certificate))
+      .find((shared) => shared !== undefined && equalBytes(shared.hash, hash));
+  }
+
+  /** The devices' current package. Unknown for a key generated in format 1 until one of its holders upgrades. */
+  ofDevices(keyset: string): PublicPackage | undefined {
+    const named = this.#context.keys.named(keyset);
+    return named && this.find(named.packageHash);
+  }
+
+  /** The guardians' current package. Right after `replaceKey`, it is still one of the old key. */
+  ofGuardians(keyset: string): GuardianPackage | undefined {
+    const all = this.#allOfGuardians().filter((one) => one.keyset === keyset);
+    return (
+      all.findLast((one) => this.isOfCurrentKey(one)) ?? all.findLast((one) => this.#wasKey(one))
+    );
+  }
+
+  /** The guardians' current package, if enough of them still hold it to recover the account's key. */
+  recoverable(keyset: string): GuardianPackage | undefined {
+    const shared = this.ofGuardians(keyset);
+    if (shared === undefined || !this.isOfCurrentKey(shared)) return undefined;
+    return this.holdersOf(shared).length >= shared.threshold ? shared : undefined;
+  }
+
+  /** The package's guardians that still belong to the account and still have their share. */
+  holdersOf(shared: GuardianPackage): readonly string[] {
+    const { ledger } = this.#context;
+    const missing = missingShares
+      .read(ledger)
+      .filter(({ payload }) => equalBytes(payload.id, shared.id));
+    return withoutFormer(ledger, shared).members.filter((id) =>
+      missing.every(({ author }) => author !== id),
+    );
+  }
+
+  /** Whether the guardians have been dealt a newer package than this one. */
+  isReplaced(hash: Uint8Array): boolean {
+    const old = this.#allOfGuardians().find((one) => equalBytes(one.hash, hash));
+    const current = old && this.ofGuardians(old.keyset);
+    return current !== undefined && !equalBytes(current.hash, hash);
+  }
+
+  isOfCurrentKey({ keyset, groupKey }: PublicPackage): boolean {
+    const named = this.#context.keys.named(keyset);
+    return named !== undefined && equalBytes(named.groupKey, groupKey);
+  }
+
+  /** Records a devices' package, unless the ledger has it. */
+  record(shared: PublicPackage): void {
+    const { keyset, members, commitments } = shared;
+    if (this.#recorded(packageHash(shared)) === undefined)
+      deviceRecords.write(this.#context, { keyset, members, commitments });
+  }
+
+  #wasKey({ keyset, groupKey }: PublicPackage): boolean {
+    const { state } = this.#context.ledger;
+    for (
+      let at = state.past(state.constitution.hash);
+      at !== undefined;
+      at = state.past(at.previous ?? "")
+    ) {
+      if (at.keys.some((key) => key.keyset === keyset && equalBytes(key.groupKey, groupKey)))
+        return true;
+    }
+    return false;
+  }
+
+  #recorded(hash: Uint8Array): PublicPackage | undefined {
+    const { ledger } = this.#context;
+    for (const note of deviceRecords.read(ledger).toReversed()) {
+      const shared = this.#once(note.hash, () => describedPackage(ledger.account, note.payload));
+      if (shared !== undefined && equalBytes(shared.hash, hash)) return shared;
+    }
+    return undefined;
+  }
+
+  #once(id: string, check: () => PublicPackage | undefined): Hashed | undefined {
+    if (!this.#checked.has(id)) {
+      const shared = check();
+      this.#checked.set(id, shared && { ...shared, hash: packageHash(shared) });
+    }
+    return this.#checked.get(id);
+  }
+
+  #verify(source: string, certificate: PackageCertificate): Hashed | undefined {
+    const { account } = this.#context.ledger;
+    return this.#once(source, () =>
+      this.#once(show(certificate), () => certifiedPackage(account, certificate)),
+    );
+  }
+
+  #certificateOf(session: LoggedSession<ResharingParams>): PackageCertificate | undefined {
+    const certificate =
+      this.#certificates.get(session.id) ?? certificateOf(this.#context.ledger, session);
+    this.#certificates.set(session.id, certificate);
+    return certificate;
+  }
+
+  #areGuardians(ids: readonly string[]): boolean {
+    const { members, former } = this.#context.ledger.state.constitution;
+    const all = [...members, ...former];
+    return ids.every((id) => all.some((one) => one.id === id && one.kind === "guardian"));
+  }
+
+  /** Oldest first. */
+  #allOfGuardians(): readonly GuardianPackage[] {
+    if (this.#guardianPackages !== undefined) return this.#guardianPackages;
+    const recorded = this.#fromNotes();
+    const unrecorded = this.resharings
+      .all()
+      .filter(({ participants }) => this.#areGuardians(membersOf(participants, "member")))
+      .flatMap((session) => this.#fromSession(session, recorded) ?? []);
+    this.#guardianPackages = [...recorded, ...unrecorded].toSorted(
+      (a, b) => a.serial - b.serial || (toHex(a.id) < toHex(b.id) ? -1 : 1),
+    );
+    return this.#guardianPackages;
+  }
+
+  /** The lowest serial counts, so a replayed certificate gains nothing; the guardians' own word outranks a device's. */
+  #fromNotes(): readonly GuardianPackage[] {
+    const found = new Map<string, GuardianPackage & { readonly recordedBy: Map<string, number> }>();
+    for (const { author, hash, payload } of guardianRecords.read(this.#context.ledger)) {
+      const shared = this.#verify(hash, payload.certificate);
+      if (shared === undefined || !this.#areGuardians(shared.members)) continue;
+      const id = idOf(shared, payload.certificate);
+      const { recordedBy } = getOrMake(found, toHex(id), () => ({
+        id,
+        ...shared,
+        ...payload,
+        recordedBy: new Map<string, number>(),
+      }));
+      recordedBy.set(author, Math.min(payload.serial, recordedBy.get(author) ?? Infinity));
+    }
+    return [...found.values()].map((one) => {
+      const own = one.members.flatMap((id) => one.recordedBy.get(id) ?? []);
+      return { ...one, serial: Math.min(...(own.length > 0 ? own : one.recordedBy.values())) };
+    });
+  }
+
+  #fromSession(
+    session: LoggedSession<ResharingParams>,
+    recorded: readonly GuardianPackage[],
+  ): GuardianPackage | undefined {
+    const { ledger } = this.#context;
+    if (recorded.some(({ certificate }) => certificate.session === session.id)) return undefined;
+    const certificate = this.#certificateOf(session);
+    const shared = certificate && this.#verify(session.id, certificate);
+    if (certificate === undefined || shared === undefined) return undefined;
+    const [proposal] = ledger.events({
+      session: session.id,
+      step: "Propose",
+      authors: [session.leader],
+    });
+    // Format 1 sessions have no expiry, and may be older than what is recorded: only their clock orders them.
+    const earlier =
+      session.expires === undefined
+        ? []
+        : recorded.filter(({ groupKey }) => equalBytes(groupKey, shared.groupKey));
+    const serial = Math.max(proposal?.epoch ?? 0, ...earlier.map((one) => one.serial + 1));
+    const excluded = guardiansOf(ledger).filter((id) => !shared.members.includes(id));
+    return {
+      ...shared,
+      id: idOf(shared, certificate),
+      certificate,
+      serial,
+      excluded,
+      recordedBy: new Map(),
+    };
+  }
+
+  async #dueRecords(): Promise<readonly DueWork[]> {
+    const { ledger, device, shares } = this.#context;
+    if (ledger.state.member(device.id) === undefined) return [];
+    const work: DueWork[] = [];
+    const add = (hash: Uint8Array, write: () => unknown): void =>
+      void work.push({ subject: toHex(hash), waitingFor: [], run: async () => write() });
+    for (const { keyset, packageHash: hash } of ledger.state.constitution.keys) {
+      const own = this.#recorded(hash) === undefined ? await shares.of(hash) : undefined;
+      if (own !== undefined) add(hash, () => this.record(own.publicPackage));
+      const current = this.ofGuardians(keyset);
+      if (current === undefined || !this.holdersOf(current).includes(device.id)) continue;
+      if ((await shares.of(current.hash)) === undefined)
+        add(current.id, () => missingShares.write(this.#context, { id: current.id }));
+    }
+    for (const shared of this.#allOfGuardians().filter((one) => this.isOfCurrentKey(one))) {
+      const { certificate, serial, excluded, recordedBy } = shared;
+      const cast = this.resharings.get(certificate.session)?.participants ?? {};
+      const isWitness = shared.members.includes(device.id)
+        ? !recordedBy.has(device.id)
+        : recordedBy.size === 0 && rolesPlayedBy(cast, device.id).length > 0;
+      if (isWitness)
+        add(shared.id, () =>
+          guardianRecords.write(this.#context, { certificate, serial, excluded }),
+        );
+    }
+    return work;
+  }
+
+  /** Whether an open session may be dealing this guardian a 1-of-1 package that it has held before. */
+  #isReceivingAlone(): boolean {
+    const { device, time } = this.#context;
+    return this.resharings
+      .open(time.epoch())
+      .some(({ participants }) => membersOf(participants, "member").join() === device.id);
+  }
+
+  /** A removed guardian erases all its shares. The others erase superseded ones, in case it does not. */
+  async #dueErasures(): Promise<readonly DueWork[]> {
+    const { device, shares, ledger } = this.#context;
+    if (
+      ledger.state.constitution.former.some(
+        ({ id, kind }) => id === device.id && kind === "guardian",
+      )
+    ) {
+      const hashes = (await shares.all()).map(({ publicPackage }) => packageHash(publicPackage));
+      return hashes.map((hash) => ({
+        subject: toHex(hash),
+        waitingFor: [],
+        run: () => shares.erase(hash),
+      }));
+    }
+    const work: DueWork[] = [];
+    for (const old of this.#allOfGuardians().filter(({ members }) => members.includes(device.id))) {
+      const current = this.recoverable(old.keyset);
+      if (
+        current === undefined ||
+        equalBytes(current.hash, old.hash) ||
+        current.recordedBy.size === 0
+      )
+        continue;
+      if (old.threshold === 1 && this.#isReceivingAlone()) continue;
+      const isSuperseded = this.isOfCurrentKey(old)
+        ? Math.min(...current.recordedBy.values()) > (old.recordedBy.get(device.id) ?? Infinity)
+        : this.#wasKey(old);
+      if (isSuperseded && (await shares.of(old.hash)) !== undefined)
+        work.push({ subject: toHex(old.hash), waitingFor: [], run: () => shares.erase(old.hash) });
+    }
+    return work;
+  }
+}
+
+function idOf({ hash }: Hashed, { session }: PackageCertificate): Uint8Array {
+  return labelled("aura/package/dealing/v1", hash, session);
+}

@@ -1,0 +1,53 @@
+/** Shows whom this device's proposals and sessions are waiting for. */
+import {
+  countProtocol,
+  dkdProtocol,
+  signingProtocol,
+  takeLockProtocol,
+} from "../../../protocols/common.ts";
+import { openedStep } from "../../../runtime/event/record.ts";
+import { proposalEventsIn } from "../../../runtime/membership/proceedings.ts";
+import { notAgreed, stillOpen } from "../../../runtime/membership/proposal-notes.ts";
+import { onlineMembers } from "./context.ts";
+import type { AccountContext } from "./context.ts";
+import type { PendingWork } from "./reconcile.ts";
+import { idsOf } from "./sharing.ts";
+import { LINK } from "./operations/link-watch.ts";
+
+/** The sessions of everyday operations. Key changes and recoveries have entries of their own. */
+const OPERATIONS: ReadonlyMap<string, string> = new Map([
+  [dkdProtocol.name, "key derivation"],
+  [signingProtocol.name, "signing"],
+  [LINK, "linking"],
+  [takeLockProtocol.name, "a lock"],
+  [countProtocol.name, "a counter"],
+]);
+
+export function pendingProposals(context: AccountContext): readonly PendingWork[] {
+  const { ledger, device, time } = context;
+  const { voters, quorum } = ledger.state.constitution;
+  const own = proposalEventsIn(ledger).filter(({ proposal }) => proposal.from === device.id);
+  return stillOpen(ledger, own, time.epoch()).flatMap(({ proposal: { added, removed, next } }) => {
+    const staying = idsOf(voters).filter((id) => !idsOf(removed).includes(id));
+    const needed = staying.length >= quorum ? staying : idsOf(voters);
+    // A device that has agreed must still be online to vote.
+    const [silent, online] = [notAgreed(ledger, next.hash), onlineMembers(context)];
+    const waitingFor = needed.filter((id) => silent.includes(id) || !online.includes(id));
+    return [
+      ...added.map(({ id }) => ({ kind: "join", subject: id, waitingFor })),
+      ...removed.map(({ id }) => ({ kind: "removal", subject: id, waitingFor })),
+    ];
+  });
+}
+
+export function pendingSessions({ agent, ledger, device }: AccountContext): readonly PendingWork[] {
+  return agent.playing.flatMap(({ session, latest }) => {
+    const subject = OPERATIONS.get(session.protocol);
+    const opened = { session: session.id, step: openedStep, authors: [device.id] };
+    if (subject === undefined || ledger.events(opened).length === 0) return [];
+    const notice = latest();
+    const others = [...new Set(Object.values(session.participants).flat())];
+    const awaited = notice?.kind === "waiting" ? notice.from : others;
+    return { kind: "call", subject, waitingFor: awaited.filter((id) => id !== device.id) };
+  });
+}

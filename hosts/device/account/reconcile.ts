@@ -1,0 +1,228 @@
+/**
+ * Runs the work that the account's state calls for. Nothing is queued: each pass derives the work again, so a crash or
+ * an offline device delays it and never skips it.
+ */
+import type { Awaitable } from "../../../dsl/action.ts";
+import { ProtocolError } from "../../../dsl/index.ts";
+import { present } from "../../../dsl/present.ts";
+import { openedStep, recordStep } from "../../../runtime/event/record.ts";
+import { FORMAT_SESSION } from "../../../runtime/ledger/format-support.ts";
+import type { Ledger, TimeSource } from "../../../runtime/index.ts";
+import { NotLoaded } from "../../../runtime/platform/not-loaded.ts";
+import { Notifier } from "../../../runtime/time/notifier.ts";
+import { waitUntil } from "../../../runtime/time/wait-until.ts";
+
+/** Follow-up work that is not done yet, or a call that is waiting. */
+export interface PendingWork {
+  /** For example `reshare`, `guardians` or `session-epoch`. */
+  readonly kind: string;
+  /** The key, secret or session concerned. */
+  readonly subject: string;
+  /** Ids of the members that must come online, answer or upgrade first. */
+  readonly waitingFor: readonly string[];
+  /** Why this device's last attempt failed. */
+  readonly error?: string;
+}
+
+export interface DueWork extends Pick<PendingWork, "subject" | "waitingFor"> {
+  /** Absent while the work cannot start, or is another device's. Retried with backoff for as long as it stays due. */
+  readonly run?: (() => Promise<unknown>) | undefined;
+}
+
+export interface FollowUp {
+  readonly kind: string;
+  /** Derives the work from the ledger and the device's storage. Called often: it must be cheap and change nothing. */
+  readonly due: () => Awaitable<readonly DueWork[]>;
+}
+
+interface ReconcilerOptions {
+  readonly ledger: Ledger;
+  readonly time: TimeSource;
+  readonly signal: AbortSignal;
+  readonly suspension: () => ProtocolError | undefined;
+  readonly onError: (error: unknown) => void;
+}
+
+interface Waiting {
+  readonly deadline?: number;
+  readonly signal?: AbortSignal | undefined;
+}
+
+interface Attempts {
+  count: number;
+  isRunning: boolean;
+  /** The first epoch for the next attempt. */
+  retryAt: number;
+  error?: string;
+}
+
+/** Backoff, in epochs. */
+const FIRST_RETRY = 4;
+const LONGEST_RETRY = 86_400;
+
+export class Reconciler {
+  readonly #options: ReconcilerOptions;
+  readonly #followUps: FollowUp[] = [];
+  readonly #attempts = new Map<string, Attempts>();
+  readonly #changes = new Notifier();
+  /** Calls back whenever `pending` may have changed. */
+  readonly watch: Notifier["watch"] = this.#changes.watch;
+  readonly #shown = new Set<() => PendingWork>();
+  #isStale = false;
+  #isPassing = false;
+  #cancelTimer = (): void => undefined;
+
+  constructor(options: ReconcilerOptions) {
+    this.#options = options;
+    const { ledger, signal } = options;
+    const stop = ledger.subscribe(({ session, step }) => {
+      if (
+        session === ledger.account ||
+        session === FORMAT_SESSION ||
+        step === openedStep ||
+        recordStep(step) !== undefined
+      )
+        this.wake();
+    });
+    signal.addEventListener("abort", () => {
+      stop();
+      this.#cancelTimer();
+      this.wake();
+    });
+  }
+
+  add(followUp: FollowUp): void {
+    this.#followUps.push(followUp);
+    this.wake();
+  }
+
+  /** Lists a wait that the ledger does not show in `pending`. Returns how to remove it. */
+  show(describe: () => PendingWork): () => void {
+    this.#shown.add(describe);
+    this.#changes.notify();
+    return () => {
+      this.#shown.delete(describe);
+      this.#changes.notify();
+    };
+  }
+
+  /** Schedules a pass. Account events and the start and end of sessions do so by themselves. */
+  wake(): void {
+    this.#changes.notify();
+    this.#isStale = true;
+    if (this.#isPassing) return;
+    this.#isPassing = true;
+    // Deferred: the ledger may be in the middle of notifying its subscribers.
+    void Promise.resolve().then(() => this.#drain());
+  }
+
+  /** Schedules a pass that ignores backoff, because the cause of a failure may be gone. */
+  retry(): void {
+    for (const attempts of this.#attempts.values()) attempts.retryAt = 0;
+    this.wake();
+  }
+
+  /**
+   * Waits for a condition on the state that the reconciler watches.
+   *
+   * @returns false if the deadline comes first
+   * @throws ProtocolError `Aborted` if the signal fires or the device closes first
+   */
+  until(
+    condition: () => Awaitable<boolean>,
+    { deadline = Infinity, signal }: Waiting = {},
+  ): Promise<boolean> {
+    const { time, signal: closing } = this.#options;
+    const check = (): Awaitable<boolean> => {
+      if (closing.aborted)
+        throw (
+          this.#options.suspension() ??
+          aborted(
+            "Paused",
+            "the device was closed",
+            "Open it again: unfinished work then continues",
+          )
+        );
+      if (signal?.aborted === true)
+        throw aborted("Cancelled", "the call was cancelled", "Call it again if it is still wanted");
+      return condition();
+    };
+    return waitUntil(check, {
+      watch: this.#changes.watch,
+      deadline: { time, epoch: deadline },
+      signal,
+    });
+  }
+
+  async pending(): Promise<readonly PendingWork[]> {
+    const due = [...(await this.#due())].map(([id, { kind, subject, waitingFor }]) => {
+      return { kind, subject, waitingFor, ...present({ error: this.#attempts.get(id)?.error }) };
+    });
+    return [...due, ...[...this.#shown].map((describe) => describe())];
+  }
+
+  async #due(): Promise<ReadonlyMap<string, DueWork & { readonly kind: string }>> {
+    const all = new Map<string, DueWork & { readonly kind: string }>();
+    for (const { kind, due } of this.#followUps) {
+      try {
+        for (const work of await due()) all.set(`${kind} ${work.subject}`, { ...work, kind });
+      } catch (error) {
+        this.#report(error);
+      }
+    }
+    return all;
+  }
+
+  async #drain(): Promise<void> {
+    const { signal } = this.#options;
+    while (this.#isStale && !signal.aborted) {
+      this.#isStale = false;
+      const due = await this.#due();
+      this.#start(due);
+    }
+    this.#isPassing = false;
+  }
+
+  #start(due: ReadonlyMap<string, DueWork>): void {
+    const { time, signal } = this.#options;
+    if (this.#isStale || signal.aborted) return;
+    for (const [id, { isRunning }] of this.#attempts) {
+      if (!isRunning && !due.has(id)) this.#attempts.delete(id);
+    }
+    let next = Infinity;
+    for (const [id, { run }] of due) {
+      const attempts = this.#attempts.get(id) ?? { count: 0, isRunning: false, retryAt: 0 };
+      if (run === undefined || attempts.isRunning) continue;
+      this.#attempts.set(id, attempts);
+      if (attempts.retryAt > time.epoch()) next = Math.min(next, attempts.retryAt);
+      else void this.#attempt(run, attempts);
+    }
+    this.#cancelTimer();
+    if (next < Infinity) this.#cancelTimer = time.at(next, () => this.wake());
+  }
+
+  async #attempt(run: () => Promise<unknown>, attempts: Attempts): Promise<void> {
+    attempts.isRunning = true;
+    try {
+      await run();
+      delete attempts.error;
+    } catch (error) {
+      attempts.error = error instanceof Error ? error.message : String(error);
+      // A refusal or a timeout is ordinary and shows in `pending`.
+      const isOrdinary = error instanceof ProtocolError && error.code !== "Storage";
+      if (!isOrdinary || error instanceof NotLoaded) this.#report(error);
+    }
+    const delay = Math.min(FIRST_RETRY * 4 ** attempts.count++, LONGEST_RETRY);
+    attempts.retryAt = this.#options.time.epoch() + delay;
+    attempts.isRunning = false;
+    this.wake();
+  }
+
+  #report(error: unknown): void {
+    if (!this.#options.signal.aborted) this.#options.onError(error);
+  }
+}
+
+function aborted(reason: "Paused" | "Cancelled", what: string, todo: string): ProtocolError {
+  return new ProtocolError({ code: "Aborted", reason, what, todo });
+}

@@ -1,0 +1,198 @@
+/** What the ledger says about recoveries. Every member reads the same from it, whether or not it took part. */
+import { recoveryProtocol } from "../../../protocols/common.ts";
+import type {
+  KeyShare,
+  RecoveryParams,
+  RecoveryRequest,
+  ResharingParams,
+} from "../../../protocols/index.ts";
+import { recoveryParams } from "../../../protocols/recovery/context.ts";
+import { proposeResharing } from "../../../protocols/resharing/events.ts";
+
+import { membersOf } from "../../../runtime/event/session.ts";
+import { show } from "../../../runtime/event/show.ts";
+import { changedByHand, codeOf } from "../../../runtime/index.ts";
+import type { AccountRoster, Constitution } from "../../../runtime/index.ts";
+import { fits } from "../../../runtime/schema.ts";
+import type { AccountContext } from "./context.ts";
+import type { Sharing } from "./options.ts";
+import type { Packages } from "./packages.ts";
+import { SessionLog, authorsOf } from "./session-log.ts";
+import type { LoggedSession } from "./session-log.ts";
+import { idsOf, isSameSharing } from "./sharing.ts";
+
+export type Attempt = LoggedSession<RecoveryParams>;
+
+/** A recovery whose constitution this device has adopted. */
+export interface AdoptedRecovery {
+  readonly attempt: Attempt;
+  /** The constitutions before and after it. */
+  readonly base: Constitution;
+  readonly constitution: Constitution;
+  readonly newDevices: Sharing;
+  /** The key that the session itself handed over. */
+  readonly keyset: string;
+}
+
+export class RecoveryLog {
+  readonly sessions: SessionLog<RecoveryParams>;
+  readonly #context: AccountContext;
+  readonly #packages: Packages;
+  readonly #adopted = new Map<string, AdoptedRecovery>();
+
+  constructor(context: AccountContext, packages: Packages) {
+    this.#context = context;
+    this.#packages = packages;
+    this.sessions = new SessionLog(context, {
+      protocol: recoveryProtocol.name,
+      params: recoveryParams,
+      leader: "sponsor",
+    });
+  }
+
+  /** The guardians that have dealt their share, which each does only after its cooldown has passed without a veto. */
+  dealersOf(attempt: Attempt): readonly string[] {
+    const { ledger } = this.#context;
+    const dealt = new Set(
+      this.#resharingsOf(attempt).flatMap((child) =>
+        authorsOf(ledger, child, "dealer", "DistributeSubShare"),
+      ),
+    );
+    return membersOf(attempt.participants, "guardian").filter((id) => dealt.has(id));
+  }
+
+  /** The commit point: enough guardians have dealt, and the sponsor has seen that the new devices have their shares. */
+  isCommitted(attempt: Attempt): boolean {
+    const { ledger } = this.#context;
+    // A format 1 sponsor, which sets no expiry, rolls back even after that point.
+    if (attempt.expires === undefined && ledger.state.session(attempt.id)?.status !== "Completed")
+      return false;
+    return (
+      this.#resharingsOf(attempt).some(
+        (child) => authorsOf(ledger, child, "proposer", "Finalize").length > 0,
+      ) && this.dealersOf(attempt).length >= attempt.params.threshold
+    );
+  }
+
+  adopted(attempt: Attempt): AdoptedRecovery | undefined {
+    const known = this.#adopted.get(attempt.id);
+    if (known !== undefined) return known;
+    const base = this.isCommitted(attempt) ? this.baseOf(attempt) : undefined;
+    const constitution = base && this.#lineage().find(({ height }) => height === base.height + 2);
+    if (base === undefined || constitution === undefined) return undefined;
+    const { add, remove, nextThreshold: threshold } = attempt.params;
+    const guardians = idsOf(base.members.filter(({ kind }) => kind === "guardian"));
+    const isResult =
+      this.dealersOf(attempt).every((id) => guardians.includes(id)) &&
+      add.every(({ device, votingKey }) =>
+        constitution.voters.some(
+          (one) => one.id === device && show(one.votingKey) === show(votingKey),
+        ),
+      ) &&
+      remove.every(({ device }) => idsOf(constitution.former).includes(device));
+    const keyset = this.keysetOf(attempt);
+    if (!isResult || keyset === undefined) return undefined;
+    const newDevices = { members: add.map(({ device }) => device), threshold };
+    this.#adopted.set(attempt.id, { attempt, base, constitution, newDevices, keyset });
+    return this.#adopted.get(attempt.id);
+  }
+
+  latest(): AdoptedRecovery | undefined {
+    const all = this.sessions.all().flatMap((attempt) => this.adopted(attempt) ?? []);
+    return all.toSorted((a, b) => a.base.height - b.base.height).at(-1);
+  }
+
+  /** The latest recovery, if the account still names the package that the key had before it. */
+  awaitingKey(keyset: string): AdoptedRecovery | undefined {
+    const [recovery, named] = [this.latest(), this.#context.keys.named(keyset)];
+    const isUnchanged =
+      named &&
+      recovery?.base.keys.some((key) => key.keyset === keyset && key.token === named.token);
+    return isUnchanged === true ? recovery : undefined;
+  }
+
+  /** The share of the key that the guardians have dealt to this new device. */
+  recoveredShare(shares: readonly KeyShare[], keyset: string): KeyShare | undefined {
+    const { newDevices } = this.awaitingKey(keyset) ?? {};
+    return shares.findLast(
+      ({ publicPackage }) =>
+        publicPackage.keyset === keyset && isSameSharing(publicPackage, newDevices),
+    );
+  }
+
+  /** The constitution before this device admitted the attempt's new devices without a vote, if it has. */
+  baseOf({ params: { add } }: Attempt): Constitution | undefined {
+    const first = this.#lineage().findLast(({ devices }) =>
+      add.every(({ device }) => idsOf(devices).includes(device)),
+    );
+    if (first === undefined || add.some(({ device }) => idsOf(first.voters).includes(device)))
+      return undefined;
+    return this.#context.ledger.state.past(first.previous ?? "");
+  }
+
+  /** @throws ProtocolError `InvalidInput` if the attempt does not fit that constitution */
+  rosterAfter({ params }: Attempt, base: Constitution): AccountRoster {
+    const { account, earlier } = this.#context.ledger.state.roster;
+    const roster = {
+      account,
+      constitution: base,
+      earlier: earlier.filter(({ height }) => height < base.height),
+    };
+    const ends = (id: string): readonly string[] =>
+      params.remove.find(({ device }) => device === id)?.last ?? [];
+    const add = params.add.map(({ device: id, ...keys }) => ({
+      id,
+      kind: "device" as const,
+      ...keys,
+    }));
+    const admitted = changedByHand(
+      { state: { roster }, ends },
+      { add: add.map(({ id, kind, signingKey }) => ({ id, kind, signingKey })) },
+    );
+    return changedByHand(
+      { state: { roster: admitted }, ends },
+      { add, remove: params.remove.map(({ device }) => device) },
+    );
+  }
+
+  /** What the user is shown; with `base`, including the code to compare. */
+  request(attempt: Attempt, base?: Constitution): RecoveryRequest {
+    const { add, remove, cooldown, nextThreshold: threshold } = attempt.params;
+    return {
+      ...(base === undefined ? {} : { code: codeOf(this.rosterAfter(attempt, base)) }),
+      sponsor: attempt.leader,
+      cooldown,
+      add: add.map(({ device }) => device),
+      remove: remove.map(({ device }) => device),
+      threshold,
+    };
+  }
+
+  keysetOf(attempt: Attempt): string | undefined {
+    const { ledger } = this.#context;
+    const [proposal] = this.#resharingsOf(attempt).flatMap(({ id }) =>
+      ledger.events({ session: id, step: "Propose", authors: [attempt.leader] }),
+    );
+    const payload = proposal?.payload;
+    return fits(proposeResharing, payload) ? payload.keyset : undefined;
+  }
+
+  #resharingsOf({ id, leader }: Attempt): readonly LoggedSession<ResharingParams>[] {
+    return this.#packages.resharings
+      .all()
+      .filter((child) => child.caller === id && child.leader === leader);
+  }
+
+  /** Newest first. */
+  #lineage(): readonly Constitution[] {
+    const { state } = this.#context.ledger;
+    const lineage: Constitution[] = [];
+    for (
+      let at = state.past(state.constitution.hash);
+      at !== undefined;
+      at = state.past(at.previous ?? "")
+    )
+      lineage.push(at);
+    return lineage;
+  }
+}

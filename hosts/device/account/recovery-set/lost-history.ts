@@ -1,0 +1,220 @@
+/** Keeps counter values and lock tokens from repeating when devices that voted on them are lost or restored. */
+import {
+  MAX_AGE,
+  MAX_MARKS,
+  MAX_OFFSET,
+  MAX_SKIPS,
+  SKIP_SIZE,
+  floorOf,
+  kindOf,
+  markNotes,
+  skipNotes,
+  skippedIn,
+  skipsIn,
+} from "../../../../protocols/ballot/high-marks.ts";
+import type { HighMark, SkipKind } from "../../../../protocols/ballot/high-marks.ts";
+import { nextPlace, rowAt, votesOf } from "../../../../protocols/ballot/places.ts";
+import { byMajority, byQuorum } from "../../../../protocols/ballot/shown-vote.ts";
+import type { VotesNeeded } from "../../../../protocols/ballot/shown-vote.ts";
+import type { Constitution, Ledger, SignedEvent } from "../../../../runtime/index.ts";
+import { recentEvents } from "../../../../runtime/ledger/live.ts";
+import { noteType } from "../../../../runtime/ledger/notes.ts";
+import { factsIn } from "../../../../runtime/membership/propose.ts";
+import { integer, record } from "../../../../runtime/schema.ts";
+import { batches } from "../../../../runtime/ledger/sync/batches.ts";
+import { voterIds } from "../calls.ts";
+import { onClose } from "../context.ts";
+import type { AccountContext } from "../context.ts";
+import type { DueWork } from "../reconcile.ts";
+import { secretNotes } from "../secret-records.ts";
+import { idsOf } from "../sharing.ts";
+import { votedConstitutions } from "../../../../runtime/membership/voted.ts";
+
+type Author = Pick<AccountContext, "ledger" | "device" | "time">;
+
+/** The author was restored from a backup at this height, after so many skips of each kind. It may have forgotten votes. */
+interface Restored extends Readonly<Record<SkipKind, number>> {
+  readonly height: number;
+}
+
+const count = integer({ min: 0 });
+const restoreNotes = noteType(
+  skipNotes.topic,
+  "DeviceRestored",
+  record<Restored>({ counters: count, locks: count, height: count }),
+);
+
+const KINDS: readonly SkipKind[] = ["counters", "locks"];
+/** The fewest votes that can decide. */
+const DECIDED_BY: Readonly<Record<SkipKind, VotesNeeded>> = {
+  counters: byQuorum,
+  locks: byMajority,
+};
+const VOTES = ["IncrementCounter", "ReserveCounterRange", "GrantOperationLock"];
+
+export function counterAndLockVotes(ledger: Ledger): readonly SignedEvent[] {
+  return recentEvents(ledger, { session: ledger.account, type: VOTES });
+}
+
+/** Raises the floors that votes have moved away from, and skips once too many voters have been restored. */
+export function startHighMarks(context: AccountContext): void {
+  const { ledger, device, reconciler, signal } = context;
+  /** The highest value voted for, by the steps that have not been checked since. */
+  const unchecked = new Map<string, number>();
+  const notice = ({ type, step, iteration }: SignedEvent): void => {
+    const known = unchecked.get(step) ?? SKIP_SIZE[kindOf(step)] / 2;
+    if (VOTES.includes(type) && iteration > known) unchecked.set(step, iteration);
+  };
+  counterAndLockVotes(ledger).forEach(notice);
+  onClose(signal, ledger.subscribe(notice, { session: ledger.account }));
+  onClose(
+    signal,
+    ledger.subscribe(() => reconciler.wake(), { session: skipNotes.session }),
+  );
+  const due = (): readonly DueWork[] => {
+    if (!voterIds(context).includes(device.id)) return [];
+    for (const [step, value] of unchecked)
+      if (!isFarAbove(ledger, step, value) || !isFarAbove(ledger, step)) unchecked.delete(step);
+    if (unchecked.size === 0 && kindsToSkip(ledger).length === 0) return [];
+    const run = async (): Promise<void> => {
+      raiseMarks(context, [...unchecked.keys()]);
+      for (const kind of kindsToSkip(ledger)) skip(context, kind);
+    };
+    // The subject changes with the work, so that new work does not inherit a backoff.
+    const subject = [...unchecked.values()].join() || `restore ${restoreNotes.read(ledger).length}`;
+    return [{ subject, waitingFor: [], run }];
+  };
+  reconciler.add({ kind: "high-marks", due });
+}
+
+/**
+ * Call it before this device adopts a constitution that no quorum has voted for. That retracts the votes of the removed
+ * devices unless their last events are known.
+ */
+export function beforeAdopting(author: Author, next: Constitution): void {
+  const { ledger, device } = author;
+  const voters = idsOf(next.voters);
+  if (!voters.includes(device.id) || voterIds(author).every((id) => voters.includes(id))) return;
+  const done = new Set(
+    skipNotes
+      .read(ledger)
+      .filter((note) => note.payload.constitution === next.hash && voters.includes(note.author))
+      .map(({ payload }) => payload.kind),
+  );
+  for (const kind of kindsToSkip(ledger, next)) if (!done.has(kind)) skip(author, kind, next);
+  const hasMissedLast = (step: string): boolean =>
+    votesOf(ledger, rowAt(ledger, step), device.id).every(
+      ({ iteration }) => iteration < lastValue(ledger, step),
+    );
+  raiseMarks(author, stepsIn(ledger).filter(hasMissedLast));
+}
+
+/** Call it when a restored device has read all that it can. */
+export function afterRestoring(author: Author): void {
+  const { ledger, device } = author;
+  if (!voterIds(author).includes(device.id)) return;
+  restoreNotes.write(author, {
+    counters: skipsIn(ledger, "counters").count,
+    locks: skipsIn(ledger, "locks").count,
+    height: ledger.state.constitution.height,
+  });
+  for (const kind of kindsToSkip(ledger)) skip(author, kind);
+}
+
+/** The kinds for which voters of `next` could decide without any device that remembers an earlier decision. */
+function kindsToSkip(
+  ledger: Ledger,
+  next: Constitution = ledger.state.constitution,
+): readonly SkipKind[] {
+  return KINDS.filter((kind) => {
+    const [needed, forgetful] = [DECIDED_BY[kind], forgetfulVoters(ledger, kind, next).length];
+    const remembering = needed(ledger.state.constitution) - forgetful;
+    return forgetful > 0 && remembering <= next.voters.length - needed(next);
+  });
+}
+
+/** The voters that leave, or were restored since the last skip. One that has since voted on a change has caught up. */
+function forgetfulVoters(ledger: Ledger, kind: SkipKind, next: Constitution): readonly string[] {
+  const restored = restoreNotes
+    .read(ledger)
+    .filter(
+      ({ author, payload }) =>
+        payload[kind] >= skipsIn(ledger, kind).count &&
+        factsIn(ledger, "AdoptConstitution", author).every(
+          (vote) => vote.payload.constitution.height <= payload.height,
+        ),
+    );
+  const forgetful = voterIds({ ledger }).filter(
+    (id) => !idsOf(next.voters).includes(id) || restored.some(({ author }) => author === id),
+  );
+  return forgetful.length === 0 ? [] : [...new Set([...forgetful, ...newcomers(ledger)])];
+}
+
+/** The voters that a recovery has added since the last vote on a change. They may never have met a survivor. */
+function newcomers(ledger: Ledger): readonly string[] {
+  const { state } = ledger;
+  const voted = votedConstitutions(ledger);
+  let last = state.constitution;
+  for (let at = state.past(last.hash); at !== undefined; at = state.past(at.previous ?? "")) {
+    last = at;
+    if (voted.has(at.hash)) break;
+  }
+  return voterIds({ ledger }).filter((id) => !idsOf(last.voters).includes(id));
+}
+
+function skip(author: Author, kind: SkipKind, next?: Constitution): void {
+  const { ledger, device } = author;
+  const forgetful = forgetfulVoters(ledger, kind, next ?? ledger.state.constitution);
+  raiseMarks(
+    author,
+    stepsIn(ledger).filter((step) => isFarAbove(ledger, step)),
+  );
+  skipNotes.write(author, {
+    kind,
+    count: Math.min(skipsIn(ledger, kind, device.id).count + 1, MAX_SKIPS),
+    // A device that remembers knows of every earlier skip.
+    age: forgetful.length === voterIds(author).length ? ageOf(author) : 0,
+    constitution: next?.hash ?? "",
+  });
+}
+
+/** Counted from an event that every backup and every guardian has. */
+function ageOf({ ledger, time }: Author): number {
+  const votes = recentEvents(ledger, {
+    session: ledger.account,
+    type: "AdoptConstitution",
+    iteration: 1,
+  });
+  const first = (votes.length > 0 ? votes : secretNotes.RecipientKey.read(ledger)).reduce(
+    (earliest, { epoch }) => Math.min(earliest, epoch),
+    time.epoch(),
+  );
+  return Math.min(time.epoch() - first, MAX_AGE);
+}
+
+function raiseMarks(author: Author, steps: readonly string[]): void {
+  const { ledger } = author;
+  const marks: readonly HighMark[] = steps
+    .filter((step) => lastValue(ledger, step) > floorOf(ledger, step))
+    .map((step) => ({
+      step,
+      offset: Math.min(lastValue(ledger, step) - skippedIn(ledger, kindOf(step)), MAX_OFFSET),
+    }));
+  for (const batch of batches(marks, MAX_MARKS)) markNotes.write(author, batch);
+}
+
+function stepsIn(ledger: Ledger): readonly string[] {
+  return [...new Set(counterAndLockVotes(ledger).map(({ step }) => step))];
+}
+
+function lastValue(ledger: Ledger, step: string): number {
+  return nextPlace(ledger, rowAt(ledger, step)) - 1;
+}
+
+function isFarAbove(
+  ledger: Ledger,
+  step: string,
+  value: number = lastValue(ledger, step),
+): boolean {
+  return Math.min(value, MAX_OFFSET) > floorOf(ledger, step) + SKIP_SIZE[kindOf(step)] / 2;
+}

@@ -1,0 +1,233 @@
+/**
+ * The recovery set: what a recovery needs beyond the guardians' shares. It is the membership and the devices' records of
+ * escrowed data keys, links, high marks, lowered thresholds and relay moves. A guardian acknowledges it by copying the
+ * records into a note of its own, which names its constitution. `relay-contents.ts` lists what the relay keeps.
+ */
+import { markNotes, skipNotes } from "../../../../protocols/ballot/high-marks.ts";
+import { equalBytes, labelled, toHex } from "../../../../runtime/crypto/hash.ts";
+import { encode } from "../../../../runtime/value/cbor.ts";
+import { EVENT_HASH } from "../../../../runtime/event/envelope.ts";
+import { getOrMake } from "../../../../runtime/get-or-make.ts";
+import type { SignedEvent } from "../../../../runtime/index.ts";
+import { copies, devicesEver, keptNotes } from "../../../../runtime/ledger/kept-notes.ts";
+import type { KeptNote } from "../../../../runtime/ledger/kept-notes.ts";
+import type { Note, NoteType } from "../../../../runtime/ledger/notes.ts";
+import { batches } from "../../../../runtime/ledger/sync/batches.ts";
+import { voterIds } from "../calls.ts";
+import { onClose, onlineMembers } from "../context.ts";
+import type { AccountContext } from "../context.ts";
+import { thresholdNotes } from "../lowered-threshold.ts";
+import type { GuardianPackage, Packages } from "../packages.ts";
+import type { DueWork } from "../reconcile.ts";
+import { secretNotes } from "../secret-records.ts";
+import { guardiansOf, idsOf } from "../sharing.ts";
+import { noteType } from "../../../../runtime/ledger/notes.ts";
+import { integer, record } from "../../../../runtime/schema.ts";
+
+/** One record. Several devices may have signed the same one. */
+interface Entry {
+  readonly note: SignedEvent;
+  readonly authors: Set<string>;
+  readonly keepers: Set<string>;
+  /** When it was first signed. */
+  epoch: number;
+}
+
+/** Leaves room in an event for its envelope. */
+const COPY_BYTES = 48 * 1024;
+
+/** The account has moved to another relay. A guardian that acknowledges this has heard of the move. */
+export const moveNotes: NoteType<{ readonly epoch: number }> = noteType(
+  "keys",
+  "RelayMoved",
+  record({ epoch: integer({ min: 0 }) }),
+);
+
+const contentIds = new WeakMap<SignedEvent, string>();
+
+export class RecoverySet {
+  readonly #context: AccountContext;
+  readonly #packages: Packages;
+  /** The reconciler asks after every account event, and few of those change the set. */
+  #cached: { readonly constitution: string; readonly entries: readonly Entry[] } | undefined;
+
+  constructor(context: AccountContext, packages: Packages) {
+    this.#context = context;
+    this.#packages = packages;
+    const { ledger, reconciler, signal } = context;
+    reconciler.add({ kind: "recovery-set", due: () => this.#due() });
+    const invalidate = ({ session }: SignedEvent): void => {
+      if (!EVENT_HASH.test(session)) this.#cached = undefined;
+      if (session === copies.session) reconciler.wake();
+    };
+    onClose(signal, ledger.subscribe(invalidate));
+    onClose(signal, ledger.onRetract(invalidate));
+  }
+
+  /**
+   * The notes that a device, or enough guardians to recover the account, stand for. A single guardian could have copied
+   * what the thief of a removed device signed.
+   */
+  trusted<Payload>(type: NoteType<Payload>): readonly Note<Payload>[] {
+    return this.#trusted(type).map(({ note }) => note);
+  }
+
+  /** Whether the guardian holds the current recovery set. */
+  hasAcknowledged(id: string): boolean {
+    const { ledger } = this.#context;
+    return (
+      this.#acknowledged(id).includes(ledger.state.constitution.hash) &&
+      this.#entries().every(({ keepers }) => keepers.has(id))
+    );
+  }
+
+  /** Whether a threshold of the package's holders have the current recovery set. */
+  isAcknowledgedFor(shared: GuardianPackage): boolean {
+    const holders = this.#packages.holdersOf(shared);
+    return holders.filter((id) => this.hasAcknowledged(id)).length >= shared.threshold;
+  }
+
+  /** The epoch of the oldest change that the guardian has not acknowledged. */
+  behindSince(id: string): number | undefined {
+    if (this.hasAcknowledged(id)) return undefined;
+    const { ledger, time } = this.#context;
+    const known = this.#acknowledged(id).flatMap((hash) => ledger.state.past(hash) ?? []);
+    const height = Math.max(this.#heightOfJoining(id) - 1, ...known.map((one) => one.height));
+    const votes = ledger.events({
+      session: ledger.account,
+      type: "AdoptConstitution",
+      iteration: height + 1,
+    });
+    const records = this.#entries().filter(({ keepers }) => !keepers.has(id));
+    const missed = known.length === 0 && votes.length > 0 ? votes : [...votes, ...records];
+    // A manual override leaves no event.
+    const last = copies.read(ledger).filter(({ author }) => author === id);
+    const lastSeen = last.reduce((latest, { epoch }) => Math.max(latest, epoch), 0);
+    const epochs = missed.length > 0 ? missed.map(({ epoch }) => epoch) : [lastSeen];
+    return epochs.reduce((oldest, epoch) => Math.min(oldest, epoch), time.epoch());
+  }
+
+  /** Whether every guardian that is online, and recent enough to acknowledge, has done so. */
+  isDelivered(): boolean {
+    const online = onlineMembers(this.#context);
+    return guardiansOf(this.#context.ledger)
+      .filter((id) => online.includes(id) && this.#acknowledged(id).length > 0)
+      .every((id) => this.hasAcknowledged(id));
+  }
+
+  #acknowledged(id: string): readonly string[] {
+    return copies
+      .read(this.#context.ledger)
+      .filter(({ author }) => author === id)
+      .map(({ payload }) => payload.constitution);
+  }
+
+  #heightOfJoining(id: string): number {
+    const { state } = this.#context.ledger;
+    let first = state.constitution;
+    for (let at = state.past(first.hash); at !== undefined; at = state.past(at.previous ?? ""))
+      if (idsOf(at.members).includes(id)) first = at;
+    return first.height;
+  }
+
+  #trusted<Payload>(type: NoteType<Payload>): readonly KeptNote<Payload>[] {
+    const { ledger } = this.#context;
+    const { keys } = ledger.state.constitution;
+    const devices = idsOf(devicesEver(ledger));
+    const guardians = guardiansOf(ledger);
+    const areEnough = (keepers: readonly string[]): boolean =>
+      keys.some(
+        ({ keyset }) =>
+          keepers.filter((id) => guardians.includes(id)).length >=
+          (this.#packages.ofGuardians(keyset)?.threshold ?? Infinity),
+      );
+    return keptNotes(ledger, type).filter(
+      ({ isAdmitted, keepers }) =>
+        isAdmitted || keepers.some((id) => devices.includes(id)) || areEnough(keepers),
+    );
+  }
+
+  #entries(): readonly Entry[] {
+    const { ledger, signal } = this.#context;
+    const { hash: constitution } = ledger.state.constitution;
+    // A suspended device has no subscriptions.
+    if (this.#cached?.constitution !== constitution || signal.aborted)
+      this.#cached = { constitution, entries: this.#readEntries() };
+    return this.#cached.entries;
+  }
+
+  #readEntries(): readonly Entry[] {
+    const { keys } = this.#context.ledger.state.constitution;
+    const escrows = this.#trusted(secretNotes.EscrowedDataKey).filter(({ note }) =>
+      keys.some(({ groupKey }) => equalBytes(groupKey, note.payload.groupKey)),
+    );
+    const entries = new Map<string, Entry>();
+    for (const { note, keepers } of [
+      ...escrows,
+      ...this.#trusted(secretNotes.StoredLink),
+      ...this.#trusted(skipNotes),
+      ...this.#trusted(markNotes),
+      ...this.#trusted(thresholdNotes),
+      ...this.#trusted(moveNotes),
+    ]) {
+      const entry = getOrMake(entries, contentIdOf(note), () => ({
+        note,
+        authors: new Set<string>(),
+        keepers: new Set<string>(),
+        epoch: note.epoch,
+      }));
+      entry.authors.add(note.author);
+      for (const id of keepers) entry.keepers.add(id);
+      entry.epoch = Math.min(entry.epoch, note.epoch);
+    }
+    return [...entries.values()];
+  }
+
+  /** A guardian copies every record. A device copies those that no present device has signed or copied. */
+  #uncopied(): readonly SignedEvent[] {
+    const { ledger, device } = this.#context;
+    const voters = voterIds(this.#context);
+    const isOrphan = ({ authors, keepers }: Entry): boolean =>
+      voters.includes(device.id) && voters.every((id) => !authors.has(id) && !keepers.has(id));
+    const isGuardian = guardiansOf(ledger).includes(device.id);
+    return this.#entries()
+      .filter((entry) => (isGuardian ? !entry.keepers.has(device.id) : isOrphan(entry)))
+      .map(({ note }) => note);
+  }
+
+  #due(): readonly DueWork[] {
+    const { ledger, device } = this.#context;
+    const { hash, keys } = ledger.state.constitution;
+    const work: DueWork[] = [];
+    const uncopied = this.#uncopied();
+    const isGuardian = guardiansOf(ledger).includes(device.id);
+    // The subject changes with the work, so that new work does not inherit a backoff.
+    const subject = `copy of ${(uncopied[0]?.hash ?? hash).slice(0, 16)}`;
+    if (uncopied.length > 0 || (isGuardian && !this.#acknowledged(device.id).includes(hash)))
+      work.push({ subject, waitingFor: [], run: async () => this.#copy() });
+    const waitingFor = keys
+      .flatMap(({ keyset }) => this.#packages.recoverable(keyset) ?? [])
+      .filter((shared) => !this.isAcknowledgedFor(shared))
+      .flatMap((shared) => this.#packages.holdersOf(shared))
+      .filter((id) => !this.hasAcknowledged(id));
+    if (waitingFor.length > 0)
+      work.push({ subject: "acknowledgements", waitingFor: [...new Set(waitingFor)] });
+    return work;
+  }
+
+  #copy(): void {
+    const constitution = this.#context.ledger.state.constitution.hash;
+    const events = this.#uncopied().map(({ bytes }) => bytes);
+    const all = batches(events, Infinity, COPY_BYTES, ({ length }) => length);
+    for (const batch of all.length > 0 ? all : [[]])
+      copies.write(this.#context, { constitution, events: batch });
+  }
+}
+
+/** Skips add up by author. Every other record means the same whoever signed it. */
+function contentIdOf(note: SignedEvent): string {
+  return getOrMake(contentIds, note, () => {
+    const author = skipNotes.matches(note) ? note.author : "";
+    return toHex(labelled("aura/recovery-set/record/v1", note.type, author, encode(note.payload)));
+  });
+}

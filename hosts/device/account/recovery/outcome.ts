@@ -1,0 +1,241 @@
+/** Follows a recovery's outcome: adopts its constitution, rolls back after a failure, or tells the owner. */
+import { ProtocolError } from "../../../../dsl/index.ts";
+import { memberNumber } from "../../../../protocols/shared-key.ts";
+import { endorse, endorsements } from "../../../../runtime/membership/endorsement.ts";
+import { equalBytes } from "../../../../runtime/crypto/hash.ts";
+import { membersOf, rolesPlayedBy } from "../../../../runtime/event/session.ts";
+import { changedBack } from "../../../../runtime/index.ts";
+import type { AccountRoster, Constitution } from "../../../../runtime/index.ts";
+import { onClose } from "../context.ts";
+import type { KeyContext } from "../key-change/context.ts";
+import type { DueWork } from "../reconcile.ts";
+import { beforeAdopting } from "../recovery-set/lost-history.ts";
+import { abortedBy } from "../session-log.ts";
+import { guardiansOf, idsOf, isSameSet } from "../sharing.ts";
+import type { Attempt } from "../recovery-log.ts";
+import { confirmRecovery } from "./release.ts";
+
+/** Epochs for a committed session to write its end records before the roster changes under it. */
+const WIND_DOWN = 3;
+
+export class RecoveryOutcomes {
+  readonly #context: KeyContext;
+  /** Sessions whose outcome the application has been given. */
+  readonly #followed = new Set<string>();
+  readonly #rolledBack = new Set<string>();
+
+  constructor(context: KeyContext) {
+    this.#context = context;
+    const { ledger, reconciler, signal } = context;
+    onClose(
+      signal,
+      ledger.subscribe(() => reconciler.wake(), { session: endorsements.session }),
+    );
+    reconciler.add({
+      kind: "endorse",
+      due: () => this.#due((attempt) => this.#endorsement(attempt)),
+    });
+    reconciler.add({
+      kind: "recovery",
+      due: () => this.#due((attempt) => this.#nextStep(attempt)),
+    });
+  }
+
+  /** Notes that this guardian admits the new devices for this session. Only that session's failure undoes it. */
+  async markAdmitted(session: string): Promise<void> {
+    await this.#context.device.erasable.save(`admitted-${session}`, Uint8Array.of(1));
+  }
+
+  /** Whether this guardian's roster still rests on another attempt. */
+  async isAdmittedForOther({ id }: Attempt): Promise<boolean> {
+    const { recoveries, device } = this.#context;
+    for (const other of recoveries.sessions.all()) {
+      if (other.id === id || this.#admittedOn(other) === undefined) continue;
+      if ((await device.erasable.load(`admitted-${other.id}`)) !== undefined) return true;
+    }
+    return false;
+  }
+
+  /** Takes the step that is due without waiting for the reconciler. */
+  async follow(attempt: Attempt): Promise<void> {
+    await (
+      await this.#nextStep(attempt)
+    )?.();
+  }
+
+  /** Whether enough of the account's present guardians have committed the recovery, with every voter invited to veto. */
+  isAuthentic(attempt: Attempt): boolean {
+    const { recoveries, packages, ledger } = this.#context;
+    if (!recoveries.isCommitted(attempt)) return false;
+    const shared = packages.recoverable(recoveries.keysetOf(attempt) ?? "");
+    if (shared === undefined) return false;
+    // The package may have been refreshed since. The dealers must then be enough for the current one.
+    const { packageHash } = attempt.params;
+    if (!equalBytes(shared.hash, packageHash) && !packages.isReplaced(packageHash)) return false;
+    const dealers = recoveries
+      .dealersOf(attempt)
+      .filter((id) => shared.members.includes(id) && guardiansOf(ledger).includes(id));
+    return dealers.length >= shared.threshold;
+  }
+
+  async #due(stepOf: (attempt: Attempt) => Promise<DueWork["run"]>): Promise<readonly DueWork[]> {
+    const work: DueWork[] = [];
+    for (const attempt of this.#context.recoveries.sessions.all()) {
+      const run = await stepOf(attempt);
+      if (run !== undefined) work.push({ subject: attempt.id, waitingFor: [], run });
+    }
+    return work;
+  }
+
+  async #nextStep(attempt: Attempt): Promise<DueWork["run"]> {
+    const { recoveries, device, ledger } = this.#context;
+    if (this.#followed.has(attempt.id)) return undefined;
+    if (!recoveries.isCommitted(attempt)) return this.#rollback(attempt);
+    const { constitution } = ledger.state;
+    const { add, remove } = attempt.params;
+    if (
+      add.some((one) =>
+        idsOf([...constitution.voters, ...constitution.former]).includes(one.device),
+      )
+    )
+      return undefined;
+    const admittedOn = this.#admittedOn(attempt);
+    if (admittedOn !== undefined && this.#hasTakenPart(attempt))
+      return () => this.#adopt(attempt, admittedOn);
+    if (!this.isAuthentic(attempt)) return undefined;
+    if (remove.some((one) => one.device === device.id))
+      return async () => this.#tell(attempt, "this device was removed from it");
+    const base =
+      this.#endorsedBase(attempt) ??
+      (attempt.expires === undefined ? (admittedOn ?? constitution) : undefined);
+    if (base === undefined) return undefined;
+    const isGuardian = guardiansOf(ledger).includes(device.id);
+    const wereAllAsked = isSameSet(
+      membersOf(attempt.participants, "owner"),
+      idsOf(constitution.voters),
+    );
+    if (!wereAllAsked || (!isGuardian && base.hash !== constitution.hash))
+      return async () =>
+        this.#tell(
+          attempt,
+          "this device cannot follow, because the account has changed here meanwhile",
+        );
+    return isGuardian ? () => this.#adopt(attempt, base) : () => this.#askSurvivor(attempt, base);
+  }
+
+  /** The base, while the admission of the attempt's new devices is this device's latest change. */
+  #admittedOn(attempt: Attempt): Constitution | undefined {
+    const base = this.#context.recoveries.baseOf(attempt);
+    return base?.hash === this.#context.ledger.state.constitution.previous ? base : undefined;
+  }
+
+  /** A device that has dealt or received a share in the session has checked the package itself. */
+  #hasTakenPart({ id: session }: Attempt): boolean {
+    const { ledger, packages, device } = this.#context;
+    return packages.resharings
+      .all()
+      .filter(({ caller }) => caller === session)
+      .flatMap(({ id }) => ledger.events({ session: id, authors: [device.id] }))
+      .some(({ step }) => ["DistributeSubShare", "Acknowledge", "Finalize"].includes(step));
+  }
+
+  #endorsedBase(attempt: Attempt): Constitution | undefined {
+    const { ledger, recoveries } = this.#context;
+    const witnesses = new Set([attempt.leader, ...recoveries.dealersOf(attempt)]);
+    return endorsements
+      .read(ledger)
+      .filter(({ author, payload }) => payload.session === attempt.id && witnesses.has(author))
+      .flatMap(({ payload }) => ledger.state.past(payload.base) ?? [])
+      .toSorted((a, b) => b.height - a.height)[0];
+  }
+
+  async #askSurvivor(attempt: Attempt, base: Constitution): Promise<void> {
+    const { recoveries, signal, ledger } = this.#context;
+    const isWanted = await confirmRecovery(this.#context, attempt.id, recoveries.request(attempt), {
+      signal,
+    });
+    if (!isWanted)
+      this.#tell(attempt, "this device has not agreed, and no longer belongs to the same account");
+    else if (ledger.state.constitution.hash === base.hash) await this.#adopt(attempt, base);
+  }
+
+  async #adopt(attempt: Attempt, base: Constitution): Promise<void> {
+    const { recoveries, reconciler, time } = this.#context;
+    await (
+      await this.#endorsement(attempt)
+    )?.();
+    await reconciler.until(() => !this.#isPlaying(attempt), { deadline: time.epoch() + WIND_DOWN });
+    const roster = recoveries.rosterAfter(attempt, base);
+    if (!this.#followed.has(attempt.id)) beforeAdopting(this.#context, roster.constitution);
+    this.#move(this.#followed, attempt, roster);
+  }
+
+  #move(done: Set<string>, { id }: Attempt, roster: AccountRoster): void {
+    if (done.has(id) || this.#context.signal.aborted) return;
+    done.add(id);
+    this.#context.onRoster?.(roster);
+  }
+
+  #tell(attempt: Attempt, consequence: string): void {
+    const { recoveries, onError, device } = this.#context;
+    this.#followed.add(attempt.id);
+    const { add } = recoveries.request(attempt);
+    onError(
+      new ProtocolError({
+        code: "NotAdmitted",
+        what: `the guardians ${recoveries.dealersOf(attempt).join(", ")} have recovered the account to ${add.join(", ")}, and ${consequence}`,
+        todo: "If you asked for that, join again from a new folder under a new name. If not, contact the guardians: the entrusted keys are in other hands",
+        where: { device: device.id },
+      }),
+    );
+  }
+
+  async #rollback(attempt: Attempt): Promise<DueWork["run"]> {
+    const { recoveries, ledger, device, time } = this.#context;
+    const mark = `admitted-${attempt.id}`;
+    const roles = rolesPlayedBy(attempt.participants, device.id);
+    if (!roles.includes("guardian") || this.#isPlaying(attempt)) return undefined;
+    const hasFailed =
+      roles.every((role) => abortedBy(ledger, attempt, role).includes(device.id)) ||
+      (!recoveries.sessions.isOpen(attempt, time.epoch()) &&
+        ledger.state.session(attempt.id)?.status !== "Completed");
+    if (!hasFailed || (await device.erasable.load(mark)) === undefined) return undefined;
+    const before = this.#admittedOn(attempt) && changedBack(ledger.state.roster);
+    if (before !== undefined)
+      return this.#rolledBack.has(attempt.id)
+        ? undefined
+        : async () => this.#move(this.#rolledBack, attempt, before);
+    // The mark goes once the rollback is stored, so that a retry with the same device is not rolled back too.
+    if (recoveries.baseOf(attempt) === undefined) await device.erasable.erase(mark);
+    return undefined;
+  }
+
+  /** Guardians endorse when they deal, so that they need not come online again for it. */
+  async #endorsement(attempt: Attempt): Promise<DueWork["run"]> {
+    const { recoveries, ledger, device, shares } = this.#context;
+    const isEndorsed = (): boolean =>
+      endorsements
+        .read(ledger)
+        .some(({ author, payload }) => author === device.id && payload.session === attempt.id);
+    if (!guardiansOf(ledger).includes(device.id) || isEndorsed() || !this.#hasTakenPart(attempt))
+      return undefined;
+    const base = recoveries.adopted(attempt)?.base ?? this.#admittedOn(attempt);
+    const share = base && (await shares.of(attempt.params.packageHash));
+    if (base === undefined || share === undefined) return undefined;
+    return async () => {
+      const { publicPackage, secret } = share;
+      const claim = {
+        session: attempt.id,
+        base: base.hash,
+        recovered: recoveries.rosterAfter(attempt, base).constitution.hash,
+        commitments: publicPackage.commitments,
+        number: memberNumber(publicPackage, device.id),
+      };
+      if (!isEndorsed()) endorsements.write(this.#context, endorse(claim, secret, device));
+    };
+  }
+
+  #isPlaying({ id }: Attempt): boolean {
+    return this.#context.agent.playing.some(({ session }) => session.id === id);
+  }
+}

@@ -1,0 +1,50 @@
+/** The user's answer to a recovery, and what a guardian hands over because of it. */
+import type { Asking, RecoveryRequest, Resharing } from "../../../../protocols/index.ts";
+import { hasApproved } from "../../../../protocols/recovery/account.ts";
+import { getOrMake } from "../../../../runtime/get-or-make.ts";
+import type { KeyContext } from "../key-change/context.ts";
+import { verdictOf } from "../policy.ts";
+import { idsOf, isSameSharing } from "../sharing.ts";
+
+const questions = new WeakMap<KeyContext, Map<string, Promise<boolean>>>();
+
+/** Asks once per session. A yes is stored; after a no or no answer, a restart asks again. */
+export function confirmRecovery(
+  context: KeyContext,
+  session: string,
+  request: RecoveryRequest,
+  asking: Asking,
+): Promise<boolean> {
+  const { device, ledger, policy } = context;
+  const asked = getOrMake(questions, context, () => new Map<string, Promise<boolean>>());
+  return getOrMake(asked, session, async () => {
+    const mark = `compared-${session}`;
+    if (hasApproved(ledger, session, device.id) || (await device.erasable.load(mark)) !== undefined)
+      return true;
+    const forget = (): void => void asked.delete(session);
+    asking.signal.addEventListener("abort", forget);
+    const answer = await policy?.recovery?.isWanted?.(request, asking);
+    const isWanted = verdictOf(answer)?.accepted === true;
+    asking.signal.removeEventListener("abort", forget);
+    if (isWanted && !context.signal.aborted) await device.erasable.save(mark, Uint8Array.of(1));
+    return isWanted;
+  });
+}
+
+/** Whether a guardian deals a further key: only to the new devices of a committed recovery that its user has approved. */
+export async function releasesShare(
+  context: KeyContext,
+  request: Resharing,
+  asking: Asking,
+): Promise<boolean> {
+  const { recoveries, reconciler, ledger } = context;
+  // The new device may have adopted the recovery before this guardian.
+  const isBehind = (): boolean =>
+    ledger.state.member(request.proposer)?.kind === "device" &&
+    !idsOf(ledger.state.constitution.voters).includes(request.proposer);
+  await reconciler.until(() => !isBehind(), { signal: asking.signal });
+  const recovery = recoveries.awaitingKey(request.keyset);
+  if (recovery === undefined || !isSameSharing(request, recovery.newDevices)) return false;
+  const { attempt, base } = recovery;
+  return confirmRecovery(context, attempt.id, recoveries.request(attempt, base), asking);
+}

@@ -1,0 +1,50 @@
+/** Detects that surviving devices have left the constitution that a recovery builds on. Committing it would split the account. */
+import { amended } from "../../../../runtime/account/amendment.ts";
+import { successorIn } from "../../../../runtime/account/successor.ts";
+import { isPayloadOf } from "../../../../runtime/account/events.ts";
+import { getOrMake } from "../../../../runtime/get-or-make.ts";
+import type { Constitution, Ledger } from "../../../../runtime/index.ts";
+import { lossProof, lossReports, lossSignatures } from "../../../../runtime/membership/loss.ts";
+import { idsOf } from "../sharing.ts";
+import type { Attempt } from "../recovery-log.ts";
+
+/** A thief gains nothing from this: a quorum can veto anyway, and a loss counts only if a survivor has signed it. */
+export function isSuperseded(ledger: Ledger, { params }: Attempt, base: Constitution): boolean {
+  const survivors = idsOf(base.voters).filter((id) =>
+    params.remove.every(({ device }) => device !== id),
+  );
+  if (survivors.length === 0) return false;
+  return (
+    hasSuccessor(ledger, base) || lossSigners(ledger, base).some((id) => survivors.includes(id))
+  );
+}
+
+function hasSuccessor(ledger: Ledger, base: Constitution): boolean {
+  const type = "AdoptConstitution";
+  const voters = new Map<string, Set<string>>();
+  const votes = ledger.events({ session: ledger.account, type, iteration: base.height + 1 });
+  for (const { author, payload, authorization } of votes) {
+    const isOnBase = authorization.kind === "vote" && authorization.constitution === base.hash;
+    if (!isOnBase || !isPayloadOf(type, payload)) continue;
+    getOrMake(voters, successorIn(payload, () => base).hash, () => new Set<string>()).add(author);
+  }
+  return [...voters.values()].some(({ size }) => size >= base.quorum);
+}
+
+function lossSigners(ledger: Ledger, base: Constitution): readonly string[] {
+  if (base.voters.length !== 3) return [];
+  return lossReports.read(ledger).flatMap((report) => {
+    const { on, lost } = report.payload;
+    if (on !== base.hash || !idsOf(base.voters).includes(lost)) return [];
+    const signed = lossSignatures
+      .read(ledger)
+      .filter(({ payload }) => payload.report === report.hash);
+    return signed
+      .filter(({ author }) => author === report.author)
+      .map(({ payload }) => amended(base, { remove: [lost] }, () => payload.last))
+      .flatMap((next) => lossProof([report, ...signed], base, next, []))
+      .map(({ author }) => author);
+  });
+}
+
+export const SUPERSEDED = "the owner's devices have changed the account since the recovery began";

@@ -1,0 +1,108 @@
+/** The ledger notes through which devices share secrets. */
+import { SEALING_KEY_BYTES } from "../../../runtime/crypto/hpke.ts";
+import { noteType } from "../../../runtime/ledger/notes.ts";
+import type { NoteType } from "../../../runtime/ledger/notes.ts";
+import { bytes, deviceId, integer, record, text } from "../../../runtime/schema.ts";
+import type { Schema } from "../../../runtime/schema.ts";
+import { voterIds } from "./calls.ts";
+import type { AccountContext } from "./context.ts";
+
+export interface SecretRecords {
+  /** The author's long-term HPKE public key. */
+  readonly RecipientKey: { readonly key: Uint8Array };
+  /** The author generated this data key. `generation` identifies the devices that had been removed by then. */
+  readonly NewDataKey: { readonly id: string; readonly generation: string };
+  readonly WrappedDataKey: {
+    readonly id: string;
+    readonly to: string;
+    readonly sealed: Uint8Array;
+  };
+  /** A data key, encrypted to a threshold key that a recovery restores. */
+  readonly EscrowedDataKey: {
+    readonly id: string;
+    readonly groupKey: Uint8Array;
+    readonly ephemeral: Uint8Array;
+    readonly proof: Uint8Array;
+    readonly sealed: Uint8Array;
+  };
+  /** The author's part in opening an escrow. `subject` identifies the escrow and the key package. */
+  readonly DecryptionShare: {
+    readonly subject: string;
+    readonly to: string;
+    readonly sealed: Uint8Array;
+  };
+  /** A link with another account, encrypted under a data key. */
+  readonly StoredLink: { readonly serial: number; readonly ciphertext: Uint8Array };
+}
+
+const id = text({ matches: /^[0-9a-f]{32}$/ });
+const sealed = bytes({ max: 2048 });
+
+const schemas: { readonly [Type in keyof SecretRecords]: Schema<SecretRecords[Type]> } = {
+  RecipientKey: record({ key: bytes(SEALING_KEY_BYTES) }),
+  NewDataKey: record({ id, generation: text() }),
+  WrappedDataKey: record({ id, to: deviceId, sealed }),
+  EscrowedDataKey: record({
+    id,
+    groupKey: bytes(32),
+    ephemeral: bytes(32),
+    proof: bytes(64),
+    sealed,
+  }),
+  DecryptionShare: record({ subject: text(), to: deviceId, sealed }),
+  StoredLink: record({ serial: integer({ min: 0 }), ciphertext: sealed }),
+};
+
+function notesOf<Type extends keyof SecretRecords>(type: Type): NoteType<SecretRecords[Type]> {
+  return noteType<SecretRecords[Type]>("secrets", type, schemas[type]);
+}
+
+export const secretNotes: {
+  readonly [Type in keyof SecretRecords]: NoteType<SecretRecords[Type]>;
+} = {
+  RecipientKey: notesOf("RecipientKey"),
+  NewDataKey: notesOf("NewDataKey"),
+  WrappedDataKey: notesOf("WrappedDataKey"),
+  EscrowedDataKey: notesOf("EscrowedDataKey"),
+  DecryptionShare: notesOf("DecryptionShare"),
+  StoredLink: notesOf("StoredLink"),
+};
+
+export const SECRETS_SESSION: string = secretNotes.RecipientKey.session;
+
+interface Origin {
+  readonly author: string;
+  readonly hash: string;
+  /** False once the author has been removed. */
+  readonly isByVoter: boolean;
+}
+
+/** The records by present and removed devices. Guardians and devices without a vote have no say. */
+export function readRecords<Type extends keyof SecretRecords>(
+  context: AccountContext,
+  type: Type,
+): readonly (SecretRecords[Type] & Origin)[] {
+  const { ledger } = context;
+  const voters = voterIds(context);
+  const authors = new Set([
+    ...voters,
+    ...ledger.state.constitution.former.map((member) => member.id),
+  ]);
+  return secretNotes[type]
+    .read(ledger)
+    .filter(({ author, authorization }) => authors.has(author) && authorization.kind === "device")
+    .map(({ author, hash, payload }) => ({
+      ...payload,
+      author,
+      hash,
+      isByVoter: voters.includes(author),
+    }));
+}
+
+export function writeRecord<Type extends keyof SecretRecords>(
+  context: AccountContext,
+  type: Type,
+  payload: SecretRecords[Type],
+): void {
+  secretNotes[type].write(context, payload);
+}

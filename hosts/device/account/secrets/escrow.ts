@@ -1,0 +1,59 @@
+/** Threshold hashed ElGamal: one device escrows a data key to a group key, and `threshold` shares open it. */
+import { ProtocolError } from "../../../../dsl/index.ts";
+import { combine } from "../../../../protocols/evaluation.ts";
+import type { PartialValue } from "../../../../protocols/evaluation.ts";
+import type { KeyShare } from "../../../../protocols/index.ts";
+import { deriveEntropy } from "../../../../runtime/crypto/entropy.ts";
+import { proveFactor, provesFactor } from "../../../../runtime/crypto/factor-proof.ts";
+import type { FactorStatement } from "../../../../runtime/crypto/factor-proof.ts";
+import { hkdf } from "../../../../runtime/crypto/kdf.ts";
+import { labelled } from "../../../../runtime/crypto/hash.ts";
+import { baseElement, scalarFrom, scalars, times } from "../../../../runtime/crypto/ristretto.ts";
+import { openAtRest, sealAtRest } from "../../../../runtime/crypto/vault.ts";
+import type { SecretRecords } from "../secret-records.ts";
+
+export type Escrow = SecretRecords["EscrowedDataKey"];
+
+const LABEL = "aura/escrow/v1";
+
+/** Deterministic in the data key, so that every device with the key can check another device's escrow. */
+export function escrowOf(id: string, key: Uint8Array, groupKey: Uint8Array): Escrow {
+  const random = deriveEntropy(key, LABEL, groupKey);
+  const factor = scalarFrom(random(64));
+  const ephemeral = times(baseElement, factor);
+  const secret = hkdf(times(groupKey, factor), LABEL, ephemeral, 32);
+  const escrow = { id, groupKey, ephemeral, sealed: sealAtRest(key, secret, groupKey, random) };
+  return { ...escrow, proof: proveFactor(factor, statementOf(escrow), random) };
+}
+
+/**
+ * Whether the author knows the logarithm of the ephemeral key. Without this check, a device could present the input of
+ * a derivation as an escrow and have it evaluated with nobody's approval.
+ */
+export function isWellFormed(escrow: Escrow): boolean {
+  return provesFactor(statementOf(escrow), escrow.proof);
+}
+
+/** Only for a well-formed escrow. */
+export function decryptionShare({ ephemeral }: Escrow, { secret }: KeyShare): Uint8Array {
+  return times(ephemeral, scalars.fromBytes(secret));
+}
+
+/** The data key, or nothing if the shares are too few or wrong. */
+export function openEscrow(
+  { ephemeral, groupKey, sealed }: Escrow,
+  shares: readonly PartialValue[],
+  threshold: number,
+): Uint8Array | undefined {
+  try {
+    const secret = hkdf(combine(shares, threshold, scalars.ONE), LABEL, ephemeral, 32);
+    return openAtRest(sealed, secret, groupKey);
+  } catch (error) {
+    if (error instanceof ProtocolError) return undefined;
+    throw error;
+  }
+}
+
+function statementOf({ id, groupKey, ephemeral, sealed }: Omit<Escrow, "proof">): FactorStatement {
+  return { base: baseElement, product: ephemeral, occasion: labelled(LABEL, id, groupKey, sealed) };
+}

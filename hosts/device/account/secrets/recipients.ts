@@ -1,0 +1,52 @@
+/**
+ * HPKE to a device's long-term key, so that sender and recipient need not be online together. One-time keys would add
+ * no forward secrecy here, because a device keeps every data key.
+ */
+import { ProtocolError } from "../../../../dsl/index.ts";
+import { hkdf } from "../../../../runtime/crypto/kdf.ts";
+import { lengthPrefixed } from "../../../../runtime/crypto/hash.ts";
+import { open, seal, sealingKeyOf } from "../../../../runtime/crypto/hpke.ts";
+import type { AccountContext } from "../context.ts";
+import { readRecords, writeRecord } from "../secret-records.ts";
+
+const info = "aura/rewrap/v2";
+
+/** The public keys that the account's voters have published, by device. */
+export function recipientKeys(context: AccountContext): ReadonlyMap<string, Uint8Array> {
+  const published = readRecords(context, "RecipientKey").filter(({ isByVoter }) => isByVoter);
+  return new Map(published.map(({ author, key }) => [author, key]));
+}
+
+export async function publishRecipientKey(context: AccountContext): Promise<void> {
+  writeRecord(context, "RecipientKey", { key: await sealingKeyOf(secretOf(context)) });
+}
+
+/** Returns no bytes if the recipient's key is invalid, so that one bad key does not stop the work for other devices. */
+export async function sealTo(
+  { ledger, device }: AccountContext,
+  recipient: Uint8Array,
+  subject: string,
+  plaintext: Uint8Array,
+): Promise<Uint8Array> {
+  const aad = lengthPrefixed(ledger.account, subject);
+  const sealing = seal({ recipient, info, aad, plaintext, entropy: device.random(64) });
+  return (await sealing.catch(ignoreInvalid)) ?? new Uint8Array();
+}
+
+export function unseal(
+  context: AccountContext,
+  subject: string,
+  sealed: Uint8Array,
+): Promise<Uint8Array | undefined> {
+  const aad = lengthPrefixed(context.ledger.account, subject);
+  return open(secretOf(context), { info, aad, sealed }).catch(ignoreInvalid);
+}
+
+/** Derived from the device's identity, so that every backup of the device has it. */
+function secretOf({ device }: AccountContext): Uint8Array {
+  return hkdf(device.signing.secretKey, "aura/recipient-key/v1", device.id, 32);
+}
+
+function ignoreInvalid(error: unknown): undefined {
+  if (!(error instanceof ProtocolError)) throw error;
+}

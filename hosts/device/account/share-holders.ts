@@ -1,0 +1,27 @@
+/** This device's share of a threshold key. */
+import type { KeyShare } from "../../../protocols/index.ts";
+import type { Call } from "./calls.ts";
+import { readOnly } from "./context.ts";
+import type { AccountContext } from "./context.ts";
+
+/** Epochs to wait for the votes on a key package that this device has just helped to make. */
+const ADOPTION_WAIT = 10;
+
+/** A suspended device can still use a key that takes no other device, because that needs no event. */
+export async function contextFor(context: AccountContext, keyset: string): Promise<AccountContext> {
+  const share = context.suspension() && (await context.keys.present(keyset));
+  return share?.publicPackage.threshold === 1 ? readOnly(context) : context;
+}
+
+export async function ownShare(
+  { keys, shares, ledger, device }: AccountContext,
+  call: Call,
+  keyset: string,
+): Promise<KeyShare> {
+  // A guardian's share is for recovery only.
+  if (ledger.state.member(device.id)?.kind !== "device") call.requireVoter();
+  const isSettled = async (): Promise<boolean> =>
+    (await keys.present(keyset)) !== undefined || (await shares.latest(keyset)) === undefined;
+  await call.waitFor(isSettled, ADOPTION_WAIT);
+  return keys.need(keyset);
+}

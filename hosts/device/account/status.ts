@@ -1,0 +1,145 @@
+/** A summary of the account's keys, their recoverability and the work that is pending. */
+import { present } from "../../../dsl/present.ts";
+import type { KeyContext } from "./key-change/context.ts";
+import { holdersOf, isStranded } from "./key-change/targets.ts";
+import type { Recoveries } from "./operations/recover.ts";
+import type { Sharing } from "./options.ts";
+import type { PendingWork } from "./reconcile.ts";
+import { guardiansOf, withoutFormer } from "./sharing.ts";
+import { lacksShare } from "./key-change/missing-shares.ts";
+import { loweredFrom } from "./lowered-threshold.ts";
+import type { Rewrap } from "./operations/rewrap.ts";
+import { pendingProposals, pendingSessions } from "./pending-calls.ts";
+
+/** The state of one threshold key. `members` are the holders that still belong to the account. */
+export interface KeyStatus extends Sharing {
+  /** The key's name, such as `dkd` or `sig`. */
+  readonly keyset: string;
+  /** Whether this device has a share. */
+  readonly hasShare: boolean;
+  /** The members that have lost their share, as after restoring a backup. Absent if there are none. */
+  readonly missing?: readonly string[];
+  /** The threshold before a removal or a recovery forced it down. A `reshare` with a `threshold` restores or accepts it. */
+  readonly loweredFrom?: number;
+  /** Whether enough holders are left to use the key. */
+  readonly usable: boolean;
+  /** The guardians that hold a share of it. Absent if it was never entrusted. */
+  readonly guardians?: Sharing;
+  /** Whether a threshold of these guardians hold their share and have acknowledged the current recovery set. */
+  readonly recoverable: boolean;
+}
+
+interface GuardianStatus {
+  /** The guardian's device id. */
+  readonly id: string;
+  /** The epoch of the oldest change to the recovery set that it has not acknowledged. Absent if it is up to date. */
+  readonly behindSince?: number;
+}
+
+/** The state of one recovery attempt. */
+export interface RecoveryStatus {
+  /** The id of its session. */
+  readonly session: string;
+  /**
+   * `committed` means that the guardians have handed the account over, and this device has not adopted the result yet.
+   */
+  readonly state: "open" | "committed" | "adopted" | "failed";
+  /** Id of the guardian that started it. */
+  readonly sponsor: string;
+  /** Ids of the new devices. */
+  readonly add: readonly string[];
+  /** Ids of the devices reported as lost. */
+  readonly remove: readonly string[];
+  /** Ids of the members whose next step it needs. Empty during the cooldown and after the session. */
+  readonly waitingFor: readonly string[];
+}
+
+/** The state of the account's keys, guardians and pending work, as far as this device knows. */
+export interface AccountStatus {
+  /** The account's threshold keys. */
+  readonly keys: readonly KeyStatus[];
+  /** At least one key is entrusted, and the guardians can recover every entrusted key and all encrypted data. */
+  readonly recoverable: boolean;
+  /** The guardians, and whether each has acknowledged the current recovery set. */
+  readonly guardians: readonly GuardianStatus[];
+  /** The recovery attempts that this device knows of. */
+  readonly recoveries: readonly RecoveryStatus[];
+  /** Unfinished follow-up work and waiting calls, each with the members that it waits for. */
+  readonly pending: readonly PendingWork[];
+}
+
+export async function statusOf(
+  context: KeyContext,
+  recoveries: Recoveries,
+  rewrap: Rewrap,
+): Promise<AccountStatus> {
+  const { ledger, reconciler, device, recoverySet } = context;
+  const keys = await Promise.all(
+    ledger.state.constitution.keys.map(({ keyset }) => keyStatus(context, keyset)),
+  );
+  const isMember = ledger.state.member(device.id) !== undefined;
+  const attempts = recoveryStatus(context, recoveries);
+  const pending = isMember
+    ? [
+        ...(await reconciler.pending()),
+        ...pendingProposals(context),
+        ...pendingSessions(context),
+        ...attempts
+          .filter(({ state }) => state === "open")
+          .map(({ session, waitingFor }) => ({ kind: "recovery", subject: session, waitingFor })),
+      ]
+    : [];
+  const entrusted = keys.filter(
+    ({ keyset, guardians }) =>
+      guardians !== undefined ||
+      pending.some(({ kind, subject }) => kind === "guardians" && subject === keyset),
+  );
+  // Guardians that have committed a recovery no longer serve the constitution that this device has.
+  const hasGuardians = attempts.every(({ state }) => state !== "committed");
+  const recoverable =
+    hasGuardians &&
+    entrusted.length > 0 &&
+    entrusted.every((key) => key.recoverable) &&
+    (await rewrap.isEscrowed());
+  const guardians = guardiansOf(ledger).map((id) => ({
+    id,
+    ...present({ behindSince: recoverySet.behindSince(id) }),
+  }));
+  return { keys, recoverable, guardians, recoveries: attempts, pending };
+}
+
+async function keyStatus(context: KeyContext, keyset: string): Promise<KeyStatus> {
+  const { keys, packages, ledger, recoverySet } = context;
+  const share = await keys.present(keyset);
+  const entrusted = packages.ofGuardians(keyset);
+  const guardians = entrusted && {
+    members: packages.isOfCurrentKey(entrusted) ? packages.holdersOf(entrusted) : [],
+    threshold: entrusted.threshold,
+  };
+  const sharing = withoutFormer(ledger, share?.publicPackage ?? holdersOf(context, keyset));
+  const missing = sharing.members.filter((id) => lacksShare(context, keyset, id));
+  const held = packages.recoverable(keyset);
+  return {
+    keyset,
+    ...sharing,
+    hasShare: share !== undefined,
+    usable: !isStranded(context, keyset),
+    ...present({ guardians, missing: missing.length > 0 ? missing : undefined }),
+    ...present({ loweredFrom: loweredFrom(context, keyset) }),
+    recoverable: held !== undefined && recoverySet.isAcknowledgedFor(held),
+  };
+}
+
+function recoveryStatus(
+  { recoveries: log, time }: KeyContext,
+  recoveries: Recoveries,
+): readonly RecoveryStatus[] {
+  return log.sessions.all().map((attempt) => {
+    const { sponsor, add, remove } = log.request(attempt);
+    const about = { session: attempt.id, sponsor, add, remove, waitingFor: [] };
+    if (log.adopted(attempt) !== undefined) return { ...about, state: "adopted" };
+    if (recoveries.outcomes.isAuthentic(attempt)) return { ...about, state: "committed" };
+    if (!log.sessions.isOpen(attempt, time.epoch())) return { ...about, state: "failed" };
+    return { ...about, state: "open", waitingFor: recoveries.waitingFor(attempt) };
+  });
+}

@@ -1,0 +1,93 @@
+/** The client for a relay that is an Automerge sync server: logs are documents, and topics use ephemeral messages. */
+import * as Automerge from "@automerge/automerge/slim";
+import { Repo, isValidDocumentId } from "@automerge/automerge-repo/slim";
+import type { DocumentId, NetworkAdapterInterface } from "@automerge/automerge-repo/slim";
+import { joinBytes, utf8ToBytes } from "../../../runtime/crypto/hash.ts";
+import { atOnce } from "../../../runtime/platform/files.ts";
+import { documentOf, readEventChanges } from "../../../runtime/ledger/sync/document.ts";
+import type { RelayAccess } from "../transport/place.ts";
+import type { RelayClient, RelayLog, RelayTopic, TopicListener } from "../../wire/relay-client.ts";
+import { wallClock } from "../../../runtime/time/wall-clock.ts";
+import { withUuidFallback } from "./uuid-fallback.ts";
+import { loadAutomerge } from "../../wire/automerge-wasm.ts";
+import { RelaySocket } from "./relay-socket.ts";
+import { dropThrottleWarning } from "./automerge-warning.ts";
+
+/** All devices start a document from the same change, so that their additions merge. */
+const EMPTY_LOG = documentOf([{ bytes: utf8ToBytes("aura/mailbox/v1") }]);
+const EMPTY_TOPIC = documentOf([{ bytes: utf8ToBytes("aura/meeting/v1") }]);
+
+/** @param onUnreachable called once per outage; the client keeps trying */
+export async function connectAutomerge(
+  url: string,
+  { relayAdapter, afterWriting = atOnce }: RelayAccess,
+  onUnreachable: (error: unknown) => void,
+): Promise<RelayClient> {
+  await loadAutomerge();
+  const adapter: NetworkAdapterInterface =
+    relayAdapter?.(url) ?? new RelaySocket(url, onUnreachable);
+  // With any adapter, nothing leaves the device before it is on disk.
+  const send = adapter.send.bind(adapter);
+  adapter.send = (message) => afterWriting(() => send(message));
+  // The peer id is random, so the relay cannot link connections by it.
+  dropThrottleWarning();
+  const repo = new Repo({ network: [adapter] });
+  return withUuidFallback(automergeClient(repo), repo, wallClock({ epochMs: 1 }));
+}
+
+export function automergeClient(repo: Repo): RelayClient {
+  let closing: Promise<void> | undefined;
+  return {
+    isConnected: () => repo.peers.length > 0,
+    log: (id) => openLog(repo, id),
+    topic: (id, listener) => openTopic(repo, id, listener),
+    // A Repo can be shut down only once.
+    close: () => (closing ??= repo.shutdown()),
+  };
+}
+
+export function documentId(id: string): DocumentId {
+  if (isValidDocumentId(id)) return id;
+  throw new TypeError("automerge-repo has changed its document id format");
+}
+
+function openLog(repo: Repo, id: string): RelayLog {
+  const handle = repo.import<unknown>(EMPTY_LOG, { docId: documentId(id) });
+  return {
+    read: (onMessages) => {
+      let heads: Automerge.Heads = [];
+      const readNew = (): void => {
+        const changes = Automerge.getChangesSince(handle.doc(), heads);
+        heads = Automerge.getHeads(handle.doc());
+        onMessages(readEventChanges(joinBytes(changes)));
+      };
+      handle.on("heads-changed", readNew);
+      readNew();
+      return () => void handle.off("heads-changed", readNew);
+    },
+    append: (bytes) =>
+      handle.update((doc) => Automerge.loadIncremental(doc, documentOf([{ bytes }]))),
+    flush: (bytes) => {
+      const [heads, changes] = [Automerge.getHeads(handle.doc()), [documentOf([{ bytes }])]];
+      const data = Automerge.encodeSyncMessage({ heads, need: [], have: [], changes });
+      for (const targetId of repo.peers)
+        repo.networkSubsystem.send({ type: "sync", targetId, documentId: handle.documentId, data });
+    },
+  };
+}
+
+function openTopic(repo: Repo, id: string, { onMessage, onConnect }: TopicListener): RelayTopic {
+  const handle = repo.import<unknown>(EMPTY_TOPIC, { docId: documentId(id) });
+  const receive = ({ message }: { readonly message: unknown }): void => {
+    if (message instanceof Uint8Array) onMessage(message);
+  };
+  handle.on("ephemeral-message", receive);
+  repo.networkSubsystem.on("peer", onConnect);
+  return {
+    publish: (message) => handle.broadcast(message),
+    close: () => {
+      repo.networkSubsystem.off("peer", onConnect);
+      handle.off("ephemeral-message", receive);
+    },
+  };
+}

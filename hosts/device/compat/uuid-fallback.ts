@@ -1,0 +1,65 @@
+/**
+ * Servers built on automerge-repo 1.x ignore a document whose id is not a valid UUID. Channel ids are hashes, and
+ * existing accounts must keep them. So the version bits are set only for as long as the server answers no other id.
+ */
+import type { Repo } from "@automerge/automerge-repo/slim";
+import bs58check from "bs58check";
+import type { TimeSource } from "../../../runtime/time/time-source.ts";
+import type { RelayClient } from "../../wire/relay-client.ts";
+import { SwitchingClient } from "../transport/switching-client.ts";
+
+const WAIT_MS = 2000;
+const PROBE = bs58check.encode(new Uint8Array(16).fill(1));
+
+/** @param clock in milliseconds */
+export function withUuidFallback(
+  plain: RelayClient,
+  { networkSubsystem }: Repo,
+  clock: TimeSource,
+): RelayClient {
+  let state: "unknown" | "uuids" | "plain" = "unknown";
+  let cancel: (() => void) | undefined;
+  const close = (): Promise<void> => {
+    state = "plain";
+    cancel?.();
+    return plain.close();
+  };
+  const client = new SwitchingClient({ ...plain, close });
+  const useUuids = (): void => {
+    state = "uuids";
+    // By chance, all ids so far may have looked like UUIDs.
+    plain.log(PROBE);
+    client.switchTo({
+      ...plain,
+      close,
+      log: (id) => plain.log(asUuid(id)),
+      topic: (id, listener) => plain.topic(asUuid(id), listener),
+    });
+  };
+  networkSubsystem.on("peer", () => {
+    if (state === "unknown") cancel ??= clock.at(clock.epoch() + WAIT_MS, useUuids);
+  });
+  networkSubsystem.on("message", (message) => {
+    const documentId = "documentId" in message ? message.documentId : undefined;
+    if (state === "plain" || documentId === undefined || hasUuidVariant(documentId)) return;
+    cancel?.();
+    if (state === "uuids") client.switchTo({ ...plain, close });
+    state = "plain";
+  });
+  return client;
+}
+
+/** RFC 9562, section 5.4. */
+function asUuid(id: string): string {
+  return bs58check.encode(
+    bs58check
+      .decode(id)
+      .map((byte, at) =>
+        at === 6 ? (byte & 0x0f) | 0x40 : at === 8 ? (byte & 0x3f) | 0x80 : byte,
+      ),
+  );
+}
+
+function hasUuidVariant(id: string): boolean {
+  return (bs58check.decodeUnsafe(id)?.[8] ?? 0) >> 6 === 2;
+}

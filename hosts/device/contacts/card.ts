@@ -1,0 +1,121 @@
+/** A card: a device's name, its public keys for other parties and its inbox address, signed. */
+import * as v from "valibot";
+import { ProtocolError } from "../../../dsl/errors.ts";
+import { labelled, toHex } from "../../../runtime/crypto/hash.ts";
+import { SEALING_KEY_BYTES } from "../../../runtime/crypto/hpke.ts";
+import { signatures } from "../../../runtime/crypto/signature.ts";
+import { DEVICE_ID } from "../../../runtime/event/envelope.ts";
+import { codesIn, readWords } from "../transport/pasted.ts";
+import { binary, readAs } from "../../wire/encoding.ts";
+
+/** A device of another account, identified by its card. */
+export interface Contact {
+  /** Its name in sessions, errors and receipts: the device name and the start of the fingerprint. */
+  readonly id: string;
+  /** Chosen by its owner, so it proves nothing. */
+  readonly name: string;
+  /** Identifies the device: 32 hex digits of its key's hash, in groups of four. */
+  readonly fingerprint: string;
+  /** Its card, to pass to `contact`. */
+  readonly card: string;
+}
+
+/** Absent in a session of this device's own account. */
+export interface FromContact {
+  /** The contact that started the session. Absent if this device started it, and in a session of its account. */
+  readonly contact?: Contact;
+  /** All parties, by their names in `session.participants`. */
+  readonly contacts?: Readonly<Record<string, Contact>>;
+}
+
+export interface CardBody {
+  readonly name: string;
+  readonly key: Uint8Array;
+  readonly sealingKey: Uint8Array;
+  readonly inbox: string;
+}
+
+export type Card = Contact & CardBody;
+
+export const CARD_PREFIX = "aura-card:";
+export const CARD_LABEL = "aura/card/v1";
+/** Bounds the work on a message that repeats a card. */
+const MAX_COPIES = 4;
+const INBOX_URL = /^wss?:\/\/[^\s?#@]{1,500}\/inbox-[0-9a-f]{16}(?:-[0-9a-f]{32}){2}$/;
+const shape = v.object({
+  name: v.pipe(v.string(), v.regex(DEVICE_ID)),
+  key: binary(32),
+  sealingKey: binary(SEALING_KEY_BYTES),
+  inbox: v.pipe(
+    v.string(),
+    v.check((url) => INBOX_URL.test(url) && URL.canParse(url)),
+  ),
+});
+
+/**
+ * Names the card's device as a participant in `Home.start`. The card may be quoted, wrapped, or inside a message.
+ *
+ * @throws ProtocolError `InvalidInput` for an incomplete or altered card, or a message with different cards;
+ *   `Outdated` for a card of a newer release
+ */
+export function contact(card: string): string {
+  return findCard(card).card;
+}
+
+/** Verifies a card from `Home.card`, and returns the identity of its device. Throws as `contact` does. */
+export function readCard(card: string): Contact {
+  return contactOf(findCard(card));
+}
+
+export function contactOf({ id, name, fingerprint, card }: Contact): Contact {
+  return { id, name, fingerprint, card };
+}
+
+export function identify(name: string, key: Uint8Array): Pick<Contact, "id" | "fingerprint"> {
+  const digits = toHex(labelled("aura/card/fingerprint/v1", key)).slice(0, 32);
+  return {
+    id: `${name.slice(0, 15)}-${digits.slice(0, 16)}`,
+    fingerprint: digits.replaceAll(/.{4}\B/g, "$& "),
+  };
+}
+
+/** Reads a card that a device sent or stored. */
+export function parseCard(text: string): Card {
+  return leadingCard(text) ?? refuse();
+}
+
+/** Reads a card that a user pasted. */
+export function findCard(message: string): Card {
+  const leading = leadingCard(message);
+  if (leading !== undefined) return leading;
+  const codes = codesIn(message, CARD_PREFIX);
+  // A card begins with its signature. An altered card counts: it may be the one that was meant.
+  if (new Set(codes.map((words) => words.join("").slice(0, 16))).size > 1)
+    refuse("the text holds more than one card");
+  const found = codes.slice(0, MAX_COPIES).map((words) => readWords(words, cardOf));
+  return found.find(Boolean) ?? refuse();
+}
+
+function leadingCard(pasted: string): Card | undefined {
+  const text = typeof pasted === "string" ? pasted.replaceAll(/[\s\p{Cf}"'`<>“”]/gu, "") : "";
+  return cardOf(/^aura-card:([\w-]{1,4000})/.exec(text)?.[1] ?? "");
+}
+
+function cardOf(base64: string): Card | undefined {
+  const decoded =
+    base64.length % 4 === 1 ? "" : atob(base64.replaceAll("-", "+").replaceAll("_", "/"));
+  const bytes = Uint8Array.from(decoded, (letter) => letter.charCodeAt(0));
+  const fields = readAs(shape, bytes.slice(64), "the card");
+  return fields !== undefined &&
+    signatures.verify(fields.key, labelled(CARD_LABEL, bytes.slice(64)), bytes.slice(0, 64))
+    ? { ...fields, ...identify(fields.name, fields.key), card: CARD_PREFIX + base64 }
+    : undefined;
+}
+
+function refuse(what = "the card is invalid, incomplete or altered"): never {
+  throw new ProtocolError({
+    code: "InvalidInput",
+    what,
+    todo: "Pass one whole card, as `await home.card()` returns it on the other device",
+  });
+}

@@ -1,0 +1,115 @@
+/** One encrypted file per session, in `open/` and later in `archive/`: a header, then its events. */
+import * as v from "valibot";
+import type { RandomBytes } from "../../../dsl/action.ts";
+import { ProtocolError } from "../../../dsl/errors.ts";
+import { joinBytes, utf8ToBytes } from "../../../runtime/crypto/hash.ts";
+import { openAtRest, sealAtRest } from "../../../runtime/crypto/vault.ts";
+import { encode } from "../../../runtime/value/cbor.ts";
+import { newerFormat } from "../../../runtime/format.ts";
+import { writeWhole } from "../../../runtime/platform/files.ts";
+import type { Files } from "../../../runtime/platform/files.ts";
+import { encodeRecord, hasNewerRecord, readRecords } from "../../../runtime/ledger/store/record.ts";
+import { stored } from "../disk/storage.ts";
+import { VERSION, readAs } from "../../wire/encoding.ts";
+import { droppedShape } from "../../wire/ledger.ts";
+import type { Dropped } from "../../wire/ledger.ts";
+import { TAG, charterShape, tagOf } from "./messages.ts";
+import type { Charter } from "./messages.ts";
+
+export interface StoredSession {
+  readonly charter: Charter;
+  /** The second at which this device learned of it. */
+  readonly since: number;
+  readonly events: readonly Uint8Array[];
+  readonly dropped?: Dropped | undefined;
+  readonly isDamaged?: boolean;
+}
+
+type Shelf = "open" | "archive";
+
+const headerShape = v.object({
+  charter: charterShape,
+  since: v.number(),
+  dropped: v.optional(droppedShape),
+});
+
+export class SessionFiles {
+  readonly #files: Files;
+  readonly #root: string;
+  readonly #key: Uint8Array;
+  readonly #random: RandomBytes;
+
+  constructor(files: Files, root: string, key: Uint8Array, random: RandomBytes) {
+    [this.#files, this.#root, this.#key, this.#random] = [files, root, key, random];
+  }
+
+  openTags(): readonly string[] {
+    return this.#in("open", "", (folder) =>
+      this.#files.list(folder).filter((name) => TAG.test(name)),
+    );
+  }
+
+  has(shelf: Shelf, tag: string): boolean {
+    return this.#in(shelf, tag, (folder) => this.#files.list(folder).includes(tag));
+  }
+
+  read(shelf: Shelf, tag: string): StoredSession {
+    return this.#in(shelf, tag, (folder) => {
+      const path = `${folder}/${tag}`;
+      const bytes = this.#files.read(path);
+      if (hasNewerRecord(bytes)) throw newerFormat(path);
+      const { records, damaged, torn, zeroFilledAt } = readRecords(bytes);
+      // Nothing was sent that rests on a write that a power cut interrupted.
+      const isCutShort = torn || zeroFilledAt !== undefined;
+      const [first, ...events] = records.map(({ payload }) =>
+        openAtRest(payload, this.#key, utf8ToBytes(tag)),
+      );
+      const header = first && readAs(headerShape, first, path);
+      if (header === undefined)
+        throw new ProtocolError({
+          code: "Storage",
+          what: `${path} is damaged`,
+          todo: "Delete the file, and ask another party for the session's receipt",
+        });
+      if (isCutShort) this.write(shelf, { ...header, events });
+      return { ...header, events, isDamaged: damaged > 0 && !isCutShort };
+    });
+  }
+
+  write(shelf: Shelf, { charter, since, events, dropped }: StoredSession): void {
+    const tag = tagOf(charter.session);
+    const bytes = this.#records(tag, [
+      encode({ version: VERSION, charter, since, ...(dropped && { dropped }) }),
+      ...events,
+    ]);
+    this.#in(shelf, tag, (folder) => writeWhole(this.#files, folder, tag, bytes));
+  }
+
+  append(tag: string, events: readonly Uint8Array[]): void {
+    this.#in("open", tag, (folder) => {
+      this.#files.append(`${folder}/${tag}`, this.#records(tag, events));
+      this.#files.sync(`${folder}/${tag}`);
+    });
+  }
+
+  removeOpen(tag: string): void {
+    if (this.has("open", tag))
+      this.#in("open", tag, (folder) => this.#files.remove(`${folder}/${tag}`));
+  }
+
+  #records(tag: string, plain: readonly Uint8Array[]): Uint8Array {
+    return joinBytes(
+      plain.map((each) =>
+        encodeRecord("encrypted", sealAtRest(each, this.#key, utf8ToBytes(tag), this.#random)),
+      ),
+    );
+  }
+
+  #in<T>(shelf: Shelf, tag: string, use: (folder: string) => T): T {
+    const folder = `${this.#root}/${shelf === "open" ? shelf : `${shelf}/${tag.slice(0, 2)}`}`;
+    return stored(`${folder} cannot be read or written`, () => {
+      this.#files.makeFolder(folder);
+      return use(folder);
+    });
+  }
+}

@@ -1,0 +1,60 @@
+/** A device's connections to the inboxes of its contacts. All sessions with one contact share one. */
+import { getOrMake } from "../../../runtime/get-or-make.ts";
+import { connectClient } from "../network/connect.ts";
+import type { NegotiatedClient } from "../../wire/log-client.ts";
+import type { RelayAccess } from "../transport/place.ts";
+
+export interface InboxUser {
+  readonly onConnect: () => void;
+  /** Called once per outage. The connection keeps trying. */
+  readonly onError: (error: unknown) => void;
+}
+
+/** Seconds until an unreachable relay is dialled again, if nothing new waits to be sent to it. */
+export function patientPause(failures: number): number {
+  return Math.min(5 * 2 ** failures, 600);
+}
+
+export class InboxConnection {
+  readonly client: Promise<NegotiatedClient>;
+  readonly users: Set<InboxUser> = new Set();
+  /** The cause of the current outage, once it has been reported. */
+  failure: unknown;
+
+  constructor(url: string, access: RelayAccess) {
+    const onError = (error: unknown): void => {
+      this.failure = error;
+      for (const user of this.users) user.onError(error);
+    };
+    this.client = connectClient(url, { ...access, onError }).then((client) => {
+      client.logs?.()?.onConnect(() => {
+        this.failure = undefined;
+        for (const user of this.users) user.onConnect();
+      });
+      return client;
+    });
+  }
+}
+
+export class InboxConnections {
+  readonly #access: RelayAccess;
+  readonly #open = new Map<string, InboxConnection>();
+
+  constructor(access: RelayAccess) {
+    this.#access = access;
+  }
+
+  use(url: string, user: InboxUser): InboxConnection {
+    const connection = getOrMake(this.#open, url, () => new InboxConnection(url, this.#access));
+    connection.users.add(user);
+    return connection;
+  }
+
+  /** Closes the connection after its last user. */
+  async release(url: string, user: InboxUser): Promise<void> {
+    const connection = this.#open.get(url);
+    if (connection?.users.delete(user) !== true || connection.users.size > 0) return;
+    this.#open.delete(url);
+    await (await connection.client).close();
+  }
+}

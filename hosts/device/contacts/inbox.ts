@@ -1,0 +1,127 @@
+/** Reads this device's inbox at one relay, and deletes the messages once they are stored. */
+import { RelayBacklog } from "../network/backlog.ts";
+import { connectClient } from "../network/connect.ts";
+import type { LogClient, LogPage, NegotiatedClient } from "../../wire/log-client.ts";
+import { RETRY_SECONDS } from "./context.ts";
+import type { ContactsContext } from "./context.ts";
+import { reportRefusals } from "./refusal-notices.ts";
+
+interface InboxReaderOptions extends Pick<
+  ContactsContext,
+  "access" | "time" | "clock" | "onError"
+> {
+  readonly url: string;
+  /** The account's connection, if it leads to the same relay. A second one would double the idle traffic. */
+  readonly shared?: NegotiatedClient | undefined;
+  readonly channel: string;
+  /** Rejects if the message could not be stored. It is then read again later. */
+  readonly take: (message: Uint8Array) => Promise<void>;
+  /** Called when the backlog may have been read. */
+  readonly onRead: () => void;
+  /** Called once per connection, when its backlog is stored. The relay may have lost messages before it. */
+  readonly onCaughtUp: () => void;
+  /** The backlogs of all inboxes, which this one joins. */
+  readonly group: Set<RelayBacklog>;
+}
+
+type Page = LogPage & { readonly isBacklog: boolean };
+
+export class InboxReader {
+  readonly shared: NegotiatedClient | undefined;
+  readonly #backlog: RelayBacklog;
+  readonly #options: InboxReaderOptions;
+  readonly #client: Promise<NegotiatedClient | void>;
+  #logs: LogClient | undefined;
+  #cursor = "";
+  /** Whether the latest read has reached the end of the inbox. */
+  #isCurrent = false;
+  /** Received, and not stored yet. */
+  readonly #pages: Page[] = [];
+  #unsubscribe: (() => void) | undefined;
+  readonly #stops: (() => void)[] = [];
+  #cancelRetry: (() => void) | undefined;
+  #isClosed = false;
+  #hasCaughtUp = false;
+
+  constructor(options: InboxReaderOptions) {
+    this.#options = options;
+    this.shared = options.shared;
+    const source = {
+      isConnected: () => this.#logs?.isConnected() === true,
+      isBehind: () => !this.#isCurrent || this.#pages.length > 0 || !source.isConnected(),
+      isCongested: () => !this.#isCurrent && this.#logs?.isCongested() === true,
+      check: () => this.#read(),
+      revive: () => this.#logs?.revive(),
+    };
+    this.#backlog = new RelayBacklog(source, options.clock, options.onRead, options.group);
+    this.#client = this.#connect().catch(options.onError);
+  }
+
+  async close(): Promise<void> {
+    this.#isClosed = true;
+    this.#backlog.close();
+    this.#unsubscribe?.();
+    this.#cancelRetry?.();
+    const client = await this.#client;
+    for (const stop of this.#stops) stop();
+    if (client !== this.shared) await client?.close();
+  }
+
+  async #connect(): Promise<NegotiatedClient> {
+    const { url, access } = this.#options;
+    // The account's own connection reports an outage.
+    const client = await (this.shared ??
+      connectClient(url, { ...access, onError: () => undefined }));
+    const logs = (this.#logs = client.logs?.());
+    if (logs === undefined || this.#isClosed) return client;
+    const onConnect = (): void => {
+      [this.#hasCaughtUp, this.#isCurrent] = [false, false];
+      this.#backlog.noteConnection();
+    };
+    this.#read();
+    this.#stops.push(logs.onConnect(onConnect), reportRefusals(logs, this.#options));
+    return client;
+  }
+
+  #read(): void {
+    if (this.#isClosed) return;
+    this.#unsubscribe?.();
+    this.#cancelRetry?.();
+    this.#isCurrent = false;
+    this.#unsubscribe = this.#logs?.read(this.#options.channel, this.#cursor, (page) => {
+      // Live messages do not prolong the wait, because anyone with the card can send them.
+      const isBacklog = !this.#isCurrent || !page.isCurrent;
+      [this.#cursor, this.#isCurrent] = [page.cursor, page.isCurrent];
+      if (this.#pages.push({ ...page, isBacklog }) === 1) void this.#takePages();
+    });
+  }
+
+  async #takePages(): Promise<void> {
+    const { time, onCaughtUp, onError } = this.#options;
+    try {
+      for (; this.#pages[0] !== undefined; this.#pages.shift()) await this.#take(this.#pages[0]);
+      this.#backlog.update();
+      if (!this.#isCurrent || this.#isClosed || this.#hasCaughtUp) return;
+      this.#hasCaughtUp = true;
+      onCaughtUp();
+    } catch (error) {
+      if (this.#isClosed) return;
+      this.#unsubscribe?.();
+      [this.#pages.length, this.#cursor, this.#isCurrent] = [0, "", false];
+      this.#cancelRetry = time.at(time.epoch() + RETRY_SECONDS, () => this.#read());
+      onError(error);
+    }
+  }
+
+  async #take({ messages, cursor, isBacklog }: Page): Promise<void> {
+    const { take, channel } = this.#options;
+    for (const message of messages) {
+      if (this.#isClosed) return;
+      if (isBacklog) this.#backlog.notePiece();
+      await take(message);
+    }
+    // A message that stays is recognised when it is read again.
+    if (!this.#isClosed && messages.length > 0)
+      this.#logs?.truncate(channel, cursor).catch(() => undefined);
+  }
+}

@@ -1,0 +1,57 @@
+/** Keeps inbox messages, unchanged, that cannot be dealt with yet. At the relay, one would block the whole inbox. */
+import { sha256Hex } from "../../../runtime/crypto/hash.ts";
+import { writeWhole } from "../../../runtime/platform/files.ts";
+import type { Files } from "../../../runtime/platform/files.ts";
+import { stored } from "../disk/storage.ts";
+
+/** Anyone with the card can send them. Beyond either limit, the oldest are deleted. */
+const [MAX_MESSAGES, MAX_BYTES] = [1000, 32 * 1024 * 1024];
+/** Serial number, size and hash. */
+const NAME = /^\d{12}-\d+-[0-9a-f]{64}$/;
+
+export class KeptMessages {
+  readonly #files: Files;
+  readonly #folder: string;
+
+  constructor(files: Files, folder: string) {
+    [this.#files, this.#folder] = [files, folder];
+  }
+
+  /** In the order of arrival. */
+  names(): readonly string[] {
+    return this.#use(() => {
+      this.#files.makeFolder(this.#folder);
+      return this.#files
+        .list(this.#folder)
+        .filter((name) => NAME.test(name))
+        .toSorted();
+    });
+  }
+
+  /** Returns its name. */
+  add(message: Uint8Array): string {
+    const [names, hash] = [this.names(), sha256Hex(message)];
+    const kept = names.find((name) => name.endsWith(hash));
+    if (kept !== undefined) return kept;
+    const serial = String(Number(names.at(-1)?.split("-")[0] ?? 0) + 1).padStart(12, "0");
+    let bytes = message.length;
+    const added = `${serial}-${bytes}-${hash}`;
+    this.#use(() => writeWhole(this.#files, this.#folder, added, message));
+    for (const [at, name] of names.toReversed().entries())
+      if ((bytes += Number(name.split("-")[1])) > MAX_BYTES || at + 1 >= MAX_MESSAGES)
+        this.remove(name);
+    return added;
+  }
+
+  read(name: string): Uint8Array {
+    return this.#use(() => this.#files.read(`${this.#folder}/${name}`));
+  }
+
+  remove(name: string): void {
+    this.#use(() => this.#files.remove(`${this.#folder}/${name}`));
+  }
+
+  #use<T>(work: () => T): T {
+    return stored(`${this.#folder} cannot be read or written`, work);
+  }
+}

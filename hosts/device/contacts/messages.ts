@@ -1,0 +1,167 @@
+/**
+ * Inbox messages. Events are encrypted under the session's key. That key travels in the charter, which the starter signs
+ * and each sender seals to a receiver it has not heard from: a third party's events can overtake the starter's.
+ */
+import * as v from "valibot";
+import type { RandomBytes } from "../../../dsl/action.ts";
+import { labelled, toHex, utf8ToBytes } from "../../../runtime/crypto/hash.ts";
+import { open, seal } from "../../../runtime/crypto/hpke.ts";
+import { hkdf } from "../../../runtime/crypto/kdf.ts";
+import { signatures } from "../../../runtime/crypto/signature.ts";
+import { openAtRest, sealAtRest } from "../../../runtime/crypto/vault.ts";
+import { encode } from "../../../runtime/value/cbor.ts";
+import type { Device } from "../../../runtime/event/device.ts";
+import type { SignedEvent } from "../../../runtime/event/envelope.ts";
+import { VERSION, binary, readAs } from "../../wire/encoding.ts";
+import { readEvents } from "../../wire/ledger.ts";
+import { parseCard } from "./card.ts";
+
+/** Who takes part in a session, where they are reached, and its encryption key. */
+export interface Charter {
+  readonly session: string;
+  /** The starter's comes first. */
+  readonly cards: readonly string[];
+  readonly key: Uint8Array;
+  readonly signature: Uint8Array;
+}
+
+export interface Message {
+  readonly tag: string;
+  readonly charter?: Uint8Array | undefined;
+  readonly events: Uint8Array;
+  readonly request?: Uint8Array | undefined;
+  /** The whole message. */
+  readonly bytes: Uint8Array;
+}
+
+/** Asks the receiver for those of its events that the sender lacks. */
+export interface EventRequest {
+  readonly by: string;
+  /** The number of the receiver's events that the sender has, up to the first gap. */
+  readonly has: number;
+  /** The number of its own events that the sender has sent. A receiver that has fewer asks in turn, without this field. */
+  readonly sent?: number | undefined;
+  /** Whether the sender knows that the session is aborted. If it gives `sent` too, a receiver that knows it says so. */
+  readonly aborted?: boolean | undefined;
+}
+
+const LABEL = "aura/party/charter/v1";
+export const TAG: RegExp = /^[0-9a-f]{64}$/;
+export const charterShape: v.GenericSchema<Charter> = v.strictObject({
+  session: v.string(),
+  cards: v.pipe(v.array(v.string()), v.maxLength(64)),
+  key: binary(32),
+  signature: binary(64),
+});
+const messageShape = v.object({
+  tag: v.pipe(v.string(), v.regex(TAG)),
+  charter: v.optional(binary()),
+  events: binary(),
+  request: v.optional(binary()),
+});
+const requestShape = v.object({
+  by: v.string(),
+  has: v.number(),
+  sent: v.optional(v.number()),
+  aborted: v.optional(v.boolean()),
+});
+
+/** Names a session at relays and on disk. */
+export function tagOf(session: string): string {
+  return toHex(labelled("aura/party/tag/v1", session));
+}
+
+export function signCharter(
+  session: string,
+  cards: readonly string[],
+  { signing, random }: Device,
+): Charter {
+  const body = { session, cards, key: random(32) };
+  return { ...body, signature: signatures.sign(signing.secretKey, labelled(LABEL, encode(body))) };
+}
+
+/** @param recipient the sealing key of a receiver that may lack the charter */
+export async function writeMessage(
+  charter: Charter,
+  events: readonly Uint8Array[],
+  recipient: Uint8Array | undefined,
+  sender: Device,
+): Promise<Uint8Array> {
+  const message = withEvents(charter, events, sender);
+  if (recipient === undefined) return encode(message);
+  const sealed = await seal({
+    recipient,
+    info: LABEL,
+    aad: utf8ToBytes(message.tag),
+    plaintext: encode(charter),
+    entropy: derivedEntropy(sender, "charter", encode(charter), recipient)(64),
+  });
+  return encode({ ...message, charter: sealed });
+}
+
+/** A release that knows no requests reads it as a message without events. */
+export function writeRequest(charter: Charter, request: EventRequest, sender: Device): Uint8Array {
+  const message = withEvents(charter, [], sender);
+  return encode({ ...message, request: encrypt(charter, request, sender) });
+}
+
+function withEvents(charter: Charter, events: readonly Uint8Array[], sender: Device) {
+  const tag = tagOf(charter.session);
+  return { version: VERSION, tag, events: encrypt(charter, events, sender) };
+}
+
+function encrypt({ session, key }: Charter, value: unknown, sender: Device): Uint8Array {
+  const [plain, aad] = [encode(value), utf8ToBytes(tagOf(session))];
+  return sealAtRest(plain, key, aad, derivedEntropy(sender, "nonce", key, aad, plain));
+}
+
+/**
+ * A secret function of everything that is encrypted, as in SIV (RFC 5297). A repeated message is then the same bytes,
+ * which an inbox stores once, and different plaintexts never share a nonce or an ephemeral key.
+ */
+function derivedEntropy({ signing }: Device, use: string, ...inputs: Uint8Array[]): RandomBytes {
+  const info = labelled(use, ...inputs);
+  return (length) => hkdf(signing.secretKey, "aura/party/message/v1", info, length);
+}
+
+export function readMessage(bytes: Uint8Array): Message | undefined {
+  const fields = readAs(messageShape, bytes, "a contact's message");
+  return fields && { ...fields, bytes };
+}
+
+export async function charterIn(
+  { tag, charter: sealed }: Message,
+  sealingSecret: Uint8Array,
+): Promise<Charter | undefined> {
+  if (sealed === undefined) return undefined;
+  const plain = await open(sealingSecret, { info: LABEL, aad: utf8ToBytes(tag), sealed });
+  const charter = readAs(charterShape, plain, "a contact's invitation");
+  if (charter === undefined || tagOf(charter.session) !== tag) return undefined;
+  const { signature, ...body } = charter;
+  return signatures.verify(
+    parseCard(charter.cards[0] ?? "").key,
+    labelled(LABEL, encode(body)),
+    signature,
+  )
+    ? charter
+    : undefined;
+}
+
+/** None if the message does not decrypt: anyone can write to an inbox. */
+export function eventsIn({ tag, events }: Message, { key }: Charter): readonly SignedEvent[] {
+  try {
+    return readEvents(
+      readAs(v.array(binary()), openAtRest(events, key, utf8ToBytes(tag)), "an event") ?? [],
+    );
+  } catch {
+    return [];
+  }
+}
+
+export function requestIn({ tag, request }: Message, { key }: Charter): EventRequest | undefined {
+  try {
+    return request && readAs(requestShape, openAtRest(request, key, utf8ToBytes(tag)), "a request");
+  } catch {
+    return undefined;
+  }
+}

@@ -1,0 +1,127 @@
+/** The synchronous part of starting a session with contacts. */
+import type { PromptsIn, ValuesIn } from "../../../dsl/prompt.ts";
+import type { Duration } from "../../../dsl/duration.ts";
+import { ProtocolError } from "../../../dsl/errors.ts";
+import { present } from "../../../dsl/present.ts";
+import type { Participants } from "../../../dsl/role.ts";
+import type { Device } from "../../../runtime/event/device.ts";
+import { openSession } from "../../../runtime/origin/new-session.ts";
+import type { Session } from "../../../runtime/event/session.ts";
+import { Progress } from "../../../runtime/session/observe/progress.ts";
+import type { PromptingRun } from "../../../runtime/session/open/session-runner.ts";
+import {
+  openingParams,
+  requirePace,
+  requireRoles,
+} from "../../../runtime/session/open/arguments.ts";
+import { requireRunnable } from "../../../runtime/session/run/preconditions.ts";
+import { isSealed } from "../../../runtime/session/sealing/offers.ts";
+import { deadlineOf } from "../../../runtime/time/durations.ts";
+import type { TimeSource } from "../../../runtime/time/time-source.ts";
+import { PARTY_KEY, rosterOf } from "../../../runtime/session/parties/roster.ts";
+import { requireAccountless } from "../../../runtime/session/parties/requirements.ts";
+import type { AnyProtocol } from "../../../runtime/session/parties/requirements.ts";
+import { CARD_PREFIX, parseCard } from "./card.ts";
+import type { Card } from "./card.ts";
+import { partyDevice } from "./identity.ts";
+
+interface Terms {
+  readonly participants: Participants;
+  readonly params?: unknown;
+  readonly expires?: number | Duration;
+  readonly pace?: number;
+}
+
+export interface Opening {
+  readonly session: Session;
+  readonly others: readonly Card[];
+}
+
+export function hasContacts(participants: Participants = {}): boolean {
+  return Object.values(participants).flat().some(isCard);
+}
+
+function isCard(name: unknown): boolean {
+  return typeof name === "string" && name.startsWith(CARD_PREFIX);
+}
+
+export function openWithContacts(
+  protocol: AnyProtocol,
+  { participants, params = {}, expires: given, pace }: Terms,
+  device: Device,
+  time: TimeSource,
+): Opening {
+  const { epochMs = 1000 } = time;
+  const expires = deadlineOf("expires", given, time);
+  const refuse = (what: string, todo: string): never => {
+    throw new ProtocolError({
+      code: "InvalidInput",
+      what,
+      todo,
+      where: { protocol: protocol.name },
+    });
+  };
+  requireAccountless(protocol);
+  requireRoles(protocol, participants);
+  requirePace(protocol, pace);
+  const [self, others] = [partyDevice(device), new Map<string, Card>()];
+  const idOf = (name: string): string => {
+    if (name === device.id) return self.id;
+    if (!isCard(name))
+      refuse(
+        `'${name}' is neither this device nor a contact`,
+        "Name every other participant by contact(card), also devices of this account",
+      );
+    const card = parseCard(name);
+    if (card.id !== self.id) others.set(card.id, card);
+    return card.id;
+  };
+  const cast = Object.entries(participants).map(
+    ([role, who]) => [role, typeof who === "string" ? idOf(who) : who.map(idOf)] as const,
+  );
+  if (!cast.flatMap(([, who]) => who).includes(self.id))
+    refuse(`${device.id} plays no role in the session`, "Name home.id among the participants");
+  const parties = [{ id: self.id, key: self.signing.publicKey }, ...others.values()];
+  const scripts = Object.values(protocol.scripts);
+  const session = openSession({
+    roster: rosterOf(parties),
+    script: { ...scripts[0], protocol: protocol.name, digest: protocol.digest },
+    params: openingParams(protocol, params),
+    participants: Object.fromEntries(cast),
+    nonce: device.random(16),
+    ...present({
+      pace,
+      expires: expires === undefined ? undefined : Math.ceil((expires * epochMs) / 1000),
+    }),
+    sealingKeys: isSealed(scripts)
+      ? Object.fromEntries(parties.map(({ id }) => [id, PARTY_KEY]))
+      : undefined,
+  });
+  requireRunnable(scripts, session);
+  return { session, others: [...others.values()] };
+}
+
+/** Stands for a run that is still being set up. */
+export function pendingRun<Result, Actions>(
+  session: Session,
+  start: (cancelled: AbortSignal, progress: Progress) => Promise<PromptingRun<Result>>,
+): PromptingRun<Result, PromptsIn<Actions>, ValuesIn<Actions>>;
+export function pendingRun(
+  session: Session,
+  start: (cancelled: AbortSignal, progress: Progress) => Promise<PromptingRun<unknown>>,
+): PromptingRun<unknown> {
+  const [cancelling, progress] = [new AbortController(), new Progress()];
+  const starting = start(cancelling.signal, progress);
+  const result = starting.then((started) => started.result);
+  result.then(progress.end, progress.end);
+  return {
+    ...progress.followed,
+    session,
+    result,
+    latest: () => progress.latest,
+    cancel: (reason) => cancelling.abort(reason),
+    async *events() {
+      yield* (await starting).events();
+    },
+  };
+}

@@ -1,0 +1,119 @@
+/** A session's private ledger, backed by its file. */
+import { isSignedBy } from "../../../runtime/event/envelope.ts";
+import type { SignedEvent } from "../../../runtime/event/envelope.ts";
+import { readRecord, recordStep } from "../../../runtime/event/record.ts";
+import { sessionOn } from "../../../runtime/session/journal/erase.ts";
+import { PartyLedger } from "../../wire/ledger.ts";
+import { contactOf, parseCard } from "./card.ts";
+import type { Card, FromContact } from "./card.ts";
+import type { ContactsContext } from "./context.ts";
+import type { StoredSession } from "./files.ts";
+import { tagOf } from "./messages.ts";
+import type { Charter } from "./messages.ts";
+
+export class StoredPartyLedger {
+  readonly party: PartyLedger;
+  readonly charter: Charter;
+  readonly since: number;
+  readonly tag: string;
+  /** The starter's comes first. */
+  readonly cards: readonly Card[];
+  readonly #context: ContactsContext;
+  /** By author. */
+  readonly #bytes = new Map<string, number>();
+  #shelf: "open" | "archive";
+  /** False before the first write, and after one that failed. */
+  #canAppend: boolean;
+
+  constructor(
+    context: ContactsContext,
+    shelf: "open" | "archive",
+    { charter, since, events, dropped }: StoredSession,
+  ) {
+    [this.#context, this.#shelf, this.charter, this.since] = [context, shelf, charter, since];
+    this.#canAppend = events.length > 0;
+    this.tag = tagOf(charter.session);
+    this.cards = charter.cards.map(parseCard);
+    this.party = new PartyLedger(this.cards, context.device.id, (added) => this.#store(added));
+    for (const bytes of events) this.party.restore(bytes);
+    this.party.dropped = dropped;
+    this.#count(this.party.events);
+  }
+
+  /** The parties, as the application sees them. */
+  get parties(): FromContact {
+    const all = this.cards.map(contactOf);
+    const [starter] = all;
+    const contacts = Object.fromEntries(all.map((each) => [each.id, each]));
+    const isOwn = starter === undefined || starter.id === this.#context.device.id;
+    return isOwn ? { contacts } : { contact: starter, contacts };
+  }
+
+  get isAborted(): boolean {
+    const status = this.party.ledger.state.session(this.charter.session)?.status;
+    return status === "Aborted" || status === "TimedOut";
+  }
+
+  /** Whether this device has written more than a decline. */
+  get hasTakenPart(): boolean {
+    const { id } = this.#context.device;
+    return this.party.events.some(
+      ({ author, step }) => author === id && recordStep(step)?.kind !== "aborted",
+    );
+  }
+
+  get size(): number {
+    return [...this.#bytes.values()].reduce((sum, bytes) => sum + bytes, 0);
+  }
+
+  receive(events: readonly SignedEvent[]): void {
+    const { bytesPerParty } = this.#context.limits;
+    this.party.receive(
+      events.filter(({ author }) => (this.#bytes.get(author) ?? 0) < bytesPerParty),
+    );
+  }
+
+  /** Whether this device signed the event and no longer has it. */
+  hasForgotten(event: SignedEvent): boolean {
+    const { id, signing } = this.#context.device;
+    if (event.author !== id || this.party.knows(event)) return false;
+    const record = readRecord(event);
+    const opened =
+      record.kind === "opened" ? record.session : sessionOn(this.party.ledger, event.session);
+    // A party can also show this device's events of other sessions.
+    const isOwn = [event.session, opened?.segment?.of].includes(this.charter.session);
+    return isOwn && isSignedBy(event, signing.publicKey);
+  }
+
+  /** As `PartyLedger.dropPassed`. The next write replaces the file. */
+  dropPassed(delivered: () => number): readonly number[] {
+    const gone = this.party.dropPassed(delivered);
+    if (gone.length === 0) return gone;
+    this.#canAppend = false;
+    this.#bytes.clear();
+    this.#count(this.party.events);
+    return gone;
+  }
+
+  archive(): void {
+    this.#shelf = "archive";
+    this.#store([]);
+    this.#context.files.removeOpen(this.tag);
+  }
+
+  #store(added: readonly SignedEvent[]): void {
+    const [{ files }, { charter, since }] = [this.#context, this];
+    const isAppend = this.#canAppend && this.#shelf === "open";
+    const events = (isAppend ? added : [...this.party.events, ...added]).map(({ bytes }) => bytes);
+    this.#canAppend = false;
+    if (isAppend) files.append(this.tag, events);
+    else files.write(this.#shelf, { charter, since, events, dropped: this.party.dropped });
+    this.#canAppend = true;
+    this.#count(added);
+  }
+
+  #count(events: readonly SignedEvent[]): void {
+    for (const { author, bytes } of events)
+      this.#bytes.set(author, (this.#bytes.get(author) ?? 0) + bytes.length);
+  }
+}

@@ -1,0 +1,312 @@
+/**
+ * A device's secrets in files, encrypted at rest. The key is made from a passphrase, or drawn once
+ * and kept in a file of its own that only its owner can read: move that one to another medium, and
+ * the rest is worth nothing to a thief.
+ */
+import { ProtocolError } from "../../../dsl/errors.ts";
+import { toHex, utf8ToBytes } from "../../../runtime/crypto/hash.ts";
+import { openAtRest, sealAtRest } from "../../../runtime/crypto/vault.ts";
+import { decode, encode } from "../../../runtime/value/cbor.ts";
+import type { CborValue } from "../../../runtime/value/cbor.ts";
+import { textLogs } from "../../../runtime/event/erasable.ts";
+import type { ErasableSecrets } from "../../../runtime/event/erasable.ts";
+import { TEMPORARY, createWhole, hasFile, writeWhole } from "../../../runtime/platform/files.ts";
+import type { FileAccess } from "../../../runtime/platform/files.ts";
+import { nodeFileAccess } from "../../../runtime/platform/node-file-access.ts";
+import { beginsRecord } from "../../../runtime/ledger/store/record.ts";
+import { openLog, sealLogRecord } from "./sealed-log.ts";
+import { stored } from "./storage.ts";
+import {
+  SEALED,
+  commitKeyChange,
+  finishKeyChange,
+  isKeyChangeCommitted,
+  newVaultKey,
+  vaultKey,
+} from "./vault-key.ts";
+import type { Protected } from "./vault-key.ts";
+import { refuseNewerKeyStore } from "./key-store-format.ts";
+
+/** Options of the `KeyStore` constructor. */
+export interface KeyStoreOptions extends Protected {
+  /** The folder for the files. It is created if necessary. */
+  readonly folder: string;
+  /**
+   * Protects the encryption key. Without one, the key is stored in `vault.key` in the folder. `setPassphrase` adds,
+   * changes or removes it.
+   */
+  readonly passphrase?: string;
+}
+
+const NAME = /^[A-Za-z0-9][A-Za-z0-9_-]{0,99}$/;
+const limits = Object.freeze({ maxBytes: 1 << 20, maxDepth: 16 });
+
+type Write = typeof writeWhole | typeof createWhole;
+
+/** The size of a text that grows: in characters, and in records of its file. */
+interface LogEnd {
+  readonly length: number;
+  readonly records: number;
+}
+
+/**
+ * Stores a device's secrets in a folder, encrypted. Its methods throw a ProtocolError `Storage` if the disk fails or
+ * the passphrase or key file is wrong.
+ */
+export class KeyStore {
+  readonly #options: KeyStoreOptions;
+  readonly #files: FileAccess;
+  #key: Uint8Array | undefined;
+  /** Whether a change of key may be unfinished: at first, and after `setPassphrase`. */
+  #isChangingKey = true;
+  #isFormatChecked = false;
+  /** By name, the logs whose last write by this store succeeded. Any other may end in a torn record. */
+  readonly #logEnds = new Map<string, LogEnd>();
+  #isReserved = false;
+  /** While the folder is reserved: it exists, and has no temporary file. */
+  #isTidy = false;
+
+  /**
+   * Touches no file: the encryption key is created at the first write.
+   *
+   * @param files defaults to Node's file system
+   */
+  constructor(options: KeyStoreOptions, files: FileAccess = nodeFileAccess) {
+    this.#options = options;
+    this.#files = files;
+  }
+
+  /** Whether a value is stored under `name`. */
+  has(name: string): boolean {
+    const { folder } = this.#options;
+    const file = fileOf(name);
+    return this.#do(`${folder} cannot be read`, () => hasFile(this.#files, folder, file));
+  }
+
+  /**
+   * Encrypts plain data and stores it under `name`, atomically: a crash leaves the old value or the new one.
+   *
+   * @throws ProtocolError `NotAdmitted` for a value of more than 1 MiB
+   */
+  save(name: string, value: CborValue): void {
+    this.#write(writeWhole, name, value);
+  }
+
+  /**
+   * Loads the value under `name`, or stores the result of `make` if there is none. If several processes race, all get
+   * the first one's value.
+   */
+  loadOrMake(name: string, make: () => CborValue): CborValue {
+    if (!this.has(name)) this.#write(createWhole, name, make());
+    return this.load(name);
+  }
+
+  /**
+   * Loads the value under `name`.
+   *
+   * @throws ProtocolError `Storage` if it is missing or damaged
+   */
+  load(name: string): CborValue {
+    const path = `${this.#options.folder}/${fileOf(name)}`;
+    if (!this.has(name)) {
+      throw new ProtocolError({
+        code: "Storage",
+        what: `there is no file ${path}`,
+        todo: "Restore it from a backup, or start over in another folder",
+      });
+    }
+    const key = this.#vaultKey();
+    const bytes = this.#do(`${path} cannot be read`, () => this.#files.read(path));
+    try {
+      return decode(plainOf(name, bytes, key), limits);
+    } catch (error) {
+      if (!(error instanceof ProtocolError)) throw error;
+      const { what, todo } = error;
+      throw new ProtocolError({ code: "Storage", what: `${path}: ${what}`, todo, cause: error });
+    }
+  }
+
+  /** Deletes the value under `name`, if any, and temporary files of it that a crash has left. */
+  erase(name: string): void {
+    this.#logEnds.delete(name);
+    this.#remove(name, this.has(name) ? [fileOf(name)] : []);
+  }
+
+  /**
+   * Declares that no other process writes to the folder, which then need not be searched for what their crashes leave.
+   *
+   * @returns how to end that
+   * @internal
+   */
+  reserve(): () => void {
+    this.#isReserved = true;
+    return () => void (this.#isReserved = this.#isTidy = false);
+  }
+
+  /**
+   * Encrypts every secret under a new key, so that the old passphrase or key file opens nothing that is stored from now
+   * on. No other process may use the folder meanwhile.
+   *
+   * @param passphrase `null` keeps the new key in `vault.key`
+   */
+  setPassphrase(passphrase: string | null): void {
+    if (passphrase !== null && (typeof passphrase !== "string" || passphrase === ""))
+      throw new ProtocolError({
+        code: "InvalidInput",
+        what: "the new passphrase is empty",
+        todo: "Pass a passphrase, or null to remove it",
+      });
+    const [files, { folder, random }] = [this.#files, this.#options];
+    const before = this.#vaultKey();
+    const { key, record } = newVaultKey(passphrase ?? undefined, random);
+    const reseal = (file: string): [string, Uint8Array] => {
+      const name = file.slice(0, -SEALED.length);
+      const plain = plainOf(name, files.read(`${folder}/${file}`), before);
+      return [file, sealAtRest(plain, key, aadOf(name), random)];
+    };
+    this.#logEnds.clear();
+    this.#isTidy = false;
+    this.#do(`the passphrase of ${folder} was not changed`, () => {
+      // Files such as macOS's `._device.sealed` are not the store's.
+      const own = files
+        .list(folder)
+        .filter((file) => file.endsWith(SEALED) && NAME.test(file.slice(0, -SEALED.length)));
+      try {
+        commitKeyChange(files, folder, record, new Map(own.map(reseal)));
+      } catch (error) {
+        if (!isKeyChangeCommitted(files, folder)) throw error;
+      }
+    });
+    [this.#key, this.#isChangingKey] = [key, true];
+    this.#do(
+      `${folder} has the new passphrase, but its files could not all be replaced yet`,
+      () => undefined,
+    );
+  }
+
+  /** Removes these files, and the temporary files of `name`. */
+  #remove(name: string, others: readonly string[] = []): void {
+    const [{ folder }, file] = [this.#options, fileOf(name)];
+    this.#do(`cannot erase ${name} from ${folder}`, () => {
+      const found = [
+        ...others,
+        ...this.#temporaryFiles().filter((each) => each.startsWith(`${file}.`)),
+      ];
+      for (const each of found) this.#files.remove(`${folder}/${each}`);
+      if (found.length > 0) this.#files.syncFolder(folder);
+    });
+  }
+
+  #temporaryFiles(): readonly string[] {
+    if (this.#isTidy) return [];
+    const found = this.#files.list(this.#options.folder).filter((file) => file.endsWith(TEMPORARY));
+    this.#isTidy = this.#isReserved && found.length === 0;
+    return found;
+  }
+
+  /** Storage for secrets that must be erased later, such as those of one session. */
+  get erasable(): ErasableSecrets {
+    const save = (name: string, secret: Uint8Array): void => {
+      // What a crash has left is a secret too, and would outlast all that come after it. Only one process writes it.
+      this.#remove(name);
+      this.save(name, secret);
+    };
+    textLogs.set(save, {
+      append: (...parts) => this.#append(...parts),
+      has: (name) => this.has(name),
+      sync: (name) => {
+        const path = `${this.#options.folder}/${fileOf(name)}`;
+        if (!this.#logEnds.has(name))
+          this.#do(`${path} cannot be flushed`, () => this.#files.sync(path));
+      },
+    });
+    return {
+      load: (name) => {
+        const secret = this.has(name) ? this.load(name) : undefined;
+        if (secret === undefined || secret instanceof Uint8Array) return secret;
+        throw new TypeError(`${name} is not a session secret`);
+      },
+      save,
+      erase: (name) => this.erase(name),
+    };
+  }
+
+  #append(name: string, before: string, added: string, isSynced: boolean): void {
+    const { folder, random } = this.#options;
+    const [path, end] = [`${folder}/${fileOf(name)}`, this.#logEnds.get(name)];
+    let records = end?.length === before.length ? end.records : 0;
+    const seal = (text: string): Uint8Array =>
+      sealLogRecord({ name, key: this.#vaultKey() }, records++, utf8ToBytes(text), random);
+    this.#logEnds.delete(name);
+    if (records === 0) {
+      this.#remove(name);
+      this.#writeFile(writeWhole, name, seal(before + added));
+    } else
+      this.#do(`cannot save ${name} in ${folder}`, () => {
+        if (added !== "") this.#files.append(path, seal(added));
+        if (isSynced) this.#files.sync(path);
+      });
+    this.#logEnds.set(name, { length: before.length + added.length, records });
+  }
+
+  #write(write: Write, name: string, value: CborValue): void {
+    // A wrong name is refused before a key is created.
+    fileOf(name);
+    const plain = encode(value);
+    // What could not be read again is not saved.
+    decode(plain, limits);
+    const sealed = sealAtRest(plain, this.#vaultKey(), aadOf(name), this.#options.random);
+    this.#writeFile(write, name, sealed);
+  }
+
+  #writeFile(write: Write, name: string, sealed: Uint8Array): void {
+    const { folder, random } = this.#options;
+    const [file, writer] = [fileOf(name), `.${toHex(random(8))}`];
+    this.#logEnds.delete(name);
+    this.#do(`cannot save ${name} in ${folder}`, () =>
+      write(this.#files, folder, file, sealed, writer),
+    );
+  }
+
+  #vaultKey(): Uint8Array {
+    const { folder } = this.#options;
+    return (this.#key ??= this.#do(`cannot read or create the key in ${folder}`, () =>
+      vaultKey(this.#files, this.#options),
+    ));
+  }
+
+  #do<T>(what: string, use: () => T): T {
+    return stored(what, () => {
+      if (!this.#isTidy) this.#files.makeFolder(this.#options.folder);
+      if (!this.#isFormatChecked) refuseNewerKeyStore(this.#files, this.#options.folder);
+      this.#isFormatChecked = true;
+      if (this.#isChangingKey) finishKeyChange(this.#files, this.#options.folder);
+      this.#isChangingKey = false;
+      try {
+        return use();
+      } catch (error) {
+        this.#isTidy = false;
+        throw error;
+      }
+    });
+  }
+}
+
+/** @throws TypeError for a name that would be another folder's */
+function fileOf(name: string): string {
+  if (!NAME.test(name)) {
+    throw new TypeError("a secret's name takes only letters, digits and hyphens");
+  }
+  return `${name}${SEALED}`;
+}
+
+/** The encoded value in a file of either layout. */
+function plainOf(name: string, bytes: Uint8Array, key: Uint8Array): Uint8Array {
+  return beginsRecord(bytes)
+    ? encode(openLog({ name, key }, bytes))
+    : openAtRest(bytes, key, aadOf(name));
+}
+
+function aadOf(name: string): Uint8Array {
+  return new TextEncoder().encode(name);
+}

@@ -1,0 +1,116 @@
+/** Reads a device's ledger folder, with the keys from the key store beside it. */
+import { existsSync, realpathSync } from "node:fs";
+import { join } from "node:path";
+import { ProtocolError } from "../../../dsl/errors.ts";
+import { present } from "../../../dsl/present.ts";
+import { systemEntropy } from "../../../runtime/crypto/system-entropy.ts";
+import { inspectWith, readWith } from "../../../runtime/inspect.ts";
+import type { LedgerKeys } from "../../../runtime/ledger/store/codec.ts";
+import type { Files } from "../../../runtime/platform/files.ts";
+import type { LedgerInspection } from "../../../runtime/ledger/store/inspection.ts";
+import { nodeFiles } from "../../../runtime/platform/node-files.ts";
+import { KeyStore } from "./key-store.ts";
+import { hasLedgerKeys, ledgerKeys } from "./ledger-keys.ts";
+import { stored } from "./storage.ts";
+import { isPassphraseProtected } from "./vault-key.ts";
+
+/** Options of `inspectLedger` and `readLedger`. */
+export interface ReadLedgerOptions {
+  /** The device's passphrase; by default `AURA_PASSPHRASE`. It is ignored if the ledger is not encrypted. */
+  readonly passphrase?: string | undefined;
+}
+
+/**
+ * Describes the ledger in a folder. Signatures are checked against the roster that the folder names, so compare
+ * `account` with the id that you expect.
+ *
+ * @param options or a file system to read from, instead of Node's
+ * @throws ProtocolError `Storage` if the folder cannot be read or holds no ledger, or if the passphrase is missing or
+ *   wrong; `Outdated` for a newer format
+ */
+export function inspectLedger(
+  folder: string,
+  options: ReadLedgerOptions | Files = {},
+  keys?: LedgerKeys,
+): LedgerInspection {
+  return inspectWith(folder, filesOf(options), { keys: keys ?? unlock(folder, options).keys });
+}
+
+/**
+ * An in-memory copy of the ledger in a folder. Events appended to it are not stored.
+ *
+ * @throws ProtocolError as {@link inspectLedger}
+ */
+export function readLedger(
+  folder: string,
+  options: ReadLedgerOptions | Files = {},
+  keys?: LedgerKeys,
+): ReturnType<typeof readWith> {
+  return readWith(folder, filesOf(options), { keys: keys ?? unlock(folder, options).keys });
+}
+
+/** The key store beside a ledger, and the ledger's keys if a passphrase protects them and is given. */
+export function unlock(
+  ledger: string,
+  options: ReadLedgerOptions | Files,
+): { readonly store: KeyStore; readonly keys?: LedgerKeys } {
+  const [files, given] = [filesOf(options), passphraseOf(ledger, options)];
+  const folder = keysFolder(ledger, files);
+  const read = <T>(work: () => T): T => stored(`${folder} cannot be read`, work);
+  // The caller expects keys, so a folder that cannot be listed is the fault to report.
+  if (given !== undefined && existsSync(folder)) read(() => files.list(folder));
+  const isEncrypted = hasLedgerKeys(files, folder);
+  const isProtected = isEncrypted && read(() => isPassphraseProtected(files, folder));
+  const text = given ?? process.env["AURA_PASSPHRASE"];
+  const passphrase = isProtected && text !== "" ? text : undefined;
+  const store = new KeyStore({ folder, random: systemEntropy, ...present({ passphrase }) }, files);
+  // Keys that no passphrase protects may have lost their vault key, which loading them reports.
+  if (isEncrypted && !isProtected && given !== undefined) ledgerKeys(store, systemEntropy, false);
+  if (!isProtected || passphrase === undefined) return { store };
+  try {
+    return { store, keys: ledgerKeys(store, systemEntropy, false) };
+  } catch (error) {
+    const isStorage = error instanceof ProtocolError && error.code === "Storage";
+    if (!isStorage || given !== undefined) throw error;
+    const { what, todo } = error;
+    throw new ProtocolError({
+      code: "Storage",
+      what,
+      todo: `${todo}. The prompt's answer or AURA_PASSPHRASE was used`,
+      cause: error,
+    });
+  }
+}
+
+/** Beside the ledger, or else beside the target of a link to it. */
+export function keysFolder(ledger: string, files: Files = nodeFiles): string {
+  const beside = join(ledger, "../keys");
+  if (files !== nodeFiles || existsSync(beside) || !existsSync(ledger)) return beside;
+  return join(realpathSync(ledger), "../keys");
+}
+
+function passphraseOf(ledger: unknown, options: ReadLedgerOptions | Files): string | undefined {
+  const given: unknown = "passphrase" in options ? options.passphrase : undefined;
+  if (typeof ledger !== "string")
+    throw new ProtocolError({
+      code: "Storage",
+      what: "the ledger's folder is not given as a string",
+      todo: "Pass its path. For a file URL, use fileURLToPath",
+    });
+  if (given === undefined || typeof given === "string") return given;
+  throw new ProtocolError({
+    code: "InvalidInput",
+    what: "the passphrase is not a string",
+    todo: "Pass it as text, even if it is all digits",
+  });
+}
+
+function filesOf(options: ReadLedgerOptions | Files | null): Files {
+  if (typeof options === "object" && options !== null)
+    return "read" in options ? options : nodeFiles;
+  throw new ProtocolError({
+    code: "InvalidInput",
+    what: "the second argument must be an object of options",
+    todo: "Pass { passphrase }",
+  });
+}

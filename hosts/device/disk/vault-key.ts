@@ -1,0 +1,160 @@
+/**
+ * The key of a key store, and how it is protected: one file says both. The first process that needs
+ * it makes it, and only a change of passphrase replaces it.
+ */
+import * as v from "valibot";
+import { ProtocolError } from "../../../dsl/errors.ts";
+import type { RandomBytes } from "../../../dsl/action.ts";
+import { toHex } from "../../../runtime/crypto/hash.ts";
+import { openAtRest, passphraseKey, sealAtRest } from "../../../runtime/crypto/vault.ts";
+import { encode, readCbor } from "../../../runtime/value/cbor.ts";
+import { TEMPORARY, createWhole, writeWhole } from "../../../runtime/platform/files.ts";
+import type { FileAccess } from "../../../runtime/platform/files.ts";
+import { format0Key } from "./format0-key.ts";
+
+export interface Protected {
+  readonly folder: string;
+  readonly passphrase?: string;
+  /** A cryptographically secure source of random bytes. */
+  readonly random: RandomBytes;
+}
+
+const FILE = "vault.key";
+/** While this file exists, a change of key is committed and its files are being renamed. */
+const NEXT_FILE = "vault.key.next";
+const STAGED = `.next${TEMPORARY}`;
+/** Ends the names of what is under the key. */
+export const SEALED = ".sealed";
+
+const bytes = v.custom<Uint8Array>((value) => value instanceof Uint8Array, "not bytes");
+const shape = v.strictObject({
+  by: v.picklist(["machine", "passphrase"]),
+  /** The key itself, or the salt of the passphrase. */
+  value: bytes,
+  /** Nothing, sealed under the key: another key does not open it. */
+  check: bytes,
+});
+type Record = v.InferOutput<typeof shape>;
+
+const purpose = new TextEncoder().encode("aura/vault/check/v1");
+const limits = Object.freeze({ maxBytes: 1024, maxDepth: 2 });
+
+/**
+ * The key that the store's files are under; made where there is neither a key nor a file.
+ *
+ * @throws ProtocolError `Storage` for a store that is protected in another way, or by another passphrase, and for
+ *   a key that is missing or damaged
+ */
+export function vaultKey(files: FileAccess, options: Protected): Uint8Array {
+  const { folder, passphrase, random } = options;
+  // In this order: whoever saved something had the key first.
+  const isUsed = files.list(folder).some((name) => name.endsWith(SEALED));
+  if (!files.list(folder).includes(FILE)) {
+    const old = format0Key(files, folder, passphrase);
+    if (old !== undefined) return old;
+    if (isUsed)
+      throw refused(options, "is missing", "Restore it from a backup: it unlocks all keys");
+    // Where another process was faster, its key is the one.
+    createWhole(
+      files,
+      folder,
+      FILE,
+      newVaultKey(passphrase, random).record,
+      `.${toHex(random(8))}`,
+    );
+    files.syncFolder(`${folder}/..`);
+  }
+  const reading = readCbor(files.read(`${folder}/${FILE}`), limits);
+  if (!reading.ok || !v.is(shape, reading.value)) {
+    throw refused(options, "is damaged", "Restore it from a backup");
+  }
+  return checkedKey(reading.value, options);
+}
+
+/** A fresh key, and the contents of its key file. */
+export function newVaultKey(
+  passphrase: string | undefined,
+  random: RandomBytes,
+): { readonly key: Uint8Array; readonly record: Uint8Array } {
+  const by = passphrase === undefined ? "machine" : "passphrase";
+  const value = random(by === "machine" ? 32 : 16);
+  const key = keyOf({ by, value }, passphrase);
+  return {
+    key,
+    record: encode({ by, value, check: sealAtRest(new Uint8Array(), key, purpose, random) }),
+  };
+}
+
+/**
+ * Stages files that are encrypted under a new key, then writes its key file, which is the commit point. After a crash
+ * the store opens whole under either the old key or the new one.
+ */
+export function commitKeyChange(
+  files: FileAccess,
+  folder: string,
+  record: Uint8Array,
+  sealed: ReadonlyMap<string, Uint8Array>,
+): void {
+  for (const name of files.list(folder))
+    if (name.endsWith(TEMPORARY)) files.remove(`${folder}/${name}`);
+  for (const [name, contents] of sealed) {
+    files.create(`${folder}/${name}${STAGED}`, contents);
+    files.sync(`${folder}/${name}${STAGED}`);
+  }
+  files.syncFolder(folder);
+  writeWhole(files, folder, NEXT_FILE, record);
+}
+
+export function isKeyChangeCommitted(files: FileAccess, folder: string): boolean {
+  return files.list(folder).includes(NEXT_FILE);
+}
+
+export function finishKeyChange(files: FileAccess, folder: string): void {
+  if (!isKeyChangeCommitted(files, folder)) return;
+  files.syncFolder(folder);
+  const move = (from: string, to: string): void => {
+    // Copied first, so that the file survives even where a rename is not atomic.
+    writeWhole(files, folder, to, files.read(`${folder}/${from}`));
+    files.remove(`${folder}/${from}`);
+    files.syncFolder(folder);
+  };
+  for (const name of files.list(folder))
+    if (name.endsWith(`${SEALED}${STAGED}`)) move(name, name.slice(0, -STAGED.length));
+  move(NEXT_FILE, FILE);
+}
+
+export function isPassphraseProtected(files: FileAccess, folder: string): boolean {
+  const name = [NEXT_FILE, FILE].find((each) => files.list(folder).includes(each));
+  const reading =
+    name === undefined ? undefined : readCbor(files.read(`${folder}/${name}`), limits);
+  return reading?.ok === true && v.is(shape, reading.value) && reading.value.by === "passphrase";
+}
+
+function checkedKey(record: Record, options: Protected): Uint8Array {
+  const { passphrase } = options;
+  if (record.by === "machine" && passphrase !== undefined) {
+    const todo = "Open it without one, then call setPassphrase";
+    throw refused(options, "has no passphrase, but one was given", todo);
+  }
+  if (record.by === "passphrase" && passphrase === undefined) {
+    throw refused(options, "needs a passphrase, but none was given", "Give the passphrase");
+  }
+  const key = keyOf(record, passphrase);
+  try {
+    openAtRest(record.check, key, purpose);
+    return key;
+  } catch (error) {
+    if (!(error instanceof ProtocolError)) throw error;
+    throw record.by === "passphrase"
+      ? refused(options, "does not open with this passphrase", "Check the passphrase")
+      : refused(options, "is damaged", "Restore it from a backup");
+  }
+}
+
+function keyOf({ by, value }: Pick<Record, "by" | "value">, passphrase = ""): Uint8Array {
+  return by === "machine" ? value : passphraseKey(passphrase, value);
+}
+
+function refused({ folder }: Protected, what: string, todo: string): ProtocolError {
+  return new ProtocolError({ code: "Storage", what: `${folder}/${FILE} ${what}`, todo });
+}

@@ -1,0 +1,108 @@
+/**
+ * A restored device reads back what it has signed since the backup before it signs anything else. Otherwise it would
+ * reuse event nonces and vote twice.
+ */
+import { ProtocolError } from "../../../dsl/errors.ts";
+import type { SignedEvent, TimeSource } from "../../../runtime/index.ts";
+import type { ChannelState } from "../network/channel/account-channel.ts";
+
+/** What a restored device is waiting for. */
+export type RestoreNeed = "relay" | "events" | "another-device" | "copy-closed";
+
+/**
+ * Epochs without older events arriving: once the relay has answered, and if it seems to have nothing. Both exceed the
+ * interval at which a running copy announces itself.
+ */
+const QUIET = 6;
+const QUIET_IF_EMPTY = 15;
+/** A running copy tries to connect at least this often. */
+const COPY_INTERVAL = 10;
+
+interface CatchUpOptions {
+  readonly device: string;
+  readonly time: TimeSource;
+  readonly channel: () => ChannelState;
+  readonly onChange: () => void;
+  readonly onDone: () => void;
+}
+
+export class CatchUp {
+  readonly #options: CatchUpOptions;
+  readonly #start: number;
+  #need: RestoreNeed = "events";
+  /** Counted in ticks, so that time spent asleep does not count. */
+  #quiet = 0;
+  #sinceCopy = Infinity;
+  #cancelTimer: () => void;
+
+  constructor(options: CatchUpOptions) {
+    this.#options = options;
+    this.#start = options.time.epoch();
+    this.#cancelTimer = options.time.at(this.#start + 1, () => this.#tick());
+  }
+
+  get need(): RestoreNeed {
+    return this.#need;
+  }
+
+  /** The current traffic of a busy account does not delay the device. */
+  received({ author, epoch }: SignedEvent): void {
+    if (author === this.#options.device || epoch < this.#start) this.#quiet = 0;
+  }
+
+  sawCopy(): void {
+    this.#sinceCopy = 0;
+  }
+
+  close(): void {
+    this.#cancelTimer();
+  }
+
+  error(): ProtocolError {
+    const [reason, todo] = EXPLANATIONS[this.#need];
+    const what = `this device runs from a copied or restored folder, and is read-only ${reason}`;
+    return new ProtocolError({
+      code: "Storage",
+      what,
+      todo,
+      where: { device: this.#options.device },
+    });
+  }
+
+  #tick(): void {
+    const { time, channel, onChange, onDone } = this.#options;
+    const state = channel();
+    this.#sinceCopy += 1;
+    this.#need = this.#sinceCopy <= COPY_INTERVAL ? "copy-closed" : NEEDS[state];
+    this.#quiet = this.#need === "events" && state !== "loading" ? this.#quiet + 1 : 0;
+    this.#cancelTimer = time.at(time.epoch() + 1, () => this.#tick());
+    if (this.#quiet < (state === "loaded" ? QUIET : QUIET_IF_EMPTY)) return onChange();
+    this.#quiet = 0;
+    onDone();
+  }
+}
+
+const NEEDS: Readonly<Record<ChannelState, RestoreNeed>> = {
+  disconnected: "relay",
+  "locked-out": "another-device",
+  incomplete: "another-device",
+  loading: "events",
+  empty: "events",
+  loaded: "events",
+};
+
+const EXPLANATIONS: Readonly<Record<RestoreNeed, readonly [reason: string, todo: string]>> = {
+  relay: [
+    "until it reaches its relay",
+    "Connect it. If the device was not used after the copy was made, open it with `restored: false` (aura device open --no-restored)",
+  ],
+  events: ["until it has caught up with the account", "Try again in a few seconds"],
+  "another-device": [
+    "until it gets the relay channel's new key, or events that the relay no longer stores",
+    "Bring another, upgraded device of the account online. If none is left, have a guardian call recover, or use changedByHand and Home.adopt",
+  ],
+  "copy-closed": [
+    "while another copy of it is running",
+    "Close one of the two. To use both machines, invite the second as a new device",
+  ],
+};

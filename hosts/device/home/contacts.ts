@@ -1,0 +1,284 @@
+/** A `Home`'s card, inboxes and sessions with contacts. Loaded on first use. */
+import * as v from "valibot";
+import { ProtocolError } from "../../../dsl/errors.ts";
+import type { Protocol } from "../../../dsl/protocol.ts";
+import type { Participants } from "../../../dsl/role.ts";
+import { toHex } from "../../../runtime/crypto/hash.ts";
+import { sealingKeyOf } from "../../../runtime/crypto/hpke.ts";
+import { refuseNewer } from "../../../runtime/format.ts";
+import type {
+  DeviceAgent,
+  Invitation,
+  Joining,
+  Ledger,
+  PromptingRun,
+} from "../../../runtime/index.ts";
+import type { Effects } from "../../../runtime/session/journal/effects.ts";
+import { reportOrphan } from "../../../runtime/session/journal/orphan.ts";
+import { requireRoles } from "../../../runtime/session/open/arguments.ts";
+import { Notifier } from "../../../runtime/time/notifier.ts";
+import type { OpenDevice } from "./lifecycle.ts";
+import { relayAccess } from "./platform.ts";
+import type { Starts } from "./starts.ts";
+import type { RelayBacklog } from "../network/backlog.ts";
+import { inboxChannel, inboxUrl } from "../../wire/inbox-address.ts";
+import { VERSION } from "../../wire/encoding.ts";
+import { withSealingSecret } from "../../../runtime/session/parties/sealing.ts";
+import { requireAccountless } from "../../../runtime/session/parties/requirements.ts";
+import { answerInvitations } from "../../../runtime/session/open/answer-invitations.ts";
+import { signCard } from "../contacts/sign-card.ts";
+import type { FromContact } from "../contacts/card.ts";
+import { inSeconds } from "../../wire/seconds.ts";
+import { LIMITS } from "../contacts/context.ts";
+import type { ContactsContext } from "../contacts/context.ts";
+import { SessionFiles } from "../contacts/files.ts";
+import { INBOXES_RECORD, partyDevice, partySecret } from "../contacts/identity.ts";
+import { InboxConnections } from "../contacts/inbox-connections.ts";
+import { InboxReader } from "../contacts/inbox.ts";
+import { signCharter, tagOf } from "../contacts/messages.ts";
+import { KeptMessages } from "../contacts/kept-messages.ts";
+import type { OpenSession } from "../contacts/open-session.ts";
+import type { Opening } from "../contacts/opening.ts";
+import { RESTORED, Sessions } from "../contacts/sessions.ts";
+import { RelayWatches } from "../contacts/relay-watches.ts";
+import { StoredPartyLedger } from "../contacts/stored-party-ledger.ts";
+
+/** Cards from before so many changes of the relay URL keep working, for as long as their relay does. */
+const FORMER_RELAYS = 3;
+const inboxesShape = v.object({ relays: v.array(v.string()) });
+
+export class Contacts {
+  readonly #open: OpenDevice;
+  readonly #starts: Starts;
+  readonly #context: ContactsContext;
+  readonly #sessions: Sessions;
+  readonly #inboxId: string;
+  readonly #listeners = new Set<(session: OpenSession) => void>();
+  /** By relay URL. */
+  readonly #inboxes = new Map<string, InboxReader>();
+  readonly #backlogs = new Set<RelayBacklog>();
+  readonly #reads = new Notifier();
+  #relays: readonly string[];
+  #sealingKey: Promise<Uint8Array> | undefined;
+
+  constructor(open: OpenDevice, starts: Starts) {
+    const { device, options, storage } = open;
+    const { disk, store } = storage;
+    const sealingSecret = partySecret(device, "sealing");
+    const record = store.has(INBOXES_RECORD) ? store.load(INBOXES_RECORD) : { relays: [] };
+    refuseNewer("the list of inboxes", record, VERSION);
+    this.#relays = v.parse(inboxesShape, record).relays;
+    [this.#open, this.#starts] = [open, starts];
+    this.#inboxId = toHex(partySecret(device, "inbox").subarray(0, 16));
+    const access = relayAccess(options, disk);
+    const [connections, time] = [new InboxConnections(access), inSeconds(open.time)];
+    this.#context = {
+      device: withSealingSecret(partyDevice(device), sealingSecret),
+      time,
+      clock: open.clock,
+      backlog: {
+        // Not `some`, so that all inboxes are asked at once.
+        isUnread: () => [...this.#backlogs].map((backlog) => backlog.isUnread()).includes(true),
+        watch: this.#reads.watch,
+      },
+      files: new SessionFiles(
+        disk.files,
+        `${options.folder}/parties`,
+        partySecret(device, "storage"),
+        device.random,
+      ),
+      limits: LIMITS,
+      access,
+      connections,
+      watches: new RelayWatches({ connections, time, onError: options.onError }),
+      observe: options.observe,
+      onOrphan: options.onOrphan ?? ((orphan) => void reportOrphan(orphan, options)),
+      onError: options.onError,
+    };
+    const onInvitation = (session: OpenSession): void =>
+      this.#listeners.forEach((listener) => listener(session));
+    this.#sessions = new Sessions({
+      ...this.#context,
+      sealingSecret,
+      newer: new KeptMessages(disk.files, `${options.folder}/parties/newer`),
+      requests: new KeptMessages(disk.files, `${options.folder}/parties/requests`),
+      onRefusal: options.onRefusal,
+      onInvitation,
+    });
+    this.#sessions.load(open.wasRestored);
+    open.watch(() => this.#follow());
+    this.#follow();
+  }
+
+  get effects(): readonly Effects[] {
+    return [...this.#sessions.effects];
+  }
+
+  async card(): Promise<string> {
+    const { device, storage, relay } = this.#open;
+    const { publicKey: key, secretKey } = this.#context.device.signing;
+    if (relay?.client.logs?.() === undefined)
+      throw this.#open.error(
+        "InvalidState",
+        "contacts need an inbox at an aura relay, and this device is not connected to one",
+        "Pass the URL printed by `aura relay` to Home.open as `relay`, without `relayAdapter`",
+      );
+    const { url } = relay.place();
+    if (this.#relays.at(-1) !== url) {
+      const relays = [...this.#relays.filter((each) => each !== url).slice(-FORMER_RELAYS), url];
+      storage.store.save(INBOXES_RECORD, { version: VERSION, relays });
+      this.#relays = relays;
+      this.#follow();
+    }
+    const sealingKey = await (this.#sealingKey ??= sealingKeyOf(partySecret(device, "sealing")));
+    await storage.disk.settle();
+    return signCard(
+      { name: device.id, key, sealingKey, inbox: inboxUrl(url, this.#inboxId) },
+      secretKey,
+    );
+  }
+
+  start<Params, Who extends Participants, Inputs, Result, Actions = unknown>(
+    protocol: Protocol<Params, Who, Inputs, Result, unknown, Actions>,
+    opening: Opening,
+    joining: Joining<Inputs, Result, unknown, Actions>,
+  ): Promise<PromptingRun<Result>>;
+  // The opening was made from typed params and participants.
+  async start(
+    protocol: Protocol<unknown, Participants, unknown, unknown>,
+    { session, others }: Opening,
+    joining: Joining<unknown, unknown>,
+  ): Promise<PromptingRun<unknown>> {
+    const { device, time } = this.#context;
+    const charter = signCharter(
+      session.id,
+      [await this.card(), ...others.map(({ card }) => card)],
+      device,
+    );
+    this.#open.requireOpen();
+    this.#open.requireWritable();
+    this.#starts.requireSpace();
+    const opened = this.#sessions.add(
+      new StoredPartyLedger(this.#context, "open", { charter, since: time.epoch(), events: [] }),
+    );
+    const { agent, stored } = opened;
+    const run = agent.join({ protocol, session, from: device.id, roles: [] }, joining);
+    if (stored.party.session === undefined) this.#open.reporting(() => opened.discard());
+    return this.#starts.follow({ agent, scripts: protocol.scripts, run });
+  }
+
+  /** Calls `answer` for each session of the protocol that waits for this device, until `stop` fires. */
+  listen<Params, Who extends Participants, Inputs, Result, Actions = unknown>(
+    protocol: Protocol<Params, Who, Inputs, Result, unknown, Actions>,
+    stop: AbortSignal,
+    answer: (
+      agent: DeviceAgent,
+      invitation: Invitation<Params, Who, Inputs, Result, Actions> & FromContact,
+      signal: AbortSignal,
+      onJoined: () => void,
+    ) => Promise<void>,
+  ): void {
+    const onError = (error: unknown): void => {
+      if (!this.#open.isClosed) this.#context.onError(error);
+    };
+    const offer = async (session: OpenSession): Promise<void> => {
+      const { agent, stored, signal: ended } = session;
+      const signal = AbortSignal.any([stop, ended]);
+      const [starter] = stored.cards;
+      if (starter === undefined || stored.party.session?.protocol !== protocol.name) return;
+      // The ledger is for one session, so the loop ends with the first invitation.
+      const answered = new AbortController();
+      await answerInvitations(agent, protocol, {
+        answer: (invitation) => {
+          answered.abort();
+          const refusal = invitation.undoes ? undefined : refusalOf(invitation, agent.time.epoch());
+          if (refusal !== undefined) return agent.decline(invitation, refusal);
+          return answer(agent, { ...invitation, from: starter.id, ...stored.parties }, signal, () =>
+            session.noteJoined(),
+          );
+        },
+        onError,
+        signal: AbortSignal.any([signal, answered.signal]),
+      });
+    };
+    // A session with steps to undo is offered again, perhaps while its first loop still waits.
+    const waiting = new WeakSet<OpenSession>();
+    const listener = (session: OpenSession): void => {
+      if (waiting.has(session)) return;
+      waiting.add(session);
+      void offer(session)
+        .catch(onError)
+        .finally(() => waiting.delete(session));
+    };
+    if (stop.aborted) return;
+    this.#listeners.add(listener);
+    stop.addEventListener("abort", () => this.#listeners.delete(listener));
+    for (const session of this.#sessions.open.values()) listener(session);
+  }
+
+  ledgerOf(session: string): Ledger | undefined {
+    return this.#sessions.find(tagOf(session))?.party.ledger;
+  }
+
+  async close(): Promise<void> {
+    await Promise.all([this.#stopReading(), this.#sessions.close()]);
+  }
+
+  /** A restored copy must not take messages away from the live device, or sign a step twice. */
+  #follow(): void {
+    if (this.#open.isClosed) return;
+    if (this.#open.catchUp !== undefined) {
+      this.#stopReading().catch(this.#context.onError);
+      for (const session of this.#sessions.open.values()) session.abandon(RESTORED);
+      return;
+    }
+    void this.#sessions.retryKept();
+    const { relay } = this.#open;
+    for (const url of this.#relays) {
+      const shared = relay?.place().url === url ? relay.client : undefined;
+      const inbox = this.#inboxes.get(url);
+      if (inbox !== undefined && inbox.shared === shared) continue;
+      inbox?.close().catch(this.#context.onError);
+      this.#inboxes.set(url, this.#inboxAt(url, shared));
+    }
+  }
+
+  #inboxAt(url: string, shared: InboxReader["shared"]): InboxReader {
+    return new InboxReader({
+      ...this.#context,
+      url,
+      shared,
+      channel: inboxChannel(this.#inboxId),
+      take: (bytes) => this.#sessions.receive(bytes),
+      group: this.#backlogs,
+      onRead: () => this.#reads.notify(),
+      onCaughtUp: () => {
+        for (const session of this.#sessions.open.values()) session.resynchronise();
+      },
+    });
+  }
+
+  async #stopReading(): Promise<void> {
+    const inboxes = [...this.#inboxes.values()];
+    this.#inboxes.clear();
+    await Promise.all(inboxes.map((inbox) => inbox.close()));
+  }
+}
+
+/** The checks that an honest starter has made. */
+function refusalOf(
+  { protocol, session, outdated, resumed }: Invitation<unknown, Participants, unknown, unknown>,
+  now: number,
+): string | undefined {
+  if (outdated === true) return undefined;
+  if (session.expires !== undefined && now >= session.expires && resumed !== true)
+    return `by its clock, the session expired ${now - session.expires} seconds ago`;
+  try {
+    requireAccountless(protocol);
+    requireRoles(protocol, session.participants);
+    return undefined;
+  } catch (error) {
+    if (error instanceof ProtocolError) return error.what;
+    throw error;
+  }
+}

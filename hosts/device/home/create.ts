@@ -1,0 +1,140 @@
+/** Sets up a device's folder, by creating an account or joining one. */
+import { ProtocolError } from "../../../dsl/errors.ts";
+import { DEVICE_ID } from "../../../runtime/event/envelope.ts";
+import { accountRoster, makeMember } from "../../../runtime/index.ts";
+import type { Device, TimeSource } from "../../../runtime/index.ts";
+import type { Disk, DiskAccess } from "../../../runtime/platform/files.ts";
+import { refuseMissingRecords } from "../disk/damage.ts";
+import { keptDevice, renameDevice } from "../disk/kept-device.ts";
+import type { KeyStore } from "../disk/key-store.ts";
+import { enableLedgerEncryption } from "../disk/ledger-keys.ts";
+import { stored } from "../disk/storage.ts";
+import { isPassphraseProtected } from "../disk/vault-key.ts";
+import { readAddress } from "../transport/pasted.ts";
+import { ROOM_KEY_BYTES } from "../transport/place.ts";
+import { keepsAccount, requireEmpty, saveAccount, storeOf } from "./folder.ts";
+import type { HomeFolder } from "./folder.ts";
+import { loadOnDemand } from "./load.ts";
+import { defaultTime } from "./options.ts";
+import { isBrowser, platformOf } from "./platform.ts";
+import { stampFolder } from "./stamp.ts";
+import { takeTurn } from "./turns.ts";
+import type { Patience } from "./turns.ts";
+
+/**
+ * Creates an account with this device as its only member.
+ *
+ * @param relay URL of the relay through which other devices join; without one, the account stays on this device
+ * @throws ProtocolError `InvalidState` if the folder has an account, `InvalidInput` for an invalid name or URL
+ */
+export async function createAccount(home: HomeFolder, id: string, relay?: string): Promise<void> {
+  const url = relay === undefined ? undefined : readAddress(relay, home);
+  requireName(id);
+  await inTurn(home, {}, () =>
+    withDisk(home, async (disk, store) => {
+      requireEmpty(store, home);
+      refuseMissingRecords(store, home.folder);
+      const device = await newDevice(home, id, disk, store);
+      const roster = accountRoster([await makeMember(device, 0)]);
+      const place =
+        url === undefined ? undefined : { url, roomKey: device.random(ROOM_KEY_BYTES), left: 0 };
+      saveAccount(store, id, { roster, place });
+      stampFolder(home, disk.files);
+    }),
+  );
+}
+
+/** The folder and options of `joinAccount`. */
+export interface JoiningFolder extends HomeFolder {
+  /** Receives this device's `keyFingerprint`, which the user compares on the inviting device. */
+  readonly onFingerprint?: (digits: string) => void;
+  /** Cancels the join. */
+  readonly signal?: AbortSignal;
+}
+
+/**
+ * Joins an account with a code from `Home.invite` or `Home.recover`. After a failed join or recovery, the same folder
+ * can try again.
+ *
+ * @throws ProtocolError `InvalidInput` for an invalid name or code; `NotAdmitted` if the account refuses the device, or
+ *   the code is used, withdrawn or expired; `Timeout` if the inviting device is offline; `InvalidState` if the folder
+ *   has an account
+ */
+export async function joinAccount(
+  home: JoiningFolder,
+  id: string,
+  code: string,
+  time: TimeSource = defaultTime(),
+): Promise<void> {
+  requireName(id);
+  const join = async (): Promise<void> => (await loadOnDemand()).joinWithCode(home, id, code, time);
+  // A process can use the folder during a join, which may take minutes.
+  return isBrowser() ? inTurn(home, {}, join) : join();
+}
+
+/** Whether the folder has a device to open. It also answers while the device is open. */
+export function hasAccount(home: HomeFolder): Promise<boolean> {
+  return reading(home, async (_, store) => keepsAccount(store));
+}
+
+/** Whether `Home.open` needs a passphrase for this folder. */
+export function needsPassphrase(home: HomeFolder): Promise<boolean> {
+  return reading(
+    home,
+    async ({ files }, store) =>
+      store.has("device") &&
+      stored(`${home.folder} cannot be read`, () =>
+        isPassphraseProtected(files, `${home.folder}/keys`),
+      ),
+  );
+}
+
+function reading<T>(
+  home: HomeFolder,
+  use: (disk: Disk, store: KeyStore) => Promise<T>,
+): Promise<T> {
+  return inTurn(home, { grace: 0 }, () => withDisk(home, use, { isReadOnly: true }));
+}
+
+async function inTurn<T>(home: HomeFolder, patience: Patience, work: () => Promise<T>): Promise<T> {
+  const turn = await takeTurn(home, patience);
+  return work().finally(turn.end);
+}
+
+export async function withDisk<T>(
+  home: HomeFolder,
+  use: (disk: Disk, store: KeyStore) => Promise<T>,
+  access: DiskAccess = {},
+): Promise<T> {
+  // A failed write is thrown by `settle` and `close`.
+  const disk = await platformOf(home).openDisk(home.folder, () => undefined, access);
+  try {
+    return await use(disk, storeOf(home, disk.files));
+  } finally {
+    await disk.close();
+  }
+}
+
+export async function newDevice(
+  home: HomeFolder,
+  id: string,
+  disk: Disk,
+  store: KeyStore,
+): Promise<Device> {
+  // The keys of an earlier attempt stay: the account may have admitted them without this device knowing.
+  renameDevice(store, id);
+  const device = keptDevice(store, id, platformOf(home).random);
+  if (home.passphrase !== undefined) enableLedgerEncryption(store);
+  await disk.settle();
+  return device;
+}
+
+function requireName(id: string): void {
+  if (typeof id === "string" && DEVICE_ID.test(id)) return;
+  throw new ProtocolError({
+    code: "InvalidInput",
+    // A longer one may be a token, a URL or an invitation code.
+    what: `${/^.{0,31}$/s.test(id) ? JSON.stringify(id) : "the name"} is not a valid device name`,
+    todo: "Use up to 32 lower-case letters, digits and hyphens, and no hyphen first: adas-phone",
+  });
+}

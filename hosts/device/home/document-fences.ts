@@ -1,0 +1,54 @@
+/**
+ * Marks the point in a log of documents after which a removed device's messages do not count. The device keeps the old
+ * data keys, and so their logs, and its earlier changes must stay valid. `Home` posts the mark itself, because the
+ * device that carries out a removal need not have a `Repo`.
+ */
+import { joinBytes, toHex } from "../../../runtime/crypto/hash.ts";
+import { hkdf } from "../../../runtime/crypto/kdf.ts";
+import { partsOf } from "../account/device.ts";
+import type { DataKey } from "../account/secrets/data-keys.ts";
+import type { LogClient } from "../../wire/log-client.ts";
+import type { OpenDevice } from "./lifecycle.ts";
+
+export const TAG_BYTES = 16;
+
+/** The relay channel for the documents under this key. */
+export function documentChannel({ key }: DataKey): string {
+  return toHex(hkdf(key, "aura/documents/channel/v1", "", 16));
+}
+
+/** A fence is the tag of the empty name, followed by the tag of each removed device. */
+export function fenceTag({ key }: DataKey, device: string): Uint8Array {
+  return hkdf(key, "aura/documents/fence/v1", device, TAG_BYTES);
+}
+
+/** The relay stores equal messages once, so the first fence keeps its place. Each connection repeats it, in case the relay lacks it. */
+export function postFences(open: OpenDevice): void {
+  const posted = new Set<string>();
+  let followed: LogClient | undefined;
+  const post = async (): Promise<void> => {
+    const { former } = open.ledger.state.constitution;
+    const removed = former.filter(({ kind }) => kind === "device").map(({ id }) => id);
+    const [keys, logs] = [partsOf(open.account).dataKeys, open.relay?.client.logs?.()];
+    if (removed.length === 0 || open.isClosed || logs?.isConnected() !== true) return;
+    if (logs !== followed) {
+      followed = logs;
+      posted.clear();
+      logs.onConnect(() => {
+        posted.clear();
+        run();
+      });
+    }
+    const isNew = ({ id }: DataKey): boolean => !posted.has(id + removed.join());
+    for (const key of (await keys.all()).filter(isNew)) {
+      posted.add(key.id + removed.join());
+      if (keys.currentIds().includes(key.id)) continue;
+      const fence = joinBytes(["", ...removed.toSorted()].map((id) => fenceTag(key, id)));
+      // The mailbox reports a relay that refuses messages.
+      logs.append(documentChannel(key), fence, "permanent").catch(() => undefined);
+    }
+  };
+  // The account reports a damaged key file.
+  const run = (): void => void post().catch(() => undefined);
+  open.watch(run);
+}

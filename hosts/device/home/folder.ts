@@ -1,0 +1,107 @@
+/** What the folder of a device says of its account. */
+import { ProtocolError } from "../../../dsl/errors.ts";
+import { present } from "../../../dsl/present.ts";
+import { encodeRoster, readRoster } from "../../../runtime/index.ts";
+import type { AccountRoster } from "../../../runtime/index.ts";
+import type { Files } from "../../../runtime/platform/files.ts";
+import { bytes, fits, integer, optional, record, text } from "../../../runtime/schema.ts";
+import { refuseMissingRecords } from "../disk/damage.ts";
+import { KeyStore } from "../disk/key-store.ts";
+import { roomFields } from "../transport/place.ts";
+import type { AccountPlace } from "../network/relay.ts";
+import { platformOf } from "./platform.ts";
+import type { PlatformOptions } from "./platform.ts";
+import { FORMAT, refuseNewer, versionOf } from "../../../runtime/format.ts";
+
+/** Where a device is stored. */
+export interface HomeFolder extends PlatformOptions {
+  /**
+   * The folder of this device; each device needs its own. In a browser it names a database, and the page must be served
+   * over https or from localhost.
+   */
+  readonly folder: string;
+  /**
+   * Encrypts the device's keys, shares and ledger. Once set, every `Home.open` needs it. `Home.setPassphrase` changes
+   * it.
+   */
+  readonly passphrase?: string;
+}
+
+/** The account of a device, and where the two find each other. */
+export interface Belonging {
+  readonly roster: AccountRoster;
+  /** Absent where it has no relay. */
+  readonly place?: AccountPlace | undefined;
+}
+
+interface StoredAccount extends Pick<Belonging, "place"> {
+  /** Absent in format 1, which refuses a record that has it. */
+  readonly version?: number | undefined;
+  readonly id: string;
+  readonly roster: Uint8Array;
+}
+
+const stored = record<StoredAccount>({
+  version: optional(integer()),
+  id: text(),
+  roster: bytes(),
+  place: optional(record<AccountPlace>({ url: text(), ...roomFields })),
+});
+const NAME = "account";
+
+/** @param id of the device */
+export function saveAccount(store: KeyStore, id: string, { roster, place }: Belonging): void {
+  const account = { version: FORMAT, id, roster: encodeRoster(roster) };
+  store.save(NAME, place === undefined ? account : { ...account, place: present({ ...place }) });
+}
+
+export function readAccount(store: KeyStore, folder: string): Belonging & { readonly id: string } {
+  refuseMissingRecords(store, folder);
+  if (!keepsAccount(store)) {
+    throw new ProtocolError({
+      code: "Storage",
+      what: `${folder} holds no account`,
+      todo: "Check the folder, or call createAccount or joinAccount first (aura device create, or join)",
+    });
+  }
+  const kept = store.load(NAME);
+  refuseNewer(`the account in ${folder}`, kept);
+  if (fits(stored, kept)) {
+    const { id, roster, place } = kept;
+    return { id, roster: readRoster(roster), place };
+  }
+  throw new ProtocolError({
+    code: "Storage",
+    what: `the account record in ${folder} is invalid`,
+    todo: "Restore the folder from a backup",
+  });
+}
+
+/** Makes earlier releases refuse the folder. Call it before the device advertises its format. */
+export function upgradeAccount(store: KeyStore, folder: string): void {
+  if (versionOf(store.load(NAME)) === FORMAT) return;
+  const account = readAccount(store, folder);
+  saveAccount(store, account.id, account);
+}
+
+export function storeOf(home: HomeFolder, files: Files): KeyStore {
+  const { folder, passphrase } = home;
+  const protection = passphrase === undefined ? {} : { passphrase };
+  return new KeyStore(
+    { folder: `${folder}/keys`, random: platformOf(home).random, ...protection },
+    files,
+  );
+}
+
+export function keepsAccount(store: KeyStore): boolean {
+  return store.has(NAME);
+}
+
+export function requireEmpty(store: KeyStore, { folder }: HomeFolder): void {
+  if (!keepsAccount(store)) return;
+  throw new ProtocolError({
+    code: "InvalidState",
+    what: `${folder} already holds an account`,
+    todo: "Open it with Home.open, or use another folder",
+  });
+}

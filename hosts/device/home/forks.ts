@@ -1,0 +1,83 @@
+/** A device stays with the constitution that it has adopted, and reports rivals. */
+import { isPayloadOf } from "../../../runtime/account/events.ts";
+import type { AccountRoster, Constitution, MemoryLedger } from "../../../runtime/index.ts";
+import type { OpenDevice } from "./lifecycle.ts";
+import { successorIn } from "../../../runtime/account/successor.ts";
+
+/** Evidence that two different constitutions were voted for at the same height. */
+export interface AccountFork {
+  /** A constitution that a quorum voted for, in place of the one that this device adopted at that height. */
+  readonly rival: Constitution;
+  /** Ids of the devices that voted for the rival. */
+  readonly voters: readonly string[];
+  /** Hashes of all signed votes at that height, for `ledger.get`. */
+  readonly evidence: readonly string[];
+}
+
+export function forksIn(ledger: MemoryLedger): readonly AccountFork[] {
+  const type = "AdoptConstitution";
+  return ledger.rivals().map((rival) => {
+    const votes = ledger.events({ session: ledger.account, type, iteration: rival.height });
+    const forRival = votes.filter(
+      ({ payload }) =>
+        isPayloadOf(type, payload) &&
+        successorIn(payload, (hash) => ledger.state.past(hash)).hash === rival.hash,
+    );
+    return {
+      rival,
+      voters: [...new Set(forRival.map(({ author }) => author))],
+      evidence: votes.map(({ hash }) => hash),
+    };
+  });
+}
+
+export function watchForks(open: OpenDevice): void {
+  const { ledger, storage, options } = open;
+  const reported = new Set<string>();
+  open.watch(() => {
+    for (const { rival, voters } of open.isClosed ? [] : forksIn(ledger)) {
+      if (reported.has(rival.hash) || rival.height <= storage.saved().roster.constitution.height)
+        continue;
+      // From now on the choice does not depend on the order in which stored events are read.
+      storage.save({ roster: ledger.state.roster });
+      reported.add(rival.hash);
+      const what = `the account has forked: ${voters.join(", ")} voted for a rival membership at height ${rival.height}, which this device ignores`;
+      options.onError(
+        open.error(
+          "InvalidState",
+          what,
+          "Close any old copy of these devices. If a backup was stolen, remove its device. status().forks has the evidence",
+        ),
+      );
+    }
+  });
+}
+
+/** @throws ProtocolError `InvalidInput` for a roster that `Home.adopt` must not take */
+export function requireAdoptable(open: OpenDevice, roster: AccountRoster): void {
+  const fault = faultOf(open, roster);
+  if (fault === undefined) return;
+  throw open.error(
+    "InvalidInput",
+    `this roster ${fault}`,
+    "Make it with changedByHand on the device of this account that is most up to date",
+  );
+}
+
+function faultOf(
+  { ledger, device, storage }: OpenDevice,
+  { account, constitution: next }: AccountRoster,
+): string | undefined {
+  const { constitution: current } = ledger.state;
+  if (account !== ledger.account) return "belongs to another account";
+  if (next.members.every(({ id }) => id !== device.id)) return "does not include this device";
+  if (current.former.some(({ id }) => next.former.every((one) => one.id !== id)))
+    return "undoes a removal";
+  // A manual change can be corrected, and a reported fork has to be resolved, by another manual change.
+  const isManual = storage.saved().roster.constitution.hash === current.hash;
+  const isRival =
+    next.height < current.height + (isManual ? 0 : 1) && ledger.state.past(next.hash) === undefined;
+  return isRival && ledger.rivals().length === 0
+    ? "would undo a change that this device has adopted"
+    : undefined;
+}

@@ -1,0 +1,223 @@
+/** Answers the invitations to an application's protocols. */
+import type { Awaitable } from "../../../dsl/action.ts";
+import { ProtocolError } from "../../../dsl/errors.ts";
+import { present } from "../../../dsl/present.ts";
+import type { PromptsIn, ValuesIn } from "../../../dsl/prompt.ts";
+import type { Protocol } from "../../../dsl/protocol.ts";
+import type { Participants } from "../../../dsl/role.ts";
+import type { Asking } from "../../../protocols/index.ts";
+import type { DeviceAgent, Invitation, Joining, Orphan, Session } from "../../../runtime/index.ts";
+import { peerText } from "../../../runtime/event/peer-text.ts";
+import { mayUndo } from "../../../runtime/session/finish/late-abort.ts";
+import { answerInvitations } from "../../../runtime/session/open/answer-invitations.ts";
+import { requireProtocol } from "../../../runtime/session/open/arguments.ts";
+import { fieldOf } from "../../../runtime/session/open/passed-actions.ts";
+import type { PromptingRun } from "../../../runtime/session/open/session-runner.ts";
+import { askWhileWanted } from "../account/asking.ts";
+import type { OpenDevice } from "./lifecycle.ts";
+import type { FromContact } from "../contacts/card.ts";
+import type { LazyContacts } from "./lazy-contacts.ts";
+import { playersOf } from "./players.ts";
+import type { Player, Players } from "./players.ts";
+import type { Starts } from "./starts.ts";
+
+/** The options of `DeviceAgent.join`, or the reason for declining, which all members can read. */
+export type HandlerAnswer<Inputs, Result, Actions = unknown> =
+  | (Joining<Inputs, Result, FromContact, Actions> & {
+      /** Receives the run, with its prompts. Without it, `ask` is refused, and a failure of the session goes to `onError`. */
+      readonly onRun?: (
+        run: PromptingRun<Result, PromptsIn<Actions>, ValuesIn<Actions>>,
+      ) => Awaitable<void>;
+      readonly decline?: undefined;
+    })
+  | {
+      /** Declines the invitation with this reason, which is written to the ledger. */
+      readonly decline: string;
+    };
+
+/**
+ * Decides whether this device joins a session, and with which inputs: see `Home.handle`. `asking.signal` fires when the
+ * answer is no longer needed.
+ */
+export type Handler<Params, Who extends Participants, Inputs, Result, Actions = unknown> = (
+  invitation: Invitation<Params, Who, Inputs, Result, Actions> &
+    FromContact & {
+      /** Who plays each role. The starter chose them, so check every role that you rely on. */
+      readonly players: Players<Who>;
+    },
+  asking: Asking,
+) => Awaitable<HandlerAnswer<Inputs, Result, Actions>>;
+
+export class Handlers {
+  readonly #open: OpenDevice;
+  readonly #contacts: LazyContacts;
+  readonly #starts: Starts;
+  readonly #handled = new Set<string>();
+
+  constructor(open: OpenDevice, contacts: LazyContacts, starts: Starts) {
+    this.#starts = starts;
+    this.#contacts = contacts;
+    this.#open = open;
+  }
+
+  add<Params, Who extends Participants, Inputs, Result, Actions = unknown>(
+    protocol: Protocol<Params, Who, Inputs, Result, unknown, Actions>,
+    handler: Handler<Params, Who, Inputs, Result, Actions>,
+  ): () => void {
+    const open = this.#open;
+    open.requireOpen();
+    requireProtocol(protocol);
+    const name = `${protocol.name} ${protocol.digest}`;
+    if (this.#handled.has(name))
+      throw open.error(
+        "InvalidState",
+        `${protocol.name} already has a handler`,
+        "Remove it first, by calling the function that handle returned",
+      );
+    this.#handled.add(name);
+    let listening = new AbortController();
+    let current: DeviceAgent | undefined;
+    const listen = (agent: DeviceAgent, signal: AbortSignal): Promise<void> =>
+      answerInvitations(agent, protocol, {
+        answer: (invitation) => this.#answer(agent, invitation, handler, signal),
+        onError: (error) => agent === this.#activeAgent() && open.options.onError(error),
+        signal,
+      });
+    const attach = (): void => {
+      if (current === this.#activeAgent()) return;
+      listening.abort();
+      [current, listening] = [this.#activeAgent(), new AbortController()];
+      if (current !== undefined) listen(current, listening.signal).catch(open.options.onError);
+    };
+    const unwatch = open.watch(attach);
+    attach();
+    const removed = new AbortController();
+    this.#contacts.whenLoaded((contacts) =>
+      contacts.listen(protocol, removed.signal, (agent, invitation, signal, onJoined) =>
+        this.#answer(agent, invitation, handler, signal, onJoined),
+      ),
+    );
+    return () => {
+      if (!listening.signal.aborted) this.#handled.delete(name);
+      unwatch();
+      removed.abort();
+      listening.abort();
+    };
+  }
+
+  #activeAgent(): DeviceAgent | undefined {
+    const { isClosed, catchUp, account } = this.#open;
+    return isClosed || catchUp !== undefined ? undefined : account.agent;
+  }
+
+  async #answer<Params, Who extends Participants, Inputs, Result, Actions = unknown>(
+    agent: DeviceAgent,
+    invitation: Invitation<Params, Who, Inputs, Result, Actions> & FromContact,
+    handler: Handler<Params, Who, Inputs, Result, Actions>,
+    stopped: AbortSignal,
+    onJoined?: () => void,
+  ): Promise<void> {
+    const signal = AbortSignal.any([stopped, this.#open.closing]);
+    const { session, from, outdated, resumed } = invitation;
+    if (this.#starts.hasFailed(session.id)) return;
+    let run: PromptingRun<Result, PromptsIn<Actions>, ValuesIn<Actions>> | undefined;
+    try {
+      if (outdated === true) {
+        const what = `${from} runs version ${peerText(session.digest)} of ${session.protocol}, which this device does not handle`;
+        throw new ProtocolError({
+          code: "Outdated",
+          reason: "Declined",
+          what,
+          todo: "Upgrade the older device, or serve both versions with withVersions",
+          where: { device: this.#open.device.id },
+        });
+      }
+      const foreign = invitation.roles.find((role) => invitation.protocol.scripts[role]?.outline);
+      if (foreign !== undefined && resumed !== true)
+        return agent.decline(invitation, `it has no actions for the role ${foreign}`);
+      const players = playersOf(session.participants, (id) => identify(id, agent, invitation));
+      const asked = await askUntilEnd(agent, invitation, signal, (asking) =>
+        handler({ ...invitation, players }, asking),
+      );
+      if (asked === undefined) return;
+      const { answer } = asked;
+      if (typeof answer !== "object")
+        throw this.#open.error(
+          "InvalidInput",
+          `the handler of ${session.protocol} returned no object`,
+          "Return { actions }, { inputs } or {} to join, or { decline: reason }",
+        );
+      if (answer.decline !== undefined) return agent.decline(invitation, answer.decline);
+      // The starter chose the roles. One that needs no action is played only if the answer lists it, or lists none.
+      const listed = Object.keys(invitation.protocol.roles).filter(
+        (role) => fieldOf(fieldOf(answer, "actions"), role) !== undefined,
+      );
+      const unlisted = invitation.roles.find((role) => !listed.includes(role));
+      if (listed.length > 0 && unlisted !== undefined && resumed !== true)
+        return agent.decline(invitation, `it has no actions for the role ${unlisted}`);
+      const { onOrphan = this.#open.options.onOrphan } = answer;
+      const joining = { ...answer, onOrphan, isUnattended: answer.onRun === undefined };
+      run = agent.join(invitation, withContact<Inputs, Result, Actions>(joining, invitation));
+      // A peer with steps to undo waits for this role's end without a deadline.
+      const { scripts } = invitation.protocol;
+      if (Object.values(scripts).some(mayUndo)) this.#starts.follow({ agent, scripts, run });
+      onJoined?.();
+      await (answer.onRun === undefined ? run.result : answer.onRun(run));
+    } catch (error) {
+      // An interrupted session stays open, so that a corrected program can finish it.
+      if (run === undefined && resumed !== true && !signal.aborted)
+        agent.decline(
+          invitation,
+          outdated === true ? "it runs another version of the protocol" : "its handler failed",
+        );
+      throw error;
+    }
+  }
+}
+
+function withContact<Inputs, Result, Actions>(
+  joining: Joining<Inputs, Result, FromContact, Actions>,
+  { contact, contacts }: FromContact,
+): Joining<Inputs, Result, unknown, Actions> {
+  const { onOrphan } = joining;
+  if (onOrphan === undefined) return joining;
+  const about = present({ contact, contacts });
+  return { ...joining, onOrphan: (orphan: Orphan) => onOrphan({ ...orphan, ...about }) };
+}
+
+function identify(id: string, { device, ledger }: DeviceAgent, { contacts }: FromContact): Player {
+  if (id === device.id) return { kind: "self", id };
+  if (contacts === undefined) return { kind: ledger.state.member(id)?.kind ?? "unknown", id };
+  const contact = contacts[id];
+  return contact === undefined ? { kind: "unknown", id } : { kind: "contact", ...contact };
+}
+
+/** Returns nothing if the session ends or expires, or `closing` fires, before the answer comes. */
+async function askUntilEnd<Answer>(
+  { ledger, time }: DeviceAgent,
+  {
+    session: { id, expires = -Infinity },
+    undoes,
+  }: { readonly session: Session; readonly undoes?: true },
+  closing: AbortSignal,
+  ask: (asking: Asking) => Awaitable<Answer>,
+): Promise<{ readonly answer: Answer } | undefined> {
+  const isLate = (): boolean =>
+    undoes === undefined &&
+    ["Aborted", "TimedOut"].includes(ledger.state.session(id)?.status ?? "");
+  const expiry = new AbortController();
+  // A session that has expired already is still answered, so that its role records the end.
+  const cancel =
+    undoes === undefined && expires > time.epoch()
+      ? time.at(expires, () => expiry.abort())
+      : undefined;
+  const signal = AbortSignal.any([closing, expiry.signal]);
+  try {
+    const asked = await askWhileWanted({ ledger, signal, isLate }, async (asking) => ({
+      answer: await ask(asking),
+    }));
+    return signal.aborted || isLate() ? undefined : asked;
+  } finally {
+    cancel?.();
+  }
+}

@@ -1,0 +1,448 @@
+/** The object that an application uses: one device of an account, with its folder and its connections. */
+import { ProtocolError } from "../../../dsl/errors.ts";
+import type { PromptsIn, ValuesIn } from "../../../dsl/prompt.ts";
+import type { GivenParams, Protocol } from "../../../dsl/protocol.ts";
+import type { Participants } from "../../../dsl/role.ts";
+import type { CountedValues, DerivedKey, DkdRequest, Link } from "../../../protocols/index.ts";
+import type {
+  AccountRoster,
+  Constitution,
+  Member,
+  PresenceTicket,
+  Receipt,
+  Starting,
+} from "../../../runtime/index.ts";
+import type { PromptingRun } from "../../../runtime/session/open/session-runner.ts";
+import { makeReceipt } from "../../../runtime/receipt/make.ts";
+import type { ApprovalOptions, CallOptions } from "../account/calls.ts";
+import type { AccountDevice } from "../account/device.ts";
+import type { CountOptions } from "../account/operations/count.ts";
+import type { DeriveOptions } from "../account/operations/derive.ts";
+import type { EncryptionOptions } from "../account/operations/encrypt.ts";
+import type { LinkOfferOptions, LinkOffers, OfferedLink } from "../account/operations/link.ts";
+import type { SignOptions } from "../account/operations/sign.ts";
+import type { TicketOptions } from "../account/operations/tickets.ts";
+import type {
+  KeyChangeOptions,
+  NewKey,
+  NewStatement,
+  OwnLock,
+  OwnLockOptions,
+  RemovalOptions,
+  Sharing,
+  SignedStatement,
+  SlowSharing,
+} from "../account/options.ts";
+import type { DeviceInvitation } from "../network/invitation.ts";
+import type { DeviceNetwork } from "../network/network.ts";
+import { postFences } from "./document-fences.ts";
+import { closeTimeoutMs, drainEffects } from "./drain.ts";
+import { requireAdoptable, watchForks } from "./forks.ts";
+import { Handlers } from "./handlers.ts";
+import type { Handler } from "./handlers.ts";
+import type { DeviceInvitations, DeviceRecovery, InviteOptions } from "./invitations.ts";
+import { OpenDevice, openDevices } from "./lifecycle.ts";
+import { Losses } from "./lost.ts";
+import type { LostOptions } from "./lost.ts";
+import { loadOnDemand } from "./load.ts";
+import { defaultTime } from "./options.ts";
+import type { OpenHomeOptions } from "./options.ts";
+import { closeAll } from "./parts.ts";
+import { Starts } from "./starts.ts";
+import { StatusStore } from "./status-store.ts";
+import { handOver, takenOver } from "./take-over.ts";
+import { requireWanted, takeTurn } from "./turns.ts";
+import type { Turn } from "./turns.ts";
+import type { HomeChange, HomeStatus } from "./status.ts";
+import { hasContacts } from "../contacts/opening.ts";
+import { LazyContacts } from "./lazy-contacts.ts";
+import { loadSuite } from "../../../runtime/crypto/hpke-load.ts";
+import { beforeAdopting } from "../account/recovery-set/lost-history.ts";
+import { watchMembership } from "./left-behind.ts";
+
+/**
+ * One device of an account, with its storage and connections. Keep it open for as long as the application runs, since
+ * the other devices may need its help at any time.
+ */
+export class Home {
+  readonly #open: OpenDevice;
+  readonly #starts: Starts;
+  readonly #contacts: LazyContacts;
+  readonly #handlers: Handlers;
+  #invitations: DeviceInvitations | undefined;
+  readonly #losses: Losses;
+  readonly #status: StatusStore;
+  readonly #turn: Turn;
+  #closing: Promise<void> | undefined;
+
+  private constructor(open: OpenDevice, turn: Turn) {
+    this.#turn = turn;
+    this.#open = open;
+    this.#starts = new Starts(open);
+    this.#contacts = new LazyContacts(open, this.#starts);
+    this.#handlers = new Handlers(open, this.#contacts, this.#starts);
+    this.#losses = new Losses(open);
+    this.#status = new StatusStore(open, this.#losses);
+    watchForks(open);
+    watchMembership(open);
+    postFences(open);
+    openDevices.set(this, open);
+  }
+
+  /**
+   * Opens a folder that `createAccount` or `joinAccount` has set up, and connects to the other devices. A restored
+   * backup first catches up; if it cannot, it opens read-only and tells `onError` what it needs.
+   *
+   * @throws ProtocolError `InvalidInput` for an invalid option; `Storage` if the folder has no device, is damaged, or
+   *   is open in another tab or process; `Aborted` if `signal` ends the wait, or another tab takes the device over first
+   */
+  static async open(options: OpenHomeOptions): Promise<Home> {
+    const signal = signalOf(options);
+    const turn = await takeTurn(options, { signal });
+    let home: Home | undefined;
+    let refusal: ProtocolError | undefined;
+    let onAsked = (): void => void (refusal = takenOver());
+    try {
+      // A browser may be offline by the time it first decrypts.
+      await loadSuite();
+      // A wait for another tab can be as long as a use.
+      turn.setInUse(options.ifOpen !== undefined);
+      const open = await openWhenFree(options, () => onAsked());
+      turn.setInUse(false);
+      const opened = (home = new Home(open, turn));
+      await opened.#contacts.resume().catch(options.onError);
+      await open.ready().then(() => open.untilPublished(), options.onError);
+      await opened.#status.refresh().catch(() => undefined);
+      requireWanted(signal);
+      if (refusal !== undefined) throw refusal;
+      onAsked = () => void handOver(open, () => opened.close()).catch(options.onError);
+      turn.setInUse(true);
+      return opened;
+    } catch (error) {
+      await (home?.close() ?? turn.end());
+      requireWanted(signal);
+      if (error === refusal && options.ifOpen === "wait") return Home.open(options);
+      throw error;
+    }
+  }
+
+  /** This device's name in the account. */
+  get id(): string {
+    return this.#open.device.id;
+  }
+
+  /** The lower-level API. It is replaced after a restored device has caught up, so do not keep a reference. */
+  get account(): AccountDevice {
+    return this.#open.account;
+  }
+
+  /** The connections to the other devices. `network.connect(id)` carries your own messages. */
+  get network(): DeviceNetwork {
+    return this.#open.network;
+  }
+
+  /** The current membership configuration: members, quorum and group keys. */
+  get constitution(): Constitution {
+    return this.account.constitution;
+  }
+
+  /**
+   * Members, keys with their thresholds, recoverability and pending work, as far as this device knows. It returns the
+   * same promise until `snapshot` changes, so React can read `use(useSyncExternalStore(home.subscribe, home.status))`.
+   */
+  status = (): Promise<HomeStatus> => this.#status.promise();
+
+  /**
+   * The latest status, for `useSyncExternalStore(home.subscribe, home.snapshot)`. It is the same object until the status
+   * changes, and stays readable after `close`. It is kept current while a listener is subscribed; otherwise await `status`.
+   */
+  snapshot = (): HomeStatus => this.#status.snapshot();
+
+  /**
+   * Calls the listener after each change of members, keys, connections, losses, forks or restore state. It also reports
+   * each new status once `snapshot` has been called, or `status` if the listener has no parameter. Returns a function
+   * that unsubscribes.
+   */
+  subscribe = (listener: (change: HomeChange) => void): (() => void) =>
+    this.#status.subscribe(listener);
+
+  /**
+   * A signed string with which other accounts invite this device: see `contact`. It grants no access to the account.
+   *
+   * @throws ProtocolError `InvalidState` if the account has no relay
+   */
+  async card(): Promise<string> {
+    return (await this.#contacts.load()).card();
+  }
+
+  /**
+   * Starts a session, as `DeviceAgent.start` does. If a participant is a `contact`, the session gets a private ledger.
+   * After a restart, the protocol's handler resumes it. If `result` rejects with `Storage`, nothing was done, unless the
+   * reason is `MayHaveStarted`.
+   */
+  start<Params, Who extends Participants, Inputs, Result, Input = unknown, Actions = unknown>(
+    protocol: Protocol<Params, Who, Inputs, Result, Input, Actions>,
+    starting: NoInfer<Starting<GivenParams<Params, Input>, Who, Inputs, Result, Actions>>,
+  ): PromptingRun<Result, PromptsIn<Actions>, ValuesIn<Actions>> {
+    this.#open.requireOpen();
+    this.#open.requireWritable();
+    if (hasContacts(starting.participants)) return this.#contacts.start(protocol, starting);
+    const { agent } = this.account;
+    this.#open.beforeNextAppend = this.#starts.requireSpace;
+    try {
+      const { onOrphan = this.#open.options.onOrphan } = starting;
+      const run = agent.start<Params, Who, Inputs, Result, Input, Actions>(protocol, {
+        ...starting,
+        onOrphan,
+      });
+      return this.#starts.follow({ agent, scripts: protocol.scripts, run });
+    } finally {
+      this.#open.beforeNextAppend = undefined;
+    }
+  }
+
+  /**
+   * Calls the handler for each session of the protocol that waits for this device, including those that a restart
+   * interrupted. Returns a function that removes the handler.
+   */
+  handle<Params, Who extends Participants, Inputs, Result, Actions = unknown>(
+    protocol: Protocol<Params, Who, Inputs, Result, unknown, Actions>,
+    handler: NoInfer<Handler<Params, Who, Inputs, Result, Actions>>,
+  ): () => void {
+    return this.#handlers.add(protocol, handler);
+  }
+
+  /**
+   * Makes a single-use code for `joinAccount`. Each device, including this one, asks its `policy.change` about the
+   * joining device.
+   *
+   * @param kind a guardian has no vote, and no share until `entrust` gives it one
+   * @throws ProtocolError `InvalidState` if the account has no relay
+   */
+  async invite(
+    kind: Member["kind"] = "device",
+    options: InviteOptions = {},
+  ): Promise<DeviceInvitation> {
+    return (await this.#loadInvitations()).invite(kind, options);
+  }
+
+  /**
+   * Removes a member that cannot take part, and reshares its keys. Of three devices, the other survivor confirms it in
+   * `policy.change`. On a guardian, follows a removal that both survivors have signed without the usual delay.
+   *
+   * @throws ProtocolError `Aborted` if it is refused; `InvalidState` for one device of two, or if a key would be
+   * left with too few shares: both take a recovery
+   */
+  async lost(id: string, options: LostOptions = {}): Promise<void> {
+    const { LossReporter } = await loadOnDemand();
+    return this.#open.mayComplete(new LossReporter(this.#open, this.#losses).remove(id, options));
+  }
+
+  /**
+   * On a guardian: makes a code for the owner's new device, and recovers the account for the device that joins with it.
+   *
+   * @param lost defaults to all devices with a vote
+   * @throws ProtocolError `InvalidState` if this device was not entrusted with a share
+   */
+  async recover(lost?: readonly string[], options: InviteOptions = {}): Promise<DeviceRecovery> {
+    return (await this.#loadInvitations()).recover(lost, options);
+  }
+
+  /** On a guardian: withdraws from any recovery that is not committed. The sponsor's withdrawal ends it for all. */
+  async cancelRecovery(): Promise<void> {
+    return this.#change(this.#open.ready(), (account) => account.cancelRecovery());
+  }
+
+  /**
+   * The manual override: continues from a roster made with `changedByHand`. Every remaining device and guardian must
+   * adopt the same roster, after its user has compared `codeOf(roster)`.
+   *
+   * @throws ProtocolError `InvalidInput` for a roster of another account, without this device, or behind this device's
+   */
+  async adopt(roster: AccountRoster): Promise<void> {
+    this.#open.requireOpen();
+    requireAdoptable(this.#open, roster);
+    // A restored device does the same when it has caught up.
+    if (this.#open.catchUp === undefined) beforeAdopting(this.#open, roster.constitution);
+    await this.#open.mayComplete(this.#open.adopt(roster));
+  }
+
+  /** Generates a key that `threshold` of the members use together. `derive` uses `dkd`, and `sign` uses `sig`. */
+  async makeKey(keyset: string, sharing: NewKey): Promise<void> {
+    return this.#change(this.#open.ready(), (account) => account.makeKey(keyset, sharing));
+  }
+
+  /** Replaces a key, as after a theft. `derive` returns different keys afterwards. */
+  async replaceKey(keyset: string, sharing: SlowSharing = {}): Promise<void> {
+    return this.#change(this.#open.ready(), (account) => account.replaceKey(keyset, sharing));
+  }
+
+  /** Refreshes a key's shares, and changes its members or threshold. The key stays the same. */
+  async reshare(keyset: string, sharing: SlowSharing = {}): Promise<void> {
+    return this.#change(this.#open.ready(), (account) => account.reshare(keyset, sharing));
+  }
+
+  /** Removes a device or a guardian by a quorum's vote, and reshares its keys. See also `lost`. */
+  async removeDevice(id: string, options?: RemovalOptions): Promise<void> {
+    return this.#change(this.#open.ready(), (account) => account.removeDevice(id, options));
+  }
+
+  /** Gives guardians shares of keys, so that `threshold` of them can recover the account. */
+  async entrust(
+    keysets: string | readonly string[],
+    guardians: Sharing & KeyChangeOptions,
+  ): Promise<void> {
+    return this.#change(this.#open.ready(), (account) => account.entrust(keysets, guardians));
+  }
+
+  /** Derives an application key from the `dkd` key. Every device that helps learns it. */
+  async derive(request: DkdRequest, options?: DeriveOptions): Promise<DerivedKey> {
+    return this.#change(this.#open.readyToRead(), (account) => account.derive(request, options));
+  }
+
+  /** Signs a statement with the `sig` key. `verifyStatement` checks the result. */
+  async sign(statement: NewStatement, options?: SignOptions): Promise<SignedStatement> {
+    return this.#change(this.#open.readyToRead(), (account) => account.sign(statement, options));
+  }
+
+  /** Encrypts for all present, future and recovered devices. Works offline. */
+  async encrypt(plaintext: Uint8Array, options?: EncryptionOptions): Promise<Uint8Array> {
+    return (await this.#open.readyToRead()).encrypt(plaintext, options);
+  }
+
+  /** Decrypts the output of `encrypt`. Works offline, even before a restored device has caught up. */
+  async decrypt(ciphertext: Uint8Array, options?: EncryptionOptions): Promise<Uint8Array> {
+    this.#open.requireOpen();
+    return this.account.decrypt(ciphertext, options);
+  }
+
+  /** Takes a named lock that one device holds at a time. */
+  async lock(operation: string, options?: OwnLockOptions): Promise<OwnLock> {
+    return this.#change(this.#open.readyAfterReading(), (account) =>
+      account.lock(operation, options),
+    );
+  }
+
+  /** Takes the next value of a named counter, or a range of values. */
+  async count(name: string, options?: CountOptions): Promise<CountedValues> {
+    return this.#change(this.#open.readyAfterReading(), (account) => account.count(name, options));
+  }
+
+  /** Makes a signed, single-use offer to link with another account. Needs the `link` and `sig` keys. */
+  async offerLink(options?: LinkOfferOptions): Promise<OfferedLink> {
+    return this.#change(this.#open.ready(), (account) => account.offerLink(options));
+  }
+
+  /** Computes the secret shared with another account, from both accounts' offers. */
+  async link(offers: LinkOffers, options?: ApprovalOptions): Promise<Link> {
+    return this.#change(this.#open.ready(), (account) => account.link(offers, options));
+  }
+
+  /** The latest link with each other account. */
+  async links(options?: CallOptions): Promise<readonly Link[]> {
+    return (await this.#open.readyToRead()).links(options);
+  }
+
+  /** Issues a bearer token that shows this device's presence to any member. */
+  async issueTicket(options?: TicketOptions): Promise<Uint8Array> {
+    return this.#change(this.#open.ready(), (account) => account.issueTicket(options));
+  }
+
+  /**
+   * Verifies a ticket from `issueTicket`, and returns its device and expiry.
+   *
+   * @throws ProtocolError `NotAdmitted` if the ticket is unknown, expired, replaced or revoked, or its device was
+   *   removed
+   */
+  async checkTicket(ticket: Uint8Array, options?: CallOptions): Promise<PresenceTicket> {
+    return (await this.#open.ready()).checkTicket(ticket, options);
+  }
+
+  /** Invalidates all tickets. */
+  async revokeTickets(options?: CallOptions): Promise<void> {
+    return this.#change(this.#open.ready(), (account) => account.revokeTickets(options));
+  }
+
+  /** The signed record of a session, which anyone can verify with `checkReceipt`. */
+  receipt(session: string): Receipt {
+    return makeReceipt(this.#contacts.loaded?.ledgerOf(session) ?? this.#open.ledger, session);
+  }
+
+  /** Sets or changes the passphrase, or removes it for `null`. Existing backups keep the one they had. */
+  async setPassphrase(passphrase: string | null): Promise<void> {
+    const { setPassphrase, disk } = this.#open.storage;
+    this.#open.requireOpen();
+    setPassphrase(passphrase);
+    await disk.settle();
+  }
+
+  /**
+   * Moves the account to another relay, or to a new URL or token of the same one. The other devices follow when they next
+   * reach the old URL, so keep it working until then. It also retires the Automerge mailbox of an older account.
+   *
+   * @throws ProtocolError `Outdated` if a member has not been upgraded, `InvalidState` or `Timeout` if a relay is unreachable
+   */
+  async moveRelay(url: string, options: { readonly signal?: AbortSignal } = {}): Promise<void> {
+    const { moveRelay } = await loadOnDemand();
+    return this.#open.mayComplete(moveRelay(this.#open, url, options.signal));
+  }
+
+  /**
+   * Gives running `once` actions `closeTimeout` to finish and starts no new one. Then it withdraws this device's
+   * invitations and disconnects. Its sessions resume when it is opened again.
+   */
+  close(): Promise<void> {
+    if (this.#closing !== undefined) return this.#closing;
+    const open = this.#open;
+    const ms = closeTimeoutMs(open.options);
+    const effects = () => [this.account.agent.effects, ...(this.#contacts.loaded?.effects ?? [])];
+    // Set first, because a handler's signal can call `close` again.
+    this.#closing = closeAll([
+      () => drainEffects(effects, ms, [open.time, open.clock]),
+      () => this.#starts.retry(),
+      async () => this.#invitations?.close(),
+      () => open.close(),
+      this.#turn.end,
+    ]);
+    this.#turn.setInUse(false);
+    open.beginClosing();
+    return this.#closing;
+  }
+
+  async #change<T>(
+    ready: Promise<AccountDevice>,
+    call: (account: AccountDevice) => Promise<T>,
+  ): Promise<T> {
+    return this.#open.mayComplete(call(await ready));
+  }
+
+  async #loadInvitations(): Promise<DeviceInvitations> {
+    const code = await loadOnDemand();
+    return (this.#invitations ??= new code.DeviceInvitations(this.#open));
+  }
+}
+
+/** Checks the options before another tab is asked to close. */
+function signalOf({ ifOpen, signal }: OpenHomeOptions): AbortSignal | undefined {
+  if (ifOpen === undefined) return undefined;
+  const isSignal = signal === undefined || "aborted" in Object(signal);
+  if (["wait", "take-over"].includes(ifOpen) && isSignal) return signal;
+  throw new ProtocolError({
+    code: "InvalidInput",
+    what: `${isSignal ? "ifOpen" : "signal"} is invalid`,
+    todo: isSignal ? 'Pass "wait" or "take-over", or leave it out' : "Pass an AbortSignal",
+  });
+}
+
+async function openWhenFree(options: OpenHomeOptions, onAsked: () => void): Promise<OpenDevice> {
+  const { ifOpen } = options;
+  for (;;) {
+    try {
+      return await OpenDevice.open({ ...options, time: options.time ?? defaultTime() }, onAsked);
+    } catch (error) {
+      // Another waiting process can be quicker.
+      const isTaken = error instanceof ProtocolError && error.reason === "AlreadyOpen";
+      if (!isTaken || ifOpen === undefined) throw error;
+    }
+  }
+}

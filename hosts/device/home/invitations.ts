@@ -1,0 +1,230 @@
+/** Invites devices and guardians, and the new device of a recovery. */
+import type { Duration } from "../../../dsl/duration.ts";
+import { ProtocolError } from "../../../dsl/errors.ts";
+import type { Asking } from "../../../protocols/index.ts";
+import { recoveringRoster } from "../../../protocols/recovery/account.ts";
+import type { Member, VotingKey } from "../../../runtime/index.ts";
+import { changedByHand } from "../../../runtime/membership/by-hand.ts";
+import { lossesIn } from "../../../runtime/membership/loss.ts";
+import { because } from "../../../runtime/membership/proposal-notes.ts";
+import { epochsOf } from "../../../runtime/time/durations.ts";
+import { nowOf } from "../../../runtime/time/time-source.ts";
+import { askWhileWanted } from "../account/asking.ts";
+import { partsOf } from "../account/device.ts";
+import { askPolicy } from "../account/policy.ts";
+import { invite } from "../network/invitation.ts";
+import type { DeviceInvitation, Inviting } from "../network/invitation.ts";
+import { devicesAhead, leftBehind } from "./left-behind.ts";
+import { CATCH_UP_WAIT } from "./lifecycle.ts";
+import type { OpenDevice } from "./lifecycle.ts";
+import { DAY } from "./options.ts";
+import { relayAccess } from "./platform.ts";
+
+/** Options of `Home.invite` and `Home.recover`. */
+export interface InviteOptions {
+  /**
+   * Time until the code expires, and with it a join that still awaits approval: a duration such as `"1h"`, or a number
+   * of epochs. Defaults to 259,200 epochs, three days on the default clock.
+   */
+  readonly lifetime?: number | Duration;
+  /** Withdraws the invitation. For `recover`, it also cancels the recovery. */
+  readonly signal?: AbortSignal;
+}
+
+/** The result of `Home.recover`: an invitation for the owner's new device, and the recovery's outcome. */
+export interface DeviceRecovery extends DeviceInvitation {
+  /** Resolves when the new device can use the entrusted keys. Rejects if the guardians refuse or a device vetoes. */
+  readonly recovered: Promise<void>;
+}
+
+export class DeviceInvitations {
+  readonly #open: OpenDevice;
+  readonly #invitations = new Set<DeviceInvitation>();
+
+  constructor(open: OpenDevice) {
+    this.#open = open;
+  }
+
+  async invite(kind: Member["kind"], options: InviteOptions): Promise<DeviceInvitation> {
+    const open = this.#open;
+    if (!["device", "guardian"].includes(kind))
+      throw open.error(
+        "InvalidInput",
+        "the kind of member is invalid",
+        'Pass "device" or "guardian", then the options',
+      );
+    if (open.ledger.state.member(open.device.id)?.kind !== "device")
+      throw open.error(
+        "InvalidState",
+        "a guardian or a removed device cannot invite",
+        "Invite from one of the account's devices; a guardian uses recover",
+      );
+    return this.#start(options, async ({ id, signingKey, votingKey }, pending) => {
+      const card = { id, signingKey };
+      const member = kind === "guardian" ? { ...card, kind } : { ...card, kind, votingKey };
+      await this.#approve(member, pending);
+      for (;;) {
+        const { keeper, constitution } = await open.ready();
+        try {
+          return await open.mayComplete(keeper.change({ add: [member] }, pending));
+        } catch (error) {
+          // If another change came first, this one is proposed on top of it.
+          if (pending.signal.aborted || open.ledger.state.constitution.hash === constitution.hash)
+            throw error;
+        }
+      }
+    });
+  }
+
+  async recover(
+    lost: readonly string[] | undefined,
+    options: InviteOptions,
+  ): Promise<DeviceRecovery> {
+    const open = this.#open;
+    const { ledger } = open;
+    if (!Array.isArray(lost ?? []) || lost?.includes(open.device.id) === true)
+      throw open.error(
+        "InvalidInput",
+        "recover takes a list of the owner's lost devices",
+        'Call recover(["phone"], options), or recover(undefined, options) if all are lost',
+      );
+    await (await open.readyAfterReading()).requireRecovering();
+    if (open.options.policy?.recovery?.isWanted === undefined)
+      throw open.error(
+        "InvalidState",
+        "this guardian has no policy.recovery.isWanted, so it refuses every recovery",
+        "Open it with policy.recovery: { cooldown, isWanted }",
+      );
+    this.#requireSideChosen(lost);
+    const { members, former, voters } = ledger.state.constitution;
+    const unknown = lost?.find((id) => [...members, ...former].every((member) => member.id !== id));
+    if (unknown !== undefined)
+      throw open.error(
+        "InvalidInput",
+        `the account has no device '${unknown}'`,
+        `Name the lost ones among ${voters.map(({ id }) => id).join(", ")}`,
+      );
+    const add: Record<string, VotingKey> = {};
+    const invitation = await this.#start(options, async (member, pending) => {
+      await requireRelayRead(open);
+      await this.#approve(member, pending);
+      await open.account.cancelRecovery();
+      this.#requireSideChosen(lost);
+      add[member.id] = member.votingKey;
+      while (ledger.state.member(member.id) === undefined) {
+        open.requireOpen();
+        const roster = recoveringRoster(ledger, [member]);
+        await open.account.prepareRecovery(roster);
+        // A guardian that is catching up may have moved on meanwhile.
+        if (roster.constitution.previous === ledger.state.constitution.hash)
+          await open.adopt(roster);
+      }
+    });
+    const recover = async (): Promise<void> => {
+      const pending = { kind: "recovery", subject: "a new device must join", waitingFor: [] };
+      await invitation.joined.finally(partsOf(open.account).reconciler.show(() => pending));
+      const { signal } = options;
+      const remove = lost ?? ledger.state.constitution.voters.map(({ id }) => id);
+      await open.account.recover({ add, remove, threshold: 1, signal });
+      await open.account.recovered({ signal });
+    };
+    const recovered = open.mayComplete(recover());
+    recovered.catch(() => undefined);
+    return { ...invitation, recovered };
+  }
+
+  async close(): Promise<void> {
+    await Promise.all([...this.#invitations].map(({ withdraw }) => withdraw()));
+  }
+
+  /** A recovery from before a removal would miss every later key and secret, so it must be meant to contest it. */
+  #requireSideChosen(lost: readonly string[] | undefined): void {
+    // Surviving devices could not follow a recovery from before their override.
+    const ahead = devicesAhead(this.#open).filter((id) => lost?.includes(id) === false);
+    if (ahead.length > 0) throw leftBehind(this.#open, ahead);
+    const loss = lossesIn(this.#open.ledger).find(({ outcome }) => outcome !== undefined);
+    if (loss === undefined) return;
+    const survivors = [loss.reporter, loss.witness];
+    if (lost?.includes(loss.lost) === false && survivors.every((id) => lost.includes(id))) return;
+    throw this.#open.error(
+      "InvalidState",
+      `${survivors.join(" and ")} have removed ${loss.lost} as lost, and this guardian has not followed yet`,
+      `If the owner did that, call lost("${loss.lost}") here and recover again. If the two were stolen, call recover(${JSON.stringify(survivors)})`,
+    );
+  }
+
+  /** Anybody who has seen the code can use it, so the inviting user is asked too. */
+  async #approve(member: Member, { signal }: Asking): Promise<void> {
+    const { ledger, device, options } = this.#open;
+    const next = changedByHand(ledger, { add: [member] }).constitution;
+    const proposal = { from: device.id, next, added: [member], removed: [], keys: [] };
+    const wanted = { ledger, signal, isLate: (): boolean => signal.aborted };
+    const hide = partsOf(this.#open.account).reconciler.show(() => ({
+      kind: "join",
+      subject: member.id,
+      waitingFor: [device.id],
+    }));
+    const verdict = await askWhileWanted(wanted, (asking) =>
+      askPolicy(options.policy, "change", proposal, asking),
+    ).finally(hide);
+    if (signal.aborted)
+      throw this.#open.aborted(
+        "Disconnected",
+        `${member.id} disconnected before it was approved`,
+        "Let it join again",
+      );
+    if (verdict?.accepted === true) return;
+    throw new ProtocolError({
+      code: "NotAdmitted",
+      reason: "Declined",
+      what: `the user of ${device.id} refused ${member.id}${because(verdict?.reason)}`,
+      todo:
+        options.policy?.change === undefined
+          ? "Pass policy.change to Home.open on each device, and invite again"
+          : "If the fingerprints differed, somebody else has the code: withdraw it and invite again",
+      where: { device: device.id },
+    });
+  }
+
+  async #start(
+    { lifetime = 3 * DAY, signal }: InviteOptions,
+    admit: Inviting["admit"],
+  ): Promise<DeviceInvitation> {
+    const open = this.#open;
+    const epochs = epochsOf("lifetime", lifetime, open.time);
+    await open.ready();
+    const { device, ledger, time, relay, options, storage } = open;
+    if (relay === undefined)
+      throw open.error(
+        "InvalidState",
+        "this account has no relay through which another device could join",
+        "Pass a relay URL as `relay` to Home.open (aura device open --relay)",
+      );
+    const invitation = await invite({
+      device,
+      time,
+      admit,
+      relay,
+      expires: Math.ceil(nowOf(time)) + epochs,
+      access: relayAccess(options, storage.disk),
+      roster: () => ledger.state.roster,
+      onError: options.onError,
+    });
+    this.#invitations.add(invitation);
+    signal?.addEventListener("abort", () => void invitation.withdraw().catch(options.onError));
+    if (open.isClosed || signal?.aborted === true) await invitation.withdraw();
+    return invitation;
+  }
+}
+
+/** @throws ProtocolError `Timeout` unless the device has read what the relay holds */
+async function requireRelayRead(open: OpenDevice): Promise<void> {
+  const hasRead = (): boolean => !["disconnected", "loading"].includes(open.relay?.state() ?? "");
+  if (await open.until(hasRead, CATCH_UP_WAIT)) return;
+  open.requireOpen();
+  throw open.error(
+    "Timeout",
+    "this device has not read the account's latest membership from the relay",
+    "Check its connection, and try again",
+  );
+}

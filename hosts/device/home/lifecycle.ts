@@ -1,0 +1,415 @@
+/** An open device: it starts its parts, catches up after a restore, adopts rosters and closes. */
+import { ProtocolError } from "../../../dsl/errors.ts";
+import type { AccountRoster, SignedEvent, TimeSource } from "../../../runtime/index.ts";
+import { recentSessions } from "../../../runtime/ledger/live.ts";
+import { VotingMemory } from "../../../runtime/membership/voting-memory.ts";
+import { eraseLeftOver } from "../../../runtime/session/journal/erase.ts";
+import { reportOrphan } from "../../../runtime/session/journal/orphan.ts";
+import { offerNext } from "../../../runtime/session/sealing/one-time-keys.ts";
+import { drive } from "../../../runtime/task.ts";
+import { Notifier } from "../../../runtime/time/notifier.ts";
+import { waitUntil } from "../../../runtime/time/wait-until.ts";
+import { voterIds } from "../account/calls.ts";
+import { AccountDevice, partsOf } from "../account/device.ts";
+import { afterRestoring } from "../account/recovery-set/lost-history.ts";
+import { mayHaveStarted } from "../disk/storage.ts";
+import type { DeviceNetwork } from "../network/network.ts";
+import type { RelayConnection } from "../network/relay.ts";
+import type { ChannelState } from "../network/channel/account-channel.ts";
+import { AccountBacklog } from "./backlog.ts";
+import { CatchUp } from "./catch-up.ts";
+import type { HomeOptions } from "./options.ts";
+import { closeAll, openNetwork, openRelay, openStorage } from "./parts.ts";
+import type { Closers, Storage } from "./parts.ts";
+import { platformOf } from "./platform.ts";
+import { isCopy, stampFolder, voidStamp } from "./stamp.ts";
+import type { ProtocolErrorReason } from "../../../dsl/errors.ts";
+
+/** Epochs that a call waits for a restored device to catch up. */
+export const CATCH_UP_WAIT = 20;
+/** Epochs after opening in which the first connection to the relay is expected. */
+const CONNECT_WAIT = 3;
+
+/** By `Home`, for `aura-choreography/automerge`. */
+export const openDevices: WeakMap<object, OpenDevice> = new WeakMap();
+
+export class OpenDevice {
+  readonly options: HomeOptions;
+  readonly storage: Storage;
+  readonly network: DeviceNetwork;
+  readonly device: Storage["device"];
+  readonly ledger: Storage["ledger"];
+  readonly time: TimeSource;
+  /** See `Platform.clock`. */
+  readonly clock: TimeSource;
+  /** Suspended while the device catches up, and replaced afterwards. */
+  account: AccountDevice;
+  relay: RelayConnection | undefined;
+  catchUp: CatchUp | undefined;
+  isClosed = false;
+  /** Stays true after the device has caught up. */
+  wasRestored = false;
+  /** Called once, before the next write to the ledger. It may throw to refuse it. */
+  beforeNextAppend: (() => void) | undefined;
+  /** Notifies when the account's follow-up work may have changed. */
+  readonly activity: Notifier = new Notifier();
+  /** Notifies of each event, and each step of a session on this device. */
+  readonly steps: Notifier = new Notifier();
+  readonly #closing = new AbortController();
+  readonly #backlog: AccountBacklog;
+  readonly #closers: Closers;
+  readonly #listeners = new Set<() => void>();
+  readonly #openedAt: number;
+  #isNotifying = false;
+
+  private constructor(
+    options: HomeOptions,
+    storage: Storage,
+    network: DeviceNetwork,
+    closers: Closers,
+  ) {
+    this.options = options;
+    this.storage = storage;
+    this.network = network;
+    this.device = storage.device;
+    this.ledger = storage.ledger;
+    this.time = options.time;
+    this.clock = platformOf(options).clock;
+    this.#closers = closers;
+    this.#backlog = new AccountBacklog(this.ledger, this.clock);
+    closers.unshift(() => this.#backlog.close());
+    this.ledger.guard = {
+      beforeAppend: () => {
+        this.requireWritable();
+        const check = this.beforeNextAppend;
+        this.beforeNextAppend = undefined;
+        check?.();
+      },
+      onReceive: (event) => this.#received(event),
+    };
+    const { files } = storage.disk;
+    this.#openedAt = this.time.epoch();
+    const isRestored = options.restored ?? isCopy(options, files);
+    if (isRestored && storage.saved().place !== undefined) this.#startCatchUp();
+    else {
+      // Without a relay there is nothing to catch up with.
+      if (isRestored) afterRestoring(this);
+      stampFolder(options, files);
+    }
+    this.account = this.#startAccount();
+    closers.unshift(this.ledger.subscribe(() => this.notify(), { session: this.ledger.account }));
+    closers.unshift(this.ledger.subscribe(() => this.steps.notify()));
+  }
+
+  /** @param onAsked called when another tab asks for the device */
+  static async open(options: HomeOptions, onAsked: () => void): Promise<OpenDevice> {
+    const closers: Closers = [];
+    let open: OpenDevice | undefined;
+    const onChange = (): void => {
+      open?.account.reconcile();
+      open?.notify();
+    };
+    const onRefusal = (error: unknown): void => {
+      if (error instanceof ProtocolError && error.reason === "DuplicateDevice")
+        open?.catchUp?.sawCopy();
+      options.onRefusal?.(error);
+    };
+    const isRestoring = (): boolean => open?.catchUp !== undefined;
+    try {
+      const storage = await openStorage(options, closers, onAsked);
+      const network = await openNetwork({ ...options, onChange, onRefusal }, storage, closers);
+      open = new OpenDevice(options, storage, network, closers);
+      const backlog = open.#backlog;
+      const reports = {
+        onProgress: () => {
+          backlog.relay?.update();
+          open?.notify();
+        },
+        onPiece: () => backlog.relay?.notePiece(),
+        onConnect: () => backlog.relay?.noteConnection(),
+      };
+      open.relay = await openRelay(
+        { ...options, ...reports, network, isRestoring },
+        storage,
+        closers,
+      );
+      backlog.follow(open.relay);
+      open.#eraseExpired().catch(options.onError);
+      return open;
+    } catch (error) {
+      await (open?.close() ?? closeAll(closers));
+      throw error;
+    }
+  }
+
+  /** Fires when the device accepts no new work. Running side effects get some time until `isClosed`. */
+  get closing(): AbortSignal {
+    return this.#closing.signal;
+  }
+
+  beginClosing(): void {
+    this.#closing.abort();
+  }
+
+  /** Calls back after account events, and when the roster, the connections or a field of this object changed. */
+  watch(listener: () => void): () => void {
+    this.#listeners.add(listener);
+    return () => void this.#listeners.delete(listener);
+  }
+
+  notify(): void {
+    if (this.#isNotifying) return;
+    this.#isNotifying = true;
+    void Promise.resolve().then(() => this.#callListeners());
+  }
+
+  #callListeners(): void {
+    this.#isNotifying = false;
+    for (const listener of this.#listeners) this.reporting(listener);
+  }
+
+  /** Runs work that has no caller to throw to. */
+  reporting(work: () => void): void {
+    try {
+      work();
+    } catch (error) {
+      this.options.onError(error);
+    }
+  }
+
+  /** Waits for the condition, the signal, the timeout or `close`. Returns whether the condition holds. */
+  async until(condition: () => boolean, epochs: number, signal?: AbortSignal): Promise<boolean> {
+    const { time } = this;
+    await waitUntil(() => condition() || this.isClosed, {
+      watch: (wake) => this.watch(wake),
+      deadline: { time, epoch: time.epoch() + epochs },
+      signal,
+    });
+    return condition();
+  }
+
+  /** The account, once the device may write. */
+  async ready(): Promise<AccountDevice> {
+    await this.until(() => this.catchUp === undefined, CATCH_UP_WAIT);
+    this.requireOpen();
+    this.requireWritable();
+    return this.account;
+  }
+
+  /** The account for a call that may need no write. It waits only for a catch-up that is making progress. */
+  async readyToRead(): Promise<AccountDevice> {
+    await this.until(() => this.catchUp?.need !== "events", CATCH_UP_WAIT);
+    this.requireOpen();
+    return this.account;
+  }
+
+  /**
+   * As `ready`, after reading what the relay holds. That shows a guardian the current membership, and a disk image its
+   * own later votes. An unreachable relay delays the call only just after opening.
+   */
+  async readyAfterReading(): Promise<AccountDevice> {
+    const state = (): ChannelState | undefined => this.relay?.state();
+    const connecting = this.#openedAt + CONNECT_WAIT - this.time.epoch();
+    if (connecting > 0) await this.until(() => state() !== "disconnected", connecting);
+    await this.until(() => state() !== "loading", CATCH_UP_WAIT);
+    return this.ready();
+  }
+
+  /** After a restore: waits briefly until the relay has what the device wrote when it caught up. */
+  async untilPublished(): Promise<void> {
+    const { storedSets } = this.relay?.room ?? {};
+    if (!this.wasRestored || storedSets === undefined) return;
+    await this.until(() => storedSets.isComplete, CONNECT_WAIT);
+  }
+
+  /** For an operation that other devices, or this one after a restart, can complete although the disk failed. */
+  async mayComplete<T>(operation: Promise<T>): Promise<T> {
+    try {
+      return await operation;
+    } catch (error) {
+      const isStorage = error instanceof ProtocolError && error.code === "Storage";
+      // A restored device refuses before it writes.
+      if (!isStorage || error.reason !== undefined || this.catchUp !== undefined) throw error;
+      throw mayHaveStarted(error, "the operation may have started, and may still complete");
+    }
+  }
+
+  requireOpen(): void {
+    if (this.closing.aborted)
+      throw new ProtocolError({
+        code: "InvalidState",
+        reason: "Closed",
+        what: "this device is closed",
+        todo: "Open it again with Home.open",
+        where: { device: this.device.id },
+      });
+  }
+
+  requireWritable(): void {
+    if (this.catchUp !== undefined) throw this.catchUp.error();
+  }
+
+  error(
+    code: Exclude<ProtocolError["code"], "Aborted">,
+    what: string,
+    todo: string,
+    missing: readonly string[] = [],
+  ): ProtocolError {
+    return new ProtocolError({ code, what, todo, missing, where: { device: this.device.id } });
+  }
+
+  aborted(
+    reason: ProtocolErrorReason,
+    what: string,
+    todo: string,
+    missing: readonly string[] = [],
+  ): ProtocolError {
+    const where = { device: this.device.id };
+    return new ProtocolError({ code: "Aborted", reason, what, todo, missing, where });
+  }
+
+  /** Continues from a roster that no quorum has voted for. Sessions, locks and connections carry on. */
+  async adopt(roster: AccountRoster): Promise<void> {
+    if (this.isClosed) return;
+    this.storage.save({ roster });
+    this.ledger.adopt(roster);
+    this.network.disconnectFormer();
+    this.relay?.refresh();
+    this.account.reconcile();
+    this.notify();
+    await this.#announce();
+    await this.storage.disk.settle();
+  }
+
+  /** Adds a part that closes before the storage does. */
+  onClose(close: () => Promise<void>): void {
+    this.#closers.unshift(close);
+  }
+
+  close(): Promise<void> {
+    if (!this.isClosed && this.catchUp === undefined) this.#restamp();
+    this.isClosed = true;
+    this.beginClosing();
+    this.catchUp?.close();
+    this.account.close();
+    this.notify();
+    return closeAll(this.#closers);
+  }
+
+  /** Reports the orphans of sessions that expired while the device was closed, for which no abort may ever arrive. */
+  async #eraseExpired(): Promise<void> {
+    const { device, ledger, time, closing } = this;
+    const backlog = this.#backlog;
+    await waitUntil(() => !backlog.isUnread(), { watch: backlog.watch, signal: closing });
+    if (closing.aborted || this.catchUp !== undefined) return;
+    const expired = recentSessions(ledger)
+      .filter(({ status, expires = Infinity }) => status === "TimedOut" || expires <= time.epoch())
+      .map((session) => ({ ...session, status: "TimedOut" as const }));
+    await drive(eraseLeftOver({ device, ledger, effects: this.account.agent.effects }, expired));
+  }
+
+  /** A backup from this run is then detected even if it is restored in place. */
+  #restamp(): void {
+    try {
+      stampFolder(this.options, this.storage.disk.files);
+    } catch (error) {
+      // Closing must work on a full disk.
+      if (!(error instanceof ProtocolError) || error.code !== "Storage") throw error;
+    }
+  }
+
+  /** Offers a fresh sealing key. The event wakes everything that follows the account, and stops an older copy. */
+  async #announce(): Promise<void> {
+    if (this.catchUp !== undefined || this.ledger.state.member(this.device.id) === undefined)
+      return;
+    await drive(offerNext(this));
+  }
+
+  #startAccount(): AccountDevice {
+    const { options, device, ledger, storage } = this;
+    const onError = (error: unknown): void => {
+      if (this.catchUp === undefined && !this.isClosed) options.onError(error);
+    };
+    const account = new AccountDevice({
+      ...options,
+      device,
+      ledger,
+      onError,
+      // Not through the `onError` above: an orphan is reported even after `close`.
+      onOrphan: options.onOrphan ?? ((orphan) => void reportOrphan(orphan, options)),
+      observe: (notice) => {
+        this.steps.notify();
+        options.observe?.(notice);
+      },
+      backlog: this.#backlog,
+      marks: storage.marks,
+      connected: () => this.network.connected,
+      onRoster: (roster) => void this.adopt(roster).catch(onError),
+    });
+    partsOf(account).reconciler.watch(() => this.activity.notify());
+    partsOf(account).dataKeys.onAdd = () => this.notify();
+    this.#suspend(account);
+    return account;
+  }
+
+  /** An own event that comes from a peer proves that this folder is not the device's latest state. */
+  #received(event: SignedEvent): void {
+    if (this.catchUp !== undefined) return this.catchUp.received(event);
+    if (event.author !== this.device.id || this.isClosed) return;
+    this.#startCatchUp();
+    this.#suspend(this.account);
+  }
+
+  #suspend(account: AccountDevice): void {
+    const { catchUp } = this;
+    if (catchUp !== undefined) account.suspend(catchUp.error());
+  }
+
+  #startCatchUp(): void {
+    this.wasRestored = true;
+    this.catchUp = new CatchUp({
+      device: this.device.id,
+      time: this.time,
+      channel: () => this.#channelState(),
+      onChange: () => {
+        this.#suspend(this.account);
+        this.notify();
+      },
+      onDone: () => void this.#resume().catch(this.options.onError),
+    });
+    this.reporting(() => voidStamp(this.options, this.storage.disk.files));
+    this.notify();
+  }
+
+  /**
+   * Events that have expired at the relay come from a connected member. A sole device and a guardian may meet nobody for
+   * a year, and go on with the recovery set.
+   */
+  #channelState(): ChannelState {
+    const state = this.relay?.state() ?? "empty";
+    const voters = voterIds(this);
+    const waitsForPeer =
+      voters.length > 1 && voters.includes(this.device.id) && this.network.connected.length === 0;
+    return state === "incomplete" && !waitsForPeer ? "empty" : state;
+  }
+
+  async #resume(): Promise<void> {
+    await new VotingMemory(this.device.erasable).abandon(this.ledger.ends(this.device.id));
+    const { catchUp } = this;
+    if (this.isClosed || catchUp === undefined) return;
+    this.catchUp = undefined;
+    try {
+      afterRestoring(this);
+      stampFolder(this.options, this.storage.disk.files);
+    } catch (error) {
+      this.catchUp = catchUp;
+      throw error;
+    }
+    catchUp.close();
+    this.account.close();
+    this.account = this.#startAccount();
+    this.relay?.refresh();
+    this.notify();
+    await this.#announce();
+  }
+}

@@ -1,0 +1,158 @@
+/** Moves an account to another relay. */
+import { equalBytes } from "../../../runtime/crypto/hash.ts";
+import { requireFormat, supportsFormat } from "../../../runtime/ledger/format-support.ts";
+import { PEER_WAIT } from "../account/calls.ts";
+import { partsOf } from "../account/device.ts";
+import type { RelayConnection } from "../network/account-relay.ts";
+import { connectClient } from "../network/connect.ts";
+import { readAddress } from "../transport/pasted.ts";
+import type { OpenDevice } from "./lifecycle.ts";
+import { relayAccess } from "./platform.ts";
+import { moveNotes } from "../account/recovery-set/recovery-set.ts";
+import { announceMove } from "../network/channel/announce-move.ts";
+
+/** Epochs that each step may take. */
+const STEP_WAIT = 60;
+
+export async function moveRelay(
+  open: OpenDevice,
+  address: string,
+  signal?: AbortSignal,
+): Promise<void> {
+  const url = readAddress(address, open.options);
+  await open.ready();
+  const { ledger, device, relay } = open;
+  const { voters, members } = ledger.state.constitution;
+  if (!voters.some(({ id }) => id === device.id))
+    throw open.error(
+      "InvalidState",
+      "a guardian or a removed device cannot move the account",
+      "Call moveRelay on one of the account's devices",
+    );
+  if (relay === undefined)
+    throw open.error(
+      "InvalidState",
+      "this account has no relay to move from",
+      "Pass `relay` to Home.open to give it one",
+    );
+  const move = new RelayMove(open, relay, signal);
+  const hide = partsOf(open.account).reconciler.show(() => ({
+    kind: "call",
+    subject: "moving the relay",
+    waitingFor: [],
+  }));
+  try {
+    const ids = members.map(({ id }) => id);
+    // A device that has just joined advertises its format when it first connects.
+    await open.until(() => supportsFormat(ledger, ids, 2), PEER_WAIT, signal);
+    await move.prepare();
+    requireFormat(ledger, ids, 2, "moving the relay", { device: device.id });
+    await move.to(url);
+  } finally {
+    hide();
+  }
+}
+
+class RelayMove {
+  readonly #open: OpenDevice;
+  readonly #relay: RelayConnection;
+  readonly #signal: AbortSignal | undefined;
+
+  constructor(open: OpenDevice, relay: RelayConnection, signal: AbortSignal | undefined) {
+    this.#open = open;
+    this.#relay = relay;
+    this.#signal = signal;
+  }
+
+  async prepare(): Promise<void> {
+    await this.#wait(
+      () => this.#hasRead(),
+      "the current relay is unreachable, so the other devices cannot be told",
+      "If it is gone for good, pass the new URL as `relay` to Home.open on each device",
+    );
+    const isRotated = (): boolean =>
+      this.#relay.place().left >= this.#open.ledger.state.constitution.former.length;
+    await this.#wait(
+      isRotated,
+      "a removed device still knows the relay channel's key",
+      "Bring another device online and try again",
+    );
+  }
+
+  async to(url: string): Promise<void> {
+    const relay = this.#relay;
+    const [from, room] = [relay.place().url, relay.room];
+    const { moves } = room;
+    const { arrival, departure } = announceMove(moves, from, url, this.#open.time.epoch());
+    await this.#store(url, moves.channel, arrival, "new");
+    if (url !== from) {
+      // An announcement that is not confirmed may still take effect.
+      await this.#store(from, moves.channel, departure, "current").finally(() => {
+        if (!this.#open.isClosed) moveNotes.write(this.#open, { epoch: this.#open.time.epoch() });
+      });
+      // Nobody will refill the old mailbox. This comes second so that it cannot use up the announcement's quota.
+      room.board.postMembership();
+    }
+    await this.#wait(
+      () => relay.place().url === url && this.#hasRead() && relay.room.storedSets.isComplete,
+      "the move was announced, but the new relay stopped answering or another change came first",
+      "Call moveRelay again",
+    );
+    let isRetired = false;
+    relay.room.mailboxes.retireAutomerge().then(
+      () => (isRetired = true),
+      () => undefined,
+    );
+    await this.#wait(
+      () => isRetired,
+      "the account has moved, but the new relay stopped answering",
+      "Call moveRelay again",
+    );
+  }
+
+  #hasRead(): boolean {
+    return !["disconnected", "loading"].includes(this.#relay.room.state);
+  }
+
+  /** Reads the message back on a second connection, because an Automerge sync server acknowledges nothing. */
+  async #store(url: string, channel: string, message: Uint8Array, which: string): Promise<void> {
+    const { options, storage } = this.#open;
+    const errors: unknown[] = [];
+    const access = {
+      ...relayAccess(options, storage.disk),
+      onError: (error: unknown): void => void errors.push(error),
+    };
+    const [writer, reader] = [await connectClient(url, access), await connectClient(url, access)];
+    const seen: Uint8Array[] = [];
+    const isStored = (): boolean => seen.some((each) => equalBytes(each, message));
+    try {
+      reader.log(channel).read((messages) => seen.push(...messages));
+      writer.log(channel).append(message);
+      await this.#wait(
+        () => isStored() || errors.length > 0,
+        `the ${which} relay did not confirm the move`,
+        "Check that it is running, and call moveRelay again",
+      );
+      if (!isStored()) throw errors[0];
+    } finally {
+      await Promise.all([writer.close(), reader.close()]);
+    }
+  }
+
+  async #wait(condition: () => boolean, what: string, todo: string): Promise<void> {
+    const open = this.#open;
+    const deadline = open.time.epoch() + STEP_WAIT;
+    while (open.time.epoch() < deadline) {
+      const holds = await open.until(condition, 1, this.#signal);
+      open.requireOpen();
+      if (this.#signal?.aborted === true)
+        throw open.aborted(
+          "Cancelled",
+          "moveRelay was cancelled",
+          "A move that was already announced still takes effect; call moveRelay again to change it",
+        );
+      if (holds) return;
+    }
+    throw open.error("Timeout", what, todo);
+  }
+}

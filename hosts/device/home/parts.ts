@@ -1,0 +1,218 @@
+/** The storage and the connections of an open device. */
+import { ProtocolError } from "../../../dsl/errors.ts";
+import { present } from "../../../dsl/present.ts";
+import type { Channel, Device, MemoryLedger } from "../../../runtime/index.ts";
+import type { Disk } from "../../../runtime/platform/files.ts";
+import { openFolder } from "../../../runtime/ledger/store/open.ts";
+import { checkPolicy } from "../account/policy.ts";
+import { BurnFolder } from "../disk/burn-folder.ts";
+import { reportDamage, reportMissingKeys, reportMissingLedger } from "../disk/damage.ts";
+import { keptDevice } from "../disk/kept-device.ts";
+import type { KeyStore } from "../disk/key-store.ts";
+import { positionStore } from "../disk/positions.ts";
+import { mayHaveStarted } from "../disk/storage.ts";
+import type { Signals } from "../network/data-channel.ts";
+import { readAddress } from "../transport/pasted.ts";
+import { ROOM_KEY_BYTES } from "../transport/place.ts";
+import { DeviceNetwork } from "../network/network.ts";
+import { connectRelay } from "../network/relay.ts";
+import type { RelayConnection } from "../network/relay.ts";
+import { closeTimeoutMs } from "./drain.ts";
+import { readAccount, saveAccount, storeOf, upgradeAccount } from "./folder.ts";
+import type { Belonging } from "./folder.ts";
+import type { HomeOptions } from "./options.ts";
+import { platformOf, relayAccess } from "./platform.ts";
+import {
+  enableLedgerEncryption,
+  encryptsLedger,
+  ledgerKeys,
+  retireLedgerKeys,
+} from "../disk/ledger-keys.ts";
+import { keptByDevice } from "../account/history/keep.ts";
+import { retentionOf } from "../account/history/retention.ts";
+import { SECRETS_SESSION } from "../account/secret-records.ts";
+import {
+  delayAfter,
+  membershipEvents,
+  recordEvents,
+} from "../account/recovery-set/relay-contents.ts";
+import { mailboxPosition } from "../disk/mailbox-position.ts";
+import { setPosition } from "../network/channel/stored-set.ts";
+import type { RecoveryContents } from "../network/channel/stored-sets.ts";
+import { bytes, record } from "../../../runtime/schema.ts";
+import { loadOnDemand } from "./load.ts";
+import { loadNodeParts } from "./node-parts.ts";
+
+/** In the order in which they are called: the part that opened last comes first. */
+export type Closers = (() => unknown)[];
+
+export interface Storage {
+  readonly disk: Disk;
+  readonly store: KeyStore;
+  readonly device: Device;
+  readonly ledger: MemoryLedger;
+  /** False if the ledger was damaged or missing at this opening. */
+  readonly isWhole: boolean;
+  readonly marks: BurnFolder;
+  readonly setPassphrase: (passphrase: string | null) => void;
+  readonly saved: () => Belonging;
+  readonly save: (change: Partial<Belonging>) => void;
+}
+
+/** @throws ProtocolError `Storage` if the folder has no device, is damaged, or is open in another process */
+export async function openStorage(
+  options: HomeOptions,
+  closers: Closers,
+  onAsked: () => void,
+): Promise<Storage> {
+  const { folder, onError, ifOpen, signal } = options;
+  checkPolicy(options);
+  retentionOf(options);
+  closeTimeoutMs(options);
+  const { openDisk, random } = platformOf(options);
+  const url = options.relay === undefined ? undefined : readAddress(options.relay, options);
+  const disk = await openDisk(folder, onError, { ifOpen, signal, onAsked });
+  closers.unshift(disk.close);
+  const { files } = disk;
+  const store = storeOf(options, files);
+  let account = readAccount(store, folder);
+  const { id, roster } = account;
+  const device = keptDevice(store, id, random);
+  const marks = new BurnFolder(`${folder}/burnt`, files);
+  const { ledger, report, close, rekey } = openFolder(
+    files,
+    `${folder}/ledger`,
+    { roster, device: id },
+    {
+      keys: () =>
+        ledgerKeys(store, random, options.passphrase !== undefined && encryptsLedger(store)),
+      beforeWriting: () => upgradeAccount(store, folder),
+      policy: (replica) =>
+        keptByDevice(replica, options.time.epoch(), id, (name) => store.has(name)),
+      onError,
+    },
+  );
+  // The ledger's lock keeps other processes out of the whole folder.
+  closers.unshift(store.reserve(), close);
+  reportDamage(`${folder}/ledger`, report, onError);
+  reportMissingLedger(files, folder, report, onError);
+  const expected = {
+    "voting-key": ledger.state.constitution.voters.some((voter) => voter.id === id),
+    "data-keys":
+      ledger.events({ session: SECRETS_SESSION, type: "WrappedDataKey", authors: [id] }).length > 0,
+  };
+  reportMissingKeys(store, folder, expected, onError);
+  const save = (change: Partial<Belonging>): void => {
+    saveAccount(store, id, { ...account, ...change });
+    account = { ...account, ...change };
+  };
+  if (url !== undefined && url !== account.place?.url)
+    save({ place: { ...(account.place ?? { roomKey: random(ROOM_KEY_BYTES), left: 0 }), url } });
+  const setPassphrase = (passphrase: string | null): void => {
+    if ((passphrase ?? "") !== "") enableLedgerEncryption(store);
+    retireLedgerKeys(store);
+    store.setPassphrase(passphrase);
+    try {
+      rekey(ledgerKeys(store, random, passphrase !== null));
+    } catch (error) {
+      if (!(error instanceof ProtocolError) || error.code !== "Storage") throw error;
+      throw mayHaveStarted(
+        error,
+        `${folder} has the new passphrase, but its ledger is not rewritten`,
+      );
+    }
+  };
+  const isWhole = report.lost === 0 && report.incarnation > 1;
+  return { setPassphrase, isWhole, disk, store, device, ledger, marks, saved: () => account, save };
+}
+
+export async function openNetwork(
+  options: HomeOptions & { readonly onChange: () => void },
+  { device, ledger, disk: { afterWriting } }: Storage,
+  closers: Closers,
+): Promise<DeviceNetwork> {
+  const direct = (channel: Channel): void => network.add(channel, "direct");
+  const listening =
+    options.listen && (await (await loadNodeParts()).listenForDevices(options.listen, direct));
+  const findLine =
+    "RTCPeerConnection" in globalThis
+      ? async (signals: Signals, calls: boolean) =>
+          (await loadOnDemand()).openDataChannel(signals, calls, options)
+      : undefined;
+  const dial = async (address: string) => (await loadNodeParts()).dialDevice(address);
+  const transports = { ...present({ address: listening?.address, findLine }), dial };
+  const network = new DeviceNetwork({ ...options, ...transports, device, ledger, afterWriting });
+  closers.unshift(
+    () => network.close(),
+    () => listening?.close(),
+  );
+  return network;
+}
+
+/** Returns nothing for an account without a relay. */
+export async function openRelay(
+  options: HomeOptions & {
+    readonly network: DeviceNetwork;
+    readonly isRestoring: () => boolean;
+    readonly onProgress: () => void;
+    readonly onPiece: () => void;
+    readonly onConnect: () => void;
+  },
+  storage: Storage,
+  closers: Closers,
+): Promise<RelayConnection | undefined> {
+  const { device, ledger, disk, store, saved, save } = storage;
+  const { time, onError, network, isRestoring, onProgress, onPiece, onConnect } = options;
+  const { place } = saved();
+  if (place === undefined) return undefined;
+  const relay = await connectRelay(place, {
+    ...relayAccess(options, disk),
+    device,
+    ledger,
+    time,
+    onError,
+    isRestoring,
+    found: (channel) => network.add(channel, "relayed"),
+    onProgress,
+    onPiece,
+    onConnect,
+    positions: positionStore(store, "mailbox", mailboxPosition),
+    lastNotice: positionStore(store, "channel-notice", record({ encoded: bytes() })),
+    recoverySet: recoveryContents(storage),
+    keep: (next) => save({ place: next }),
+  });
+  closers.unshift(() => network.flush(), relay.leave);
+  return relay;
+}
+
+function recoveryContents({ ledger, store, isWhole }: Storage): RecoveryContents {
+  return {
+    membership: {
+      name: "membership",
+      isPermanent: true,
+      events: () => membershipEvents(ledger),
+      delayAfter: ({ type }) => (type === "AdoptConstitution" ? 1 : undefined),
+      position: positionStore(store, "membership-position", setPosition, isWhole),
+    },
+    records: {
+      name: "recovery-set",
+      isPermanent: false,
+      events: () => recordEvents(ledger),
+      delayAfter,
+      position: positionStore(store, "recovery-set-position", setPosition, isWhole),
+    },
+  };
+}
+
+/** Closes all parts, and then throws the first failure. */
+export async function closeAll(closers: Closers): Promise<void> {
+  const failures: unknown[] = [];
+  for (const close of closers.splice(0)) {
+    try {
+      await close();
+    } catch (error) {
+      failures.push(error);
+    }
+  }
+  if (failures.length > 0) throw failures[0];
+}

@@ -1,0 +1,78 @@
+/** A device's disk, randomness and relay connection. The simulator replaces them. */
+import type { RandomBytes } from "../../../dsl/action.ts";
+import { systemEntropy } from "../../../runtime/crypto/system-entropy.ts";
+import { nodeModule } from "../../../runtime/platform/node-module.ts";
+import type { Disk, DiskAccess } from "../../../runtime/platform/files.ts";
+import { openTab } from "../../../runtime/platform/tab-files.ts";
+import type { TimeSource } from "../../../runtime/time/time-source.ts";
+import { wallClock } from "../../../runtime/time/wall-clock.ts";
+import type { RelayAccess } from "../transport/place.ts";
+import { loadNodeParts } from "./node-parts.ts";
+
+export interface Platform extends Pick<RelayAccess, "connect"> {
+  readonly openDisk: typeof openDisk;
+  readonly random: RandomBytes;
+  /** Bounds the waits for the network and for closing, which must end even if the application's `time` stands still. */
+  readonly clock: TimeSource;
+  /** When a file's inode last changed. Empty in a browser. */
+  readonly changeTime: (path: string) => string;
+  /** Replaces the file system's inodes. Returns nothing for a missing file. */
+  readonly inode?: (path: string) => Inode | undefined;
+}
+
+/** Times are in nanoseconds. */
+export interface Inode {
+  readonly number: bigint;
+  readonly links: bigint;
+  /** Zero if the file system has not recorded it. */
+  readonly born: bigint;
+  readonly modified: bigint;
+  /** Whether a program can set the birth time, as on macOS and Windows. */
+  readonly canSetBirth: boolean;
+}
+
+/** The option that replaces the platform. The package does not export it. */
+export const PLATFORM: unique symbol = Symbol("platform");
+
+export interface PlatformOptions extends Pick<RelayAccess, "relayAdapter"> {
+  readonly [PLATFORM]?: Platform;
+}
+
+export function platformOf(options: PlatformOptions): Platform {
+  const clock = wallClock({ epochMs: 1 });
+  return options[PLATFORM] ?? { openDisk, random: systemEntropy, clock, changeTime };
+}
+
+/**
+ * Opens the file system, or in a browser the database of that name.
+ *
+ * @param onError called when writing has stopped
+ * @throws ProtocolError `Storage` if the browser has the database open already, or stores nothing
+ */
+async function openDisk(
+  folder: string,
+  onError: (error: unknown) => void,
+  access: DiskAccess,
+): Promise<Disk> {
+  if (isBrowser()) return openTab(folder, onError, access);
+  const { nodeDisk, untilUnlocked } = await loadNodeParts();
+  const disk = nodeDisk(folder);
+  if (access.ifOpen !== undefined)
+    await untilUnlocked(`${folder}/ledger`, wallClock({ epochMs: 1 }), access.signal);
+  return disk;
+}
+
+export function isBrowser(): boolean {
+  return nodeModule("node:fs") === undefined;
+}
+
+function changeTime(path: string): string {
+  return String(nodeModule("node:fs")?.statSync(path, { bigint: true }).ctimeNs ?? "");
+}
+
+export function relayAccess(
+  options: PlatformOptions,
+  { afterWriting }: Pick<Disk, "afterWriting">,
+): RelayAccess {
+  return { afterWriting, relayAdapter: options.relayAdapter, connect: platformOf(options).connect };
+}

@@ -1,0 +1,52 @@
+/**
+ * Detects a folder that was copied or restored. The stamp records the change time of a marker file, which no copying tool
+ * can preserve. `chown`, `chmod` and `touch` alter that time too, so a folder that still has the same inodes is also
+ * current. A false alarm makes the device catch up before it writes, and abandon its open sessions with contacts.
+ */
+import { utf8ToBytes } from "../../../runtime/crypto/hash.ts";
+import { writeWhole } from "../../../runtime/platform/files.ts";
+import type { Files } from "../../../runtime/platform/files.ts";
+import { stored } from "../disk/storage.ts";
+import type { HomeFolder } from "./folder.ts";
+import { isOriginal, recordInodes } from "./inodes.ts";
+import { platformOf } from "./platform.ts";
+
+const MARKER = "instance";
+const STAMP = "instance.stamp";
+
+export function isCopy(home: HomeFolder, files: Files): boolean {
+  return stored(`${home.folder} cannot be read`, () => {
+    const names = files.list(home.folder);
+    if (!names.includes(STAMP)) return false;
+    if (!names.includes(MARKER)) return true;
+    const stamp = new TextDecoder().decode(files.read(`${home.folder}/${STAMP}`));
+    if (stamp === stampOf(home)) return false;
+    return !isOriginal({ home, files, marker: MARKER }, stamp);
+  });
+}
+
+/** Declares the folder current. The marker changes each time, so that tools like rsync restore it too. */
+export function stampFolder(home: HomeFolder, files: Files): void {
+  const { folder } = home;
+  stored(`${folder} cannot be written to`, () => {
+    if (files.list(folder).includes(STAMP)) {
+      files.remove(`${folder}/${STAMP}`);
+      files.syncFolder(folder);
+    }
+    writeWhole(files, folder, MARKER, platformOf(home).random(16));
+    const stamp = stampOf(home);
+    recordInodes({ home, files, marker: MARKER }, stamp);
+    writeWhole(files, folder, STAMP, utf8ToBytes(stamp));
+  });
+}
+
+/** Makes the folder count as a copy until it is stamped again. */
+export function voidStamp({ folder }: HomeFolder, files: Files): void {
+  stored(`${folder} cannot be written to`, () =>
+    writeWhole(files, folder, STAMP, utf8ToBytes("restored")),
+  );
+}
+
+function stampOf(home: HomeFolder): string {
+  return `changed ${platformOf(home).changeTime(`${home.folder}/${MARKER}`)}`;
+}

@@ -1,0 +1,118 @@
+/**
+ * Keeps a session from running after its start has failed. A full disk is found before anyone learns of the session.
+ * After that point the session is aborted, as soon as the disk allows it, and the error says that it has started.
+ */
+import { ProtocolError } from "../../../dsl/errors.ts";
+import { openedStep } from "../../../runtime/event/record.ts";
+import { rolesPlayedBy } from "../../../runtime/event/session.ts";
+import type { DeviceAgent, PromptingRun } from "../../../runtime/index.ts";
+import type { ScriptsByRole } from "../../../runtime/monitor/local-types.ts";
+import { writeLateAbort } from "../../../runtime/session/finish/late-abort.ts";
+import { mayHaveStarted, requireSpace } from "../disk/storage.ts";
+import { inSeconds } from "../../wire/seconds.ts";
+import type { OpenDevice } from "./lifecycle.ts";
+
+interface Started<Result, Asked = unknown, Known = unknown> {
+  readonly agent: DeviceAgent;
+  readonly scripts: ScriptsByRole;
+  readonly run: PromptingRun<Result, Asked, Known>;
+}
+
+const RETRY_SECONDS = 1;
+
+export class Starts {
+  readonly #open: OpenDevice;
+  /** The errors of starts that wrote nothing. */
+  readonly #refusals = new WeakSet<object>();
+  /** Writes the abort that a failed session still lacks, by session id. */
+  readonly #unaborted = new Map<string, () => void>();
+  #cancelTimer: (() => void) | undefined;
+
+  constructor(open: OpenDevice) {
+    this.#open = open;
+  }
+
+  /** Call just before a session's first write. */
+  readonly requireSpace = (): void => {
+    const { storage, options, device } = this.#open;
+    try {
+      requireSpace(storage.disk.files, `${options.folder}/keys`);
+    } catch (cause) {
+      const error = new ProtocolError({
+        code: "Storage",
+        what: `the session was not started, and nothing was done: ${options.folder} cannot be written`,
+        todo: "Check the free space and the folder's permissions, then start it again",
+        where: { device: device.id },
+        cause,
+      });
+      this.#refusals.add(error);
+      throw error;
+    }
+  };
+
+  /** Whether the session's start has failed, so that no handler may resume it. */
+  hasFailed(session: string): boolean {
+    return this.#unaborted.has(session);
+  }
+
+  follow<Result, Asked, Known>(
+    started: Started<Result, Asked, Known>,
+  ): PromptingRun<Result, Asked, Known> {
+    const result = started.run.result.catch((error: unknown) => {
+      throw this.#failed(started, error);
+    });
+    // Avoids an unhandled rejection if the application never reads `result`.
+    result.catch(() => undefined);
+    return { ...started.run, result };
+  }
+
+  /** Writes the missing aborts, now or later. */
+  retry(): void {
+    const time = inSeconds(this.#open.clock);
+    this.#cancelTimer?.();
+    for (const [session, abort] of this.#unaborted) {
+      try {
+        abort();
+        this.#unaborted.delete(session);
+      } catch (error) {
+        if (!(error instanceof ProtocolError)) throw error;
+        if (error.code !== "Storage") this.#unaborted.delete(session);
+      }
+    }
+    if (this.#unaborted.size > 0 && !this.#open.closing.aborted)
+      this.#cancelTimer = time.at(time.epoch() + RETRY_SECONDS, () => this.retry());
+  }
+
+  #failed(started: Started<unknown>, error: unknown): unknown {
+    const { agent, run } = started;
+    const { id } = run.session;
+    if (!(error instanceof ProtocolError) || this.#refusals.has(error)) return error;
+    const isStorage = error.code === "Storage";
+    // A write that failed can still have reached the disk.
+    if (agent.ledger.events({ session: id, step: openedStep }).length === 0)
+      return isStorage ? mayHaveStarted(error, `session ${id} may have started`) : error;
+    // A role that failed while it was finishing stays open: its peers may have the result.
+    const latest = run.latest();
+    const isAborting = latest === undefined ? isStorage : latest.kind === "aborted";
+    if (isAborting && !this.#open.isClosed) {
+      this.#unaborted.set(id, () => abortRoles(started, error));
+      this.retry();
+    }
+    if (!isStorage && !this.#unaborted.has(id)) return error;
+    const isAborted = agent.ledger.state.session(id)?.status === "Aborted";
+    return mayHaveStarted(
+      error,
+      isAborted
+        ? `session ${id} is aborted, but it had started and other participants may have acted`
+        : `session ${id} has started and may still complete, because its end is not stored`,
+    );
+  }
+}
+
+function abortRoles({ agent, scripts, run }: Started<unknown>, error: ProtocolError): void {
+  const [{ device, ledger, time }, { session }] = [agent, run];
+  for (const role of rolesPlayedBy(session.participants, device.id)) {
+    const script = scripts[role];
+    if (script !== undefined) writeLateAbort({ session, device, ledger, time }, script, error);
+  }
+}

@@ -1,0 +1,80 @@
+/** The state of a device for a user interface. */
+import { present } from "../../../dsl/present.ts";
+import { formatOf } from "../../../runtime/ledger/format-support.ts";
+import type { GroupKey, Member } from "../../../runtime/index.ts";
+import type { AccountStatus } from "../account/status.ts";
+import type { RestoreNeed } from "./catch-up.ts";
+import { forksIn } from "./forks.ts";
+import type { AccountFork } from "./forks.ts";
+import type { OpenDevice } from "./lifecycle.ts";
+import type { LossStatus, Losses } from "./lost.ts";
+import { pendingMembership } from "./left-behind.ts";
+
+interface MemberStatus {
+  /** The member's device id. */
+  readonly id: string;
+  /** A `device` can vote; a `guardian` only helps with recovery. */
+  readonly kind: Member["kind"];
+  /** Whether it is this device or connected to it. */
+  readonly online: boolean;
+  /** The newest format that it has advertised. */
+  readonly format: number;
+}
+
+/** The result of `Home.status`. */
+export interface HomeStatus extends AccountStatus {
+  /** The account's devices and guardians. */
+  readonly members: readonly MemberStatus[];
+  /** The number of devices that must approve a change. */
+  readonly quorum: number;
+  /** The state of the relay connection; `none` if the account has no relay. */
+  readonly relay: "connected" | "disconnected" | "none";
+  /** Reported losses that this device has not adopted. */
+  readonly losses: readonly LossStatus[];
+  /** Conflicting membership votes, as after a copy of a device has changed the account. */
+  readonly forks: readonly AccountFork[];
+  /** Present while the device is read-only after a restore: what it is waiting for. */
+  readonly restoring?: RestoreNeed;
+}
+
+/** A change reported by `Home.subscribe`, with the new value. Later releases may add kinds. */
+export type HomeChange =
+  | { readonly kind: "members"; readonly members: readonly Member[] }
+  | { readonly kind: "keys"; readonly keys: readonly GroupKey[] }
+  | { readonly kind: "connections"; readonly connected: readonly string[] }
+  | { readonly kind: "losses"; readonly losses: readonly LossStatus[] }
+  | { readonly kind: "forks"; readonly forks: readonly AccountFork[] }
+  | { readonly kind: "restoring"; readonly restoring: RestoreNeed | undefined }
+  | { readonly kind: "status"; readonly status: HomeStatus };
+
+export function statusOf(open: OpenDevice, losses: Losses, status: AccountStatus): HomeStatus {
+  const { ledger, device, network, relay, catchUp } = open;
+  const { members, quorum } = ledger.state.constitution;
+  const online = new Set([device.id, ...network.connected]);
+  return {
+    ...status,
+    pending: [...status.pending, ...losses.pending(), ...pendingMembership(open)],
+    members: members.map(({ id, kind }) => ({
+      id,
+      kind,
+      online: online.has(id),
+      format: formatOf(ledger, id),
+    })),
+    quorum,
+    relay: relay === undefined ? "none" : relay.client.isConnected() ? "connected" : "disconnected",
+    losses: losses.status(),
+    forks: forksIn(ledger),
+    ...present({ restoring: catchUp?.need }),
+  };
+}
+
+export function changesOf(open: OpenDevice, losses: Losses): readonly HomeChange[] {
+  return [
+    { kind: "members", members: open.ledger.state.constitution.members },
+    { kind: "keys", keys: open.ledger.state.constitution.keys },
+    { kind: "connections", connected: open.network.connected.toSorted() },
+    { kind: "losses", losses: losses.status() },
+    { kind: "forks", forks: forksIn(open.ledger) },
+    { kind: "restoring", restoring: open.catchUp?.need },
+  ];
+}

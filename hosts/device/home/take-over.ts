@@ -1,0 +1,30 @@
+/** Hands a device over to another tab that has asked for it. */
+import { ProtocolError } from "../../../dsl/errors.ts";
+import { closeTimeoutMs } from "./drain.ts";
+import type { OpenDevice } from "./lifecycle.ts";
+
+export function takenOver(): ProtocolError {
+  return new ProtocolError({
+    code: "Aborted",
+    reason: "TakenOver",
+    what: "another tab has taken this device over",
+    todo: 'Continue there, or open it again with ifOpen: "wait" or "take-over"',
+  });
+}
+
+/** The application has `closeTimeout` to store its own data, for which it may need the device. */
+export async function handOver(open: OpenDevice, close: () => Promise<void>): Promise<void> {
+  const { options, clock } = open;
+  const { onError, onTakeOver = () => onError(takenOver()) } = options;
+  if (open.closing.aborted) return;
+  let cancel: (() => void) | undefined;
+  const late = new Promise<void>((resolve) => {
+    cancel = clock.at(clock.epoch() + closeTimeoutMs(options), resolve);
+  });
+  try {
+    await Promise.race([late, Promise.resolve().then(onTakeOver).catch(onError)]);
+  } finally {
+    cancel?.();
+    await close();
+  }
+}

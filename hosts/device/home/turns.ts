@@ -1,0 +1,87 @@
+/**
+ * Puts the calls that one page or process makes on a folder in order. React's StrictMode and hot reloading open a device
+ * again while its earlier `Home` is still opening or closing.
+ */
+import { ProtocolError } from "../../../dsl/errors.ts";
+import { aMoment } from "../../../runtime/task.ts";
+import { Notifier } from "../../../runtime/time/notifier.ts";
+import { waitUntil } from "../../../runtime/time/wait-until.ts";
+import type { HomeFolder } from "./folder.ts";
+import { PLATFORM, platformOf } from "./platform.ts";
+
+export interface Turn {
+  /** Says whether the turn may last: its `Home` is open, or waits for another tab or process. */
+  readonly setInUse: (isInUse: boolean) => void;
+  readonly end: () => void;
+}
+
+export interface Patience {
+  readonly grace?: number;
+  readonly signal?: AbortSignal | undefined;
+}
+
+interface Holder {
+  isInUse: boolean;
+  /** The calls up to this number have waited long enough. */
+  overdue: number;
+}
+
+/** How long a `Home` has to start closing, in milliseconds. A cleanup function may shut other things down first. */
+const GRACE = 3000;
+const holders = new Map<string, Holder>();
+const changes = new Notifier();
+let calls = 0;
+
+/**
+ * Waits for the earlier calls. If a `Home` stays in use, the caller goes on and meets the folder's lock.
+ *
+ * @throws ProtocolError `Aborted` if the signal fires
+ */
+export async function takeTurn(
+  options: HomeFolder,
+  { grace = GRACE, signal }: Patience,
+): Promise<Turn> {
+  const { folder } = options;
+  const time = platformOf(options).clock;
+  const own: Holder = { isInUse: false, overdue: 0 };
+  for (let other = holders.get(folder); other !== undefined; other = holders.get(folder)) {
+    const [holder, { isInUse }] = [other, other];
+    const hasChanged = (): boolean => holders.get(folder) !== holder || holder.isInUse !== isInUse;
+    if (isInUse && grace === 0) break;
+    const call = (calls += 1);
+    // Timers of nearly the same time fire in any order, so each also ends the earlier calls' waits.
+    const expire = (): void => {
+      holder.overdue = Math.max(holder.overdue, call);
+      changes.notify();
+    };
+    const cancel = isInUse ? time.at(time.epoch() + grace, expire, "deadline") : undefined;
+    await waitUntil(() => hasChanged() || holder.overdue >= call, { watch: changes.watch, signal });
+    cancel?.();
+    if (signal?.aborted === true || (holder.overdue >= call && !hasChanged())) break;
+    // The earlier caller's next call goes first, as `createAccount` does after `hasAccount`.
+    await aMoment();
+  }
+  requireWanted(signal);
+  // A simulated device is a machine of its own.
+  if (!holders.has(folder) && options[PLATFORM] === undefined) holders.set(folder, own);
+  return {
+    setInUse: (isInUse) => {
+      own.isInUse = isInUse;
+      changes.notify();
+    },
+    end: () => {
+      if (holders.get(folder) === own) holders.delete(folder);
+      changes.notify();
+    },
+  };
+}
+
+export function requireWanted(signal: AbortSignal | undefined): void {
+  if (signal?.aborted === true)
+    throw new ProtocolError({
+      code: "Aborted",
+      reason: "Cancelled",
+      what: "the call was cancelled",
+      todo: "Call it again if it is still wanted",
+    });
+}

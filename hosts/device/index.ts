@@ -1,0 +1,55 @@
+/** A device of an account, and what it keeps on its own disk beside its ledger. */
+export { AccountDevice } from "./account/device.ts";
+export type {
+  AccountDeviceOptions,
+  KeyChange,
+  KeyChangeOptions,
+  NewKey,
+  RemovalOptions,
+  KeySharing,
+  OwnLockOptions,
+  NewRecovery,
+  NewSharing,
+  SlowSharing,
+  NewStatement,
+  OwnLock,
+  Policy,
+  RecoveryPolicy,
+  Sharing,
+  SignedStatement,
+} from "./account/options.ts";
+export type { ApprovalOptions, CallOptions } from "./account/calls.ts";
+export type { CountOptions } from "./account/operations/count.ts";
+export type { DeriveOptions } from "./account/operations/derive.ts";
+export type { EncryptionOptions } from "./account/operations/encrypt.ts";
+export type { LinkOfferOptions, LinkOffers, OfferedLink } from "./account/operations/link.ts";
+export type { SignOptions } from "./account/operations/sign.ts";
+export type { TicketOptions } from "./account/operations/tickets.ts";
+export { BurnFolder } from "./disk/burn-folder.ts";
+export { Home } from "./home/home.ts";
+export { createAccount, hasAccount, joinAccount, needsPassphrase } from "./home/create.ts";
+export type { JoiningFolder } from "./home/create.ts";
+export type { HomeFolder } from "./home/folder.ts";
+export type { Handler, HandlerAnswer } from "./home/handlers.ts";
+export type { DeviceRecovery, InviteOptions } from "./home/invitations.ts";
+export type { LostOptions } from "./home/lost.ts";
+export type { OpenHomeOptions } from "./home/options.ts";
+export type { Player, Players } from "./home/players.ts";
+export type { HomeChange, HomeStatus } from "./home/status.ts";
+export type { DeviceInvitation } from "./network/invitation.ts";
+export { DeviceNetwork } from "./network/network.ts";
+export type { DeviceNetworkOptions, Way } from "./network/network.ts";
+export {
+  deriveFormat0Key,
+  evaluateFormat0Share,
+  format0Account,
+} from "./compat/format0-derivation.ts";
+export type { Format0Evaluation, Format0Request } from "./compat/format0-derivation.ts";
+export { keptDevice } from "./disk/kept-device.ts";
+export { KeyStore } from "./disk/key-store.ts";
+export type { KeyStoreOptions } from "./disk/key-store.ts";
+export type { PendingWork } from "./account/reconcile.ts";
+export type { AccountStatus, KeyStatus, RecoveryStatus } from "./account/status.ts";
+export { contact, readCard } from "./contacts/card.ts";
+export type { Contact } from "./contacts/card.ts";
+export { checkPartyReceipt } from "./contacts/receipt.ts";

@@ -1,0 +1,143 @@
+/** A device's connection to its account's relay, which follows the account when it moves. */
+import type { NegotiatedClient } from "../../wire/log-client.ts";
+import type { BacklogSource } from "./backlog.ts";
+import { connectClient } from "./connect.ts";
+import type { AccountPlace, RelayAccess } from "../transport/place.ts";
+import { AccountRoom } from "./channel/account-channel.ts";
+import type { AccountRoomOptions, ChannelState } from "./channel/account-channel.ts";
+
+export interface RelayOptions
+  extends RelayAccess, Omit<AccountRoomOptions, "relay" | "kept" | "keep" | "onRefresh"> {
+  /** Saves a new URL or channel key. */
+  readonly keep: (place: AccountPlace) => void;
+}
+
+export interface LentClient {
+  readonly client: NegotiatedClient;
+  readonly release: () => Promise<void>;
+}
+
+/** Epochs before a move is followed: time for a competing move, or the removal of its author, to arrive. */
+const FOLLOW_AFTER = 3;
+
+export class RelayConnection implements BacklogSource {
+  /** Both are replaced by a move. */
+  client: NegotiatedClient;
+  room: AccountRoom;
+  readonly #options: RelayOptions;
+  #url: string;
+  /** The device stays at the old relay until this one answers. */
+  #next: { readonly url: string; readonly client: NegotiatedClient } | undefined;
+  /** The clients that `lend` has given out and that are still in use. */
+  readonly #lent = new Set<{ readonly client: NegotiatedClient }>();
+  #following: Promise<void> | undefined;
+  #cancelTimer: (() => void) | undefined;
+  #isClosed = false;
+
+  constructor(client: NegotiatedClient, place: AccountPlace, options: RelayOptions) {
+    this.client = client;
+    this.#options = options;
+    this.#url = place.url;
+    this.room = this.#enter(place);
+  }
+
+  readonly place = (): AccountPlace => ({ url: this.#url, ...this.room.kept });
+
+  state(): ChannelState {
+    return this.room.state === "disconnected" || this.#destination() === undefined
+      ? this.room.state
+      : "loading";
+  }
+
+  isConnected(): boolean {
+    return this.client.isConnected();
+  }
+
+  isBehind(): boolean {
+    return this.room.isBehind() || this.#destination() !== undefined;
+  }
+
+  isCongested(): boolean {
+    return this.client.logs?.()?.isCongested() === true;
+  }
+
+  check(): void {
+    this.room.mailboxes.check();
+  }
+
+  revive(): void {
+    this.client.logs?.()?.revive();
+  }
+
+  /** The present connection for another user, who keeps it even after a move. A second one would double the idle traffic. */
+  lend(): LentClient {
+    const loan = { client: this.client };
+    this.#lent.add(loan);
+    const release = (): Promise<void> => {
+      this.#lent.delete(loan);
+      return this.#closeIfUnused(loan.client);
+    };
+    return { ...loan, release };
+  }
+
+  /** Checks for a key rotation, and for changes of the recovery set, after the roster changed without an event. */
+  refresh(): void {
+    this.room.refresh();
+    this.room.storedSets.refresh();
+  }
+
+  readonly leave = async (): Promise<void> => {
+    this.#isClosed = true;
+    this.#cancelTimer?.();
+    this.room.close();
+    await this.#following;
+    await Promise.all([this.client.close(), this.#next?.client.close()]);
+  };
+
+  #enter({ url, ...kept }: AccountPlace): AccountRoom {
+    return new AccountRoom({
+      ...this.#options,
+      relay: this.client,
+      kept,
+      keep: (next) => this.#options.keep({ url, ...next }),
+      onRefresh: () => this.#schedule(FOLLOW_AFTER),
+    });
+  }
+
+  #destination(): string | undefined {
+    return this.#isClosed ? undefined : this.room.moves.destination(this.#url);
+  }
+
+  #schedule(epochs: number): void {
+    const { time, onError } = this.#options;
+    if (this.#destination() === undefined) return;
+    this.#cancelTimer ??= time.at(time.epoch() + epochs, () => {
+      this.#following = this.#follow()
+        .catch(onError)
+        .finally(() => {
+          this.#cancelTimer = undefined;
+          this.#schedule(1);
+        });
+    });
+  }
+
+  async #follow(): Promise<void> {
+    const [url, next] = [this.#destination(), this.#next];
+    if (next === undefined || next.url !== url) {
+      this.#next =
+        url === undefined ? undefined : { url, client: await connectClient(url, this.#options) };
+      return next?.client.close();
+    }
+    if (!next.client.isConnected() || this.room.state === "loading") return;
+    const [place, old] = [{ ...this.place(), url }, this.client];
+    this.#options.keep(place);
+    this.room.close();
+    [this.#url, this.client, this.#next] = [url, next.client, undefined];
+    this.room = this.#enter(place);
+    await this.#closeIfUnused(old);
+  }
+
+  async #closeIfUnused(old: NegotiatedClient): Promise<void> {
+    if ([this, ...this.#lent].every(({ client }) => client !== old)) await old.close();
+  }
+}

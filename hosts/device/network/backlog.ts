@@ -1,0 +1,186 @@
+/**
+ * Decides whether a device has read what one relay holds for it, and bounds the wait for that.
+ *
+ * An open socket proves nothing: it may be dead, or the process may have been suspended. So the relay is asked again
+ * whenever the device wants to act and its last answer is more than a second old. An idle device asks nothing.
+ */
+import type { TimeSource } from "../../../runtime/time/time-source.ts";
+
+export interface BacklogSource {
+  readonly isConnected: () => boolean;
+  /** Whether a read is unanswered, or messages are known to be unapplied. */
+  readonly isBehind: () => boolean;
+  /** Whether the answer to a read may be waiting behind other data on a slow link. */
+  readonly isCongested?: () => boolean;
+  /** Reads again from the current position. The source is behind until the answer is applied. */
+  readonly check: () => void;
+  /** Replaces the connection if it is down or silent. */
+  readonly revive: () => void;
+}
+
+/** All times are in milliseconds. An answer of the relay counts for this long. */
+const FRESH = 1000;
+const [TICK, OFFLINE_TICK] = [250, 5000];
+/** A timer that is this late shows that the process was suspended. */
+const LATE = 2000;
+const REVIVE_AFTER = 3000;
+/** The longest silence: without a connection, with one, and after a piece of a longer backlog. */
+const PATIENCE = { unreachable: 5000, silent: 10_000, piece: 20_000 };
+/** Ends the wait for a backlog that never ends. */
+const LONGEST = 600_000;
+
+interface Waiting {
+  readonly kind: "waiting";
+  readonly since: number;
+  total: number;
+  silence: number;
+  hasPieces: boolean;
+  /** Whether the relay was asked during this wait. */
+  isChecked: boolean;
+  /** Each happens once in a wait, so that the wait ends. */
+  mayRevive: boolean;
+  mayRestart: boolean;
+}
+
+type State =
+  | Waiting
+  | { readonly kind: "read" | "closed" }
+  /** The device acts without the relay, until the relay shows life. */
+  | { readonly kind: "gave-up"; readonly wasConnected: boolean; readonly isEndless: boolean };
+
+export class RelayBacklog {
+  readonly #source: BacklogSource;
+  readonly #clock: TimeSource;
+  readonly #onRead: () => void;
+  readonly #group: Set<RelayBacklog>;
+  #state: State = { kind: "read" };
+  #checkedAt = -Infinity;
+  #timer = { setAt: 0, dueAt: 0, cancel: (): void => undefined };
+
+  /**
+   * @param source its first read counts as a check
+   * @param onRead called when `isUnread` may have become false
+   * @param group the backlogs that the device waits for together
+   */
+  constructor(
+    source: BacklogSource,
+    clock: TimeSource,
+    onRead: () => void,
+    group: Set<RelayBacklog> = new Set(),
+  ) {
+    this.#group = group.add(this);
+    [this.#source, this.#clock, this.#onRead] = [source, clock, onRead];
+    this.#wait({ isChecked: true, mayRevive: false });
+  }
+
+  /** Asks the relay, if its last answer is too old. */
+  isUnread(): boolean {
+    if (this.#state.kind === "gave-up") this.#reconsider(this.#state.wasConnected);
+    if (this.#state.kind !== "read") return this.#state.kind === "waiting";
+    const isStale = this.#now() - this.#checkedAt >= FRESH;
+    if (isStale) this.#source.check();
+    if (!this.#source.isBehind()) return false;
+    this.#wait({ isChecked: isStale, mayRevive: this.#source.isConnected() });
+    return true;
+  }
+
+  /** Call when the source may no longer be behind. */
+  update(): void {
+    const state = this.#state;
+    if (state.kind !== "waiting") return;
+    this.#restartIfSuspended(state);
+    if (this.#source.isBehind()) return;
+    // The answers of a group age together, or two slow relays would take turns at being out of date.
+    for (const each of state.isChecked ? this.#group : [])
+      if (each === this || each.#checkedAt > state.since - FRESH) each.#checkedAt = this.#now();
+    this.#enter({ kind: "read" });
+  }
+
+  /** Call for each piece of a backlog that has more to come. */
+  notePiece(): void {
+    if (this.#state.kind === "gave-up" && this.#state.isEndless) return;
+    if (this.#state.kind === "gave-up") this.#wait({ isChecked: false, mayRevive: false });
+    if (this.#state.kind === "waiting")
+      Object.assign(this.#state, { silence: 0, hasPieces: true, mayRevive: false });
+  }
+
+  /** Call for each new connection: earlier answers no longer count. */
+  noteConnection(): void {
+    this.#checkedAt = -Infinity;
+    if (this.#state.kind === "gave-up") this.#enter({ kind: "read" });
+  }
+
+  close(): void {
+    this.#group.delete(this);
+    this.#enter({ kind: "closed" });
+  }
+
+  #now(): number {
+    return this.#clock.epoch() * (this.#clock.epochMs ?? 1000);
+  }
+
+  #enter(state: State): void {
+    this.#timer.cancel();
+    this.#state = state;
+    if (state.kind === "gave-up") this.#watchForSuspension();
+    if (state.kind !== "waiting") this.#onRead();
+  }
+
+  #wait(how: Pick<Waiting, "isChecked" | "mayRevive">): void {
+    const counts = { total: 0, silence: 0, hasPieces: false, mayRestart: true };
+    const state: Waiting = { kind: "waiting", since: this.#now(), ...counts, ...how };
+    this.#enter(state);
+    this.#setTimer(TICK, () => this.#tick(state));
+  }
+
+  #tick(state: Waiting): void {
+    this.update();
+    if (this.#state !== state) return;
+    const elapsed = this.#now() - this.#timer.setAt;
+    state.total += elapsed;
+    state.silence = this.#source.isCongested?.() === true ? 0 : state.silence + elapsed;
+    if (state.mayRevive && state.silence >= REVIVE_AFTER) {
+      [state.mayRevive, state.silence] = [false, 0];
+      this.#source.revive();
+    }
+    const wasConnected = this.#source.isConnected();
+    const patience = PATIENCE[state.hasPieces ? "piece" : wasConnected ? "silent" : "unreachable"];
+    const isEndless = state.total >= LONGEST;
+    if (isEndless || state.silence >= patience)
+      this.#enter({ kind: "gave-up", wasConnected, isEndless });
+    else this.#setTimer(TICK, () => this.#tick(state));
+  }
+
+  /** Time spent suspended is not the relay's silence, and an answer from before it is out of date. */
+  #restartIfSuspended(state: Waiting): void {
+    if (!state.mayRestart || !this.#wasSuspended()) return;
+    Object.assign(state, { mayRestart: false, mayRevive: true, isChecked: true, silence: 0 });
+    this.#source.check();
+    this.#setTimer(TICK, () => this.#tick(state));
+  }
+
+  #reconsider(wasConnected: boolean): void {
+    const isBack = !this.#source.isBehind() || (!wasConnected && this.#source.isConnected());
+    if (isBack || this.#wasSuspended()) this.noteConnection();
+  }
+
+  /** A device that wakes up may be on another network, where the relay is reachable. */
+  #watchForSuspension(): void {
+    const look = (): void =>
+      this.#wasSuspended() ? this.noteConnection() : this.#watchForSuspension();
+    this.#setTimer(OFFLINE_TICK, look);
+  }
+
+  #wasSuspended(): boolean {
+    return this.#now() > this.#timer.dueAt + LATE;
+  }
+
+  #setTimer(delay: number, callback: () => void): void {
+    const clock = this.#clock;
+    const { epochMs = 1000 } = clock;
+    const due = clock.epoch() + Math.ceil(delay / epochMs);
+    this.#timer.cancel();
+    const cancel = clock.at(due, callback, this.#state.kind === "waiting" ? "deadline" : "work");
+    this.#timer = { setAt: this.#now(), dueAt: due * epochMs, cancel };
+  }
+}

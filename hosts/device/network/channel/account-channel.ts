@@ -1,0 +1,249 @@
+/**
+ * The room in which an account meets at a relay. Whoever leaves the account knows its secret: so those who stay move to
+ * another one. A device that was off finds the notice of that on the account's board, and follows.
+ */
+import type { Device } from "../../../../runtime/event/device.ts";
+import { oneByOne } from "../../../../runtime/event/one-by-one.ts";
+import type { MemoryLedger } from "../../../../runtime/ledger/memory.ts";
+import { offeredBy } from "../../../../runtime/session/sealing/offers.ts";
+import type { TimeSource } from "../../../../runtime/time/time-source.ts";
+import type { WatchedChannel } from "../line.ts";
+import { Board } from "./board.ts";
+import type { PositionStore } from "../../disk/mailbox-position.ts";
+import { Mailboxes } from "./mailboxes.ts";
+import { Moves } from "./moves.ts";
+import { supportsFormat } from "../../../../runtime/ledger/format-support.ts";
+import { Meeting } from "./meeting.ts";
+import type { RoomSecret } from "../../transport/place.ts";
+import type { NegotiatedClient } from "../../../wire/log-client.ts";
+import { encode } from "../../../../runtime/value/cbor.ts";
+import { batches } from "../../../../runtime/ledger/sync/batches.ts";
+import { MAX_BATCH_BYTES, MAX_BATCH_EVENTS } from "./event-batch.ts";
+import { removalProof } from "./removal-proof.ts";
+import { Room } from "./relay-channel.ts";
+import { StoredSets } from "./stored-sets.ts";
+import type { RecoveryContents } from "./stored-sets.ts";
+
+export interface AccountRoomOptions {
+  readonly relay: NegotiatedClient;
+  readonly positions?: PositionStore;
+  readonly lastNotice?: PositionStore<{ readonly encoded: Uint8Array }>;
+  readonly recoverySet?: RecoveryContents;
+  /** Called when more has been read from the relay. */
+  readonly onProgress?: () => void;
+  /** Called for each piece of a backlog that has more to come. */
+  readonly onPiece?: () => void;
+  /** Called after a reconnection, and on entering a channel. */
+  readonly onConnect?: () => void;
+  /** Called after the board, the account or the announced moves have changed. */
+  readonly onRefresh?: () => void;
+  readonly device: Device;
+  readonly ledger: MemoryLedger;
+  readonly time: TimeSource;
+  readonly kept: RoomSecret;
+  /** Keeps where the account meets from now on. */
+  readonly keep: (room: RoomSecret) => void;
+  readonly found: (channel: WatchedChannel) => void;
+  readonly onError: (error: unknown) => void;
+  /** A device that is catching up after a restore asks for the channel key and does not rotate it. */
+  readonly isRestoring?: () => boolean;
+}
+
+/**
+ * `locked-out`: the channel has a new key that this device cannot open. `incomplete`: messages that it has not read have
+ * expired. `empty`: an Automerge mailbox has sent nothing yet.
+ */
+export type ChannelState =
+  | "disconnected"
+  | "locked-out"
+  | "loading"
+  | "incomplete"
+  | "empty"
+  | "loaded";
+
+/**
+ * After a departure, the first device that is on waits so long, in epochs, and each after it a little longer. The letters
+ * from which those who are off learn of the departure are in the old room by then.
+ */
+const MOVES_AFTER = 10;
+const NEXT_AFTER = 3;
+/** Instead of `MOVES_AFTER`, if the relay has lost the announcement of a key that is in use. */
+const REPEATS_AFTER = 2;
+/** Instead of `MOVES_AFTER`, if a member asks for the key that is in use, as after joining during a rotation. */
+const ANSWERS_AFTER = 1;
+
+/** Everything that uses the current channel key. */
+interface Parts {
+  readonly meeting: Pick<Meeting, "close">;
+  readonly moves: Moves;
+  readonly mailboxes: Mailboxes;
+}
+
+export class AccountRoom {
+  readonly board: Board;
+  readonly storedSets: StoredSets;
+  readonly #options: AccountRoomOptions;
+  readonly #unsubscribe: () => void;
+  readonly #inTurn = oneByOne();
+  #kept: RoomSecret;
+  #parts: Parts;
+  #timer: { readonly epoch: number; readonly cancel: () => void } | undefined;
+  #pendingRefreshes = 0;
+  #isClosed = false;
+
+  constructor(options: AccountRoomOptions) {
+    this.#options = options;
+    this.#kept = options.kept;
+    this.board = new Board(options, options.kept, () => this.refresh());
+    const onProgress = (): void => options.onProgress?.();
+    const isSuperseded = (): boolean =>
+      this.board.hasMovedFrom(this.#kept) || this.board.aheadOfDevice().length > 0;
+    const stored = { ...options, device: options.device.id, onProgress, isSuperseded };
+    this.storedSets = new StoredSets(stored, this.board.room);
+    this.#parts = this.#enter();
+    const { ledger } = options;
+    this.#unsubscribe = ledger.subscribe(() => this.refresh(), { session: ledger.account });
+    this.refresh();
+  }
+
+  /** Where the account meets now. */
+  get kept(): RoomSecret {
+    return this.#kept;
+  }
+
+  get moves(): Moves {
+    return this.#parts.moves;
+  }
+
+  get mailboxes(): Mailboxes {
+    return this.#parts.mailboxes;
+  }
+
+  get state(): ChannelState {
+    if (!this.#options.relay.isConnected()) return "disconnected";
+    if (!this.storedSets.isCurrent) return "loading";
+    if (this.board.hasMovedFrom(this.#kept)) return "locked-out";
+    return this.mailboxes.state;
+  }
+
+  /** Whether the relay may hold events that have not been applied, here or under a new key that is being opened. */
+  isBehind(): boolean {
+    const { state } = this;
+    if (state === "locked-out" && this.#pendingRefreshes > 0) return true;
+    return state === "disconnected" || state === "loading" || this.mailboxes.isBehind();
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.mailboxes.flush();
+    this.storedSets.flush();
+    this.storedSets.close();
+    this.#unsubscribe();
+    this.#timer?.cancel();
+    this.board.close();
+    this.#leave();
+  }
+
+  #enter(): Parts {
+    const { device } = this.#options;
+    const room = new Room(this.#kept.roomKey, device.random);
+    let meeting: Meeting | undefined;
+    const onConnect = (): void => {
+      this.mailboxes.noteConnection();
+      this.#options.onConnect?.();
+    };
+    this.#options.onConnect?.();
+    // Peers that were met earlier would send the events of the mailbox a second time.
+    const onLoaded = (): void => {
+      meeting ??= new Meeting({ ...this.#options, room, random: device.random, onConnect });
+      this.#options.onProgress?.();
+    };
+    this.storedSets.enter(room);
+    return {
+      meeting: { close: () => meeting?.close() },
+      moves: new Moves({ ...this.#options, room }, () => this.refresh()),
+      mailboxes: new Mailboxes({ ...this.#options, room, device: device.id, onLoaded }),
+    };
+  }
+
+  #leave(): void {
+    const { meeting, moves, mailboxes } = this.#parts;
+    for (const part of [meeting, moves, mailboxes]) part.close();
+  }
+
+  refresh(): void {
+    this.#pendingRefreshes += 1;
+    this.#inTurn(() => this.#follow().finally(() => (this.#pendingRefreshes -= 1))).catch(
+      this.#options.onError,
+    );
+  }
+
+  /** Goes where the notices say, and has one written where there is none. */
+  async #follow(): Promise<void> {
+    if (this.#isClosed) return;
+    this.#options.onRefresh?.();
+    const next = await this.board.direction(this.#kept);
+    if (next !== undefined) return this.#move(next);
+    const { ledger, device, isRestoring, onProgress } = this.#options;
+    // A voter that is locked out rotates the key again.
+    const isVoter = ledger.state.constitution.voters.some(({ id }) => id === device.id);
+    if (isRestoring?.() === true || !isVoter) await this.board.requestKey(this.#kept);
+    if (isRestoring?.() !== true && !this.board.isSettled(this.#kept)) this.#wait();
+    onProgress?.();
+  }
+
+  #move(next: RoomSecret): void {
+    if (this.#isClosed) return;
+    this.#options.keep(next);
+    this.#timer?.cancel();
+    this.#timer = undefined;
+    this.#leave();
+    this.#kept = next;
+    const { ledger } = this.#options;
+    const members = ledger.state.constitution.members.map(({ id }) => id);
+    const { usesAutomerge } = this.mailboxes;
+    this.#parts = this.#enter();
+    if (usesAutomerge && !supportsFormat(ledger, members, 2)) this.mailboxes.expectAutomerge();
+    this.refresh();
+  }
+
+  /** Writes a notice later, where there is none by then. */
+  #wait(): void {
+    const { time, relay, ledger, device } = this.#options;
+    // Whoever can be told nothing itself leaves it to the others.
+    const place = ledger.state.constitution.members
+      .filter(({ id }) => offeredBy(ledger, id).length > 0)
+      .findIndex(({ id }) => id === device.id);
+    if (place < 0 || this.#isClosed) return;
+    const isOwed = this.board.owesKey(this.#kept);
+    const delay = this.board.lacksNotice(this.#kept) ? REPEATS_AFTER : MOVES_AFTER;
+    const epoch = time.epoch() + (isOwed ? ANSWERS_AFTER : delay) + place * NEXT_AFTER;
+    if (this.#timer !== undefined && !(isOwed && epoch < this.#timer.epoch)) return;
+    this.#timer?.cancel();
+    const cancel = time.at(epoch, () => {
+      this.#timer = undefined;
+      // Without the relay, nobody would find it; and there may be one that this device has not heard of.
+      if (!relay.isConnected() || !this.storedSets.isCurrent) this.#wait();
+      else this.#inTurn(() => this.#write()).catch(this.#options.onError);
+    });
+    this.#timer = { epoch, cancel };
+  }
+
+  async #write(): Promise<void> {
+    if (this.#isClosed || this.#options.isRestoring?.() === true) return;
+    if (this.board.isSettled(this.#kept)) return;
+    await this.board.write(this.#kept);
+    this.#leaveProof();
+  }
+
+  /** Nobody will refill the mailbox of the old key, so these messages are permanent. An Automerge mailbox never expires. */
+  #leaveProof(): void {
+    const { relay, ledger, device } = this.#options;
+    const isVoter = ledger.state.constitution.voters.some(({ id }) => id === device.id);
+    if (this.#isClosed || !isVoter || relay.logs?.() === undefined) return;
+    const room = new Room(this.#kept.roomKey, device.random);
+    const events = removalProof(ledger, this.#kept.left).map(({ bytes }) => bytes);
+    for (const batch of batches(events, MAX_BATCH_EVENTS, MAX_BATCH_BYTES, ({ length }) => length))
+      relay.log(room.document("events")).append(room.seal(encode(batch)));
+  }
+}

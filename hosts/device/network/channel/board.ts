@@ -1,0 +1,246 @@
+/**
+ * The notices of an account: they say in which room it meets. The board never moves, so a member finds it however long it
+ * was off. Those who have left can read and write there, too: so beside the notices are the votes that say who they are.
+ */
+import { equalBytes, labelled } from "../../../../runtime/crypto/hash.ts";
+import { sealingKeyOf } from "../../../../runtime/crypto/hpke.ts";
+import type { Device } from "../../../../runtime/event/device.ts";
+import { eventHash } from "../../../../runtime/event/envelope.ts";
+import type { SignedEvent } from "../../../../runtime/event/envelope.ts";
+import { getOrMake } from "../../../../runtime/get-or-make.ts";
+import type { MemoryLedger } from "../../../../runtime/ledger/memory.ts";
+import { nameOfKey, offeredBy } from "../../../../runtime/session/sealing/offers.ts";
+import type { RelayClient, RelayLog } from "../../../wire/relay-client.ts";
+import { makeKeyRequest, readKeyRequest, requesters } from "./key-request.ts";
+import type { KeyRequest } from "./key-request.ts";
+import { commitmentTo, isSignedWith, makeNotice, openNotice, readNotice } from "./notice.ts";
+import type { NoticeReader, RoomNotice } from "./notice.ts";
+import { ROOM_KEY_BYTES } from "../../transport/place.ts";
+import type { RoomSecret } from "../../transport/place.ts";
+import { Room } from "./relay-channel.ts";
+import { recentEvents } from "../../../../runtime/ledger/live.ts";
+import type { PositionStore } from "../../disk/mailbox-position.ts";
+import { encode } from "../../../../runtime/value/cbor.ts";
+
+export interface BoardOptions {
+  readonly relay: RelayClient;
+  readonly device: Device;
+  readonly ledger: MemoryLedger;
+  /** The announcement of the channel key that this device uses. */
+  readonly lastNotice?: PositionStore<{ readonly encoded: Uint8Array }>;
+}
+
+/** More announcements than this before the last one are junk. */
+const MAX_REPEATS = 64;
+
+export class Board {
+  readonly #reader: NoticeReader & Pick<BoardOptions, "ledger">;
+  readonly #key: Uint8Array;
+  /** Its key never changes. */
+  readonly room: Room;
+  readonly #log: RelayLog;
+  readonly #lastNotice: BoardOptions["lastNotice"];
+  #saved: RoomNotice | undefined;
+  readonly #notices: RoomNotice[] = [];
+  readonly #requests: KeyRequest[] = [];
+  #requested:
+    | { readonly left: number; readonly name: string; readonly secret: Uint8Array }
+    | undefined;
+  readonly #isSigned = new Map<RoomNotice, boolean>();
+  /** Hashes of the events that are here. */
+  readonly #posted = new Set<string>();
+  /** Those that the ledger is given at the next look: its disk may be full. */
+  readonly #unstored: (readonly Uint8Array[])[] = [];
+  /** Hears no more notices. */
+  readonly close: () => void;
+
+  constructor(options: BoardOptions, secret: RoomSecret, onNotice: () => void) {
+    const { relay, device, ledger } = options;
+    this.#lastNotice = options.lastNotice;
+    this.#key = secret.boardKey ?? labelled("aura/board/v1", secret.roomKey);
+    this.room = new Room(this.#key, device.random);
+    this.#reader = { device, ledger, room: this.room.document("notices") };
+    this.#log = relay.log(this.#reader.room);
+    this.close = this.#log.read((letters) => {
+      const events: Uint8Array[] = [];
+      for (const opened of letters.flatMap((sealed) => this.room.open(sealed) ?? [])) {
+        const notice = readNotice(opened);
+        const request = readKeyRequest(opened);
+        if (notice !== undefined) this.#notices.push(notice);
+        else if (request !== undefined) this.#requests.push(request);
+        else events.push(opened);
+      }
+      for (const event of events) this.#posted.add(eventHash(event));
+      if (events.length > 0) this.#unstored.push(events);
+      onNotice();
+    });
+  }
+
+  /** Where to go from a room; nothing where the notice that holds names that one, or cannot be opened, or there is none. */
+  async direction(from: RoomSecret): Promise<RoomSecret | undefined> {
+    for (; this.#unstored[0] !== undefined; this.#unstored.shift())
+      this.#reader.ledger.receive(this.#unstored[0], []);
+    const said = this.#holding(from);
+    if (said === undefined) return undefined;
+    if (isOf(said, from)) {
+      this.#save(said);
+      return undefined;
+    }
+    const roomKey = await openNotice(said, this.#reader, this.#requested);
+    return roomKey && { roomKey, left: said.left, boardKey: this.#key };
+  }
+
+  /** Whether the account, of which this device is still a member, uses another channel key. */
+  hasMovedFrom(room: RoomSecret): boolean {
+    const { ledger, device } = this.#reader;
+    const said = this.#holding(room);
+    return said !== undefined && !isOf(said, room) && ledger.state.member(device.id) !== undefined;
+  }
+
+  /** The voters that have announced a rotation for a removal that this device has not adopted. */
+  aheadOfDevice(): readonly string[] {
+    const gone = this.#reader.ledger.state.constitution.former.length;
+    const later = this.#notices.filter((said) => said.left > gone && this.#isGood(said));
+    return [...new Set(later.map(({ from }) => from))];
+  }
+
+  /** The same for any author, and unverified. */
+  hasLaterNotice(): boolean {
+    const gone = this.#reader.ledger.state.constitution.former.length;
+    return this.#notices.some(({ left }) => left > gone);
+  }
+
+  /** Whether this device has asked for the current channel key, and still lacks it. */
+  awaitsKey(room: RoomSecret): boolean {
+    return this.#requested !== undefined && this.hasMovedFrom(room);
+  }
+
+  /** Asks the other devices for the current channel key, if this is not it. */
+  async requestKey(room: RoomSecret): Promise<void> {
+    const { ledger, device } = this.#reader;
+    const left = ledger.state.constitution.former.length;
+    if (!this.hasMovedFrom(room) || this.#requested?.left === left) return;
+    const secret = device.random(32);
+    const key = await sealingKeyOf(secret);
+    this.#requested = { left, secret, name: nameOfKey(key) };
+    this.#log.append(this.room.seal(makeKeyRequest(this.#reader, this.#requests.length, key)));
+  }
+
+  /** Whether nobody who has left knows the room, and the board leads all to it who have posted their key. */
+  isSettled(room: RoomSecret): boolean {
+    const { ledger } = this.#reader;
+    const { members, former } = ledger.state.constitution;
+    if (former.length === 0) return true;
+    const said = this.#holding(room);
+    if (said?.left !== former.length || !isOf(said, room)) return false;
+    return (
+      this.#answersAll(said) &&
+      members
+        .filter(({ id }) => this.#lastOffer(id).some(({ hash }) => this.#posted.has(hash)))
+        .every(({ id }) => said.boxes.some(({ key }) => key === offeredBy(ledger, id)[0]?.name))
+    );
+  }
+
+  /**
+   * Posts this device's sealing key. One that has a vote writes a notice, too: of the room that it is in, or of a new one
+   * where somebody who has left knows that.
+   */
+  async write(room: RoomSecret): Promise<void> {
+    const { ledger, device } = this.#reader;
+    this.#post(this.#lastOffer(device.id));
+    this.postMembership();
+    const { voters, former } = ledger.state.constitution;
+    if (!voters.some(({ id }) => id === device.id)) return this.#repeatNotice(room);
+    const roomKey = room.left === former.length ? room.roomKey : device.random(ROOM_KEY_BYTES);
+    const notice = await makeNotice(
+      this.#reader,
+      this.#notices.length,
+      roomKey,
+      requesters(this.#reader, this.#requests),
+    );
+    this.#log.append(this.room.seal(notice));
+  }
+
+  /** Lets a member that was offline past the relay's retention learn who may sign announcements. */
+  postMembership(): void {
+    const { ledger } = this.#reader;
+    this.#post(ledger.events({ session: ledger.account, type: "AdoptConstitution" }));
+  }
+
+  /** Whether this device has the current channel key, and the board does not announce it. */
+  lacksNotice(room: RoomSecret): boolean {
+    const { former } = this.#reader.ledger.state.constitution;
+    return room.left === former.length && this.#holding(room) === undefined;
+  }
+
+  /** Whether the channel key has been rotated, this device has the new one, and a member waits for it. */
+  owesKey(room: RoomSecret): boolean {
+    const { former } = this.#reader.ledger.state.constitution;
+    const said = this.#holding(room);
+    return said?.left === former.length && isOf(said, room) && !this.#answersAll(said);
+  }
+
+  #answersAll({ boxes }: RoomNotice): boolean {
+    return requesters(this.#reader, this.#requests).every(({ name }) =>
+      boxes.some(({ key }) => key === name),
+    );
+  }
+
+  #save(said: RoomNotice): void {
+    if (said === this.#saved) return;
+    const encoded = encode(said);
+    if (!equalBytes(encoded, this.#lastNotice?.load()?.encoded ?? new Uint8Array()))
+      this.#lastNotice?.save({ encoded });
+    this.#saved = said;
+  }
+
+  /** Only a voter can sign an announcement. If the relay has lost it, the others post the one that they have. */
+  #repeatNotice(room: RoomSecret): void {
+    const encoded = this.#lastNotice?.load()?.encoded;
+    const said = encoded && readNotice(encoded);
+    if (encoded === undefined || said === undefined || said.serial > MAX_REPEATS) return;
+    if (!isOf(said, room) || this.#holding(room) !== undefined) return;
+    // An announcement counts only on a board that has more of them than its serial.
+    for (let count = this.#notices.length; count <= said.serial; count += 1)
+      this.#log.append(this.room.seal(encoded));
+  }
+
+  #post(events: readonly SignedEvent[]): void {
+    for (const { hash, bytes } of events)
+      if (!this.#posted.has(hash)) this.#log.append(this.room.seal(bytes));
+  }
+
+  #lastOffer(id: string): readonly SignedEvent[] {
+    const { ledger } = this.#reader;
+    return recentEvents(ledger, {
+      session: ledger.account,
+      type: "OfferSealingKey",
+      authors: [id],
+    }).slice(-1);
+  }
+
+  /** The latest of the latest departure that this device has heard of: all members see the same one there. */
+  #holding(from: RoomSecret): RoomNotice | undefined {
+    const gone = this.#reader.ledger.state.constitution.former.length;
+    return this.#notices
+      .filter(({ left }) => left === gone || (from.left < left && left < gone))
+      .toSorted(
+        (a, b) => b.left - a.left || b.serial - a.serial || (a.commitment < b.commitment ? -1 : 1),
+      )
+      .find((said) => this.#isGood(said));
+  }
+
+  /** Of a device with a vote: else whoever asks for a recovery could lead the guardians away from those who can veto it. */
+  #isGood(said: RoomNotice): boolean {
+    const author = this.#reader.ledger.state.constitution.voters.find(({ id }) => id === said.from);
+    // No notice could come after one with the highest of all numbers.
+    if (author === undefined || said.serial >= this.#notices.length) return false;
+    return getOrMake(this.#isSigned, said, () =>
+      isSignedWith(author.signingKey, said, this.#reader),
+    );
+  }
+}
+
+function isOf({ left, commitment }: RoomNotice, room: RoomSecret): boolean {
+  return left === room.left && commitment === commitmentTo(room.roomKey);
+}

@@ -1,0 +1,71 @@
+/**
+ * A restored device asks for the current channel key, which was sealed to a key that its backup lacks. It cannot use a
+ * ledger event for this, because its latest events are in the channel that it cannot read.
+ */
+import { labelled } from "../../../../runtime/crypto/hash.ts";
+import { SEALING_KEY_BYTES } from "../../../../runtime/crypto/hpke.ts";
+import { signatures } from "../../../../runtime/crypto/signature.ts";
+import { encode, readCbor } from "../../../../runtime/value/cbor.ts";
+import { bytes, deviceId, fits, integer, oneOf, record } from "../../../../runtime/schema.ts";
+import { nameOfKey } from "../../../../runtime/session/sealing/offers.ts";
+import type { NoticeReader, Recipient } from "./notice.ts";
+
+export interface KeyRequest {
+  readonly version: 2;
+  readonly from: string;
+  /** The number of former members. A request ends with the next removal. */
+  readonly left: number;
+  /** A device's highest counts. */
+  readonly serial: number;
+  readonly key: Uint8Array;
+  readonly signature: Uint8Array;
+}
+
+const schema = record<KeyRequest>({
+  version: oneOf(2),
+  from: deviceId,
+  left: integer(),
+  serial: integer(),
+  key: bytes(SEALING_KEY_BYTES),
+  signature: bytes(64),
+});
+
+export function makeKeyRequest(
+  { device, ledger, room }: NoticeReader,
+  serial: number,
+  key: Uint8Array,
+): Uint8Array {
+  const left = ledger.state.constitution.former.length;
+  const request = { version: 2, from: device.id, left, serial, key } as const;
+  return encode({
+    ...request,
+    signature: signatures.sign(device.signing.secretKey, signed(room, request)),
+  });
+}
+
+export function readKeyRequest(encoded: Uint8Array): KeyRequest | undefined {
+  const reading = readCbor(encoded, { maxBytes: 2048, maxDepth: 1 });
+  return reading.ok && fits(schema, reading.value) ? reading.value : undefined;
+}
+
+/** The latest valid request of each current member. */
+export function requesters(
+  { ledger, room }: NoticeReader,
+  requests: readonly KeyRequest[],
+): readonly Recipient[] {
+  const { members, former } = ledger.state.constitution;
+  return members.flatMap(({ id, signingKey }) => {
+    const latest = requests
+      .filter(({ from, left }) => from === id && left === former.length)
+      .toSorted((a, b) => b.serial - a.serial || (nameOfKey(a.key) < nameOfKey(b.key) ? -1 : 1))
+      .find((request) => signatures.verify(signingKey, signed(room, request), request.signature));
+    return latest === undefined ? [] : { to: id, key: latest.key, name: nameOfKey(latest.key) };
+  });
+}
+
+function signed(
+  room: string,
+  { from, left, serial, key }: Omit<KeyRequest, "signature">,
+): Uint8Array {
+  return labelled("aura/key-request/v1", room, encode({ from, left, serial, key }));
+}

@@ -1,0 +1,268 @@
+/**
+ * Carries events between devices that are not online together, through one relay log. The ledger admits them like any
+ * others: the mailbox decides nothing.
+ *
+ * A device that reads the log from its start looks for a refill request, and appends one if there is none. Every device
+ * that reads the request posts the events that do not follow it yet. This fills a new mailbox, and serves a device that
+ * was offline past the retention. The request is a constant, so the relay stores it at most once per retention period.
+ */
+import { ProtocolError } from "../../../../dsl/errors.ts";
+import { equalBytes, utf8ToBytes } from "../../../../runtime/crypto/hash.ts";
+import { eventHash } from "../../../../runtime/event/envelope.ts";
+import { recordStep } from "../../../../runtime/event/record.ts";
+import { newerReporter } from "../../../../runtime/value/newer-message.ts";
+import type { MemoryLedger } from "../../../../runtime/ledger/memory.ts";
+import type { TimeSource } from "../../../../runtime/time/time-source.ts";
+import type { LogClient, LogPage } from "../../../wire/log-client.ts";
+import { readBatch } from "./event-batch.ts";
+import { MAX_UNPOSTED, positionOf, unpostedSince } from "../../disk/mailbox-position.ts";
+import type { PositionStore } from "../../disk/mailbox-position.ts";
+import { MailboxOutbox } from "./mailbox-outbox.ts";
+import type { Room } from "./relay-channel.ts";
+
+export interface LogMailboxOptions {
+  readonly room: Room;
+  readonly ledger: MemoryLedger;
+  /** Device id. */
+  readonly device: string;
+  readonly time: TimeSource;
+  readonly positions?: PositionStore;
+  /** A restored device only reads: a mailbox that it refilled from its backup would look complete. */
+  readonly isRestoring?: () => boolean;
+  /** Called whenever the mailbox has been read as far as it can be. */
+  readonly onLoaded: () => void;
+  /** Called for each piece of a backlog that has more to come. */
+  readonly onPiece?: () => void;
+  readonly onError: (error: unknown) => void;
+}
+
+/** In epochs. The events of other devices wait, because their authors usually post them. */
+const [OTHERS_AFTER, REFILL_AFTER, SAVE_EVERY, REQUEST_EVERY] = [5, 3, 10, 30];
+
+export class LogMailbox {
+  /** Hashes of own events that are known not to be in the mailbox. */
+  readonly fresh: Set<string> = new Set();
+  readonly #logs: LogClient;
+  readonly #options: LogMailboxOptions;
+  readonly #channel: string;
+  readonly #request: Uint8Array;
+  readonly #outbox: MailboxOutbox;
+  readonly #reportNewer: (bytes: Uint8Array | undefined) => void;
+  readonly #unsubscribe: () => void;
+  /** Events from the mailbox that the ledger holds only in memory. The saved cursor stays before them. */
+  readonly #waiting = new Set<string>();
+  #cursor: string;
+  #safeCursor: string;
+  #needsRefill = false;
+  #isCurrent = false;
+  #isChecking = false;
+  #isDirty = false;
+  #savedAt = -Infinity;
+  #requestedAt = -Infinity;
+  #stopReading: (() => void) | undefined;
+  #cancelTimer: (() => void) | undefined;
+  #isClosed = false;
+
+  constructor(logs: LogClient, options: LogMailboxOptions) {
+    const { room, ledger, device, positions, onError } = options;
+    this.#logs = logs;
+    this.#options = options;
+    this.#channel = room.document("events");
+    this.#request = utf8ToBytes(room.document("refill"));
+    this.#reportNewer = newerReporter("a message stored at the relay", onError);
+    this.#outbox = new MailboxOutbox({
+      ...options,
+      append: (batch) => logs.append(this.#channel, room.seal(batch)),
+    });
+    const position = positions?.load();
+    const unposted = position && unpostedSince(ledger, position);
+    this.#safeCursor = this.#cursor = (unposted && position.cursor) ?? "";
+    if (unposted === undefined) this.#startOver();
+    for (const hash of unposted ?? []) this.#expect(hash, ledger.find(hash)?.author === device);
+    this.#unsubscribe = ledger.subscribe(({ hash, author, step }) => {
+      if (!this.#waiting.delete(hash)) this.#expect(hash, author === device);
+      if (author === device && recordStep(step)?.kind === "aborted")
+        void Promise.resolve().then(() => this.#sendAbort());
+      this.#changed();
+    });
+    this.#read();
+  }
+
+  /** `incomplete`: the relay no longer has everything that this device has missed. */
+  get state(): "loading" | "incomplete" | "loaded" {
+    if (!this.#isCurrent) return "loading";
+    return this.#needsRefill ? "incomplete" : "loaded";
+  }
+
+  /** Whether the relay may hold messages that have not been applied. */
+  get isBehind(): boolean {
+    return this.#isChecking || !this.#isCurrent;
+  }
+
+  /** Reads again from the cursor. The relay answers a new read even if it has nothing new. */
+  check(): void {
+    if (this.#isClosed) return;
+    this.#stopReading?.();
+    [this.#stopReading, this.#isChecking] = [undefined, true];
+    this.#read();
+  }
+
+  /** Sends this device's latest events and saves the position: it may not be online again for days. */
+  flush(): void {
+    if (this.#isClosed || this.#options.isRestoring?.() === true) return;
+    this.#outbox.flush(this.fresh);
+    if (this.#isCurrent) this.#outbox.flush(new Set(this.#outbox.due.keys()));
+    this.#save();
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.#unsubscribe();
+    this.#stopReading?.();
+    this.#cancelTimer?.();
+    this.#outbox.due.clear();
+  }
+
+  #expect(hash: string, isOwn: boolean): void {
+    if (isOwn) this.fresh.add(hash);
+    this.#outbox.due.set(hash, this.#options.time.epoch() + (isOwn ? 1 : OTHERS_AFTER));
+  }
+
+  /** An abort does not wait for the next tick: a peer that opens meanwhile would act on the session. */
+  #sendAbort(): void {
+    const isReadOnly = this.#isClosed || this.#options.isRestoring?.() === true;
+    if (!isReadOnly && this.#logs.isConnected()) this.#outbox.flush(this.fresh);
+  }
+
+  /** They are sent again unless a later page has them: the one in flight may predate their commit. */
+  #expectUnread(): void {
+    const epoch = this.#options.time.epoch() + REFILL_AFTER;
+    for (const hash of this.#outbox.unread) this.#outbox.due.set(hash, epoch);
+    this.#outbox.unread.clear();
+  }
+
+  #startOver(): void {
+    this.#needsRefill = true;
+    this.#requestedAt = -Infinity;
+    this.#safeCursor = "";
+    this.#expectAll();
+  }
+
+  #expectAll(): void {
+    const { ledger, device, time } = this.#options;
+    const now = time.epoch();
+    // Oldest first, so that a reader knows the author of each event.
+    const events = ledger
+      .shared()
+      .below("")
+      .flatMap((hash) => {
+        const event = ledger.find(hash);
+        return event === undefined ? [] : [{ hash, author: event.author, epoch: event.epoch }];
+      })
+      .toSorted((a, b) => a.epoch - b.epoch);
+    for (const { hash, author } of events)
+      this.#outbox.due.set(hash, now + (author === device ? 1 : REFILL_AFTER));
+  }
+
+  #read(): void {
+    this.#stopReading ??= this.#logs.read(this.#channel, this.#cursor, (page) => {
+      try {
+        this.#receive(page);
+      } catch (error) {
+        // The disk may be full. The next tick reads this page again.
+        this.#stopReading?.();
+        [this.#stopReading, this.#isCurrent] = [undefined, false];
+        this.#wake();
+        if (!(error instanceof ProtocolError) || error.code !== "Storage") throw error;
+        this.#options.ledger.refuse("NotStored", error.message);
+      } finally {
+        if (this.#isCurrent || this.#stopReading === undefined) this.#options.onLoaded();
+      }
+    });
+  }
+
+  #receive({ messages, cursor, isGap, isCurrent }: LogPage): void {
+    const { ledger } = this.#options;
+    if (isGap) this.#startOver();
+    const events = messages.flatMap((message) => this.#open(message));
+    // The other members read the mailbox themselves, so nothing is forwarded to them.
+    if (events.length > 0)
+      ledger.receive(
+        events,
+        ledger.state.constitution.members.map(({ id }) => id),
+      );
+    const waiting = new Set(ledger.waiting().map(({ hash }) => hash));
+    for (const hash of events.map(eventHash)) {
+      this.#outbox.due.delete(hash);
+      this.#outbox.unread.delete(hash);
+      this.fresh.delete(hash);
+      this.#waiting.add(hash);
+    }
+    for (const hash of this.#waiting) if (!waiting.has(hash)) this.#waiting.delete(hash);
+    if (isCurrent) this.#expectUnread();
+    [this.#cursor, this.#isCurrent, this.#isChecking] = [cursor, isCurrent, false];
+    if (!isCurrent && messages.length > 0) this.#options.onPiece?.();
+    if (this.#waiting.size === 0 && events.length > 0) this.#safeCursor = cursor;
+    this.#isDirty ||= messages.length > 0;
+    this.#requestRefill();
+    this.#wake();
+  }
+
+  #open(message: Uint8Array): readonly Uint8Array[] {
+    if (equalBytes(message, this.#request)) {
+      this.#needsRefill = false;
+      this.#expectAll();
+      return [];
+    }
+    const opened = this.#options.room.open(message);
+    const events = readBatch(opened);
+    if (events === undefined) this.#reportNewer(opened);
+    return events ?? [];
+  }
+
+  #requestRefill(): void {
+    const { time, isRestoring } = this.#options;
+    if (
+      this.state !== "incomplete" ||
+      isRestoring?.() === true ||
+      time.epoch() < this.#requestedAt + REQUEST_EVERY
+    )
+      return;
+    this.#requestedAt = time.epoch();
+    this.#logs
+      .append(this.#channel, this.#request)
+      .catch((error: unknown) => this.#outbox.refused(error));
+  }
+
+  #changed(): void {
+    this.#isDirty = true;
+    this.#wake();
+  }
+
+  #wake(): void {
+    const { time } = this.#options;
+    if (!this.#isClosed) this.#cancelTimer ??= time.at(time.epoch() + 1, () => this.#tick());
+  }
+
+  #tick(): void {
+    const { time, isRestoring } = this.#options;
+    this.#cancelTimer = undefined;
+    this.#read();
+    // The first page of the next connection wakes the mailbox again.
+    if (!this.#logs.isConnected()) this.#isCurrent = false;
+    if (isRestoring?.() === true) return this.#wake();
+    this.#requestRefill();
+    if (this.state === "loaded") this.#outbox.send();
+    if (this.#isDirty && time.epoch() >= this.#savedAt + SAVE_EVERY) this.#save();
+    if (this.#isDirty || (this.#isCurrent && (this.#needsRefill || this.#outbox.due.size > 0)))
+      this.#wake();
+  }
+
+  #save(): void {
+    const { ledger, time, positions } = this.#options;
+    const unposted = [...this.#outbox.due.keys(), ...this.#outbox.unread];
+    [this.#isDirty, this.#savedAt] = [false, time.epoch()];
+    if (this.#safeCursor !== "" && !this.#needsRefill && unposted.length <= MAX_UNPOSTED)
+      positions?.save(positionOf(ledger, this.#safeCursor, unposted));
+  }
+}

@@ -1,0 +1,81 @@
+/** The events that a mailbox lacks, until the relay has acknowledged them. */
+import { ProtocolError } from "../../../../dsl/errors.ts";
+import { encode } from "../../../../runtime/value/cbor.ts";
+import type { SignedEvent } from "../../../../runtime/event/envelope.ts";
+import type { MemoryLedger } from "../../../../runtime/ledger/memory.ts";
+import type { TimeSource } from "../../../../runtime/time/time-source.ts";
+import { MAX_BATCH_EVENTS } from "./event-batch.ts";
+
+interface OutboxOptions {
+  readonly ledger: MemoryLedger;
+  readonly time: TimeSource;
+  readonly append: (batch: Uint8Array) => Promise<void>;
+  readonly onError: (error: unknown) => void;
+}
+
+/** Small enough to leave a slow link free for other traffic. A batch ends with the event that reaches it. */
+export const BATCH_BYTES: number = 32 * 1024;
+const MAX_FLUSHED_BATCHES = 128;
+/** Epochs until the next attempt, after the relay has refused a batch. */
+export const RETRY_AFTER = 30;
+
+export class MailboxOutbox {
+  /** The epoch from which each event is to be sent, by hash. */
+  readonly due: Map<string, number> = new Map();
+  /** Acknowledged, and not read back yet. They lie beyond the cursor, so no gap would show that the relay has lost them. */
+  readonly unread: Set<string> = new Set();
+  readonly #options: OutboxOptions;
+  readonly #inFlight = new Set<string>();
+  #refusedAt: number | undefined;
+
+  constructor(options: OutboxOptions) {
+    this.#options = options;
+  }
+
+  /** Sends the events that are due, one batch after the other. */
+  send(): void {
+    const now = this.#options.time.epoch();
+    if (this.#inFlight.size > 0 || now < (this.#refusedAt ?? -Infinity) + RETRY_AFTER) return;
+    this.#sendBatch((_, epoch) => epoch <= now);
+  }
+
+  /** Sends these events without waiting for earlier batches. */
+  flush(hashes: ReadonlySet<string>): void {
+    for (let count = 0; count < MAX_FLUSHED_BATCHES; count += 1)
+      if (!this.#sendBatch((hash) => hashes.has(hash))) return;
+  }
+
+  /** Reports the first of a series of refusals. */
+  refused(error: unknown): void {
+    if (error instanceof ProtocolError && error.code === "Aborted") return;
+    if (this.#refusedAt === undefined) this.#options.onError(error);
+    this.#refusedAt = this.#options.time.epoch();
+  }
+
+  #sendBatch(isWanted: (hash: string, epoch: number) => boolean): boolean {
+    const events: SignedEvent[] = [];
+    let size = 0;
+    for (const [hash, epoch] of this.due) {
+      if (size >= BATCH_BYTES || events.length === MAX_BATCH_EVENTS) break;
+      if (this.#inFlight.has(hash) || !isWanted(hash, epoch)) continue;
+      const event = this.#options.ledger.find(hash);
+      if (event === undefined) this.due.delete(hash);
+      else events.push(event);
+      size += event?.bytes.length ?? 0;
+    }
+    if (events.length > 0) this.#post(events).catch((error: unknown) => this.refused(error));
+    return events.length > 0;
+  }
+
+  async #post(events: readonly SignedEvent[]): Promise<void> {
+    for (const { hash } of events) this.#inFlight.add(hash);
+    try {
+      await this.#options.append(encode(events.map(({ bytes }) => bytes)));
+    } finally {
+      for (const { hash } of events) this.#inFlight.delete(hash);
+    }
+    for (const { hash } of events) if (this.due.delete(hash)) this.unread.add(hash);
+    this.#refusedAt = undefined;
+    this.send();
+  }
+}

@@ -1,0 +1,98 @@
+/**
+ * Chooses a channel's mailbox. The log is used if the relay has one. The Automerge mailbox is used if it has none, and
+ * beside the log once an Automerge client has opened it: a format 1 device, or one with a `relayAdapter`.
+ */
+import { automergeMarker } from "../../../wire/log-client.ts";
+import type { NegotiatedClient } from "../../../wire/log-client.ts";
+import { LogMailbox } from "./log-mailbox.ts";
+import type { LogMailboxOptions } from "./log-mailbox.ts";
+import { Mailbox } from "./mailbox.ts";
+
+interface MailboxesOptions extends LogMailboxOptions {
+  readonly relay: NegotiatedClient;
+}
+
+export class Mailboxes {
+  readonly #options: MailboxesOptions;
+  readonly #marker: string;
+  readonly #stops: readonly ((() => void) | undefined)[];
+  #markerCursor = "";
+  #log: LogMailbox | undefined;
+  #automerge: Mailbox | undefined;
+
+  constructor(options: MailboxesOptions) {
+    const { relay, room } = options;
+    const logs = relay.logs?.();
+    this.#options = options;
+    this.#marker = automergeMarker(room.document("letters 0"));
+    this.#stops = [
+      logs?.read(this.#marker, "", ({ cursor }) => {
+        this.#markerCursor = cursor;
+        if (cursor !== "") this.#openAutomerge();
+      }),
+      relay.onFallback?.(() => {
+        this.#openAutomerge();
+        this.#log?.close();
+        this.#log = undefined;
+      }),
+    ];
+    if (logs === undefined) this.#openAutomerge();
+    else this.#log = new LogMailbox(logs, options);
+  }
+
+  get state(): LogMailbox["state"] | "empty" {
+    const state = this.#log?.state;
+    if (state !== undefined && (state === "loading" || this.#automerge === undefined)) return state;
+    return this.#automerge?.isLoaded === true ? "loaded" : "empty";
+  }
+
+  isBehind(): boolean {
+    return this.#log?.isBehind === true || this.#automerge?.isBehind() === true;
+  }
+
+  check(): void {
+    this.#log?.check();
+  }
+
+  noteConnection(): void {
+    this.#automerge?.noteConnection();
+  }
+
+  get usesAutomerge(): boolean {
+    return this.#automerge !== undefined;
+  }
+
+  /** Makes all devices fill the Automerge mailbox, for a client that will come later. */
+  expectAutomerge(): void {
+    // If this fails, the client's arrival has the same effect.
+    this.#options.relay
+      .logs?.()
+      ?.append(this.#marker, new Uint8Array(), "until-truncated")
+      .catch(() => undefined);
+  }
+
+  /** Stops using the Automerge mailbox until an Automerge client returns. Other devices stop when they next open. */
+  async retireAutomerge(): Promise<void> {
+    const logs = this.#options.relay.logs?.();
+    if (logs === undefined || this.#automerge === undefined) return;
+    this.#automerge.close();
+    this.#automerge = undefined;
+    await logs.truncate(this.#marker, this.#markerCursor);
+  }
+
+  flush(): void {
+    this.#log?.flush();
+    this.#automerge?.flush();
+  }
+
+  close(): void {
+    for (const stop of this.#stops) stop?.();
+    this.#log?.close();
+    this.#automerge?.close();
+  }
+
+  #openAutomerge(): void {
+    this.#automerge ??= new Mailbox(this.#options, this.#log?.fresh);
+    this.#options.onLoaded();
+  }
+}

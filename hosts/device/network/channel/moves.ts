@@ -1,0 +1,102 @@
+/**
+ * Announcements that an account has moved to another relay. They are encrypted with the current channel key, so a
+ * removed device does not learn the new URL, and signed by a voter, so a guardian cannot redirect the account.
+ */
+import { labelled, toHex } from "../../../../runtime/crypto/hash.ts";
+import { signatures } from "../../../../runtime/crypto/signature.ts";
+import { encode, readCbor } from "../../../../runtime/value/cbor.ts";
+import type { Device } from "../../../../runtime/event/device.ts";
+import { getOrMake } from "../../../../runtime/get-or-make.ts";
+import type { Ledger } from "../../../../runtime/ledger/ledger.ts";
+import { bytes, fits, integer, oneOf, record, text } from "../../../../runtime/schema.ts";
+import type { RelayClient } from "../../../wire/relay-client.ts";
+import type { Room } from "./relay-channel.ts";
+
+export interface Move {
+  readonly version: 2;
+  readonly author: string;
+  /** The old relay gets a `departure`. The new one gets an `arrival`, which overrides an earlier move away from it. */
+  readonly kind: "departure" | "arrival";
+  /** The highest counts. */
+  readonly serial: number;
+  /** A hash of the old URL. */
+  readonly from: string;
+  readonly to: string;
+  readonly signature: Uint8Array;
+}
+
+const schema = record<Move>({
+  version: oneOf(2),
+  author: text({ max: 64 }),
+  kind: oneOf("departure", "arrival"),
+  serial: integer({ min: 0 }),
+  from: text({ max: 64 }),
+  to: text({ max: 500 }),
+  signature: bytes(64),
+});
+
+interface MovesOptions {
+  readonly relay: RelayClient;
+  readonly room: Room;
+  readonly device: Device;
+  readonly ledger: Ledger;
+}
+
+export class Moves {
+  readonly channel: string;
+  readonly close: () => void;
+  readonly options: MovesOptions;
+  readonly #moves: Move[] = [];
+  readonly #isSigned = new Map<Move, boolean>();
+
+  constructor(options: MovesOptions, onChange: () => void) {
+    const { relay, room } = options;
+    this.options = options;
+    this.channel = room.document("moves");
+    this.close = relay.log(this.channel).read((messages) => {
+      for (const opened of messages.flatMap((sealed) => room.open(sealed) ?? [])) {
+        const reading = readCbor(opened, { maxBytes: 4096, maxDepth: 1 });
+        if (reading.ok && fits(schema, reading.value)) this.#moves.push(reading.value);
+      }
+      if (this.#moves.length > 0) onChange();
+    });
+  }
+
+  /** Where a device that reached this relay at `url` should go. */
+  destination(url: string): string | undefined {
+    const moves = this.valid();
+    const [last] = moves;
+    if (last === undefined || last.to === url) return undefined;
+    const has = (wanted: Move["kind"]): boolean =>
+      moves.some(
+        ({ kind, serial, to }) => kind === wanted && serial === last.serial && to === last.to,
+      );
+    // With both kinds, the two URLs lead to this same relay, and a device that uses a third one keeps it.
+    const applies = !has("arrival") || moves.some(({ from }) => from === hashUrl(url));
+    return has("departure") && applies ? last.to : undefined;
+  }
+
+  /** The latest first. */
+  valid(): readonly Move[] {
+    const { voters } = this.options.ledger.state.constitution;
+    return this.#moves
+      .filter((move) => {
+        const key = voters.find(({ id }) => id === move.author)?.signingKey;
+        return (
+          key !== undefined &&
+          getOrMake(this.#isSigned, move, () =>
+            signatures.verify(key, this.signed(move), move.signature),
+          )
+        );
+      })
+      .toSorted((a, b) => b.serial - a.serial || (a.to < b.to ? -1 : 1));
+  }
+
+  signed({ author, kind, serial, from, to }: Omit<Move, "signature">): Uint8Array {
+    return labelled("aura/relay-move/v1", this.channel, encode({ author, kind, serial, from, to }));
+  }
+}
+
+export function hashUrl(url: string): string {
+  return toHex(labelled("aura/relay-url/v1", url));
+}

@@ -1,0 +1,68 @@
+/**
+ * A room at a relay: the secret of those who meet there gives its documents their names, and hides what is in them. The
+ * relay sees how much is said, and when; it can read and forge nothing.
+ */
+import { xchacha20poly1305 } from "@noble/ciphers/chacha.js";
+import { ProtocolError } from "../../../../dsl/errors.ts";
+import { concatBytes, sha256, toHex } from "../../../../runtime/crypto/hash.ts";
+import { hkdf } from "../../../../runtime/crypto/kdf.ts";
+import type { RandomBytes } from "../../../../dsl/action.ts";
+import { ROOM_KEY_BYTES } from "../../transport/place.ts";
+
+const NONCE_BYTES = 24;
+
+export class Room {
+  readonly #key: Uint8Array;
+  readonly #messageKey: Uint8Array;
+  readonly #random: RandomBytes;
+
+  /** @throws ProtocolError `InvalidInput` for a secret of another length */
+  constructor(key: Uint8Array, random: RandomBytes) {
+    if (key.length !== ROOM_KEY_BYTES) {
+      throw new ProtocolError({
+        code: "InvalidInput",
+        what: `the relay channel's key has ${key.length} bytes`,
+        todo: `Use the same ${ROOM_KEY_BYTES} random bytes on every device of the account`,
+      });
+    }
+    this.#key = key;
+    this.#messageKey = hkdf(key, "", "aura/room/messages/v1", 32);
+    this.#random = random;
+  }
+
+  /** The document of this name. Whoever does not have the secret finds none. */
+  document(name: string): string {
+    const id = hkdf(this.#key, name, "aura/room/document/v1", 16);
+    // Base58Check. Its package would add a second SHA-256 implementation to every page.
+    return base58(Uint8Array.of(...id, ...sha256(sha256(id)).subarray(0, 4)));
+  }
+
+  seal(message: Uint8Array): Uint8Array {
+    const nonce = this.#random(NONCE_BYTES);
+    return concatBytes(nonce, this.#cipher(nonce).encrypt(message));
+  }
+
+  /** Nothing where no device of the account has sealed it. */
+  open(sealed: Uint8Array): Uint8Array | undefined {
+    if (sealed.length < NONCE_BYTES) return undefined;
+    try {
+      return this.#cipher(sealed.slice(0, NONCE_BYTES)).decrypt(sealed.slice(NONCE_BYTES));
+    } catch {
+      return undefined;
+    }
+  }
+
+  #cipher(nonce: Uint8Array) {
+    return xchacha20poly1305(this.#messageKey, nonce);
+  }
+}
+
+const BASE58 = "123456789ABCDEFGHJKLMNPQRSTUVWXYZabcdefghijkmnopqrstuvwxyz";
+
+/** Bitcoin's Base58, in which each leading zero byte is a `1`. */
+function base58(bytes: Uint8Array): string {
+  let text = "";
+  for (let rest = BigInt(`0x${toHex(bytes)}`); rest > 0n; rest /= 58n)
+    text = BASE58.charAt(Number(rest % 58n)) + text;
+  return "1".repeat(bytes.findIndex((byte) => byte !== 0)) + text;
+}

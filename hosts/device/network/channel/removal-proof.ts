@@ -1,0 +1,29 @@
+/** What an offline member needs to follow a recovery or a loss, which have no votes to post on the board. */
+import { EVENT_HASH } from "../../../../runtime/event/envelope.ts";
+import type { SignedEvent } from "../../../../runtime/event/envelope.ts";
+import type { MemoryLedger } from "../../../../runtime/ledger/memory.ts";
+import { votedConstitutions } from "../../../../runtime/membership/voted.ts";
+
+const PROTOCOLS = new Set(["recovery", "resharing", "protected-resharing"]);
+
+/** Empty if every change after the first `left` removals was voted for. No retention deletes these events. */
+export function removalProof(ledger: MemoryLedger, left: number): readonly SignedEvent[] {
+  const { state } = ledger;
+  const voted = votedConstitutions(ledger);
+  let at = state.past(state.constitution.hash);
+  while (at !== undefined && voted.has(at.hash)) at = state.past(at.previous ?? "");
+  if (at === undefined || at.former.length <= left) return [];
+  const isNeeded = ({ type, session }: SignedEvent): boolean => {
+    if (session === ledger.account) return type === "AdoptConstitution";
+    const isNote = !EVENT_HASH.test(session);
+    return isNote || PROTOCOLS.has(state.session(session)?.protocol ?? "");
+  };
+  return ledger
+    .shared()
+    .below("")
+    .flatMap((hash) => {
+      const event = ledger.find(hash);
+      return event !== undefined && isNeeded(event) ? [event] : [];
+    })
+    .toSorted((a, b) => a.epoch - b.epoch);
+}

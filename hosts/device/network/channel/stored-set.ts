@@ -1,0 +1,271 @@
+/**
+ * A set of events that the relay keeps without expiry, in one log. Every member reads it into its ledger and appends
+ * what it lacks, which also repairs a lost database. When most of the log is superseded, a device appends the whole set
+ * and truncates what came before.
+ */
+import { ProtocolError } from "../../../../dsl/errors.ts";
+import { encode } from "../../../../runtime/value/cbor.ts";
+import { eventHash } from "../../../../runtime/event/envelope.ts";
+import type { SignedEvent } from "../../../../runtime/event/envelope.ts";
+import { newerReporter } from "../../../../runtime/value/newer-message.ts";
+import type { MemoryLedger } from "../../../../runtime/ledger/memory.ts";
+import { list, record, text } from "../../../../runtime/schema.ts";
+import type { Schema } from "../../../../runtime/schema.ts";
+import { batches } from "../../../../runtime/ledger/sync/batches.ts";
+import type { TimeSource } from "../../../../runtime/time/time-source.ts";
+import type { LogClient, LogPage } from "../../../wire/log-client.ts";
+import { MAX_BATCH_EVENTS, readBatch } from "./event-batch.ts";
+import type { PositionStore } from "../../disk/mailbox-position.ts";
+import { BATCH_BYTES, RETRY_AFTER } from "./mailbox-outbox.ts";
+import type { Room } from "./relay-channel.ts";
+
+/** Where a device stopped reading, so that a restart downloads only what is new. */
+export interface SetPosition {
+  readonly channel: string;
+  readonly cursor: string;
+  /** Abbreviated hashes of the events up to the cursor. */
+  readonly held: readonly string[];
+}
+
+const NAME_LENGTH = 24;
+const MAX_SAVED = 32_768;
+
+export const setPosition: Schema<SetPosition> = record<SetPosition>({
+  channel: text({ max: 64 }),
+  cursor: text({ max: 64 }),
+  held: list(text({ max: NAME_LENGTH }), { max: MAX_SAVED }),
+});
+
+export interface SetContents {
+  /** Names the channel. */
+  readonly name: string;
+  /** The set only grows, and nobody can truncate its log: not even a removed device that has the key. */
+  readonly isPermanent: boolean;
+  readonly events: () => readonly SignedEvent[];
+  /** Epochs within which to look at the set again after this event; nothing if it cannot change the set. */
+  readonly delayAfter: (event: SignedEvent) => number | undefined;
+  readonly position?: PositionStore<SetPosition>;
+}
+
+export interface StoredSetOptions {
+  readonly room: Room;
+  readonly ledger: MemoryLedger;
+  /** Device id. */
+  readonly device: string;
+  readonly time: TimeSource;
+  /** A restored device only reads. */
+  readonly isRestoring?: () => boolean;
+  /** Whether the channel key has been rotated. A log under the old one is not refilled. */
+  readonly isSuperseded: () => boolean;
+  /** Called when the set has been read to its end, and after each append. */
+  readonly onProgress: () => void;
+  readonly onError: (error: unknown) => void;
+}
+
+/** Epochs. The events of other members wait, because their authors usually post them. */
+const OTHERS_AFTER = 15;
+/** Superseded events that are tolerated beyond the size of the set. */
+const SLACK = 32;
+
+export class StoredSet {
+  /** Whether the log has been read to its end on this connection. */
+  isCurrent = false;
+  readonly #logs: LogClient;
+  readonly #contents: SetContents;
+  readonly #options: StoredSetOptions;
+  readonly #channel: string;
+  readonly #reportNewer: (bytes: Uint8Array | undefined) => void;
+  readonly #unsubscribe: () => void;
+  readonly #held: Set<string>;
+  readonly #inFlight = new Set<string>();
+  /** The epoch at which each event that the log lacks is posted. */
+  #due = new Map<string, number>();
+  /** Events from the log that the ledger holds only in memory. The position is not saved while there are any. */
+  readonly #waiting = new Set<string>();
+  #cursor: string;
+  #refusedAt = -Infinity;
+  #timer: { readonly epoch: number; readonly cancel: () => void } | undefined;
+  #stopReading: (() => void) | undefined;
+  /** Whether the log has had a gap since the last look at it. The authors of what it lacks may be offline. */
+  #hasLost = false;
+  #isClosed = false;
+
+  constructor(logs: LogClient, contents: SetContents, options: StoredSetOptions) {
+    const { room, ledger, onError } = options;
+    [this.#logs, this.#contents, this.#options] = [logs, contents, options];
+    this.#channel = room.document(contents.name);
+    this.#reportNewer = newerReporter("the recovery set at the relay", onError);
+    const saved = contents.position?.load();
+    const position = saved?.channel === this.#channel ? saved : undefined;
+    [this.#cursor, this.#held] = [position?.cursor ?? "", new Set(position?.held)];
+    this.#unsubscribe = ledger.subscribe((event) => this.#wake(contents.delayAfter(event)));
+    this.#read();
+  }
+
+  /** Whether the relay has every event of the set. */
+  get isComplete(): boolean {
+    return (
+      this.isCurrent && this.#contents.events().every(({ hash }) => this.#held.has(nameOf(hash)))
+    );
+  }
+
+  /** Looks at the set again, after the roster changed without an event. */
+  refresh(): void {
+    this.#wake(1);
+  }
+
+  /** Posts all that the log lacks without delay. */
+  flush(): void {
+    if (!this.#mayPost()) return;
+    this.#post(this.#missing(this.#contents.events()));
+    this.#save();
+  }
+
+  /** Deletes the log, once its successor under a new channel key is complete. */
+  async discard(): Promise<void> {
+    if (this.#cursor !== "") await this.#logs.truncate(this.#channel, this.#cursor);
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.#unsubscribe();
+    this.#stopReading?.();
+    this.#timer?.cancel();
+  }
+
+  #read(): void {
+    this.#stopReading ??= this.#logs.read(this.#channel, this.#cursor, (page) => {
+      try {
+        this.#receive(page);
+      } catch (error) {
+        // The disk may be full. The next tick reads this page again.
+        this.#stopReading?.();
+        [this.#stopReading, this.isCurrent] = [undefined, false];
+        if (!(error instanceof ProtocolError) || error.code !== "Storage") throw error;
+      } finally {
+        this.#wake(1);
+      }
+    });
+  }
+
+  #receive({ messages, cursor, isGap, isCurrent }: LogPage): void {
+    const { ledger, room, onProgress } = this.#options;
+    const members = ledger.state.constitution.members.map(({ id }) => id);
+    if (isGap) this.#forget();
+    this.#hasLost ||= isGap;
+    for (const opened of messages.map((message) => room.open(message))) {
+      const events = readBatch(opened);
+      if (events === undefined) this.#reportNewer(opened);
+      // An empty batch begins a replacement.
+      else if (events.length === 0 && !this.#contents.isPermanent) this.#forget();
+      else ledger.receive(events, members);
+      for (const hash of (events ?? []).map(eventHash)) {
+        this.#held.add(nameOf(hash));
+        this.#waiting.add(hash);
+      }
+    }
+    [this.#cursor, this.isCurrent] = [cursor, isCurrent];
+    if (isCurrent) onProgress();
+  }
+
+  #forget(): void {
+    this.#held.clear();
+    this.#waiting.clear();
+  }
+
+  #wake(epochs: number | undefined): void {
+    const { time } = this.#options;
+    const epoch = time.epoch() + (epochs ?? Infinity);
+    if (this.#isClosed || epoch >= (this.#timer?.epoch ?? Infinity)) return;
+    this.#timer?.cancel();
+    this.#timer = { epoch, cancel: time.at(epoch, () => this.#tick()) };
+  }
+
+  #mayPost(): boolean {
+    const { ledger, device, isRestoring, isSuperseded } = this.#options;
+    if (!this.isCurrent || this.#isClosed || isRestoring?.() === true) return false;
+    const isMember = ledger.state.member(device) !== undefined;
+    return isMember && (this.#contents.isPermanent || !isSuperseded());
+  }
+
+  #missing(events: readonly SignedEvent[]): readonly SignedEvent[] {
+    return events.filter(({ hash }) => !this.#held.has(nameOf(hash)) && !this.#inFlight.has(hash));
+  }
+
+  #tick(): void {
+    const { ledger, device, time } = this.#options;
+    const now = time.epoch();
+    this.#timer = undefined;
+    this.#read();
+    // The first page of the next connection wakes the set again.
+    if (!this.#logs.isConnected()) this.isCurrent = false;
+    if (!this.#mayPost()) return;
+    if (now < this.#refusedAt + RETRY_AFTER) return this.#wake(RETRY_AFTER);
+    const events = this.#contents.events();
+    const missing = this.#missing(events);
+    const dueAt = ({ hash, author }: SignedEvent): number =>
+      this.#hasLost || author === device ? now : (this.#due.get(hash) ?? now + OTHERS_AFTER);
+    this.#due = new Map(missing.map((event) => [event.hash, dueAt(event)]));
+    const isVoter = ledger.state.constitution.voters.some(({ id }) => id === device);
+    const isBloated = !this.#contents.isPermanent && this.#held.size > 2 * events.length + SLACK;
+    if (isVoter && isBloated && this.#inFlight.size === 0)
+      this.#track(events, this.#replace(events));
+    else this.#post(missing.filter((event) => dueAt(event) <= now));
+    this.#hasLost = false;
+    if (this.#missing(missing).length > 0) this.#wake(OTHERS_AFTER);
+    this.#save();
+  }
+
+  #post(events: readonly SignedEvent[]): void {
+    if (events.length > 0) this.#track(events, this.#append(events));
+  }
+
+  #track(events: readonly SignedEvent[], request: Promise<void>): void {
+    const { time, onError } = this.#options;
+    for (const { hash } of events) this.#inFlight.add(hash);
+    const refused = (error: unknown): void => {
+      const isClosing = error instanceof ProtocolError && error.code === "Aborted";
+      if (!isClosing && this.#refusedAt === -Infinity) onError(error);
+      this.#refusedAt = time.epoch();
+    };
+    void request
+      .then(() => void (this.#refusedAt = -Infinity), refused)
+      .finally(() => {
+        for (const { hash } of events) this.#inFlight.delete(hash);
+        this.#wake(OTHERS_AFTER);
+      });
+  }
+
+  async #append(events: readonly SignedEvent[]): Promise<void> {
+    const all = events.map(({ bytes }) => bytes);
+    const messages = batches(all, MAX_BATCH_EVENTS, BATCH_BYTES, ({ length }) => length);
+    await Promise.all(messages.map((batch) => this.#send(batch)));
+  }
+
+  async #replace(events: readonly SignedEvent[]): Promise<void> {
+    const cursor = this.#cursor;
+    await this.#send([]);
+    await this.#append(events);
+    await this.#logs.truncate(this.#channel, cursor);
+  }
+
+  #send(batch: readonly Uint8Array[]): Promise<void> {
+    return this.#logs.append(
+      this.#channel,
+      this.#options.room.seal(encode(batch)),
+      this.#contents.isPermanent ? "permanent" : "until-truncated",
+    );
+  }
+
+  #save(): void {
+    const waiting = new Set(this.#options.ledger.waiting().map(({ hash }) => hash));
+    for (const hash of this.#waiting) if (!waiting.has(hash)) this.#waiting.delete(hash);
+    if (this.#waiting.size > 0 || this.#held.size > MAX_SAVED || this.#cursor === "") return;
+    const position = { channel: this.#channel, cursor: this.#cursor, held: [...this.#held] };
+    this.#contents.position?.save(position);
+  }
+}
+
+function nameOf(hash: string): string {
+  return hash.slice(0, NAME_LENGTH);
+}

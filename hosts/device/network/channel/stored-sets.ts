@@ -1,0 +1,86 @@
+/**
+ * The recovery set at the relay. The membership is under the board's key, so that every member can follow it without
+ * the current channel key. The other records are under the channel key, which no removed device has.
+ */
+import type { NegotiatedClient } from "../../../wire/log-client.ts";
+import type { Room } from "./relay-channel.ts";
+import { StoredSet } from "./stored-set.ts";
+import type { SetContents, StoredSetOptions } from "./stored-set.ts";
+
+export interface RecoveryContents {
+  readonly membership: SetContents;
+  readonly records: SetContents;
+}
+
+interface StoredSetsOptions extends Omit<StoredSetOptions, "room"> {
+  readonly relay: NegotiatedClient;
+  readonly recoverySet?: RecoveryContents;
+}
+
+/** Empty with an Automerge sync server, whose mailbox never expires. */
+export class StoredSets {
+  readonly #options: StoredSetsOptions;
+  readonly #stopWatching: (() => void) | undefined;
+  #membership: StoredSet | undefined;
+  #records: StoredSet | undefined;
+  /** The records under earlier channel keys. */
+  readonly #superseded: StoredSet[] = [];
+
+  constructor(options: StoredSetsOptions, board: Room) {
+    this.#options = options;
+    this.#membership = this.#open("membership", board);
+    this.#stopWatching = options.relay.onFallback?.(() => this.close());
+  }
+
+  get isCurrent(): boolean {
+    return this.#all.every(({ isCurrent }) => isCurrent);
+  }
+
+  get isComplete(): boolean {
+    return this.#all.every(({ isComplete }) => isComplete);
+  }
+
+  /** Moves the records to the channel of this key. */
+  enter(room: Room): void {
+    this.#records?.close();
+    if (this.#records !== undefined) this.#superseded.push(this.#records);
+    this.#records = this.#open("records", room);
+  }
+
+  refresh(): void {
+    for (const set of this.#all) set.refresh();
+  }
+
+  flush(): void {
+    for (const set of this.#all) set.flush();
+  }
+
+  close(): void {
+    this.#stopWatching?.();
+    for (const set of this.#all) set.close();
+    [this.#membership, this.#records] = [undefined, undefined];
+  }
+
+  get #all(): readonly StoredSet[] {
+    return [this.#membership ?? [], this.#records ?? []].flat();
+  }
+
+  #open(part: keyof RecoveryContents, room: Room): StoredSet | undefined {
+    const [logs, contents] = [this.#options.relay.logs?.(), this.#options.recoverySet?.[part]];
+    const onProgress = (): void => {
+      this.#discardSuperseded();
+      this.#options.onProgress();
+    };
+    return (
+      logs && contents && new StoredSet(logs, contents, { ...this.#options, room, onProgress })
+    );
+  }
+
+  /** A copy that stays behind only takes space. */
+  #discardSuperseded(): void {
+    const { ledger, device } = this.#options;
+    const isVoter = ledger.state.constitution.voters.some(({ id }) => id === device);
+    if (this.#superseded.length === 0 || !isVoter || !this.isComplete) return;
+    for (const set of this.#superseded.splice(0)) set.discard().catch(() => undefined);
+  }
+}

@@ -1,0 +1,114 @@
+/** Connects to a relay with the log protocol, and falls back to Automerge's if the server speaks only that. */
+import { ProtocolError } from "../../../dsl/errors.ts";
+import { equalBytes } from "../../../runtime/crypto/hash.ts";
+import { systemEntropy } from "../../../runtime/crypto/system-entropy.ts";
+import type { TimeSource } from "../../../runtime/time/time-source.ts";
+import { wallClock } from "../../../runtime/time/wall-clock.ts";
+import { WebSocketLogClient } from "../transport/log-connection.ts";
+import type { LogClient, NegotiatedClient } from "../../wire/log-client.ts";
+import { requireAddress } from "../transport/place.ts";
+import type { RelayAccess } from "../transport/place.ts";
+import type { RelayClient } from "../../wire/relay-client.ts";
+import { SwitchingClient } from "../transport/switching-client.ts";
+import { loadAutomergeClient } from "../compat/load-automerge-client.ts";
+
+export interface ConnectOptions extends RelayAccess {
+  /** Told when the relay is unreachable or refuses messages. The client keeps trying. */
+  readonly onError: (error: unknown) => void;
+}
+
+const QUOTA_RETRY_MS = 30_000;
+
+/** Does not wait for the connection. */
+export async function connectClient(
+  url: string,
+  options: ConnectOptions,
+): Promise<NegotiatedClient> {
+  const { connect, relayAdapter, afterWriting, onError } = options;
+  requireAddress(url, options);
+  if (connect !== undefined) return connect(url);
+  const automerge = async (): Promise<RelayClient> =>
+    (await loadAutomergeClient()).connectAutomerge(url, options, onError);
+  if (relayAdapter !== undefined) return automerge();
+  const clock = wallClock({ epochMs: 1 });
+  const listeners = new Set<() => void>();
+  let fallback: Promise<void> | undefined;
+  const onAutomerge = (): void => {
+    fallback = automerge()
+      .then((transport) => client.switchTo(transport))
+      .catch(onError);
+    void logs.close();
+    for (const listener of listeners) listener();
+  };
+  const logs = new WebSocketLogClient({
+    url,
+    clock,
+    random: systemEntropy,
+    afterWriting,
+    onError,
+    onAutomerge,
+  });
+  const transport = permanentLogs(logs, clock, onError);
+  const client = new SwitchingClient(transport);
+  return {
+    logs: () => (fallback === undefined ? logs : undefined),
+    onFallback: (listener) => {
+      listeners.add(listener);
+      return () => void listeners.delete(listener);
+    },
+    isConnected: () => client.isConnected(),
+    log: (id) => client.log(id),
+    topic: (id, listener) => client.topic(id, listener),
+    close: async () => {
+      await transport.close();
+      await fallback;
+      await client.close();
+    },
+  };
+}
+
+/** Logs that the relay keeps for good. If it loses messages that this client has written or read, they are appended again. */
+export function permanentLogs(
+  logs: LogClient,
+  clock: TimeSource,
+  onError: (error: unknown) => void,
+): RelayClient {
+  const refused: (() => void)[] = [];
+  let cancelRetry: (() => void) | undefined;
+  const append = (id: string, message: Uint8Array): void =>
+    void logs.append(id, message, "permanent").catch((error: unknown) => {
+      const code = error instanceof ProtocolError ? error.code : undefined;
+      if (code !== "Aborted" && cancelRetry === undefined) onError(error);
+      if (code === "Storage" && refused.push(() => append(id, message)) === 1)
+        cancelRetry = clock.at(clock.epoch() + QUOTA_RETRY_MS, () =>
+          refused.splice(0).forEach((retry) => retry()),
+        );
+    });
+  return {
+    isConnected: () => logs.isConnected(),
+    topic: (id, listener) => logs.topic(id, listener),
+    log: (id) => {
+      // A loss of these shows as no gap.
+      let unread: Uint8Array[] = [];
+      logs.onConnect(() => unread.forEach((message) => append(id, message)));
+      return {
+        read: (onMessages) => {
+          const read: Uint8Array[] = [];
+          return logs.read(id, "", ({ messages, isGap }) => {
+            for (const message of isGap ? read.splice(0) : []) append(id, message);
+            read.push(...messages);
+            unread = unread.filter((own) => !messages.some((each) => equalBytes(each, own)));
+            onMessages(messages);
+          });
+        },
+        append: (message) => {
+          unread.push(message);
+          append(id, message);
+        },
+        // `append` sends at once, and `close` waits for the acknowledgement.
+        flush: () => undefined,
+      };
+    },
+    close: () => logs.close().finally(() => cancelRetry?.()),
+  };
+}

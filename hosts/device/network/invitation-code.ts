@@ -1,0 +1,61 @@
+/** Invitation codes, as shown and as users paste them. */
+import { ProtocolError } from "../../../dsl/errors.ts";
+import { encode, readCbor } from "../../../runtime/value/cbor.ts";
+import { refuseNewerMessage } from "../../../runtime/value/newer-message.ts";
+import { bytes, fits, record, text } from "../../../runtime/schema.ts";
+import { WRAPPING, codesIn, readWords } from "../transport/pasted.ts";
+import { MAX_URL_LENGTH, ROOM_KEY_BYTES } from "../transport/place.ts";
+import type { RelayPlace } from "../transport/place.ts";
+
+const relayPlace = record<RelayPlace>({
+  url: text({ max: MAX_URL_LENGTH }),
+  roomKey: bytes(ROOM_KEY_BYTES),
+});
+
+/** Unpadded base64url. */
+export function invitationCode(meeting: RelayPlace): string {
+  const base64 = btoa(String.fromCharCode(...encode(meeting)));
+  return base64.replaceAll("+", "-").replaceAll("/", "_").replaceAll("=", "");
+}
+
+/** How every code begins: a CBOR map of two entries, of which the first is `url`. */
+const START = "omN1cm";
+
+/**
+ * Also finds the code in a message, or in the whole `aura device join` line.
+ *
+ * @throws ProtocolError `InvalidInput` unless there is exactly one complete code
+ */
+export function readInvitationCode(pasted: string): RelayPlace {
+  const given = typeof pasted === "string" ? pasted : "";
+  const alone = placeOf(
+    given
+      .replace(/^.*\bdevice\s+join\s+(?:<[^>]*>|\S+)/s, "")
+      .replaceAll(WRAPPING, "")
+      .replaceAll(/[\s"'`<>()[\]“”„‘’«».,;!=]/gu, ""),
+  );
+  if (alone !== undefined) return alone;
+  const found = codesIn(given, START).map((words) =>
+    readWords(words, (rest) => placeOf(START + rest)),
+  );
+  // An incomplete code counts: it may be the one that was meant.
+  const isAmbiguous = new Set(found.map((place) => place && invitationCode(place))).size > 1;
+  if (found[0] !== undefined && !isAmbiguous) return found[0];
+  throw new ProtocolError({
+    code: "InvalidInput",
+    what: isAmbiguous
+      ? "the text holds more than one invitation code"
+      : "the invitation code is invalid or incomplete",
+    todo: "Copy only the code that the inviting device shows, and all of it",
+  });
+}
+
+function placeOf(code: string): RelayPlace | undefined {
+  const base64 = code.replaceAll("-", "+").replaceAll("_", "/");
+  if (!/^[A-Za-z0-9+/]+$/.test(base64) || base64.length % 4 === 1) return undefined;
+  const encoded = Uint8Array.from(atob(base64), (letter) => letter.charCodeAt(0));
+  const reading = readCbor(encoded, { maxBytes: 1024, maxDepth: 1 });
+  if (reading.ok && fits(relayPlace, reading.value)) return reading.value;
+  refuseNewerMessage("the invitation code", encoded);
+  return undefined;
+}

@@ -1,0 +1,47 @@
+/** Where the two sides of an invitation meet at a relay. */
+import type { LentClient } from "./account-relay.ts";
+import { connectClient } from "./connect.ts";
+import type { ConnectOptions } from "./connect.ts";
+import { Meeting } from "./channel/meeting.ts";
+import type { MeetingOptions } from "./channel/meeting.ts";
+import type { RelayPlace } from "../transport/place.ts";
+import type { RelayClient } from "../../wire/relay-client.ts";
+import { Room } from "./channel/relay-channel.ts";
+
+/**
+ * Connects two devices that have no account together yet: the one invites the other.
+ *
+ * @returns how to leave
+ */
+export async function meetAtRelay(
+  { url, roomKey }: RelayPlace,
+  options: Omit<MeetingOptions, "relay" | "room"> &
+    ConnectOptions & {
+      readonly onClosed?: (reason: string) => void;
+      readonly lent?: LentClient | undefined;
+    },
+): Promise<() => Promise<void>> {
+  const { lent, onClosed } = options;
+  const relay = lent?.client ?? (await connectClient(url, options));
+  const room = new Room(roomKey, options.random);
+  const meeting = new Meeting({ ...options, relay, room });
+  if (onClosed !== undefined)
+    relay.log(room.document("closed")).read((messages) => {
+      for (const reason of messages.flatMap((sealed) => room.open(sealed) ?? []))
+        onClosed(new TextDecoder().decode(reason));
+    });
+  return () => {
+    meeting.close();
+    return lent?.release() ?? relay.close();
+  };
+}
+
+/** Leaves a message for the `onClosed` of devices that come to the meeting later. */
+export function markClosed(relay: RelayClient, room: Room, reason: string): void {
+  const [log, sealed] = [
+    relay.log(room.document("closed")),
+    room.seal(new TextEncoder().encode(reason)),
+  ];
+  log.append(sealed);
+  log.flush(sealed);
+}

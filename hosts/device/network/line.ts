@@ -1,0 +1,108 @@
+/** One authenticated connection to another device: it cuts long messages into pieces, and notices when it is half-open. */
+import { concatBytes } from "../../../runtime/crypto/hash.ts";
+import type { Channel } from "../../../runtime/ledger/sync/channel.ts";
+import type { TimeSource } from "../../../runtime/time/time-source.ts";
+import { Assembler, piecesOf } from "../../wire/pieces.ts";
+
+/** The transport of a connection. A direct connection is preferred to one through the relay. */
+export type Way = "direct" | "relayed";
+
+/** An `absent` peer is reported offline. Its channel stays open for a while, because its link may only have stalled. */
+export type Presence = "present" | "overdue" | "absent";
+
+export interface WatchedChannel extends Channel {
+  readonly onPresence?: (handle: (presence: Presence) => void) => void;
+}
+
+/** What a message is about: its first byte says it. Version 0.2 and earlier ignore those above 5. */
+export const [LEDGER, APPLICATION, ADDRESS, SIGNAL, DIGEST, SAME, FLUSHED] = [0, 1, 2, 3, 6, 7, 9];
+const [PING, PONG, PIECE] = [4, 5, 8];
+
+/** A direct line is pinged so often, in epochs, and closed after so many pings without a word. `Meeting` watches the others. */
+const PING_EVERY = 2;
+const MOST_UNANSWERED = 3;
+/** After so many epochs of silence, a direct line must prove itself before it is trusted with a message. */
+const STALE_AFTER = 25;
+/** With its encryption, a piece fits one piece of the relay's. */
+const PIECE_BYTES = 7900;
+
+interface LineOptions {
+  readonly channel: Channel;
+  readonly way: Way;
+  readonly time: TimeSource;
+  readonly onMessage: (kind: number | undefined, content: Uint8Array) => void;
+  /** Whether another line would show that the peer is gone. This one is then pinged only while it is in use. */
+  readonly isBackedUp: () => boolean;
+}
+
+export class Line {
+  readonly way: Way;
+  readonly channel: Channel;
+  /** The application's messages that wait for a stale line to answer. Nothing would send them again if it is dead. */
+  readonly held: Uint8Array[] = [];
+  /** Whether the peer has sent a `DIGEST`, as each one does first that also understands `SAME`, `PIECE` and `FLUSHED`. */
+  isModern = false;
+  isAbsent = false;
+  readonly #options: LineOptions;
+  readonly #assembler = new Assembler();
+  #heardAt: number;
+  #awaitsAnswer = false;
+  #unanswered = 0;
+  #cancelTimer: (() => void) | undefined;
+
+  constructor(options: LineOptions) {
+    [this.#options, this.way, this.channel] = [options, options.way, options.channel];
+    this.#heardAt = options.time.epoch();
+  }
+
+  start(): void {
+    if (this.way === "direct") this.#check();
+    this.channel.onClose(() => this.#cancelTimer?.());
+    this.channel.onMessage((message) => this.#receive(message));
+  }
+
+  send(kind: number, content: Uint8Array = new Uint8Array()): void {
+    if (kind !== PONG && kind !== SAME) this.#awaitsAnswer = true;
+    if (kind !== PING) this.probe(2);
+    if (kind === APPLICATION && this.isModern && this.#isStale())
+      return void this.held.push(content.slice());
+    const message = concatBytes(Uint8Array.of(kind), content);
+    if (!this.isModern || content.length <= PIECE_BYTES) return this.channel.send(message);
+    for (const piece of piecesOf(message, PIECE_BYTES))
+      this.channel.send(concatBytes(Uint8Array.of(PIECE), piece));
+  }
+
+  /** Gives a stale line so many pings to answer. */
+  probe(pings: number): void {
+    if (!this.#isStale() || this.#unanswered > 0) return;
+    this.#cancelTimer?.();
+    this.#unanswered = MOST_UNANSWERED - pings;
+    this.#check();
+  }
+
+  #isStale(): boolean {
+    return this.way === "direct" && this.#options.time.epoch() >= this.#heardAt + STALE_AFTER;
+  }
+
+  /** It counts pings: a clock that jumps closes nothing. */
+  #check(): void {
+    const { time, isBackedUp } = this.#options;
+    this.#cancelTimer = time.at(time.epoch() + PING_EVERY, () => this.#check());
+    if (!this.#awaitsAnswer && this.#unanswered === 0 && isBackedUp()) return;
+    this.#unanswered += 1;
+    if (this.#unanswered > MOST_UNANSWERED) this.channel.close();
+    else this.send(PING);
+  }
+
+  #receive(bytes: Uint8Array): void {
+    const now = this.#options.time.epoch();
+    // The sender's own pings wait behind its pieces.
+    const isPongDue = bytes[0] === PING || (bytes[0] === PIECE && now > this.#heardAt);
+    [this.#heardAt, this.#unanswered, this.#awaitsAnswer] = [now, 0, false];
+    this.isModern ||= bytes[0] === DIGEST;
+    if (isPongDue) this.send(PONG);
+    for (const content of this.held.splice(0)) this.send(APPLICATION, content);
+    const message = bytes[0] === PIECE ? this.#assembler.add(bytes.subarray(1)) : bytes;
+    if (message !== undefined) this.#options.onMessage(message[0], message.subarray(1));
+  }
+}

@@ -1,0 +1,21 @@
+/** Meeting the account's other devices at a relay. */
+import { RelayConnection } from "./account-relay.ts";
+import type { RelayOptions } from "./account-relay.ts";
+import { connectClient } from "./connect.ts";
+import type { AccountPlace } from "../transport/place.ts";
+
+export type { AccountPlace, RelayConnection };
+
+/** Connects a device with its account by way of a relay. */
+export async function connectRelay(
+  place: AccountPlace,
+  options: RelayOptions,
+): Promise<RelayConnection> {
+  const client = await connectClient(place.url, options);
+  try {
+    return new RelayConnection(client, place, options);
+  } catch (error) {
+    await client.close();
+    throw error;
+  }
+}

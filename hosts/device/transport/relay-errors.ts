@@ -1,0 +1,35 @@
+/** Errors about a relay. They name only its host, because the URL contains the token. */
+import { ProtocolError } from "../../../dsl/errors.ts";
+import { peerText } from "../../../runtime/event/peer-text.ts";
+
+/** By HTTP status, or by OpenSSL's words for an answer in plain text. */
+const CAUSES: Readonly<Record<string, string>> = {
+  401: "its token is wrong or revoked",
+  429: "the account has too many connections",
+  503: "it is stopping or its database is unavailable",
+  "wrong version": "it has no TLS: use ws://",
+};
+
+/** @param cause the socket's error message; browsers give none */
+export function relayUnreachable(url: string, cause: string = ""): ProtocolError {
+  const reason =
+    CAUSES[/(?<=server response: )\d+|wrong version/.exec(cause)?.[0] ?? ""] ?? peerText(cause);
+  return new ProtocolError({
+    code: "InvalidState",
+    reason: "Disconnected",
+    what: `cannot connect to the relay at ${new URL(url).host}${reason && ` (${reason})`}`,
+    todo: "Check that it is running, and that its URL is complete, including the token. If the URL has changed, pass `relay` to Home.open (aura device open --relay), or join with a new code",
+  });
+}
+
+export function relayCannotStore(url: string, reason: "quota" | "unavailable"): ProtocolError {
+  const [why, remedy] =
+    reason === "quota"
+      ? ["the account is over its quota", "raise the quota"]
+      : ["its database is unavailable", "check the database"];
+  return new ProtocolError({
+    code: "Storage",
+    what: `the relay at ${new URL(url).host} stores no messages for offline devices: ${why}`,
+    todo: `Ask its operator to ${remedy}. The device keeps its events and sends them again`,
+  });
+}

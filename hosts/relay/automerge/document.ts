@@ -1,0 +1,98 @@
+/**
+ * Presents a channel to one client as an Automerge document. Each message is a change without dependencies, so a
+ * document's heads list all its messages, and synchronising is comparing two sets.
+ */
+import { createHash } from "node:crypto";
+import * as Automerge from "@automerge/automerge/slim";
+
+import { documentOf, readEventChanges } from "../../../runtime/ledger/sync/document.ts";
+import { MAX_MESSAGE_BYTES } from "../../wire/log-frames.ts";
+import type { LogPage } from "../../wire/log-client.ts";
+import { automergeMarker } from "../../wire/log-client.ts";
+import type { Outcome } from "../../wire/log-frames.ts";
+import type { Channels, Reading } from "../channels.ts";
+
+/** A change's hash covers what follows its magic bytes and checksum. */
+const HASHED_FROM = 8;
+
+export class ChannelDocument {
+  readonly #channels: Channels;
+  readonly #id: string;
+  readonly #send: (data: Uint8Array) => void;
+  readonly #reading: Reading;
+  readonly #marker: Reading;
+  /** Hashes of the committed changes. Only these are announced as heads. */
+  readonly #stored = new Set<string>();
+  #theirs = new Set<string>();
+  /** The request last sent. Repeating one that the client cannot satisfy would never end. */
+  #requested = "";
+  #isLoaded = false;
+  /** Whether the database refused a change, which the client sends only once per connection. */
+  hasRefused = false;
+
+  constructor(channels: Channels, id: string, send: (data: Uint8Array) => void) {
+    this.#channels = channels;
+    this.#id = id;
+    this.#send = send;
+    this.#reading = channels.read(id, "", (page) => this.#deliver(page));
+    // The marker is restored for as long as this client needs the document.
+    const marker = automergeMarker(id);
+    this.#marker = channels.read(marker, "", ({ cursor }) => {
+      if (cursor === "")
+        channels.append(marker, new Uint8Array(), "until-truncated", this.#onOutcome);
+    });
+  }
+
+  readonly #onOutcome = (outcome: Outcome): void => {
+    this.hasRefused ||= outcome !== "done";
+  };
+
+  receive(data: Uint8Array): void {
+    const { heads, changes } = Automerge.decodeSyncMessage(data);
+    this.#theirs = new Set(heads);
+    const messages = changes
+      .filter((change) => !this.#stored.has(hashOf(change)))
+      .flatMap((change) => readEventChanges(change))
+      .filter(({ length }) => length <= MAX_MESSAGE_BYTES);
+    // These clients find the next document by counting the messages of this one, so none may expire.
+    for (const message of messages)
+      this.#channels.append(this.#id, message, "permanent", this.#onOutcome);
+    if (messages.length === 0 && this.#missing().join() !== this.#requested) this.#sync([]);
+  }
+
+  close(): void {
+    this.#reading.close();
+    this.#marker.close();
+  }
+
+  #deliver({ messages, isCurrent }: LogPage): void {
+    const changes = messages
+      .map((bytes) => documentOf([{ bytes }]))
+      .filter((change) => {
+        const hash = hashOf(change);
+        this.#stored.add(hash);
+        return !this.#theirs.has(hash);
+      });
+    this.#isLoaded ||= isCurrent;
+    this.#sync(changes);
+    this.#reading.more();
+  }
+
+  #missing(): string[] {
+    return this.#isLoaded
+      ? [...this.#theirs].filter((hash) => !this.#stored.has(hash)).toSorted()
+      : [];
+  }
+
+  #sync(changes: Uint8Array[]): void {
+    const [heads, need] = [[...this.#stored].toSorted(), this.#missing()];
+    // With an empty filter, the client sends each later change without being asked.
+    const have = this.#isLoaded ? [{ lastSync: heads, bloom: new Uint8Array() }] : [];
+    this.#requested = need.join();
+    this.#send(Automerge.encodeSyncMessage({ heads, need, have, changes }));
+  }
+}
+
+function hashOf(change: Uint8Array): string {
+  return createHash("sha256").update(change.subarray(HASHED_FROM)).digest("hex");
+}

@@ -1,0 +1,84 @@
+/** Copies the Automerge documents of a format 1 relay into the database. The files stay unchanged, and a rerun is harmless. */
+import { readFileSync, readdirSync } from "node:fs";
+import { join } from "node:path";
+import * as Automerge from "@automerge/automerge/slim";
+import { ProtocolError } from "../../../dsl/errors.ts";
+import { joinBytes } from "../../../runtime/crypto/hash.ts";
+import { readEventChanges } from "../../../runtime/ledger/sync/document.ts";
+import { loadAutomerge } from "../../wire/automerge-wasm.ts";
+import { MAX_MESSAGE_BYTES } from "../../wire/log-frames.ts";
+import { DEFAULT_ACCOUNT } from "../default-token.ts";
+import { groupLength } from "../logs.ts";
+import type { RelayContext } from "../logs.ts";
+import type { NewMessage } from "../store/database.ts";
+import { newMessage } from "../store/messages.ts";
+import { automergeMarker } from "../../wire/log-client.ts";
+
+/** Returns whether all were taken: a revoked default credential stores nothing. */
+export async function importDocuments(
+  folder: string,
+  { database, time }: RelayContext,
+  onError: (error: Error) => void,
+): Promise<boolean> {
+  await loadAutomerge();
+  // A file is at <first two characters of the id>/<rest of the id>/<kind>/<hash>.
+  for (const prefix of entries(folder, "isDirectory")) {
+    for (const rest of entries(join(folder, prefix), "isDirectory")) {
+      const document = join(folder, prefix, rest);
+      const messages = entries(document, "isDirectory")
+        .filter((kind) => kind === "snapshot" || kind === "incremental")
+        .flatMap((kind) =>
+          entries(join(document, kind), "isFile").map((file) => join(document, kind, file)),
+        )
+        .flatMap((file) => messagesIn(file, onError))
+        .filter(({ length }) => length <= MAX_MESSAGE_BYTES)
+        .map((body) => newMessage(DEFAULT_ACCOUNT, prefix + rest, body, "permanent"));
+      const marker = newMessage(
+        DEFAULT_ACCOUNT,
+        automergeMarker(prefix + rest),
+        new Uint8Array(),
+        "until-truncated",
+      );
+      for (const group of groupsOf([...messages, marker])) {
+        const results = await database.append(group, time.epoch());
+        if (results.some(({ status }) => status === "revoked")) return false;
+      }
+    }
+  }
+  return true;
+}
+
+/** A whole document could miss the deadline of a call. */
+function* groupsOf(messages: NewMessage[]): Iterable<readonly NewMessage[]> {
+  while (messages.length > 0)
+    yield messages.splice(
+      0,
+      groupLength(messages, (message) => message),
+    );
+}
+
+function entries(folder: string, kind: "isDirectory" | "isFile"): readonly string[] {
+  return readdirSync(folder, { withFileTypes: true })
+    .filter((entry) => entry[kind]() && !entry.name.startsWith("."))
+    .map(({ name }) => name);
+}
+
+function messagesIn(file: string, onError: (error: Error) => void): readonly Uint8Array[] {
+  const bytes = new Uint8Array(readFileSync(file));
+  try {
+    const document = Automerge.load(bytes);
+    const changes = Automerge.getAllChanges(document);
+    Automerge.free(document);
+    return readEventChanges(joinBytes(changes));
+  } catch {
+    const what = `${file} is damaged, and only its complete messages were imported`;
+    onError(
+      new ProtocolError({
+        code: "Storage",
+        what,
+        todo: "No action is needed: devices resend what the relay lacks",
+      }),
+    );
+    return readEventChanges(bytes);
+  }
+}

@@ -1,0 +1,104 @@
+/** Serves automerge-repo's protocol from the relay's channels, for format 1 devices and those with a `relayAdapter`. */
+import { cbor } from "@automerge/automerge-repo/slim";
+import { toHex } from "../../../runtime/crypto/hash.ts";
+import { systemEntropy } from "../../../runtime/crypto/system-entropy.ts";
+import { getOrMake } from "../../../runtime/get-or-make.ts";
+import { CLOSE, MAX_MESSAGE_BYTES } from "../../wire/log-frames.ts";
+import type { RelayTopic } from "../../wire/relay-client.ts";
+import { PING_DOCUMENT, readRelayMessage } from "../../wire/relay-messages.ts";
+import type { RelayMessage } from "../../wire/relay-messages.ts";
+import type { Channels } from "../channels.ts";
+import type { Session } from "../connection.ts";
+import { ChannelDocument } from "./document.ts";
+
+export class AutomergeSession implements Session {
+  readonly #channels: Channels;
+  /** New for each connection, so that the client starts from an empty sync state. */
+  readonly #id = `relay-${toHex(systemEntropy(8))}`;
+  readonly #documents = new Map<string, ChannelDocument>();
+  readonly #topics = new Map<string, RelayTopic>();
+  #client: string | undefined;
+  #count = 0;
+  /** Both since the last check. */
+  #isUploading = false;
+  #hasSent = false;
+
+  constructor(channels: Channels) {
+    this.#channels = channels;
+  }
+
+  receive(bytes: Uint8Array): void {
+    const message = readRelayMessage(bytes);
+    if (message?.type === "join") {
+      // The stock adapter repeats its greeting if the answer is slow.
+      if ((this.#client ??= message.senderId) === message.senderId) this.#greet();
+      else this.#channels.connection.close();
+    } else if (message === undefined || message.type === "peer" || this.#client === undefined)
+      this.#channels.connection.close();
+    else if (message.senderId === this.#client) this.#answer(message);
+  }
+
+  /** The only message that fits is the greeting, which the stock adapter takes for a new connection. So it waits for `check`. */
+  heartbeat(): void {
+    this.#isUploading = true;
+  }
+
+  check(): void {
+    if (this.#isUploading && !this.#hasSent) this.#greet();
+    [this.#isUploading, this.#hasSent] = [false, false];
+    // The protocol cannot refuse a change. After a reconnection, the client offers it again.
+    if ([...this.#documents.values()].some(({ hasRefused }) => hasRefused))
+      this.#channels.connection.close(CLOSE.stopping, "a message was not stored");
+  }
+
+  close(): void {
+    for (const each of [...this.#documents.values(), ...this.#topics.values()]) each.close();
+  }
+
+  #answer(message: Extract<RelayMessage, { readonly documentId: string }>): void {
+    const { documentId } = message;
+    if (message.type === "doc-unavailable") return;
+    if (documentId === PING_DOCUMENT) return this.#send({ type: "doc-unavailable", documentId });
+    const topic = getOrMake(this.#topics, documentId, () => this.#listen(documentId));
+    this.#channels.limit(this.#topics.size);
+    if (message.type === "ephemeral") {
+      const content: unknown = cbor.decode(message.data);
+      if (content instanceof Uint8Array && content.length <= MAX_MESSAGE_BYTES)
+        topic.publish(content);
+    } else {
+      const send = (data: Uint8Array): void => this.#send({ type: "sync", documentId, data });
+      getOrMake(
+        this.#documents,
+        documentId,
+        () => new ChannelDocument(this.#channels, documentId, send),
+      ).receive(message.data);
+    }
+  }
+
+  #listen(documentId: string): RelayTopic {
+    return this.#channels.listen(documentId, "", (content) => {
+      this.#count += 1;
+      const message = {
+        type: "ephemeral",
+        documentId,
+        sessionId: this.#id,
+        count: this.#count,
+        data: cbor.encode(content),
+      };
+      this.#channels.connection.sendOrDrop(this.#encode(message));
+    });
+  }
+
+  #greet(): void {
+    this.#send({ type: "peer", peerMetadata: { isEphemeral: true }, selectedProtocolVersion: "1" });
+  }
+
+  #send(message: object): void {
+    this.#channels.connection.send(this.#encode(message));
+  }
+
+  #encode(message: object): Uint8Array {
+    this.#hasSent = true;
+    return cbor.encode({ ...message, senderId: this.#id, targetId: this.#client });
+  }
+}

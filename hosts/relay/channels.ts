@@ -1,0 +1,86 @@
+/** The channels of one credential, as one connection uses them in either protocol. */
+import type { TimeSource } from "../../runtime/time/time-source.ts";
+import { CLOSE } from "../wire/log-frames.ts";
+import type { Outcome } from "../wire/log-frames.ts";
+import type { Lifetime, LogPage } from "../wire/log-client.ts";
+import type { RelayTopic } from "../wire/relay-client.ts";
+import type { Connection } from "./connection.ts";
+import type { Logs } from "./logs.ts";
+import { ChannelReader } from "./reader.ts";
+import { newMessage } from "./store/messages.ts";
+import type { Topics } from "./topics.ts";
+
+export interface Services {
+  readonly logs: Logs;
+  readonly topics: Topics;
+  readonly time: TimeSource;
+}
+
+export interface Reading {
+  /** Asks for the next page, after one that did not reach the end. */
+  readonly more: () => void;
+  readonly close: () => void;
+}
+
+const MAX_SUBSCRIPTIONS = 4096;
+
+export class Channels {
+  readonly connection: Connection;
+  readonly #services: Services;
+  readonly #account: string;
+
+  constructor(services: Services, account: string, connection: Connection) {
+    this.connection = connection;
+    this.#services = services;
+    this.#account = account;
+  }
+
+  append(
+    channel: string,
+    body: Uint8Array,
+    lifetime: Lifetime,
+    onOutcome: (outcome: Outcome) => void,
+  ): void {
+    this.connection.track(
+      body.length,
+      this.#services.logs
+        .append(newMessage(this.#account, channel, body, lifetime))
+        .then(onOutcome),
+    );
+  }
+
+  truncate(channel: string, cursor: string, onOutcome: (outcome: Outcome) => void): void {
+    this.connection.whenWritable(() =>
+      this.#services.logs.truncate(this.#account, channel, cursor).then(onOutcome),
+    );
+  }
+
+  read(channel: string, cursor: string, deliver: (page: LogPage) => void): Reading {
+    const { logs, time } = this.#services;
+    const load = (from: string): Promise<LogPage | undefined> =>
+      logs.read(this.#account, channel, from);
+    const reader = new ChannelReader({ connection: this.connection, time, load, deliver }, cursor);
+    const unsubscribe = logs.readers.add(this.#account, channel, reader);
+    reader.more();
+    return {
+      more: () => reader.more(),
+      close: () => {
+        unsubscribe();
+        reader.close();
+      },
+    };
+  }
+
+  listen(channel: string, address: string, deliver: (message: Uint8Array) => void): RelayTopic {
+    return this.#services.topics.listen(this.#account, channel, address, deliver);
+  }
+
+  /** Closes the connection if it has too many subscriptions. */
+  limit(subscriptions: number): void {
+    if (subscriptions > MAX_SUBSCRIPTIONS)
+      this.connection.close(
+        CLOSE.subscriptions,
+        `more than ${MAX_SUBSCRIPTIONS} channels are open`,
+      );
+  }
+}

@@ -1,0 +1,204 @@
+/**
+ * A copy of the credentials beside a SQLite database, so that a restore does not undo their changes even if no relay is
+ * running. The relay and the commands append one line per change. Of an account's lines, the one with the highest
+ * sequence number counts, so writers need no lock.
+ */
+import { closeSync, existsSync, fsyncSync, openSync, readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import * as v from "valibot";
+import { ProtocolError } from "../../dsl/errors.ts";
+import { fileError } from "../../dsl/file-error.ts";
+import { utf8ToBytes } from "../../runtime/crypto/hash.ts";
+import { refuseNewer } from "../../runtime/format.ts";
+import { writeWhole } from "../../runtime/platform/files.ts";
+import { nodeFiles } from "../../runtime/platform/node-files.ts";
+import { DEFAULT_ACCOUNT, appliedToken, restoreAppliedToken } from "./default-token.ts";
+import { CHANGE_STEP, readCredentials, repeatChanges } from "./store/accounts.ts";
+import type { CredentialRow, Credentials } from "./store/accounts.ts";
+import type { Database } from "./store/database.ts";
+import { databaseId } from "./store/settings.ts";
+
+const FILE = "credentials.jsonl";
+const VERSION = 1;
+/** The file is rewritten when it has this many lines more than twice those that count. */
+const SPARE_LINES = 1000;
+const sequence = v.pipe(v.number(), v.safeInteger());
+const line = v.object({
+  version: v.literal(VERSION),
+  database: v.string(),
+  name: v.string(),
+  token_hash: v.nullable(v.string()),
+  quota: v.nullable(sequence),
+  last_seq: sequence,
+  purged: sequence,
+});
+type Line = v.InferOutput<typeof line>;
+/** The line of this name is no account's. It has the hash of the file `token`, as the relay last applied it. */
+const TOKEN_FILE = "/token";
+
+export class CredentialJournal {
+  readonly #database: Database;
+  readonly #folder: string;
+  readonly #use: "serve" | "manage";
+  readonly #onError: (error: Error) => void;
+  #id = "";
+  #tokenFile: CredentialRow | undefined;
+  #isBehind = false;
+
+  /** @param onError is told of repeated changes, and of a file that cannot be used. Neither stops the caller */
+  constructor(
+    database: Database,
+    folder: string,
+    use: "serve" | "manage",
+    onError: (error: Error) => void,
+  ) {
+    this.#database = database;
+    this.#folder = folder;
+    this.#use = use;
+    this.#onError = onError;
+  }
+
+  /** Whether the file could not be read or written, and `reconcile` is to be called again. */
+  get isBehind(): boolean {
+    return this.#isBehind;
+  }
+
+  get #path(): string {
+    return join(this.#folder, FILE);
+  }
+
+  /**
+   * Repeats the changes that the database lacks, and records those that the file lacks. Only the relay repeats a purge.
+   *
+   * @throws ProtocolError `Storage` if the database fails, `Outdated` if a newer release wrote the file
+   */
+  async reconcile(): Promise<void> {
+    this.#id = (await databaseId(this.#database)) ?? "";
+    const known = this.#read();
+    if (known === undefined) return;
+    const stored = await readCredentials(this.#database);
+    const tokenLines = await this.#reconcileToken(known, stored);
+    const purges = this.#use === "serve" ? known.purges : new Map<string, number>();
+    const repeated = await repeatChanges(this.#database, { ...known, purges }, stored);
+    if (repeated > 0) this.#onError(olderThan(this.#path, repeated));
+    const missing = [...stored.accounts.values()]
+      .map((row) => this.#lineOf(row, stored.purges.get(row.name)))
+      .filter((each) => isNews(each, known));
+    if (this.#append([...missing, ...tokenLines])) this.#isBehind = false;
+  }
+
+  /** Call it once the change is committed. `purged` is the sequence number below which messages are to be deleted. */
+  record(row: CredentialRow, purged?: number): void {
+    this.#append([this.#lineOf(row, purged)]);
+  }
+
+  /** Returns the line to append, if the relay has applied another token since. */
+  async #reconcileToken(known: Credentials, stored: Credentials): Promise<readonly Line[]> {
+    const { token_hash: recorded, last_seq = 0 } = this.#tokenFile ?? {};
+    const [later = 0, copy = 0] = [known, stored].map(
+      ({ accounts }) => accounts.get(DEFAULT_ACCOUNT)?.last_seq,
+    );
+    if (typeof recorded === "string" && copy < later)
+      await restoreAppliedToken(this.#database, recorded);
+    const token_hash = await appliedToken(this.#database);
+    if (token_hash === recorded) return [];
+    return [this.#lineOf({ name: TOKEN_FILE, token_hash, quota: null, last_seq: last_seq + 1 })];
+  }
+
+  #lineOf({ name, token_hash, quota, last_seq }: CredentialRow, purged = 0): Line {
+    return { version: VERSION, database: this.#id, name, token_hash, quota, last_seq, purged };
+  }
+
+  #read(): Credentials | undefined {
+    const texts = this.#attempt("read", () =>
+      existsSync(this.#path) ? readFileSync(this.#path, "utf8").split("\n") : [],
+    );
+    if (texts === undefined) return undefined;
+    const latest = latestLines(this.#path, texts);
+    // A line that a command appends meanwhile is lost, and recorded again from the database.
+    if (this.#use === "serve" && texts.length > 2 * latest.length + SPARE_LINES)
+      this.#attempt("written", () =>
+        writeWhole(nodeFiles, this.#folder, FILE, utf8ToBytes(textOf(latest))),
+      );
+    const own = latest.filter(({ database }) => database === this.#id);
+    const accounts = new Map(own.map((each) => [each.name, each]));
+    this.#tokenFile = accounts.get(TOKEN_FILE);
+    accounts.delete(TOKEN_FILE);
+    return { accounts, purges: new Map(own.map(({ name, purged }) => [name, purged])) };
+  }
+
+  /** Returns whether nothing failed. */
+  #append(lines: readonly Line[]): boolean {
+    // A command may run as another user, whose file the relay could not write.
+    if (lines.length === 0 || (this.#use === "manage" && !existsSync(this.#path))) return true;
+    const append = (): true => {
+      const file = openSync(this.#path, "a", 0o600);
+      try {
+        writeFileSync(file, textOf(lines));
+        fsyncSync(file);
+        return true;
+      } finally {
+        closeSync(file);
+      }
+    };
+    return this.#attempt("written", append) === true;
+  }
+
+  #attempt<T>(verb: "read" | "written", work: () => T): T | undefined {
+    try {
+      return work();
+    } catch (error) {
+      const failed = `a restore may undo changes of credentials, because ${this.#path} cannot be ${verb}`;
+      if (!this.#isBehind) this.#onError(fileError("Storage", failed, error));
+      this.#isBehind = true;
+      return undefined;
+    }
+  }
+}
+
+/** Each line begins with its line break, so that one which a crash has cut off does not run into the next. */
+function textOf(lines: readonly Line[]): string {
+  return lines.map((each) => `\n${JSON.stringify(each)}`).join("");
+}
+
+/** One line for each account of each database, with its highest purge. */
+function latestLines(path: string, texts: readonly string[]): readonly Line[] {
+  const latest = new Map<string, Line>();
+  for (const record of texts.flatMap(parseLine)) {
+    refuseNewer(path, record, VERSION);
+    if (!v.is(line, record)) continue;
+    const key = `${record.database} ${record.name}`;
+    const before = latest.get(key) ?? record;
+    const purged = Math.max(before.purged, record.purged);
+    latest.set(key, { ...(record.last_seq >= before.last_seq ? record : before), purged });
+  }
+  return [...latest.values()];
+}
+
+function parseLine(text: string): readonly unknown[] {
+  try {
+    return [JSON.parse(text)];
+  } catch {
+    return [];
+  }
+}
+
+/** Messages raise the sequence number too, but by less than a change does. */
+function isNews(stored: Line, { accounts, purges }: Credentials): boolean {
+  const known = accounts.get(stored.name);
+  if (known === undefined || stored.purged > (purges.get(stored.name) ?? 0)) return true;
+  if (stored.last_seq < known.last_seq) return false;
+  return (
+    stored.last_seq >= known.last_seq + CHANGE_STEP ||
+    stored.token_hash !== known.token_hash ||
+    stored.quota !== known.quota
+  );
+}
+
+function olderThan(path: string, accounts: number): ProtocolError {
+  return new ProtocolError({
+    code: "InvalidState",
+    what: `the database was older than ${path}, so the later changes of ${accounts} of its credentials were repeated, including any purge`,
+    todo: "To return to the backup's state instead, stop the relay, delete that file and restore again",
+  });
+}

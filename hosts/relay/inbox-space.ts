@@ -1,0 +1,53 @@
+/** Decides whether an inbox has room for a guest's message, and leaves a notice for its owner if not. */
+import * as v from "valibot";
+import { utf8ToBytes } from "../../runtime/crypto/hash.ts";
+import { INBOX_LIMITS, refusalChannel } from "../wire/inbox-address.ts";
+import type { InboxLimit } from "../wire/inbox-address.ts";
+import type { Logs } from "./logs.ts";
+import { ROW_BYTES } from "./store/database.ts";
+import type { Database, NewMessage } from "./store/database.ts";
+import { newMessage } from "./store/messages.ts";
+
+const MAX_INBOX_BYTES = 32 * 1024 * 1024;
+const MAX_INBOX_MESSAGES = 10_000;
+/**
+ * Guests leave half of the quota to the account's own channels. The inboxes are added up only once the account has used
+ * that much. The range lets the primary key find them in any collation.
+ */
+const VERDICT = `
+  SELECT CASE
+    WHEN EXISTS (SELECT 1 FROM aura_messages WHERE digest = $5) THEN 'fits'
+    WHEN (SELECT count(*) >= ${MAX_INBOX_MESSAGES} OR sum(size) >= ${MAX_INBOX_BYTES}
+      FROM aura_messages WHERE account = $1 AND channel = $2) THEN 'inbox'
+    WHEN quota IS NULL OR used + $4 <= quota / 2 THEN 'fits'
+    WHEN used + $4 > quota THEN 'quota'
+    WHEN (SELECT coalesce(sum(size), 0) FROM aura_messages
+      WHERE account = $1 AND channel >= 'inbo' AND channel < 'inbp' AND channel LIKE 'inbox-%') + $4 > quota / 2 THEN 'half'
+    ELSE 'fits' END AS verdict
+  FROM aura_accounts WHERE name = $1 AND token_hash = $3`;
+const FIND_NOTICE = "SELECT 1 FROM aura_messages WHERE digest = $1 AND lifetime = 'retention'";
+const LET_EXPIRE = "UPDATE aura_messages SET lifetime = 'retention' WHERE digest = $1";
+const verdicts = v.array(v.object({ verdict: v.picklist(["fits", ...INBOX_LIMITS]) }));
+
+/** The limit that the message would exceed, if any. */
+export async function roomFor(
+  database: Database,
+  { account, channel, body, digest }: NewMessage,
+  tokenHash: string,
+): Promise<InboxLimit | "fits" | "revoked"> {
+  const parameters = [account, channel, tokenHash, body.length + ROW_BYTES, digest];
+  return v.parse(verdicts, await database.query(VERDICT, parameters))[0]?.verdict ?? "revoked";
+}
+
+/** There is at most one notice per inbox and limit, until the owner deletes it or it expires. */
+export async function noteRefusal(
+  { database, logs }: { readonly database: Database; readonly logs: Logs },
+  { account, channel }: NewMessage,
+  limit: InboxLimit,
+): Promise<void> {
+  // Only a permanent message may use the reserve of a full account.
+  const notice = newMessage(account, refusalChannel(channel), utf8ToBytes(limit), "permanent");
+  if ((await database.query(FIND_NOTICE, [notice.digest])).length > 0) return;
+  await logs.append(notice);
+  await database.query(LET_EXPIRE, [notice.digest]);
+}

@@ -1,0 +1,100 @@
+/** Guests: clients without a token, who can append to one inbox and do nothing else. */
+import * as v from "valibot";
+import { equalBytes, utf8ToBytes } from "../../runtime/crypto/hash.ts";
+import { CLOSE, LOG_VERSION, encodeFrame, readClientFrame } from "../wire/log-frames.ts";
+import type { Outcome } from "../wire/log-frames.ts";
+import { INBOX_PATH, inboxChannel, inboxPath } from "../wire/inbox-address.ts";
+import type { Connection, Session } from "./connection.ts";
+import { noteRefusal, roomFor } from "./inbox-space.ts";
+import type { Logs, RelayContext } from "./logs.ts";
+import { newMessage } from "./store/messages.ts";
+
+export interface Inbox {
+  readonly tokenHash: string;
+  readonly account: string;
+  readonly channel: string;
+}
+
+/** A guest that has sent nothing for this long is only waiting to notice a restore. */
+const IDLE_SECONDS = 10;
+const OWNERS = "SELECT name, token_hash FROM aura_accounts WHERE substr(token_hash, 1, 16) = $1";
+const owners = v.array(v.object({ name: v.string(), token_hash: v.string() }));
+
+export class Inboxes {
+  readonly #context: RelayContext & { readonly logs: Logs };
+  /** The last append to each account's inboxes. They take turns, so that each sees the size that the one before has left. */
+  readonly #appending = new Map<string, Promise<Outcome>>();
+  /** When each guest's last message was answered. */
+  readonly #answeredAt = new WeakMap<Connection, number>();
+
+  constructor(context: RelayContext & { readonly logs: Logs }) {
+    this.#context = context;
+  }
+
+  /** The inbox at this URL path, if the path is a valid address. */
+  async find(path: string): Promise<Inbox | null> {
+    const [, prefix, id] = INBOX_PATH.exec(path) ?? [];
+    if (prefix === undefined || id === undefined) return null;
+    const owner = v
+      .parse(owners, await this.#context.database.query(OWNERS, [prefix]))
+      .find((row) => equalBytes(utf8ToBytes(inboxPath(row.token_hash, id)), utf8ToBytes(path)));
+    return owner === undefined
+      ? null
+      : { tokenHash: owner.token_hash, account: owner.name, channel: inboxChannel(id) };
+  }
+
+  /** Closes one idle connection, so that waiting senders cannot keep a new one out. Returns whether there was one. */
+  closeIdle(guests: Iterable<Connection> = []): boolean {
+    const before = this.#context.time.epoch() - IDLE_SECONDS;
+    const idle = [...guests].find(
+      (guest) => guest.isOpen && (this.#answeredAt.get(guest) ?? Infinity) <= before,
+    );
+    idle?.close(CLOSE.stopping, "the inbox has too many connections");
+    return idle !== undefined;
+  }
+
+  session(inbox: Inbox, connection: Connection): Session {
+    const heartbeat = (): void => connection.send(encodeFrame({ type: "pong", isUnasked: true }));
+    const receive = (bytes: Uint8Array): void => {
+      const frame = readClientFrame(bytes);
+      if (frame?.type === "join")
+        return connection.send(
+          encodeFrame({ type: "welcome", version: LOG_VERSION, watches: true }),
+        );
+      if (frame?.type === "ping") return connection.send(encodeFrame({ type: "pong" }));
+      if (frame?.type !== "append" || frame.channel !== inbox.channel) return connection.close();
+      const answer = (outcome: Outcome): void => {
+        this.#answeredAt.set(connection, this.#context.time.epoch());
+        connection.send(encodeFrame({ type: "result", id: frame.id, outcome }));
+      };
+      this.#answeredAt.delete(connection);
+      connection.track(bytes.length, this.#append(inbox, frame.message, connection).then(answer));
+    };
+    return { receive, heartbeat, close: () => undefined };
+  }
+
+  async #append(
+    { account, channel, tokenHash }: Inbox,
+    body: Uint8Array,
+    connection: Connection,
+  ): Promise<Outcome> {
+    const { database, logs, metrics, report } = this.#context;
+    const message = newMessage(account, channel, body, "until-truncated");
+    const append = async (): Promise<Outcome> => {
+      if (!connection.isOpen) return "unavailable";
+      const room = await roomFor(database, message, tokenHash).catch(report);
+      if (room === "revoked") connection.close(CLOSE.revoked, "its token was revoked");
+      if (room === undefined || room === "revoked") return "unavailable";
+      const outcome = room === "fits" ? await logs.append(message) : "quota";
+      if (room !== "fits") metrics.appends.inc({ status: "quota" });
+      if (outcome === "quota")
+        await noteRefusal(this.#context, message, room === "fits" ? "quota" : room).catch(report);
+      return outcome;
+    };
+    const turn = this.#appending.get(account)?.then(append) ?? append();
+    this.#appending.set(account, turn);
+    await turn;
+    if (this.#appending.get(account) === turn) this.#appending.delete(account);
+    return turn;
+  }
+}

@@ -1,0 +1,118 @@
+/** The server's side of the log protocol. */
+import { LOG_VERSION, encodeFrame, readClientFrame } from "../wire/log-frames.ts";
+import type { ClientFrame, Outcome, ServerFrame } from "../wire/log-frames.ts";
+import { piecesOf } from "../wire/pieces.ts";
+import type { Notices, RelayTopic } from "../wire/relay-client.ts";
+import type { Channels, Reading } from "./channels.ts";
+import type { Session } from "./connection.ts";
+
+/** At 32 kbit/s, a piece takes two seconds. */
+const PIECE_BYTES = 8192;
+
+export class LogSession implements Session {
+  readonly #channels: Channels;
+  readonly #subscriptions = new Map<number, Partial<Reading & RelayTopic>>();
+  /** By the id of a subscription to a topic. */
+  readonly #notices = new Map<number, Notices>();
+  /** The subscriptions that have been told of a gap since the last forwarded message. */
+  readonly #gaps = new Set<number>();
+  readonly #takesPieces: boolean;
+
+  constructor(channels: Channels, { takesPieces = false }: Extract<ClientFrame, { type: "join" }>) {
+    this.#channels = channels;
+    this.#takesPieces = takesPieces;
+    this.#send({ type: "welcome", version: LOG_VERSION, watches: true });
+  }
+
+  receive(bytes: Uint8Array): void {
+    const frame = readClientFrame(bytes);
+    if (frame === undefined || frame.type === "join") this.#channels.connection.close();
+    else if (frame.type === "ping") this.#send({ type: "pong" });
+    else this.#answer(frame);
+  }
+
+  heartbeat(): void {
+    this.#send({ type: "pong", isUnasked: true });
+  }
+
+  onBusy(): void {
+    this.#publish("busy");
+  }
+
+  onSilent(): void {
+    this.#publish("silent");
+    // If the client was only suspended, it learns that the others have given it up.
+    for (const [id, { silent }] of this.#notices) this.#forward(id, silent);
+  }
+
+  close(): void {
+    this.#publish("closed");
+    for (const id of this.#subscriptions.keys()) this.#stop(id);
+  }
+
+  #answer(frame: Extract<ClientFrame, { id: number }>): void {
+    const [channels, { id }] = [this.#channels, frame];
+    const done = (outcome: Outcome): void => this.#send({ type: "result", id, outcome });
+    switch (frame.type) {
+      case "append":
+        return channels.append(frame.channel, frame.message, frame.lifetime, done);
+      case "truncate":
+        return channels.truncate(frame.channel, frame.cursor, done);
+      case "read":
+        return this.#add(
+          id,
+          channels.read(frame.channel, frame.cursor, (page) =>
+            this.#send({ type: "page", id, ...page, messages: [...page.messages] }),
+          ),
+        );
+      case "listen":
+        this.#add(
+          id,
+          channels.listen(frame.channel, frame.address ?? "", (message) =>
+            this.#forward(id, message),
+          ),
+        );
+        return void (frame.notices && this.#notices.set(id, frame.notices));
+      case "more":
+        return this.#subscriptions.get(id)?.more?.();
+      case "publish":
+        return this.#subscriptions.get(id)?.publish?.(frame.message, frame.to);
+      case "stop":
+        return this.#stop(id);
+    }
+  }
+
+  #add(id: number, subscription: Reading | RelayTopic): void {
+    this.#stop(id);
+    this.#channels.limit(this.#subscriptions.set(id, subscription).size);
+  }
+
+  #stop(id: number): void {
+    this.#subscriptions.get(id)?.close?.();
+    this.#subscriptions.delete(id);
+    this.#notices.delete(id);
+  }
+
+  #publish(kind: keyof Notices): void {
+    for (const [id, notices] of this.#notices)
+      this.#subscriptions.get(id)?.publish?.(notices[kind]);
+  }
+
+  #forward(id: number, message: Uint8Array): void {
+    if (!this.#channels.connection.isLossy) {
+      this.#gaps.clear();
+      this.#send({ type: "message", id, message });
+    } else if (this.#notices.has(id) && !this.#gaps.has(id)) {
+      // The dropped message may be a notice, which nobody repeats.
+      this.#gaps.add(id);
+      this.#send({ type: "message", id, message: new Uint8Array() });
+    }
+  }
+
+  #send(frame: ServerFrame): void {
+    const [{ connection }, bytes] = [this.#channels, encodeFrame(frame)];
+    if (!this.#takesPieces || bytes.length <= PIECE_BYTES) return connection.send(bytes);
+    for (const message of piecesOf(bytes, PIECE_BYTES))
+      connection.send(encodeFrame({ type: "piece", message }));
+  }
+}

@@ -1,0 +1,74 @@
+/** One subscription to a channel. It holds only a cursor: a slow client's backlog stays in the database. */
+import type { TimeSource } from "../../runtime/time/time-source.ts";
+import type { LogPage } from "../wire/log-client.ts";
+import type { Connection } from "./connection.ts";
+import type { Appended, NewMessage } from "./store/database.ts";
+import { cursorOf, seqOf } from "./store/messages.ts";
+
+interface ReaderOptions {
+  readonly connection: Connection;
+  readonly time: TimeSource;
+  readonly load: (cursor: string) => Promise<LogPage | undefined>;
+  readonly deliver: (page: LogPage) => void;
+}
+
+export class ChannelReader {
+  readonly #options: ReaderOptions;
+  #cursor: string;
+  /** `paused`: the last page did not reach the end, and the client has yet to ask for more. */
+  #state: "current" | "loading" | "paused" | "closed" = "paused";
+  #wakes = 0;
+  #owesPage = true;
+  #cancelRetry: (() => void) | undefined;
+
+  constructor(options: ReaderOptions, cursor: string) {
+    this.#options = options;
+    this.#cursor = cursor;
+  }
+
+  more(): void {
+    if (this.#state === "paused") this.#schedule();
+  }
+
+  /** The channel may have new messages. */
+  wake(): void {
+    this.#wakes += 1;
+    if (this.#state === "current") this.#schedule();
+  }
+
+  /** Delivers a message that was just committed without reading it back, if it is the next one. */
+  offer({ body, digest }: NewMessage, { seq, previous }: Appended): void {
+    const { connection, deliver } = this.#options;
+    if (this.#state !== "current" || previous !== seqOf(this.#cursor) || connection.isCongested)
+      return this.wake();
+    this.#cursor = cursorOf({ seq, digest });
+    deliver({ messages: [body], cursor: this.#cursor, isGap: false, isCurrent: true });
+  }
+
+  close(): void {
+    this.#state = "closed";
+    this.#cancelRetry?.();
+  }
+
+  #schedule(): void {
+    this.#state = "loading";
+    this.#options.connection.whenWritable(() => this.#load());
+  }
+
+  async #load(): Promise<void> {
+    const { load, deliver, time } = this.#options;
+    const wakes = this.#wakes;
+    const page = this.#state === "closed" ? undefined : await load(this.#cursor);
+    if (this.#state === "closed") return;
+    if (page === undefined) {
+      this.#cancelRetry = time.at(time.epoch() + 1, () => this.#schedule());
+      return;
+    }
+    const isNews = this.#owesPage || page.isGap || page.messages.length > 0;
+    this.#cursor = page.cursor;
+    this.#state = page.isCurrent ? "current" : "paused";
+    this.#owesPage = !page.isCurrent;
+    if (isNews) deliver(page);
+    if (wakes !== this.#wakes) this.wake();
+  }
+}

@@ -1,0 +1,156 @@
+/**
+ * Queries on stored messages. A cursor names a message by sequence number and digest, so one from a restored, emptied or
+ * different database is recognised as a gap and never skips anything.
+ */
+import { createHash } from "node:crypto";
+import * as v from "valibot";
+import type { Lifetime, LogPage } from "../../wire/log-client.ts";
+import type { Database, NewMessage } from "./database.ts";
+
+/** Four seconds at 128 kbit/s. A page ends with the message that reaches this size. */
+const PAGE_BYTES = 64 * 1024;
+const PAGE_MESSAGES = 64;
+/** Large messages take longer to delete. A batch ends with the message that reaches this size. */
+const BATCH_BYTES = 8 * 1024 * 1024;
+
+/** One statement, so that the cursor's check and the page see the same snapshot. Bodies beyond the page are not read. */
+const READ = `
+  SELECT seq, digest, CASE WHEN seq > $3 AND earlier < ${PAGE_BYTES} THEN
+      (SELECT body FROM aura_messages m WHERE m.digest = sized.digest) END AS body
+  FROM (
+    SELECT seq, digest, sum(CASE WHEN seq > $3 THEN size ELSE 0 END) OVER (ORDER BY seq) - size AS earlier
+    FROM (SELECT seq, digest, size FROM aura_messages
+      WHERE account = $1 AND channel = $2 AND seq >= $3 ORDER BY seq LIMIT ${PAGE_MESSAGES}) candidates
+  ) sized ORDER BY seq`;
+/** The cursor's own message goes last, so each batch can still check it. */
+const TRUNCATE = deleteBatch(
+  `account = $2 AND channel = $3 AND lifetime <> 'permanent'
+    AND seq <= (SELECT seq FROM aura_messages WHERE digest = $5 AND seq = $4 AND account = $2 AND channel = $3)`,
+  "seq",
+);
+const PURGE = deleteBatch("account = $2 AND seq < $3 AND stored_at < $4", "channel, seq");
+const EXPIRED = "lifetime = 'retention' AND stored_at < $2";
+const EXPIRE = deleteBatch(EXPIRED, "stored_at");
+/** In PostgreSQL, locking several accounts could deadlock with an append. */
+const EXPIRE_ONE_ACCOUNT = deleteBatch(
+  EXPIRED,
+  "stored_at",
+  "WHERE account = (SELECT min(account) FROM batch)",
+);
+
+const rows = v.array(
+  v.object({
+    seq: v.union([v.number(), v.string()]),
+    digest: v.string(),
+    body: v.nullable(
+      v.union([
+        v.instance(Uint8Array),
+        v.pipe(
+          v.instance(ArrayBuffer),
+          v.transform((buffer) => new Uint8Array(buffer)),
+        ),
+      ]),
+    ),
+  }),
+);
+
+export function newMessage(
+  account: string,
+  channel: string,
+  body: Uint8Array,
+  lifetime: Lifetime,
+): NewMessage {
+  const digest = createHash("sha256")
+    .update(`${account} ${channel} `)
+    .update(body)
+    .digest("base64url")
+    .slice(0, 22);
+  return { account, channel, digest, body, lifetime };
+}
+
+export function cursorOf({
+  seq,
+  digest,
+}: {
+  readonly seq: number | string;
+  readonly digest: string;
+}): string {
+  return `${seq}:${digest}`;
+}
+
+export function seqOf(cursor: string): number {
+  return Number(cursor.split(":")[0]);
+}
+
+export async function readPage(
+  database: Database,
+  account: string,
+  channel: string,
+  cursor: string,
+): Promise<LogPage> {
+  const found = v.parse(rows, await database.query(READ, [account, channel, seqOf(cursor)]));
+  if (cursor !== "" && (found[0] === undefined || cursorOf(found[0]) !== cursor))
+    return { ...(await readPage(database, account, channel, "")), isGap: true };
+  const last = found.findLast(({ body }) => body !== null) ?? found[0];
+  return {
+    messages: found.flatMap(({ body }) => body ?? []),
+    cursor: last === undefined ? cursor : cursorOf(last),
+    isGap: false,
+    isCurrent: found.length < PAGE_MESSAGES && last === found.at(-1),
+  };
+}
+
+export async function truncate(
+  database: Database,
+  account: string,
+  channel: string,
+  cursor: string,
+): Promise<void> {
+  await deleteAll(database, TRUNCATE, [
+    account,
+    channel,
+    seqOf(cursor),
+    cursor.split(":")[1] ?? "",
+  ]);
+}
+
+/** Deletes an account's messages below a sequence number, and gives their space back. */
+export async function purge(
+  database: Database,
+  account: string,
+  below: number,
+  storedBefore: number = Number.MAX_SAFE_INTEGER,
+): Promise<void> {
+  await deleteAll(database, PURGE, [account, below, storedBefore]);
+  await database.shrink(true);
+}
+
+/** Deletes some of the messages stored before that second, and returns how many. */
+export async function expireSome(database: Database, before: number): Promise<number> {
+  const sql = database.isShared ? EXPIRE_ONE_ACCOUNT : EXPIRE;
+  return (await database.query(sql, [await database.nextBatch(), before])).length;
+}
+
+/** In batches: one long statement would miss its deadline, and hold up every append. */
+async function deleteAll(
+  database: Database,
+  sql: string,
+  parameters: readonly (string | number)[],
+): Promise<void> {
+  for (;;) {
+    const deleted = await database.query(sql, [await database.nextBatch(), ...parameters]);
+    if (deleted.length === 0) return;
+  }
+}
+
+/** Deletes up to `$1` messages. */
+function deleteBatch(condition: string, order: string, filter = ""): string {
+  return `
+    WITH batch AS (SELECT account, channel, seq, stored_at, size, digest FROM aura_messages
+      WHERE ${condition} ORDER BY ${order} LIMIT $1)
+    DELETE FROM aura_messages WHERE digest IN (
+      SELECT digest FROM (
+        SELECT digest, sum(size) OVER (ORDER BY ${order} ROWS UNBOUNDED PRECEDING) - size AS earlier
+        FROM batch ${filter}
+      ) sized WHERE earlier < ${BATCH_BYTES}) RETURNING seq`;
+}

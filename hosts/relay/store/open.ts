@@ -1,0 +1,55 @@
+/** Opens the database that the options name. Each driver is loaded on demand. */
+import { existsSync, statSync } from "node:fs";
+import { basename, join, resolve } from "node:path";
+import { ProtocolError } from "../../../dsl/errors.ts";
+import { fileError } from "../../../dsl/file-error.ts";
+import { FORMAT_FILE, refuseNewerFolder } from "../../../runtime/ledger/store/folder-format.ts";
+import { nodeFiles } from "../../../runtime/platform/node-files.ts";
+import type { TimeSource } from "../../../runtime/time/time-source.ts";
+import { isPostgresUrl } from "./database.ts";
+import type { Database } from "./database.ts";
+
+export const SQLITE_FILE = "relay.db";
+
+/**
+ * @param clock counts milliseconds, for the deadlines of database calls
+ * @param use only one process at a time may `serve` from a SQLite folder
+ */
+export async function openDatabase(
+  folder: string,
+  url: string | undefined,
+  clock: TimeSource,
+  use: "serve" | "manage" = "manage",
+): Promise<Database> {
+  requireFolder(folder);
+  if (url !== undefined && !isPostgresUrl(url)) {
+    throw new ProtocolError({
+      code: "InvalidInput",
+      what: "the database URL does not begin with postgres://",
+      todo: "Use postgres://user:password@host/database, or omit it to use SQLite in the relay's folder",
+    });
+  }
+  try {
+    if (existsSync(join(folder, FORMAT_FILE))) refuseNewerFolder(nodeFiles, folder);
+    if (url !== undefined) return await (await import("./postgres.ts")).openPostgres(url, clock);
+    nodeFiles.makeFolder(folder);
+    const { openSqlite } = await import("./sqlite.ts");
+    return await openSqlite(resolve(folder, SQLITE_FILE), clock, use);
+  } catch (error) {
+    throw fileError("Storage", `the relay cannot use ${folder}`, error);
+  }
+}
+
+/** Refuses what is commonly passed in place of the folder. A URL is not repeated, because it may hold a password. */
+export function requireFolder(folder: string): void {
+  if (typeof folder !== "string")
+    throw notFolder("is not given as a string", "Pass its path. For a file URL, use fileURLToPath");
+  if (/(?:^|[\\/])postgres(?:ql)?:[\\/]/.test(folder) && !existsSync(folder))
+    throw notFolder("is a database URL", "Pass it as database (--database)");
+  if (basename(folder) === SQLITE_FILE && existsSync(folder) && statSync(folder).isFile())
+    throw notFolder(`${folder} is a database file`, "Pass the folder that it is in");
+}
+
+function notFolder(what: string, todo: string): ProtocolError {
+  return new ProtocolError({ code: "Storage", what: `the relay's folder ${what}`, todo });
+}

@@ -1,0 +1,71 @@
+/** Forwards messages between online devices, across processes, without storing them. */
+import { Heartbeats } from "./heartbeats.ts";
+import type { Metrics } from "./metrics.ts";
+import type { Database } from "./store/database.ts";
+import { Subscribers } from "./subscribers.ts";
+import type { RelayTopic } from "../wire/relay-client.ts";
+
+interface Listener {
+  /** Empty for a client that filters messages itself, as Automerge clients do. */
+  readonly address: string;
+  readonly deliver: (message: Uint8Array) => void;
+  /** Its address last published through another process, so this connection may be half-open. */
+  hasMoved: boolean;
+}
+
+export class Topics {
+  readonly heartbeats: Heartbeats;
+  readonly #listeners = new Subscribers<Listener>();
+  readonly #database: Database;
+  readonly #metrics: Metrics;
+
+  constructor(database: Database, metrics: Metrics) {
+    this.heartbeats = new Heartbeats(database, () => this.#reportGap());
+    this.#database = database;
+    this.#metrics = metrics;
+  }
+
+  listen(
+    account: string,
+    channel: string,
+    address: string,
+    deliver: Listener["deliver"],
+  ): RelayTopic {
+    const own: Listener = { address, deliver, hasMoved: false };
+    return {
+      close: this.#listeners.add(account, channel, own),
+      publish: (message, to = "") => {
+        own.hasMoved = false;
+        const others = [...this.#listeners.of(account, channel)].filter((each) => each !== own);
+        if (!this.#deliver(others, message, to) && this.#database.isShared)
+          this.heartbeats.broadcast(
+            [account, channel, address, to, Buffer.from(message).toString("base64")].join(" "),
+          );
+      },
+    };
+  }
+
+  /** Takes a message that another process has broadcast. */
+  receive(text: string): void {
+    if (this.heartbeats.receive(text)) return;
+    const [account = "", channel = "", from, to = "", base64 = ""] = text.split(" ");
+    const listeners = [...this.#listeners.of(account, channel)];
+    for (const listener of listeners) if (listener.address === from) listener.hasMoved = true;
+    if (listeners.length > 0) this.#deliver(listeners, Buffer.from(base64, "base64"), to);
+  }
+
+  /** Tells the listeners, by an empty message, that broadcasts may have been lost. Idle devices would not notice. */
+  #reportGap(): void {
+    for (const { address, deliver } of this.#listeners.all())
+      if (address !== "") deliver(new Uint8Array());
+  }
+
+  /** Returns whether the message has reached its only recipient. */
+  #deliver(listeners: readonly Listener[], message: Uint8Array, to: string): boolean {
+    const named = listeners.filter(({ address }) => to === "" || address === to);
+    const recipients = named.length > 0 ? named : listeners.filter(({ address }) => address === "");
+    for (const { deliver } of recipients) deliver(message);
+    this.#metrics.forwarded.inc(recipients.length);
+    return to !== "" && named.some(({ hasMoved }) => !hasMoved);
+  }
+}

@@ -1,0 +1,201 @@
+/** Gives each client that greets the server its seat: the one that it had, one in its room, or one in a new session. */
+import type { IncomingMessage } from "node:http";
+import type { WebSocket } from "ws";
+import { ProtocolError } from "../../dsl/errors.ts";
+import { sha256Hex, toHex } from "../../runtime/crypto/hash.ts";
+import { sealingKeyOf } from "../../runtime/crypto/hpke.ts";
+import { systemEntropy as random } from "../../runtime/crypto/system-entropy.ts";
+import { isSealed } from "../../runtime/session/sealing/offers.ts";
+import { secondAfter } from "../wire/seconds.ts";
+import { authenticate } from "./authentication.ts";
+import type { Admitted } from "./authentication.ts";
+import * as refusals from "./refusals.ts";
+import { refuse } from "./refusals.ts";
+import type { Refusal } from "./refusals.ts";
+import { sizesOf } from "./state/room-sizes.ts";
+import type { ServiceContext } from "./session/context.ts";
+import { isOpen } from "./state/head.ts";
+import type { Head, Room } from "./state/head.ts";
+import type { ServerSession } from "./session/server-session.ts";
+import type { ServedSessions } from "./sessions.ts";
+import { Turns } from "./turns.ts";
+import { RESUME_SECONDS } from "../wire/web-frames.ts";
+import type { Frame } from "../wire/web-frames.ts";
+
+/** The socket is a session's, or has closed; or it is to be refused. */
+type Outcome = "seated" | Refusal;
+
+export class Reception {
+  /** The sockets that wait for the application's `authenticate` or `families`. */
+  readonly authenticating: WeakSet<WebSocket> = new WeakSet();
+  readonly #context: ServiceContext;
+  readonly #sessions: ServedSessions;
+  readonly #turns = { token: new Turns(), owner: new Turns(), room: new Turns() };
+  /** Sessions that are being stored. */
+  #pending = 0;
+  #isClosing = false;
+
+  constructor(context: ServiceContext, sessions: ServedSessions) {
+    [this.#context, this.#sessions] = [context, sessions];
+  }
+
+  /** Takes no new client. Without a store, those of open sessions can still come back. */
+  close(): void {
+    this.#isClosing = true;
+  }
+
+  async greet(
+    socket: WebSocket,
+    request: IncomingMessage,
+    frame: Frame<"hello" | "resume">,
+  ): Promise<void> {
+    const outcome = await this.#seat(socket, request, frame).catch((error: unknown) =>
+      this.#failed(error),
+    );
+    if (outcome !== "seated") refuse(socket, outcome);
+  }
+
+  get #closed(): Refusal {
+    return this.#context.settings.store === undefined ? refusals.CLOSING : refusals.HANDING_OVER;
+  }
+
+  #failed(error: unknown): Refusal {
+    if (!(error instanceof ProtocolError) || this.#context.settings.store === undefined)
+      throw error;
+    if (this.#isClosing) return this.#closed;
+    this.#sessions.reportStoreError(error);
+    return refusals.STORE_FAILED;
+  }
+
+  async #seat(
+    socket: WebSocket,
+    request: IncomingMessage,
+    frame: Frame<"hello" | "resume">,
+  ): Promise<Outcome> {
+    const token = sha256Hex(frame.token);
+    const have = frame.type === "resume" ? frame.have : 0;
+    const known = await this.#return(socket, token, have);
+    if (known !== undefined) return known;
+    if (frame.type === "resume") return this.#sessions.endingOf(token) ?? refusals.UNKNOWN_SESSION;
+    if (this.#isClosing) return this.#closed;
+    const admitted = await this.#asking(socket, authenticate(this.#context, request, frame));
+    if ("code" in admitted) return admitted;
+    const { token: tokens, owner: owners, room: rooms } = this.#turns;
+    const isLimited = this.#context.limits.sessionsPerUser < Infinity;
+    return tokens.take(token, () =>
+      owners.take(isLimited ? admitted.seat.owner : undefined, () =>
+        rooms.take(admitted.room, () => this.#admit(socket, admitted)),
+      ),
+    );
+  }
+
+  #asking<Answer>(socket: WebSocket, answer: Promise<Answer>): Promise<Answer> {
+    this.authenticating.add(socket);
+    return answer.finally(() => this.authenticating.delete(socket));
+  }
+
+  /** Returns nothing if the token has no seat. */
+  async #return(socket: WebSocket, token: string, have: number): Promise<Outcome | undefined> {
+    const id = await this.#sessions.find("token", token);
+    if (id === undefined) return undefined;
+    const outcome = await this.#sessions.use(id, (session): Outcome | "ended" => {
+      const { protocol, opening, served } = session.context;
+      const { ending, isDone, room } = session.head;
+      if (opening === undefined && ending !== undefined) return "ended";
+      if (protocol === undefined && ending === undefined && !(isDone && room === undefined))
+        return refusals.versionGone(served.name);
+      session.attach(socket, token, have, true);
+      return "seated";
+    });
+    return outcome === "ended" ? undefined : outcome;
+  }
+
+  async #admit(socket: WebSocket, admitted: Admitted): Promise<Outcome> {
+    const { room, seat } = admitted;
+    const { sessionsPerUser } = this.#context.limits;
+    // No roster has a key twice.
+    if (this.#sessions.isOwnKey(seat.key)) socket.terminate();
+    const isCounted = seat.owner !== undefined && sessionsPerUser < Infinity;
+    const isAtLimit = isCounted && (await this.#sessions.countOf(seat.owner)) >= sessionsPerUser;
+    // Another process may be creating the room, or closing it.
+    while (socket.readyState === socket.OPEN) {
+      if (this.#isClosing) return this.#closed;
+      const id = room === undefined ? undefined : await this.#sessions.find("room", room);
+      if (isAtLimit && id === undefined) return refusals.TOO_MANY_OF_USER;
+      const outcome = await (id === undefined
+        ? this.#create(socket, admitted)
+        : this.#enter(id, socket, { ...admitted, isAtLimit }));
+      if (outcome !== undefined) return outcome;
+      if (room === undefined) socket.terminate();
+    }
+    return "seated";
+  }
+
+  async #enter(id: string, socket: WebSocket, admitted: Admitted): Promise<Outcome | undefined> {
+    const outcome = await this.#sessions.use(id, async (session) => {
+      const entry = await session.enter({ ...admitted, seat: this.#present(admitted) });
+      if (entry === "seated") return this.#attach(session, socket, admitted);
+      return entry !== undefined && !isOpen(session.head) ? "over" : entry;
+    });
+    return outcome === "over" ? undefined : outcome;
+  }
+
+  async #create(socket: WebSocket, admitted: Admitted): Promise<Outcome | undefined> {
+    const { time, roles } = this.#context;
+    const { protocol, seat, digest } = admitted;
+    const room = await this.#asking(socket, this.#roomOf(admitted));
+    if (room !== undefined && "code" in room) return room;
+    const isKeyed = roles.length > 0 && isSealed(Object.values(protocol.scripts));
+    const secret = isKeyed ? random(32) : undefined;
+    const sealingKey = secret && toHex(await sealingKeyOf(secret));
+    const tables = await this.#sessions.tables();
+    await this.#sessions.refreshCount(this.#pending);
+    const id = room === undefined ? seat.token : toHex(random(16));
+    if (socket.readyState !== socket.OPEN || this.#sessions.resident.has(id)) return undefined;
+    if (this.#sessions.count + this.#pending >= this.#context.limits.sessions)
+      return refusals.TOO_MANY_SESSIONS;
+    const head: Head = {
+      digest,
+      since: time.epoch(),
+      activeAt: time.epoch(),
+      serverRoles: roles,
+      sealingKey,
+      seats: [room === undefined ? seat : this.#present(admitted)],
+      room,
+      isDone: roles.length === 0,
+    };
+    const session = this.#sessions.add(id, head, tables);
+    this.#pending += Number(tables !== undefined);
+    const seated = session.use(async () => {
+      const isCreated = await session.create(secret);
+      return isCreated ? this.#attach(session, socket, admitted) : undefined;
+    }, true);
+    return seated.finally(() => (this.#pending -= Number(tables !== undefined)));
+  }
+
+  #attach(session: ServerSession, socket: WebSocket, { seat, user }: Admitted): "seated" {
+    // A stored session sees a copy, as it will in any other process.
+    if (seat.user === undefined) session.context.users.set(seat.id, user);
+    session.attach(socket, seat.token, 0, false);
+    return "seated";
+  }
+
+  #present({ seat }: Admitted): Admitted["seat"] {
+    return { ...seat, awayAt: this.#context.time.epoch() + RESUME_SECONDS };
+  }
+
+  async #roomOf(admitted: Admitted): Promise<Room | Refusal | undefined> {
+    const { settings, time, seconds, reporter } = this.#context;
+    const { room: name, protocol, clientRoles, params } = admitted;
+    if (name === undefined) return undefined;
+    try {
+      const { families } = settings;
+      const given = typeof families === "function" ? await families(name) : families;
+      const sizes = sizesOf(protocol, clientRoles, given);
+      return { name, sizes, params, deadline: secondAfter(time, seconds.room) };
+    } catch (error) {
+      reporter.error(error);
+      return refusals.NO_SIZES;
+    }
+  }
+}

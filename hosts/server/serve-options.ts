@@ -1,0 +1,208 @@
+/** The options of `serve`. */
+import type { IncomingMessage } from "node:http";
+import type { Awaitable } from "../../dsl/action.ts";
+import type { Duration } from "../../dsl/duration.ts";
+import type { Participants } from "../../dsl/role.ts";
+import type { Receipt } from "../../runtime/receipt/receipt.ts";
+import type { Orphan } from "../../runtime/session/journal/orphan.ts";
+import type { Observer } from "../../runtime/session/observe/notices.ts";
+import type { TimeSource } from "../../runtime/time/time-source.ts";
+import type { RolesOf } from "../wire/roles.ts";
+import type { HttpServer } from "./upgrades.ts";
+
+/** The client of one session, as passed to `actions`, `inputs`, `save` and the callbacks. */
+export interface ServedClient<Params, User> {
+  /** The value that `authenticate` returned. */
+  readonly user: User;
+  /**
+   * The session's parameters, chosen by the client. They are validated only if the choreography has a schema for them.
+   */
+  readonly params: Params;
+  /** The session's id. */
+  readonly session: string;
+  /** Who plays each role: `"server"`, or the id that the server gave this client. Outside a room, it cannot choose. */
+  readonly participants: Participants;
+}
+
+/** A {@link ServedClient} with its room. There, `user` is that of the client that entered first. */
+export interface ServedSession<Params, User> extends ServedClient<Params, User> {
+  readonly room?: string;
+  /** In a room, each client's user, by its id in `participants`. */
+  readonly users?: Readonly<Record<string, User>>;
+}
+
+/** A session that has not ended, as `service.list()` shows it. */
+export interface OpenSession {
+  /** For `service.cancel`. */
+  readonly id: string;
+  /** The id that callbacks and receipts have. Absent until the session has begun. */
+  readonly session?: string;
+  readonly room?: string;
+  readonly since: Date;
+  readonly clients: readonly {
+    readonly id: string;
+    readonly roles: readonly string[];
+    /** The value that `authenticate` returned. */
+    readonly user: unknown;
+  }[];
+  /** Empty while the server works. */
+  readonly waiting: readonly {
+    /** Absent while a room waits for clients. */
+    readonly step?: string;
+    readonly roles: readonly string[];
+    /** The ids of the awaited parties. */
+    readonly from: readonly string[];
+    /** The latest possible date while a stream waits for a client to catch up. */
+    readonly deadline: Date;
+  }[];
+}
+
+/** How many clients each family of a room takes. With `min`, the session also begins with fewer, at `roomTimeout`. */
+export type FamilySizes<Who> = {
+  readonly [Role in keyof Who]?: number | { readonly min: number; readonly max: number };
+};
+
+/** Bounds on the resources that clients can use. */
+export interface ServeLimits {
+  /** Connections that are not authenticated yet. Defaults to 256. */
+  readonly handshakes?: number;
+  /** Open sessions. Defaults to 1,000, or to 100,000 with a store. */
+  readonly sessions?: number;
+  /** Open sessions of one user other than `true`. Defaults to no limit, or to 100 with a store. */
+  readonly sessionsPerUser?: number;
+  /** Bytes that a client may send in one session. Defaults to 4 MiB. */
+  readonly sessionBytes?: number;
+}
+
+interface ServerSettings<Params, Who, Result, User> {
+  /** An `http` or `https` server, or that of a framework. */
+  readonly server: HttpServer;
+  /** The role or roles that the server plays, or `[]` for none. A client plays the rest, or shares them in a room. */
+  readonly role: RolesOf<Who>;
+  /** The URL path at which to accept WebSockets. Defaults to every path. */
+  readonly path?: string;
+  /** Hides this protocol's WebSockets from the server's other `upgrade` listeners, for plugins that answer every upgrade. */
+  readonly exclusive?: boolean;
+  /** Returns the user, or a falsy value to refuse the client. `() => true` admits everyone. */
+  readonly authenticate: (client: {
+    readonly credential: string | undefined;
+    readonly request: IncomingMessage;
+    /** Who will play each role, as in `ServedClient`. In a room, it has only this client and the server. */
+    readonly participants: Participants;
+    /** In a room, the function is called for each role that the client asks for. Otherwise this is the client's first. */
+    readonly role: keyof Who & string;
+    readonly room: string | undefined;
+  }) => Awaitable<User | false | null | undefined>;
+  /**
+   * Keeps the sessions across restarts: a folder for SQLite, or a `postgres://` URL that several processes can share.
+   * By default they are in memory.
+   */
+  readonly store?: string | undefined;
+  /** How long the store keeps a session after its end, for receipts and missed results. Defaults to `"30d"`. */
+  readonly retention?: number | Duration;
+  /** How long a process may be silent before another takes its stored sessions over. Defaults to `"10s"`. */
+  readonly lease?: number | Duration;
+  /** The sizes of a room's families, or a function that returns them for each room. With this or `roomTimeout`, clients must pass `room`. */
+  readonly families?: FamilySizes<Who> | ((room: string) => Awaitable<FamilySizes<Who>>);
+  /** How long a room waits for its clients, from when the first one enters. Defaults to `"1h"`. */
+  readonly roomTimeout?: number | Duration;
+  /** Stores the result before the server records its completion. */
+  readonly save?: (result: Result, client: ServedSession<Params, NoInfer<User>>) => unknown;
+  /** Receives the signed record of each session that has ended, completed or not. */
+  readonly onReceipt?: (receipt: Receipt, client: ServedSession<Params, NoInfer<User>>) => unknown;
+  /**
+   * Receives each action whose answer is in no result, such as a charge in a session that the client cancelled. Without
+   * it, `onError` gets those of `once` steps, with the reason `Orphaned`.
+   */
+  readonly onOrphan?: (
+    orphan: Orphan & { readonly user: NoInfer<User> },
+    client: ServedSession<Params, NoInfer<User>>,
+  ) => unknown;
+  /**
+   * Receives failed sessions and errors thrown by these callbacks, with the client if the error is its session's. By
+   * default, all but a client's faults are process warnings.
+   */
+  readonly onError?: (error: unknown, client?: ServedSession<Params, NoInfer<User>>) => void;
+  /** How long a client has to greet and be authenticated: a duration, or seconds. Defaults to `"10s"`. */
+  readonly handshakeTimeout?: number | Duration;
+  /**
+   * How long `close` waits for sessions in which a `once` action or `save` has begun, and how long a `save` may outlast
+   * its client: a duration, or seconds. Defaults to `"10s"`.
+   */
+  readonly closeTimeout?: number | Duration;
+  /** 32 secret bytes that sign the server's events and encrypt its store. Defaults to the store's key, or a new one. */
+  readonly secretKey?: Uint8Array;
+  /** Bounds on handshakes, open sessions and bytes per session. */
+  readonly limits?: ServeLimits;
+  /** Receives each step of each session, without payloads. */
+  readonly observe?: Observer;
+  /** Defaults to the wall clock. */
+  readonly time?: TimeSource;
+}
+
+/** The options without their types. */
+export type Settings = ServerSettings<unknown, Participants, unknown, unknown> & {
+  readonly inputs?: unknown;
+  readonly actions?: unknown;
+};
+
+/** Options of `serve`. */
+export type ServeOptions<
+  Params,
+  Who,
+  Inputs,
+  Result,
+  User,
+  Actions = unknown,
+  Listed = Actions,
+> = ServerSettings<Params, Who, Result, User> & {
+  /** The server's private inputs, or a function that returns them for each session. */
+  readonly inputs?: Inputs | ((client: ServedSession<Params, NoInfer<User>>) => Awaitable<Inputs>);
+  /** By role and by label, the functions that a contract leaves out; or a function that returns them for each session. */
+  readonly actions?:
+    | Listed
+    | ((client: ServedSession<Params, NoInfer<User>>) => Awaitable<Actions>);
+} & (unknown extends Inputs ? unknown : { readonly inputs: unknown }) &
+  (unknown extends Actions ? unknown : object extends Actions ? unknown : { readonly actions: {} });
+
+/**
+ * `Actions`, unless the option is written as a function: the compiler points to a mistake inside a function only if it
+ * expects nothing else. `Written & null` admits no value, and serves to infer what is written.
+ */
+export type IfListed<Actions, Written> =
+  | ([Written] extends [(client: never) => unknown] ? never : Actions)
+  | (Written & null);
+
+/** A protocol that `serve` is serving. */
+export interface Service {
+  /**
+   * The server's key in receipts, in hex.
+   *
+   * @throws ProtocolError `InvalidState` before `ready`, if the key is kept in PostgreSQL
+   */
+  readonly publicKey: string;
+  /** How many sessions are open. */
+  readonly sessions: number;
+  /**
+   * Takes no new session. Stored sessions are handed over. Others are aborted, or get `closeTimeout` to finish if they
+   * have had a side effect. Then it detaches from the HTTP server, which keeps running.
+   */
+  close(): Promise<void>;
+}
+
+/** What `serve` returns. */
+export interface SessionService extends Service {
+  /** Resolves when the store is open. If it rejects, `onError` is told too, and the service keeps trying. */
+  readonly ready: Promise<void>;
+  /** The open sessions, of all processes on the store, the oldest first. */
+  list(): Promise<readonly OpenSession[]>;
+  /**
+   * Aborts a session. Its clients can read the reason.
+   *
+   * @param id its `id` or its `session`
+   * @returns false if it has ended, or its `save` has begun
+   */
+  cancel(id: string, reason?: string): Promise<boolean>;
+  /** The signed record of a session that is open, or that the store still keeps. */
+  receipt(id: string): Promise<Receipt | undefined>;
+}

@@ -1,0 +1,25 @@
+/** What the server knows of its own roles before a session begins. */
+import type { Script } from "../../dsl/projection/script.ts";
+import { hasPassedSteps } from "../../runtime/monitor/local-types.ts";
+import { bindRoles, ownActions, unattended } from "../../runtime/session/open/passed-actions.ts";
+import type { Versioned } from "../../runtime/session/open/passed-actions.ts";
+import { hasOnceStep } from "../wire/roles.ts";
+import type { Settings } from "./serve-options.ts";
+
+/**
+ * The scripts of the server's roles, with their actions unless those are made for each session.
+ *
+ * @throws ProtocolError `InvalidInput` for actions that do not fit
+ */
+export function servedScripts(protocol: Versioned, { role, actions }: Settings): readonly Script[] {
+  const roles = [role].flat();
+  return typeof actions === "function"
+    ? roles.flatMap((each) => protocol.scripts[each] ?? [])
+    : unattended(bindRoles(protocol.scripts, roles, ownActions(protocol, actions)));
+}
+
+/** Whether a session may have a side effect. Actions that are not made yet may come with an `undo`, and so be `once`. */
+export function mayHaveEffects(protocol: Versioned, settings: Settings): boolean {
+  const scripts = servedScripts(protocol, settings);
+  return settings.save !== undefined || hasOnceStep(scripts) || hasPassedSteps(scripts);
+}

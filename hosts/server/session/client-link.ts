@@ -1,0 +1,174 @@
+/** The connection to one client of a session. The client gets only stored events, and only those are acknowledged. */
+import { WebSocket } from "ws";
+import type { SignedEvent } from "../../../runtime/event/envelope.ts";
+import type { TimeSource } from "../../../runtime/time/time-source.ts";
+import type { LinkBacklog } from "../../wire/link-backlog.ts";
+import { Link } from "../../wire/link.ts";
+import { refuse } from "../refusals.ts";
+import type { Refusal } from "../refusals.ts";
+import { FINISHED, readFrame, writeFrame } from "../../wire/web-frames.ts";
+import type { Frame } from "../../wire/web-frames.ts";
+import type { Ending, Head } from "../state/head.ts";
+
+export interface ClientLinkOptions {
+  readonly id: string;
+  readonly time: TimeSource;
+  readonly backlog: LinkBacklog;
+  /** The client may have events of an earlier connection to send. */
+  readonly isResumed: boolean;
+  readonly maxBytes: number;
+  /** A session that may last for weeks does not pay for staying connected. */
+  readonly isIdlingFree: boolean;
+  /** Returns whether the message was valid. */
+  readonly onFrame: (frame: Frame<"events">) => boolean;
+  /** Returns whether the wait was news. */
+  readonly onWait: (wait: Frame<"events">["waiting"]) => boolean;
+  /** The client has left, or must. */
+  readonly onEnd: (ending: Ending) => void;
+  readonly onDisconnect: () => void;
+}
+
+/** What the client is told, beside the events. */
+export interface Progress {
+  readonly roster: () => Frame<"roster"> | undefined;
+  readonly isDone: boolean;
+  readonly isOver: boolean;
+  readonly dropped: Head["dropped"];
+}
+
+/** What a reconnection and a reported wait count against the session's bytes. */
+const [CONNECTION_COST, WAIT_COST] = [4096, 256];
+
+export class ClientLink {
+  /** When the client last sent a message. */
+  heardAt: number;
+  readonly #options: ClientLinkOptions;
+  readonly #link: Link;
+  #socket: WebSocket | undefined;
+  #attachedAt = 0;
+  /** How many of the session's events have been looked at. */
+  #seen = 0;
+  /** The version at which those events were last replaced. */
+  #replacedAt: number | undefined;
+  #bytes = 0;
+  #storedBytes = 0;
+  #hasRoster = false;
+  #isOver = false;
+
+  constructor(options: ClientLinkOptions) {
+    this.#options = options;
+    this.#link = new Link(options.backlog, options.isResumed);
+    this.heardAt = options.time.epoch();
+  }
+
+  get isConnected(): boolean {
+    return this.#socket !== undefined;
+  }
+
+  get isOpen(): boolean {
+    return this.#socket?.readyState === WebSocket.OPEN;
+  }
+
+  get silentSince(): number {
+    return this.isConnected ? Math.max(this.heardAt, this.#attachedAt) : Infinity;
+  }
+
+  /** How many events there are for the client. */
+  get offered(): number {
+    return this.#link.offered;
+  }
+
+  /** Call `update` first. */
+  attach(socket: WebSocket, have: number, welcome: Omit<Frame<"welcome">, "have">): void {
+    const { time, isIdlingFree, onEnd, onDisconnect } = this.#options;
+    this.#socket?.terminate();
+    [this.#socket, this.#attachedAt, this.#hasRoster] = [socket, time.epoch(), false];
+    if (!this.#charge(isIdlingFree ? 0 : CONNECTION_COST)) return;
+    socket.on("message", (bytes: Buffer) => this.#socket === socket && this.#receive(bytes));
+    socket.on("close", (code) => {
+      if (code === FINISHED) onEnd({ reason: "Disconnected", why: "the client left" });
+      if (this.#socket !== socket) return;
+      this.#socket = undefined;
+      if (code !== FINISHED) this.#link.detach();
+      onDisconnect();
+    });
+    this.#send({ ...welcome, have: this.#link.received });
+    const over = (): object => (this.#isOver ? { isOver: true } : {});
+    this.#link.attach((frame) => this.#send({ ...frame, ...over() }), have);
+  }
+
+  update(events: readonly SignedEvent[], { roster, isDone, isOver, dropped }: Progress): void {
+    const [{ id }, link] = [this.#options, this.#link];
+    const frame = this.#hasRoster || !this.isConnected ? undefined : roster();
+    if (frame !== undefined) this.#send(frame);
+    this.#hasRoster ||= frame !== undefined;
+    if (dropped !== undefined && dropped.version !== this.#replacedAt) {
+      const { [id]: own = 0, ...others } = dropped.counts;
+      link.rebase(
+        Object.values(others).reduce((sum, count) => sum + count, 0),
+        [],
+      );
+      // The limit is on the bytes that are kept.
+      [link.received, this.#seen, this.#bytes, this.#storedBytes] = [own, 0, 0, 0];
+      this.#replacedAt = dropped.version;
+    }
+    const added = events.slice(this.#seen);
+    const own = added.filter(({ author }) => author === id);
+    this.#seen = events.length;
+    link.received += own.length;
+    for (const { bytes } of own) this.#storedBytes += bytes.length;
+    this.#bytes = Math.max(this.#bytes, this.#storedBytes);
+    link.offer(added.filter(({ author }) => author !== id));
+    if (isDone && !link.isDone) link.finish();
+    if ((own.length > 0 && link.isPeerDone) || isOver !== this.#isOver) link.flush();
+    this.#isOver = isOver;
+  }
+
+  /** @param isComplete whether the client gets its outstanding events first */
+  refuse(refusal: Refusal, isComplete: boolean): void {
+    const socket = this.#socket;
+    if (isComplete) this.#link.sendNow();
+    this.#socket = undefined;
+    if (socket !== undefined) refuse(socket, refusal);
+  }
+
+  /** Sends the outstanding events, and closes the connection. The client may connect again. */
+  disconnect(): void {
+    const socket = this.#socket;
+    this.#link.sendNow();
+    this.#socket = undefined;
+    socket?.close();
+  }
+
+  #send(frame: Frame): void {
+    this.#socket?.send(writeFrame(frame));
+  }
+
+  #charge(bytes: number): boolean {
+    const { maxBytes, onEnd } = this.#options;
+    if ((this.#bytes += bytes) <= maxBytes) return true;
+    const why = `the client sent more than limits.sessionBytes (${maxBytes})`;
+    onEnd({ reason: "LimitExceeded", why });
+    return false;
+  }
+
+  #receive(bytes: Uint8Array): void {
+    const [{ time, isIdlingFree, onFrame, onWait, onEnd }, link] = [this.#options, this.#link];
+    const reject = (why: string): void => onEnd({ reason: "Rejected", why });
+    if (!isIdlingFree && !this.#charge(bytes.length)) return;
+    try {
+      const frame = readFrame(new Uint8Array(bytes));
+      if (frame?.type !== "events") return reject("the client sent an invalid message");
+      const waitCost = onWait(frame.waiting) ? WAIT_COST : 0;
+      const eventCost = isIdlingFree && frame.events.length > 0 ? bytes.length : 0;
+      if (!this.#charge(eventCost + waitCost)) return;
+      link.receive(frame);
+      if (!onFrame(frame)) return reject("the client sent an invalid message");
+      // During a long upload, the client's pings wait behind its events.
+      if (frame.isDone || frame.events.length === 0 || time.epoch() > this.heardAt) link.flush();
+      this.heardAt = time.epoch();
+    } catch {
+      reject("the client sent an unreadable message");
+    }
+  }
+}

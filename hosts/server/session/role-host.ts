@@ -1,0 +1,261 @@
+/** Decides when this process runs a session's role, and records in the head what the role waits for. */
+import { ProtocolError } from "../../../dsl/errors.ts";
+import { systemEntropy as random } from "../../../runtime/crypto/system-entropy.ts";
+import { withSealingSecret } from "../../../runtime/session/parties/sealing.ts";
+import type { Pause, WakeCondition } from "../../../runtime/task.ts";
+import { Notifier } from "../../../runtime/time/notifier.ts";
+import { nowOf } from "../../../runtime/time/time-source.ts";
+import { secondAfter } from "../../wire/seconds.ts";
+import type { LinkBacklog } from "../../wire/link-backlog.ts";
+import { castOf } from "../../wire/opening.ts";
+import { SERVER } from "../../wire/roles.ts";
+import type { SessionContext } from "./context.ts";
+import { NEVER, withEnding } from "../state/head.ts";
+import type { Ending, Head, Wait } from "../state/head.ts";
+import type { SessionLease } from "./lease.ts";
+import { clientOf } from "./served-session.ts";
+import { ServerRole } from "./server-role.ts";
+import { hasAborted } from "./session-ledger.ts";
+import type { SessionLedger } from "./session-ledger.ts";
+import type { SessionReplica } from "./session-replica.ts";
+
+export interface RoleHostOptions {
+  readonly context: SessionContext;
+  readonly log: SessionReplica;
+  readonly lease: SessionLease;
+  readonly backlog: LinkBacklog;
+  readonly events: SessionLedger;
+  readonly onChange: () => void;
+}
+
+/** The name of the server's sealing key among a session's secrets. */
+export const SEALING_SECRET = "sealing";
+/** An orphan whose handler threw is reported again after the session's age, within these bounds. */
+const [MIN_RETRY_SECONDS, MAX_RETRY_SECONDS] = [60, 24 * 60 * 60];
+
+export class RoleHost {
+  readonly #options: RoleHostOptions;
+  readonly #released = new Notifier();
+  /** Why each of the server's running roles waits. */
+  readonly #pauses = new Map<string, Pause>();
+  #role: ServerRole | undefined;
+  #playing: Promise<void> | undefined;
+  #stage: "absent" | "playing" | "played" | "concluding" = "absent";
+  #retryAt = 0;
+  #isCancelled = false;
+  #isPaused = false;
+  #isWaiting = false;
+  #cancelTimer: (() => void) | undefined;
+
+  constructor(options: RoleHostOptions) {
+    this.#options = options;
+  }
+
+  get role(): ServerRole | undefined {
+    return this.#role;
+  }
+
+  /** Whether the role is reading the ledger. */
+  get isPlaying(): boolean {
+    return this.#stage === "playing";
+  }
+
+  /** Whether a stored session's `save` has begun, here or before a restart, and has not ended here. */
+  get isSaving(): boolean {
+    const { context, log } = this.#options;
+    const hasBegun = context.opening !== undefined && log.draft.saved !== undefined;
+    return hasBegun && this.#role?.isSaveOver !== true;
+  }
+
+  /** Whether stopping now would cut off a side effect or a callback. */
+  get isActing(): boolean {
+    return this.#stage === "concluding" || this.#role?.isActing === true;
+  }
+
+  get waits(): readonly Wait[] {
+    const conditions = this.#conditions().filter((each) => !isLocal(each));
+    return conditions.map(({ step, from, epoch }) => ({
+      step,
+      from,
+      deadline: Math.min(epoch, NEVER),
+    }));
+  }
+
+  /** When the role next needs a process: 0 while it works, and nothing if only a message can wake it. */
+  get wake(): number | undefined {
+    const { log, context } = this.#options;
+    const { wake, ending } = log.draft;
+    if (this.#stage === "absent") return wake;
+    if (this.isActing) return 0;
+    const isRetried = context.opening !== undefined && !log.secrets.isEmpty;
+    if (this.#stage === "played") return isRetried ? this.#retryAt : undefined;
+    if (ending !== undefined) return 0;
+    const pauses = [...this.#pauses.values()];
+    if (pauses.length === 0 || pauses.some((pause) => !pause.wake || pause.isAsking)) return 0;
+    const first = Math.min(
+      ...this.#conditions().map((each) => (isLocal(each) ? 0 : each.epoch + 1)),
+    );
+    if (first >= NEVER) return undefined;
+    return first > nowOf(context.time) ? first : 0;
+  }
+
+  /** Call while the lease is valid. */
+  advance(isReportDue: boolean): void {
+    const { log, context } = this.#options;
+    const head = log.draft;
+    if (head.isOpened !== true) return void (isReportDue && this.#finish());
+    const isNeeded = (this.wake ?? Infinity) <= nowOf(context.time);
+    const isRetry = this.#stage === "played" && isNeeded && !this.isActing;
+    if (isRetry || (this.#stage === "absent" && (isNeeded || isReportDue))) this.#start(head);
+    // Waking the role causes another call, so it is woken only if it was held up, and is free.
+    if (this.#isWaiting && !this.#isHeldUp()) {
+      this.#isWaiting = false;
+      this.#released.notify();
+    }
+    if (this.#role === undefined) return;
+    if (head.ending !== undefined && !this.#isCancelled) this.#obey(this.#role, head.ending);
+    if (isReportDue && this.#stage !== "concluding" && log.draft.reportedAt === undefined)
+      void this.#conclude(this.#role);
+  }
+
+  /** Stops the role without a record. */
+  pause(): void {
+    this.#isPaused = true;
+    this.#cancelTimer?.();
+    this.#role?.pause();
+  }
+
+  /** Whether the role lacks the lease, or the events behind an abort that waits for `save`. */
+  #isHeldUp(): boolean {
+    const [{ lease, events }, role] = [this.#options, this.#role];
+    const hasSaveBegun = role?.isSaving === true || role?.isSaveOver === true;
+    if (lease.isValid && !(hasSaveBegun && events.isBehind)) return false;
+    this.#isWaiting = true;
+    return true;
+  }
+
+  #conditions(): readonly WakeCondition[] {
+    return [...this.#pauses.values()].flatMap(({ wake }) => wake?.() ?? []);
+  }
+
+  #start(head: Head): void {
+    const { context, log, lease, backlog, onChange } = this.#options;
+    const { key, opening } = context;
+    const [ledger, { erasable }] = [this.#options.events.forRole(), log.secrets];
+    const device = { id: SERVER, signing: key.signing, random, erasable };
+    const role = new ServerRole({
+      context,
+      device: withSealingSecret(device, log.secrets.load(SEALING_SECRET) ?? random(32)),
+      ledger,
+      time: lease.time,
+      backlog: {
+        isUnread: () => backlog.isUnread() || this.#isHeldUp(),
+        watch: (wake) => {
+          const stops = [backlog.watch(wake), this.#released.watch(wake)];
+          return () => stops.forEach((stop) => stop());
+        },
+      },
+      client: clientOf(context, head, ledger),
+      isResumed: head.wasJoined === true,
+      mayHaveSaved: head.saved !== undefined,
+      isSaved: head.isSaved === true,
+      stored: opening === undefined ? undefined : () => this.#stored(),
+      onJoin: () =>
+        log.update((now) => (now.wasJoined === true ? now : { ...now, wasJoined: true })),
+      beginSave: () => this.#beginSave(),
+      onChange,
+      onPause: (name, pause) => {
+        if (pause === undefined) this.#pauses.delete(name);
+        else this.#pauses.set(name, pause);
+        onChange();
+      },
+    });
+    role.effects.changes.watch(onChange);
+    [this.#role, this.#stage] = [role, "playing"];
+    this.#playing = this.#play(role, head);
+  }
+
+  async #play(role: ServerRole, head: Head): Promise<void> {
+    const { context, log, events, onChange } = this.#options;
+    const { protocol = context.served, time, opening } = context;
+    const participants = castOf(protocol, [{ id: SERVER, roles: head.serverRoles }, ...head.seats]);
+    const ending = await (head.isDone ? role.finishUndo() : role.play(participants, head.digest));
+    if (opening !== undefined) await role.tidy();
+    if (this.#isPaused) return;
+    void log.secrets.erasable.erase(SEALING_SECRET);
+    const age = time.epoch() - (log.head.overAt ?? time.epoch());
+    this.#retryAt = time.epoch() + Math.min(Math.max(age, MIN_RETRY_SECONDS), MAX_RETRY_SECONDS);
+    const isAborted = hasAborted(events.ledger, head.session ?? "");
+    if (this.#stage === "playing") this.#stage = "played";
+    if (ending !== undefined) log.update(withEnding(ending));
+    // The only call of `save` has failed, so later reports can be trusted too.
+    if (ending !== undefined && head.saved === undefined)
+      log.update((now) => ({ ...now, saved: undefined, hasActed: role.hasActed || now.hasActed }));
+    log.update((now) =>
+      now.isDone ? now : { ...now, isDone: true, isAborted: isAborted || now.isAborted },
+    );
+    onChange();
+  }
+
+  #obey(role: ServerRole, { reason, why }: Ending): void {
+    const { time, seconds } = this.#options.context;
+    if (this.isSaving) return;
+    this.#isCancelled = true;
+    // A session whose result is about to be stored should count as completed.
+    if (role.isSaving)
+      this.#cancelTimer = time.at(secondAfter(time, seconds.close), () =>
+        role.abandon(`${why}, and save has not returned`),
+      );
+    else role.cancel(reason, why);
+  }
+
+  async #conclude(role: ServerRole): Promise<void> {
+    const { log, context, onChange } = this.#options;
+    this.#stage = "concluding";
+    await this.#playing;
+    const hasCallback = context.opening !== undefined && context.settings.onReceipt !== undefined;
+    // The receipt must not show an end that a crash could still undo.
+    if (this.#isPaused || (hasCallback && !(await log.flushed()))) return;
+    const { wasJoined, serverRoles } = log.draft;
+    await role.conclude(serverRoles.length === 0 || wasJoined === true);
+    this.#cancelTimer?.();
+    this.#stage = "played";
+    this.#finish();
+    onChange();
+  }
+
+  #finish(): void {
+    const { log, context } = this.#options;
+    const now = context.time.epoch();
+    void log.secrets.erasable.erase(SEALING_SECRET);
+    log.update((head) => ({ ...head, reportedAt: now, overAt: head.overAt ?? now }));
+  }
+
+  /** Records that `save` begins, unless the session has an ending. */
+  async #beginSave(): Promise<Ending | undefined> {
+    const { log, events, context } = this.#options;
+    const saved = events.counts;
+    log.update((head) => ((head.ending ?? head.saved) === undefined ? { ...head, saved } : head));
+    if (context.opening !== undefined) await this.#stored();
+    return log.head.saved === undefined ? log.draft.ending : undefined;
+  }
+
+  async #stored(): Promise<void> {
+    const { log, lease } = this.#options;
+    do {
+      if (!lease.isValid) log.touch();
+      if (!(await log.flushed()))
+        throw new ProtocolError({
+          code: "Aborted",
+          reason: "Paused",
+          what: "this process has stopped running the session",
+          todo: "Another process continues it",
+        });
+    } while (!lease.isValid);
+  }
+}
+
+/** Whether the wait is for something in this process, such as the backlog or the store. */
+function isLocal({ epoch, from }: WakeCondition): boolean {
+  return epoch === Infinity && from.length === 0;
+}

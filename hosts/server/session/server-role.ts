@@ -1,0 +1,360 @@
+/** Runs the server's roles in one session, with the application's `inputs`, `save` and callbacks. */
+import type { Awaitable } from "../../../dsl/action.ts";
+import { ProtocolError } from "../../../dsl/errors.ts";
+import type { ProtocolErrorReason } from "../../../dsl/errors.ts";
+import { present } from "../../../dsl/present.ts";
+import type { Participants } from "../../../dsl/role.ts";
+import type { Device } from "../../../runtime/event/device.ts";
+import type { SignedEvent } from "../../../runtime/event/envelope.ts";
+import { rolesPlayedBy } from "../../../runtime/event/session.ts";
+import type { Ledger } from "../../../runtime/ledger/ledger.ts";
+import { makeReceipt } from "../../../runtime/receipt/make.ts";
+import { abortCauseOf } from "../../../runtime/session/finish/abort-record.ts";
+import type { Effects } from "../../../runtime/session/journal/effects.ts";
+import { eraseLeftOver } from "../../../runtime/session/journal/erase.ts";
+import { reportOrphan } from "../../../runtime/session/journal/orphan.ts";
+import type { Orphan } from "../../../runtime/session/journal/orphan.ts";
+import { hasEnded } from "../../../runtime/session/journal/secret.ts";
+import type { Notice } from "../../../runtime/session/observe/notices.ts";
+import { DeviceAgent } from "../../../runtime/session/open/agent.ts";
+import type { AgentOptions } from "../../../runtime/session/open/agent.ts";
+import type { Invitation } from "../../../runtime/session/open/invitations.ts";
+import { Cancellation, cancelRun, cancelled } from "../../../runtime/session/run/cancel.ts";
+import { drive } from "../../../runtime/task.ts";
+import type { TimeSource } from "../../../runtime/time/time-source.ts";
+import { waitUntil } from "../../../runtime/time/wait-until.ts";
+import { sameValue } from "../../../runtime/value/canonical.ts";
+import type { Backlog } from "../../../runtime/wait/backlog.ts";
+import { secondAfter } from "../../wire/seconds.ts";
+import { Reporter } from "../reporter.ts";
+import { SERVER } from "../../wire/roles.ts";
+import type { SessionContext } from "./context.ts";
+import type { Ending } from "../state/head.ts";
+import type { Client } from "./served-session.ts";
+
+export interface ServerRoleOptions extends Pick<AgentOptions, "onPause"> {
+  readonly context: SessionContext;
+  readonly device: Device;
+  readonly ledger: Ledger;
+  readonly time: TimeSource;
+  readonly backlog: Backlog;
+  /** Absent if no session was opened. */
+  readonly client: Client | undefined;
+  /** The role has run before, so it may have effects to report. */
+  readonly isResumed: boolean;
+  /** An earlier run began `save`, and was cut off. */
+  readonly mayHaveSaved: boolean;
+  /** An earlier run finished `save`, for another of the server's roles. */
+  readonly isSaved: boolean;
+  /** Given with a store. Resolves when all changes so far are stored under a valid lease. */
+  readonly stored: (() => Promise<void>) | undefined;
+  /** The role has accepted the opening. */
+  readonly onJoin: () => void;
+  /** Resolves when `save` may begin, or with the ending that came first. */
+  readonly beginSave: () => Promise<Ending | undefined>;
+  /** A callback has returned. */
+  readonly onChange: () => void;
+}
+
+type Invited = Invitation<unknown, Participants, unknown, unknown>;
+
+const CLIENT_FAULTS: ReadonlySet<string> = new Set(["Aborted", "Timeout", "Rejected"]);
+const OWN_FAULTS: ReadonlySet<unknown> = new Set(["ActionFailed", "OutcomeUnknown"]);
+
+/** Stands in for an error of `inputs` or `save` that `onError` already has. */
+class Reported extends Error {}
+
+export class ServerRole {
+  readonly #options: ServerRoleOptions;
+  readonly #agent: DeviceAgent;
+  readonly #reporter: Reporter;
+  readonly #cancelling = new AbortController();
+  readonly #abandoning = new AbortController();
+  readonly #off = new AbortController();
+  /** A `save` was cut off, and none has succeeded since. */
+  #isInDoubt: boolean;
+  #joining: object | undefined;
+  #save: "unused" | "running" | "over" = "unused";
+
+  constructor(options: ServerRoleOptions) {
+    const { context, device, ledger, time, backlog, client, stored, onPause } = options;
+    const { observe, onOrphan: handler } = context.settings;
+    const reporter = new Reporter(context.settings, options.onChange);
+    const onOrphan: AgentOptions["onOrphan"] =
+      client &&
+      handler &&
+      ((orphan) => reporter.track(() => handler({ ...orphan, user: client.user }, client)));
+    const off = this.#off.signal;
+    [this.#options, this.#reporter, this.#isInDoubt] = [options, reporter, options.mayHaveSaved];
+    this.#agent = new DeviceAgent({
+      device,
+      ledger,
+      time,
+      backlog,
+      onPause,
+      keepsLeftovers: true,
+      ...(stored === undefined ? { isVolatile: true } : { off, stored, keepsDeadlines: true }),
+      onError: (error) => reporter.error(error, client),
+      isInDoubt: () => this.#isInDoubt,
+      server: SERVER,
+      onOrphan: options.mayHaveSaved
+        ? (orphan) => this.#reportAfterCut(orphan, onOrphan)
+        : onOrphan,
+      ...present({
+        observe: observe && ((notice: Notice) => void reporter.call(() => observe(notice), client)),
+      }),
+    });
+  }
+
+  get effects(): Effects {
+    return this.#agent.effects;
+  }
+
+  /** Whether a `once` action or `save` has begun. */
+  get hasActed(): boolean {
+    return this.#save !== "unused" || this.effects.hasBegun;
+  }
+
+  get isSaving(): boolean {
+    return this.#save === "running";
+  }
+
+  get isSaveOver(): boolean {
+    return this.#save === "over";
+  }
+
+  /** Whether a `once` action, `save` or a callback is running. */
+  get isActing(): boolean {
+    return this.effects.isBusy || this.#reporter.isBusy;
+  }
+
+  /** No action starts after this. */
+  cancel(reason: ProtocolErrorReason, why: string): void {
+    this.#cancelling.abort(new Cancellation(reason, why));
+  }
+
+  /** Stops waiting for the actions and the `save` that still run, and reports the orphans. */
+  abandon(why: string): void {
+    this.cancel("OutcomeUnknown", why);
+    this.effects.abandon();
+    this.#abandoning.abort();
+  }
+
+  /** Stops without a record, so that a process can resume the role from the store. */
+  pause(): void {
+    this.#off.abort();
+    this.#abandoning.abort();
+  }
+
+  /**
+   * Plays the session that a client has opened. Never rejects.
+   *
+   * @returns the end, if the ledger may have no record of it
+   */
+  async play(expected: Participants, digest: string): Promise<Ending | undefined> {
+    const { context, backlog, client, isResumed, onJoin } = this.#options;
+    const { signal } = this.#cancelling;
+    await waitUntil(() => !backlog.isUnread(), { watch: (wake) => backlog.watch(wake), signal });
+    if (this.#off.signal.aborted || (signal.aborted && !isResumed)) return undefined;
+    if (client !== undefined && isResumed && this.#hasEnded(client)) return this.finishUndo();
+    const invitations = this.#agent.invitations(context.served);
+    const invitation = isResumed ? invitations.to(client?.session ?? "") : invitations.now()[0];
+    if (invitation === undefined || client === undefined)
+      return { reason: "Declined", why: "its params are invalid, or it was cancelled" };
+    if (invitation.outdated === true && isResumed) {
+      this.#agent.decline(invitation);
+      return undefined;
+    }
+    const { session } = invitation;
+    const isAgreed = sameValue({ ...session.participants }, expected);
+    if (!isAgreed || session.pace !== undefined || session.digest !== digest)
+      return { reason: "Rejected", why: "it does not match the client's greeting" };
+    onJoin();
+    try {
+      await this.#join(invitation, client);
+      return undefined;
+    } catch (error) {
+      return this.#fail(error, invitation, client);
+    }
+  }
+
+  /** Reports the orphans of a role that ended before a restart, and erases its secrets. Never rejects. */
+  tidy(): Promise<void> {
+    this.effects.endJoining();
+    return this.#erase();
+  }
+
+  /** Joins the session again if a role that has ended still has steps to undo. Never rejects. */
+  async finishUndo(): Promise<undefined> {
+    const { context, client } = this.#options;
+    this.effects.onLeftToUndo = () => undefined;
+    await this.#erase();
+    if (client === undefined || this.effects.joinable.size === 0) return;
+    const invitation = this.#agent.invitations(context.served).to(client.session);
+    if (invitation === undefined || invitation.outdated === true) return;
+    // The session's own error has been reported before. Steps that get no `undo` here go to `onOrphan`.
+    await this.#join(invitation, client).catch(() => undefined);
+  }
+
+  async #erase(): Promise<void> {
+    const { device, ledger, client } = this.#options;
+    if (this.#off.signal.aborted) return;
+    await drive(eraseLeftOver({ device, ledger, effects: this.effects })).catch((error: unknown) =>
+      this.#reporter.error(error, client),
+    );
+  }
+
+  /** Call once `play` has returned. Resolves when no action and no callback runs. */
+  async conclude(hasReceipt: boolean): Promise<void> {
+    const { context, client, ledger } = this.#options;
+    const { onReceipt } = context.settings;
+    if (hasReceipt && client !== undefined && onReceipt !== undefined)
+      void this.#reporter.call(
+        () => onReceipt(makeReceipt(ledger, client.session), client),
+        client,
+      );
+    const [{ effects }, { signal }] = [this, this.#abandoning];
+    await waitUntil(() => !effects.isBusy, { watch: effects.changes.watch, signal });
+    // Without a store, an abandoned role still gets a moment to undo its steps.
+    const isUndoing = (): boolean =>
+      [...effects.roles].some(({ undoer }) => undoer?.isPending === true);
+    if (this.#options.stored === undefined) await waitUntil(() => !isUndoing(), effects.changes);
+    await this.#reporter.idle();
+  }
+
+  async #join(invitation: Invited, client: Client): Promise<void> {
+    const joining: object = {
+      inputs: await this.#option("inputs", client),
+      actions: await this.#option("actions", client),
+      isUnattended: true,
+      save: (result: unknown) => this.#saveResult(result, client),
+    };
+    if (!this.#off.signal.aborted) await this.#run(invitation, (this.#joining = joining));
+  }
+
+  /** A role that joins with a fired signal gets no actions, and so no `undo`. So it is cancelled after joining. */
+  async #run(invitation: Invited, joining: object): Promise<void> {
+    const { signal } = this.#cancelling;
+    const run = this.#agent.join(invitation, joining);
+    const cancel = (): void => {
+      const cause: unknown = signal.reason;
+      if (cause instanceof Cancellation) cancelRun(run, cause.reason, cause.detail);
+    };
+    signal.addEventListener("abort", cancel);
+    cancel();
+    await run.result;
+  }
+
+  /** An option that can be a function of the client. */
+  async #option(name: "inputs" | "actions", client: Client): Promise<unknown> {
+    const { context, ledger, isResumed } = this.#options;
+    const option = context.settings[name];
+    if (typeof option !== "function") return option;
+    const call = (): unknown => Reflect.apply(option, undefined, [client]);
+    if (isResumed) return this.#callResumed(call);
+    // The session may have ended while the other option was computed.
+    const { signal } = this.#cancelling;
+    if (signal.aborted) throw cancelled(signal.reason, { protocol: context.served.name });
+    // No role runs yet that would notice the client's abort.
+    const onEvent = (event: SignedEvent): void => {
+      const cause = abortCauseOf(event);
+      const isFatal = ledger.state.session(client.session)?.status === "Aborted";
+      if (cause !== undefined && (isFatal || client.room === undefined))
+        this.#cancelling.abort(new Cancellation(cause.reason, cause.detail));
+    };
+    const stop = ledger.subscribe(onEvent, { session: client.session });
+    return this.#callUntil(signal, call).finally(stop);
+  }
+
+  /** A cancelled role still needs its `undo` functions, so it waits `closeTimeout` for them. */
+  #callResumed(call: () => unknown): Promise<unknown> {
+    const [{ time, context }, { signal }] = [this.#options, this.#cancelling];
+    const late = new AbortController();
+    let cancelTimer: (() => void) | undefined;
+    const limit = (): void => {
+      cancelTimer = time.at(secondAfter(time, context.seconds.close), () => late.abort());
+    };
+    if (signal.aborted) limit();
+    else signal.addEventListener("abort", limit);
+    return this.#callUntil(AbortSignal.any([this.#abandoning.signal, late.signal]), call).finally(
+      () => (signal.removeEventListener("abort", limit), cancelTimer?.()),
+    );
+  }
+
+  async #saveResult(result: unknown, client: Client): Promise<void> {
+    const { context, beginSave, isSaved } = this.#options;
+    const { settings, served } = context;
+    if (settings.save === undefined || isSaved) return;
+    const ending = await beginSave();
+    if (ending !== undefined) this.cancel(ending.reason, ending.why);
+    const { signal } = this.#cancelling;
+    if (signal.aborted) throw cancelled(signal.reason, { protocol: served.name });
+    this.#save = "running";
+    try {
+      await this.#callUntil(this.#abandoning.signal, () => settings.save?.(result, client));
+      this.#isInDoubt = false;
+    } finally {
+      this.#save = "over";
+    }
+  }
+
+  /** Calls the application's function, and stops waiting when the signal fires. Its error is reported even after that. */
+  #callUntil(signal: AbortSignal, call: () => unknown): Promise<unknown> {
+    const { context, client } = this.#options;
+    const protocol = context.served.name;
+    return new Promise((resolve, reject) => {
+      const stop = (): void => reject(cancelled(this.#cancelling.signal.reason, { protocol }));
+      signal.addEventListener("abort", stop);
+      new Promise((answer) => answer(call())).then(resolve, (error: unknown) => {
+        this.#reporter.error(error, client);
+        reject(new Reported());
+      });
+    });
+  }
+
+  #reportAfterCut(orphan: Orphan, onOrphan: AgentOptions["onOrphan"]): Awaitable<void> {
+    const onError = (error: unknown): void => this.#reporter.error(error, this.#options.client);
+    if (this.#isInDoubt) return void (orphan.once && onError(doubtfulOrphan(orphan)));
+    return onOrphan === undefined ? void reportOrphan(orphan, { onError }) : onOrphan(orphan);
+  }
+
+  #hasEnded({ session, participants }: Client): boolean {
+    const place = { device: SERVER, ledger: this.#options.ledger };
+    return rolesPlayedBy(participants, SERVER).every((role) => hasEnded(place, session, role));
+  }
+
+  async #fail(failure: unknown, invitation: Invited, client: Client): Promise<Ending | undefined> {
+    if (this.#off.signal.aborted) return undefined;
+    const isKnown = this.#hasEnded(client) || this.#cancelling.signal.aborted;
+    const isRoutine =
+      isKnown &&
+      failure instanceof ProtocolError &&
+      CLIENT_FAULTS.has(failure.code) &&
+      !OWN_FAULTS.has(failure.reason);
+    if (!(failure instanceof Reported)) this.#reporter.error(failure, client, isRoutine);
+    const ending: Ending =
+      this.#save === "unused"
+        ? { reason: "ActionFailed", why: "it could not start its role" }
+        : { reason: "SaveFailed", why: "it could not save the result" };
+    const isOpen = this.#options.stored !== undefined && !this.#hasEnded(client);
+    if (isOpen) await this.#abort(invitation, ending).catch(() => undefined);
+    return isKnown ? undefined : ending;
+  }
+
+  /** A stored role without a record of its end could resume, and so reports no orphans. */
+  async #abort(invitation: Invited, { reason, why }: Ending): Promise<void> {
+    this.cancel(reason, why);
+    await this.#run(invitation, this.#joining ?? { signal: this.#cancelling.signal });
+  }
+}
+
+/** No handler should undo it unseen. */
+function doubtfulOrphan({ session, role, step, idempotencyKey }: Orphan): ProtocolError {
+  return new ProtocolError({
+    code: "Aborted",
+    reason: "OutcomeUnknown",
+    what: `session ${session.id} failed after a call of save that was cut off and may have succeeded, so the action with the idempotency key ${idempotencyKey} was not undone`,
+    todo: "Look for the saved result, and undo the action only if there is none",
+    where: { protocol: session.protocol, role, step },
+  });
+}

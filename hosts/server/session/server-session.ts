@@ -1,0 +1,440 @@
+/**
+ * A session while it is in this process's memory. After every change, `#review` does what the head then asks for. A
+ * stored session can be in several processes: each serves its own connections, and the lease's holder runs the role.
+ */
+import type { WebSocket } from "ws";
+import { ProtocolError } from "../../../dsl/errors.ts";
+import { completedStep } from "../../../runtime/event/record.ts";
+import { hasStream } from "../../../runtime/monitor/local-types.ts";
+import { makeReceipt } from "../../../runtime/receipt/make.ts";
+import type { Receipt } from "../../../runtime/receipt/receipt.ts";
+import { nowOf } from "../../../runtime/time/time-source.ts";
+import { soon } from "../../../runtime/time/wall-clock.ts";
+import { ended } from "../refusals.ts";
+import type { Refusal } from "../refusals.ts";
+import { SERVER } from "../../wire/roles.ts";
+import { entered, gathered, gatheringTime } from "../state/gathering.ts";
+import type { Entrant } from "../state/gathering.ts";
+import type { OpenSession } from "../serve-options.ts";
+import type { Revision, SessionRow } from "../store/session-row.ts";
+import type { SessionContext } from "./context.ts";
+import { isGathering, isOpen, withEnding, withSeat } from "../state/head.ts";
+import type { Ending, Head } from "../state/head.ts";
+import { SessionLease } from "./lease.ts";
+import { RoleHost, SEALING_SECRET } from "./role-host.ts";
+import { listed } from "./served-session.ts";
+import { SessionClients } from "./session-clients.ts";
+import { SessionLedger, needingRole } from "./session-ledger.ts";
+import { SessionReplica } from "./session-replica.ts";
+import { desertedTime, lapseTime, neededTime, reportTime } from "./times.ts";
+
+export interface ServerSessionOptions {
+  readonly id: string;
+  readonly context: SessionContext;
+  readonly stored: SessionRow | undefined;
+  /** As `ReplicaOptions.onWritten`. */
+  readonly onWritten: (head: Head, before: Head | undefined) => void;
+  readonly onStoreError: (error: unknown) => void;
+  /** The session has left this process's memory. `due` says when it needs a process again. */
+  readonly onGone: (due: number) => void;
+}
+
+const SILENT: Ending = { reason: "Disconnected", why: "the client was silent for too long" };
+const DESERTED: Ending = {
+  reason: "Disconnected",
+  why: "a client of its stream was offline for too long",
+};
+const ABANDONED: Ending = { reason: "Disconnected", why: "every client has left its stream" };
+
+export class ServerSession {
+  readonly id: string;
+  readonly context: SessionContext;
+  /** Resolves when the session has left memory. */
+  readonly gone: Promise<void>;
+  readonly #log: SessionReplica;
+  readonly #lease: SessionLease;
+  readonly #ledger: SessionLedger;
+  readonly #clients: SessionClients;
+  readonly #host: RoleHost;
+  readonly #onGone: () => void;
+  #state: "resident" | "closing" | "leaving" | "gone" = "resident";
+  /** Calls in progress, which keep the session in memory. */
+  #users = 0;
+  #isReviewDue = false;
+  #timer: { readonly at: number; readonly cancel: () => void } | undefined;
+
+  /** @param first the head of a new session, or what the store has */
+  constructor(first: Head | Revision, options: ServerSessionOptions) {
+    const { id, context, stored } = options;
+    const onChange = (): void => this.#schedule();
+    const onEnd = (seat: string, ending: Ending): void => this.#endSeat(seat, ending);
+    const onRoleChange = stored === undefined ? () => undefined : onChange;
+    let resolve = (): void => undefined;
+    [this.id, this.context, this.gone] = [id, context, new Promise((done) => (resolve = done))];
+    this.#onGone = () => (options.onGone(this.#dueOf(this.head)), resolve());
+    const lease = (this.#lease = new SessionLease(context, onChange));
+    const log = (this.#log = new SessionReplica(first, {
+      stored,
+      time: context.time,
+      retention: context.seconds.retention,
+      hasStreams: Object.values(context.protocol?.scripts ?? {}).some(hasStream),
+      stamp: (head) => this.#stamp(head),
+      dueOf: (head) => this.#dueOf(head),
+      onWritten: (head, before) => (
+        lease.written(head),
+        options.onWritten(head, before),
+        onChange()
+      ),
+      onRead: (head) => (lease.wasHeld && !lease.isOwn(head) ? this.#lose() : onChange()),
+      onGone: () => this.drop(),
+      onError: options.onStoreError,
+    }));
+    const isRead = (): boolean => this.#host.isPlaying;
+    // A client that this process waits for may be back, elsewhere.
+    const onForwarded = (): void => this.#clients.backlog.clear();
+    const isSaving = (): boolean => this.#host.isSaving;
+    this.#ledger = new SessionLedger({ context, log, lease, isRead, isSaving, onForwarded, onEnd });
+    this.#clients = new SessionClients({
+      context,
+      log,
+      refusal: (ending) => this.refusal ?? (ending && ended(ending, this.#hasActed())),
+      onFrame: (seat, frame) => (onChange(), this.#ledger.receive(seat, frame)),
+      onEnd,
+      onChange,
+    });
+    const [{ backlog }, events] = [this.#clients, this.#ledger];
+    backlog.watch(onRoleChange);
+    this.#host = new RoleHost({ context, log, lease, backlog, events, onChange: onRoleChange });
+  }
+
+  get head(): Head {
+    return this.#log.head;
+  }
+
+  /** Whether it still takes calls. */
+  get isResident(): boolean {
+    return this.#state === "resident" || this.#state === "closing";
+  }
+
+  get listed(): OpenSession {
+    return listed(this.id, this.head, this.#host.waits, this.context.users);
+  }
+
+  /** What a client that returns after the end is told. */
+  get refusal(): Refusal | undefined {
+    const { ending } = this.head;
+    return ending && { ...ended(ending, this.#hasActed()), hasFailed: this.#hasFailed() };
+  }
+
+  /**
+   * Runs the work once the session is up to date. Returns nothing if it leaves memory first.
+   *
+   * @param isFresh whether it was just made or read
+   */
+  async use<Result>(
+    work: () => Result | Promise<Result>,
+    isFresh: boolean,
+  ): Promise<Result | undefined> {
+    this.#users += 1;
+    try {
+      const isCurrent = isFresh || (await this.#log.refresh());
+      return isCurrent && this.isResident ? await work() : undefined;
+    } finally {
+      this.#users -= 1;
+      this.#schedule();
+    }
+  }
+
+  /** Stores a new session. Returns false if another has its id or its room. */
+  async create(sealingSecret: Uint8Array | undefined): Promise<boolean> {
+    const log = this.#log;
+    if (sealingSecret !== undefined) void log.secrets.erasable.save(SEALING_SECRET, sealingSecret);
+    log.update((head) =>
+      head.room === undefined ? this.#lease.taken(head) : this.#gathered(head),
+    );
+    log.touch();
+    return log.flushed();
+  }
+
+  /** Seats a client in the room. Returns nothing if the session has left memory. */
+  async enter(entrant: Entrant): Promise<Refusal | "seated" | undefined> {
+    let outcome: Refusal | "seated" = "seated";
+    this.#log.update((given) => {
+      // The room may have been due while no process could attend to it.
+      const head = this.#gathered(given);
+      const next = entered(head, entrant, this.context.time.epoch());
+      outcome = "code" in next ? next : "seated";
+      return "code" in next ? head : this.#gathered(next);
+    });
+    return (await this.#log.flushed()) ? outcome : undefined;
+  }
+
+  attach(socket: WebSocket, token: string, have: number, isResumed: boolean): void {
+    if (this.isResident || this.context.opening === undefined)
+      this.#clients.attach(socket, token, have, isResumed);
+    else socket.close();
+  }
+
+  /** Another process may have written this version. */
+  hear(version = Infinity): void {
+    if (version > this.#log.version) void this.#log.refresh();
+  }
+
+  /** Does what is due, and resolves when that has begun. */
+  async attend(): Promise<void> {
+    this.#review();
+    await this.#log.flushed();
+  }
+
+  /** Resolves with whether the session was open and `save` was not running, or with nothing if it has left memory. */
+  async cancel(why: string): Promise<boolean | undefined> {
+    let wasOpen = false;
+    const ending = withEnding({ reason: "Cancelled", why });
+    this.#log.update((head) => {
+      const isSaving = head.saved !== undefined && !head.isDone;
+      wasOpen = isOpen(head) && (!isSaving || this.context.protocol === undefined);
+      return wasOpen ? this.#needing(ending(head)) : head;
+    });
+    return (await this.#log.flushed()) ? wasOpen : undefined;
+  }
+
+  receipt(): Receipt | undefined {
+    const { isOpened, session } = this.head;
+    if (isOpened !== true || session === undefined) return undefined;
+    return makeReceipt(this.#ledger.ledger, session);
+  }
+
+  /**
+   * For a shutdown. A stored session is handed over as soon as no side effect runs. Any other ends at once, unless it has
+   * had a side effect, of which the client should learn.
+   */
+  close(): void {
+    if (this.context.opening === undefined) {
+      if (!this.#hasActed()) this.#end({ reason: "ServerClosing", why: "it is shutting down" });
+    } else if (this.#state === "resident") {
+      this.#state = "closing";
+      this.#host.role?.effects.hold();
+      this.#schedule();
+    }
+  }
+
+  /** For a shutdown that has reached its deadline. A stored session is then dropped, and its lease lapses. */
+  abandon(): void {
+    const why = "it shut down before the session had finished";
+    if (this.context.opening !== undefined) return this.#host.role?.effects.abandon();
+    this.#end({ reason: "OutcomeUnknown", why });
+    this.#host.role?.abandon(why);
+  }
+
+  /** Leaves memory without another write. */
+  drop(): void {
+    if (this.#state === "gone") return;
+    this.#state = "gone";
+    this.#log.close();
+    this.#timer?.cancel();
+    if (this.context.opening !== undefined) this.#host.pause();
+    this.#clients.disconnect();
+    this.#onGone();
+  }
+
+  #lose(): void {
+    if (this.isResident && this.#host.isActing)
+      this.context.reporter.error(
+        new ProtocolError({
+          code: "InvalidState",
+          reason: "LockLost",
+          what: `another process took session ${this.head.session ?? this.id} over while a side effect ran here, and may repeat it`,
+          todo: "Raise lease above this process's longest pause, and use the action's idempotencyKey",
+        }),
+      );
+    this.drop();
+  }
+
+  #hasActed(): boolean {
+    const [{ hasActed, isBusy, saved, isSaved }, { role }] = [this.#log.draft, this.#host];
+    if (saved !== undefined || isSaved === true) return true;
+    return hasActed === true || (role === undefined ? isBusy === true : role.hasActed);
+  }
+
+  /** For a session with an ending: whether the server's roles cannot complete any more. */
+  #hasFailed(): boolean {
+    const { draft } = this.#log;
+    const { serverRoles, session = "", saved, isSaved, isDone, lease } = draft;
+    if (serverRoles.length === 0 || saved !== undefined || isSaved === true) return false;
+    // Only `save` makes a role in another process look for an ending before it completes.
+    const isElsewhere = !isDone && lease !== undefined && !this.#lease.isOwn(draft);
+    if (isElsewhere && this.context.settings.save === undefined) return false;
+    const own =
+      draft.isOpened === true ? this.#ledger.ledger.events({ session, authors: [SERVER] }) : [];
+    return !serverRoles.every((role) => own.some(({ step }) => step === completedStep(role)));
+  }
+
+  #needing(head: Head): Head {
+    return head.isOpened === true ? needingRole(head, this.context.time.epoch()) : head;
+  }
+
+  #gathered(head: Head): Head {
+    const { protocol, key, time } = this.context;
+    return gathered(head, { protocol, serverKey: key.signing.publicKey }, time.epoch());
+  }
+
+  #end(ending: Ending): void {
+    this.#log.update((head) => (head.ending ? head : this.#needing(withEnding(ending)(head))));
+    if (this.context.opening === undefined) this.#review();
+  }
+
+  /** A room goes on without the client. */
+  #endSeat(id: string, ending: Ending): void {
+    const { room, seats, isDone } = this.#log.draft;
+    const isStored = this.context.opening !== undefined;
+    const seat = seats.find((each) => each.id === id);
+    if (seat === undefined || seat.ending !== undefined) return;
+    // Its result can be fetched again.
+    if (isStored && isDone && seat.isDone === true && ending.reason === "Disconnected") return;
+    if (room === undefined) return this.#end(ending);
+    this.#log.update((head) => this.#gathered(withSeat(id, { ending })(head)));
+    if (!isStored && this.#log.head.seats.every((each) => each.ending)) this.#end(ending);
+  }
+
+  /** Each write of the holder renews the lease, and says when the role needs a process. */
+  #stamp(head: Head): Head {
+    const [host, lease] = [this.#host, this.#lease];
+    if (this.context.opening === undefined || !lease.isOwn(head)) return head;
+    if (host.role === undefined) return lease.taken(head);
+    const wake = this.#wake();
+    const isBusy = wake === 0 && !head.isDone;
+    return { ...lease.taken(head), wake, isBusy, waits: host.waits, hasActed: this.#hasActed() };
+  }
+
+  #wake(): number | undefined {
+    return this.#ledger.isBehind ? 0 : this.#host.wake;
+  }
+
+  #dueOf(head: Head): number {
+    if (isGathering(head)) return gatheringTime(head);
+    return this.#lease.claimTime(head, neededTime(head, this.context));
+  }
+
+  #lapseTime(head: Head): number {
+    return lapseTime(head, this.context, this.#clients.heardAt);
+  }
+
+  #desertedTime(head: Head): number {
+    return desertedTime(head, this.context);
+  }
+
+  /** With a store, in a turn of its own: by then the role has done what it can, and its waits are real. */
+  #schedule(): void {
+    if (this.#isReviewDue || !this.isResident) return;
+    this.#isReviewDue = true;
+    const review = (): void => ((this.#isReviewDue = false), this.#reviewOrDrop());
+    if (this.context.opening === undefined) void Promise.resolve().then(review);
+    else soon(review);
+  }
+
+  /** A fault in one session must not end the process. */
+  #reviewOrDrop(): void {
+    try {
+      this.#review();
+    } catch (error) {
+      this.context.reporter.error(error);
+      this.drop();
+    }
+  }
+
+  #review(): void {
+    const [log, now] = [this.#log, nowOf(this.context.time)];
+    if (!this.isResident || log.version === 0) return;
+    log.update((head) => (this.#lapseTime(head) <= now ? withEnding(SILENT)(head) : head));
+    this.#clients.update();
+    log.update((head) => {
+      const ending = head.seats.every(({ isDone }) => isDone === true) ? ABANDONED : DESERTED;
+      return this.#desertedTime(head) <= now ? withEnding(ending)(head) : head;
+    });
+    if (isGathering(log.draft)) log.update((head) => this.#gathered(head));
+    const isWorking = this.#state === "resident" && this.#work(now);
+    const { backlog } = this.#clients;
+    if (log.head.ending !== undefined && backlog.isUnread()) backlog.clear();
+    if (this.context.opening === undefined && log.head.reportedAt !== undefined) return this.drop();
+    if (this.#mayLeave(isWorking)) return void this.#leave();
+    const own = this.#lease.isOwn(log.draft) && !isGathering(log.draft);
+    const due = own ? reportTime(log.draft, this.context) : this.#dueOf(log.draft);
+    const retry = own && !this.#host.isPlaying ? this.#host.wake : undefined;
+    const renewal = isWorking || this.#host.isActing ? this.#lease.renewalTime : Infinity;
+    if (own && renewal <= now && log.isClean) log.touch();
+    const times = [due, retry ?? Infinity, renewal, this.#clients.silenceTime];
+    const end = Math.min(this.#lapseTime(log.draft), this.#desertedTime(log.draft));
+    this.#setTimer(Math.min(end, ...times.filter((time) => time > now)));
+  }
+
+  /** Takes the lease if the session needs it, and lets the role go on. Returns whether there is work to do. */
+  #work(now: number): boolean {
+    const [log, lease, host] = [this.#log, this.#lease, this.#host];
+    if (!lease.isOwn(log.draft) && this.#mayRun(log.draft))
+      log.update((head) => this.#claimed(head));
+    if (!lease.isOwn(log.head)) return false;
+    this.#ledger.catchUp();
+    const isReportDue = reportTime(log.draft, this.context) <= now;
+    if (lease.isValid) {
+      lease.runDeferred();
+      host.advance(isReportDue);
+    }
+    const wake = this.#wake();
+    const isWorking = (wake ?? Infinity) <= now || isReportDue || lease.isNeeded;
+    const isStale = !isWorking && host.role !== undefined && wake !== log.draft.wake;
+    if (isStale && this.context.opening !== undefined && log.isClean) log.touch();
+    return isWorking;
+  }
+
+  /** A process that lacks the session's version can only end it. */
+  #mayRun({ ending, isDone }: Head): boolean {
+    return this.context.protocol !== undefined || isDone || ending !== undefined;
+  }
+
+  #claimed(given: Head): Head {
+    const { protocol, hasEffects } = this.context;
+    const head = this.#lease.claim((each) => neededTime(each, this.context))(given);
+    if (head === given) return head;
+    const mayHaveActed = head.isBusy === true && (protocol === undefined || hasEffects(protocol));
+    return { ...head, hasActed: head.hasActed === true || mayHaveActed, isBusy: false };
+  }
+
+  #mayLeave(isWorking: boolean): boolean {
+    if (this.context.opening === undefined || this.#host.isActing) return false;
+    if (this.#state === "closing") return true;
+    const isWanted = this.#users > 0 || this.#clients.isConnected || isWorking;
+    const isDraining = this.#host.isPlaying && this.#clients.backlog.isUnread();
+    return !isWanted && !isDraining && this.#log.isClean;
+  }
+
+  /** Stores what is left, and gives the lease up. */
+  async #leave(): Promise<void> {
+    const [log, lease] = [this.#log, this.#lease];
+    this.#state = "leaving";
+    this.#timer?.cancel();
+    const { version, draft } = log;
+    const { wake, waits, hasActed } = this.#stamp(draft);
+    const release = (head: Head): Head => {
+      // What was written meanwhile may be for the role.
+      const next = log.version === version || head.isDone || head.isOpened !== true ? wake : 0;
+      return { ...head, lease: undefined, wake: next, waits, hasActed, isBusy: false };
+    };
+    const isFinished = draft.reportedAt !== undefined && (draft.wake ?? wake) === undefined;
+    if (!isFinished) log.update((head) => (lease.isOwn(head) ? release(head) : head));
+    this.#host.pause();
+    if (await log.flushed()) this.#clients.update();
+    this.drop();
+  }
+
+  #setTimer(at: number): void {
+    // An earlier timer only causes another review.
+    if (at === Infinity || at >= (this.#timer?.at ?? Infinity)) return;
+    this.#timer?.cancel();
+    const fire = (): void => {
+      this.#timer = undefined;
+      if (this.context.opening === undefined) this.#reviewOrDrop();
+      else this.#schedule();
+    };
+    this.#timer = { at, cancel: this.context.time.at(at, fire) };
+  }
+}

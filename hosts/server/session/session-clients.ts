@@ -1,0 +1,205 @@
+/** The clients of a session that are connected to this process. */
+import type { WebSocket } from "ws";
+import { present } from "../../../dsl/present.ts";
+import { fromHex } from "../../../runtime/crypto/hash.ts";
+import { peerText } from "../../../runtime/event/peer-text.ts";
+import { LinkBacklog } from "../../wire/link-backlog.ts";
+import { SEAT_LOST, ended, refuse } from "../refusals.ts";
+import type { Refusal } from "../refusals.ts";
+import { partiesOf } from "../state/gathering.ts";
+import { ENDLESS_SECONDS, RESUME_SECONDS } from "../../wire/web-frames.ts";
+import type { Frame } from "../../wire/web-frames.ts";
+import { ClientLink } from "./client-link.ts";
+import type { Progress } from "./client-link.ts";
+import type { SessionContext } from "./context.ts";
+import { NEVER, hasFinished, isGathering, withEnding, withSeat } from "../state/head.ts";
+import type { Ending, Head, Seat } from "../state/head.ts";
+import type { SessionReplica } from "./session-replica.ts";
+
+interface SessionClientsOptions {
+  readonly context: SessionContext;
+  readonly log: SessionReplica;
+  /** What a client is told of the session's ending, or else of its seat's. */
+  readonly refusal: (seatEnding?: Ending) => Refusal | undefined;
+  readonly onFrame: (seat: string, frame: Frame<"events">) => boolean;
+  readonly onEnd: (seat: string, ending: Ending) => void;
+  readonly onChange: () => void;
+}
+
+const [MAX_STEP_LENGTH, MAX_DRIFT_SECONDS] = [200, 5];
+const SET_BACK: Ending = {
+  reason: "ServerRestarted",
+  why: "its store has lost events, as after a restore from a backup",
+};
+
+export class SessionClients {
+  /** One for all clients, so that together they delay the role no longer than one can. */
+  readonly backlog: LinkBacklog;
+  readonly #options: SessionClientsOptions;
+  readonly #links = new Map<string, ClientLink>();
+
+  constructor(options: SessionClientsOptions) {
+    this.#options = options;
+    this.backlog = new LinkBacklog(options.context.time, () => this.#all().some(isOpen));
+  }
+
+  get isConnected(): boolean {
+    return this.#all().some(({ isConnected }) => isConnected);
+  }
+
+  /** When a client last sent a message. */
+  get heardAt(): number {
+    return Math.max(this.#options.log.head.since, ...this.#all().map(({ heardAt }) => heardAt));
+  }
+
+  /** When `update` may next close a silent connection. */
+  get silenceTime(): number {
+    return Math.min(...this.#all().map(({ silentSince }) => silentSince)) + RESUME_SECONDS;
+  }
+
+  attach(socket: WebSocket, token: string, have: number, isResumed: boolean): void {
+    const { context, log } = this.#options;
+    const { head } = log;
+    const seat = head.seats.find((each) => each.token === token);
+    if (seat === undefined) return refuse(socket, this.#options.refusal() ?? SEAT_LOST);
+    // The session may have left memory with its ending.
+    const refusal = context.opening === undefined ? this.#options.refusal() : undefined;
+    if (refusal !== undefined) return refuse(socket, refusal);
+    if (socket.readyState !== socket.OPEN) return this.#markAway(seat.id);
+    const link = this.#links.get(seat.id) ?? this.#add(seat, isResumed);
+    link.update(log.events, this.#progress(head));
+    // Continuing would sign other events for the same steps.
+    const isSetBack = context.opening !== undefined && have > link.offered;
+    if (isSetBack && head.room === undefined) log.update(withEnding(SET_BACK));
+    else if (isSetBack) log.update(withSeat(seat.id, { ending: SET_BACK }));
+    if (isSetBack) return refuse(socket, ended(SET_BACK, true));
+    link.attach(socket, have, this.#welcome(head, seat));
+    link.update(log.events, this.#progress(head));
+  }
+
+  /** Tells each client what is stored, and records who is present. */
+  update(): void {
+    const { context, log } = this.#options;
+    const [{ head }, now] = [log, context.time.epoch()];
+    const progress = this.#progress(head);
+    // All seats are renewed by one write.
+    const isRenewalDue = log.draft.seats.some(
+      ({ id, awayAt = Infinity }) =>
+        awayAt < now + RESUME_SECONDS / 2 && this.#links.get(id)?.isConnected === true,
+    );
+    for (const [id, link] of this.#links) {
+      const seat = head.seats.find((each) => each.id === id);
+      const refusal = this.#options.refusal(seat?.ending) ?? (seat ? undefined : SEAT_LOST);
+      const isStored = context.opening !== undefined;
+      if (seat !== undefined && (isStored || refusal === undefined))
+        link.update(log.events, progress);
+      if (refusal !== undefined) link.refuse(refusal, isStored && head.isOpened === true);
+      else if (link.silentSince + RESUME_SECONDS <= now) this.#disconnect(id, link);
+      else if (link.isConnected) this.#markPresent(id, now, isRenewalDue);
+      if (seat === undefined) this.#links.delete(id);
+    }
+  }
+
+  /** The clients may connect again, to any process. */
+  disconnect(): void {
+    for (const [id, link] of this.#links) if (link.isConnected) this.#disconnect(id, link);
+    this.backlog.clear();
+  }
+
+  #all(): readonly ClientLink[] {
+    return [...this.#links.values()];
+  }
+
+  #add({ id }: Seat, isResumed: boolean): ClientLink {
+    const { context, onFrame, onEnd, onChange } = this.#options;
+    const link = new ClientLink({
+      id,
+      time: context.time,
+      backlog: this.backlog,
+      isResumed,
+      maxBytes: context.limits.sessionBytes,
+      isIdlingFree: context.opening !== undefined,
+      onFrame: (frame) => onFrame(id, frame),
+      onWait: (wait) => this.#noteWait(id, wait),
+      onEnd: (ending) => onEnd(id, ending),
+      onDisconnect: () => (this.#markAway(id), onChange()),
+    });
+    this.#links.set(id, link);
+    return link;
+  }
+
+  #disconnect(id: string, link: ClientLink): void {
+    link.disconnect();
+    this.#markAway(id);
+  }
+
+  #markAway(id: string): void {
+    const { context, log } = this.#options;
+    const seat = log.draft.seats.find((each) => each.id === id);
+    const isNews = seat !== undefined && !hasFinished(seat) && log.draft.reportedAt === undefined;
+    if (isNews) log.update(withSeat(id, { awayAt: context.time.epoch() }));
+  }
+
+  #markPresent(id: string, now: number, isRenewalDue: boolean): void {
+    const { log } = this.#options;
+    const seat = log.draft.seats.find((each) => each.id === id);
+    if (seat === undefined || log.draft.reportedAt !== undefined) return;
+    if (isGathering(log.draft) || log.draft.stream !== undefined) {
+      if (isRenewalDue || seat.awayAt === undefined)
+        log.update(withSeat(id, { awayAt: now + RESUME_SECONDS }));
+    } else if (seat.awayAt !== undefined) log.update(withSeat(id, { awayAt: undefined }));
+  }
+
+  /** Only its clients know what a room waits for, unless the server's role is running. */
+  #noteWait(id: string, waiting: Frame<"events">["waiting"]): boolean {
+    const { context, log } = this.#options;
+    const { room, isDone, overAt, seats } = log.draft;
+    if (room === undefined || !isDone || overAt !== undefined) return false;
+    const known = seats.find((seat) => seat.id === id)?.wait;
+    const wait = waiting && {
+      step: peerText(waiting.step.slice(0, MAX_STEP_LENGTH)),
+      from: seats.map((seat) => seat.id).filter((party) => waiting.from.includes(party)),
+      deadline: waiting.seconds < ENDLESS_SECONDS ? context.time.epoch() + waiting.seconds : NEVER,
+    };
+    const drift = Math.abs((wait?.deadline ?? 0) - (known?.deadline ?? 0));
+    const isSame = wait?.step === known?.step && wait?.from.join() === known?.from.join();
+    if (isSame && drift <= MAX_DRIFT_SECONDS) return false;
+    log.update(withSeat(id, { wait }));
+    return true;
+  }
+
+  #progress(head: Head): Progress {
+    const { room, session, seats } = head;
+    const params = session === undefined ? undefined : room?.params;
+    const { publicKey } = this.#options.context.key.signing;
+    const isDone = head.isDone && !isGathering(head) && head.ending === undefined;
+    return {
+      roster: () =>
+        params === undefined
+          ? undefined
+          : { type: "roster", parties: partiesOf(head, publicKey), params: fromHex(params) },
+      isDone,
+      dropped: head.dropped,
+      isOver: isDone && room !== undefined && seats.every(hasFinished),
+    };
+  }
+
+  #welcome({ sealingKey, room }: Head, { id }: Seat): Omit<Frame<"welcome">, "have"> {
+    const { key, opening, protocol, hasEffects } = this.#options.context;
+    return {
+      type: "welcome",
+      client: id,
+      key: key.signing.publicKey,
+      hasEffects: protocol === undefined || hasEffects(protocol),
+      ...present({
+        sealingKey: sealingKey === undefined ? undefined : fromHex(sealingKey),
+        isDurable: opening !== undefined || undefined,
+        isRoom: room !== undefined || undefined,
+      }),
+    };
+  }
+}
+
+function isOpen(link: ClientLink): boolean {
+  return link.isOpen;
+}

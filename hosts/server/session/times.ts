@@ -1,0 +1,73 @@
+/** When a session's head next asks for something, in seconds. `Infinity` stands for never. */
+import { RESUME_SECONDS } from "../../wire/web-frames.ts";
+import type { SessionContext } from "./context.ts";
+import { hasFinished, isGathering, isOpen } from "../state/head.ts";
+import type { Head, Seat } from "../state/head.ts";
+
+/** How long a client may take to open its session, and to finish after the server has. */
+const [OPEN_SECONDS, FINISH_SECONDS] = [30, 3600];
+/** How long the server's roles may take to end by themselves once every client has left. The last client still waits for that decision. */
+const ALONE_SECONDS = 3;
+
+/** From when the session needs the lease's holder. */
+export function neededTime(head: Head, context: SessionContext): number {
+  return Math.min(head.wake ?? Infinity, reportTime(head, context), desertedTime(head, context));
+}
+
+/** When a session with a stream ends because a client that it requires is gone, or all its clients are. */
+export function desertedTime(head: Head, { seconds }: SessionContext): number {
+  const { stream, seats, activeAt } = head;
+  if (stream === undefined || !isOpen(head) || head.saved !== undefined) return Infinity;
+  const patience = Math.max(stream.patience, RESUME_SECONDS);
+  const goneAt = ({ ending, isDurable, awayAt = activeAt }: Seat): number => {
+    if (ending !== undefined) return Math.min(awayAt, activeAt) + RESUME_SECONDS;
+    return awayAt + (isDurable ? Math.max(patience, seconds.retention) : patience);
+  };
+  const awaited = seats.filter(({ isDone }) => isDone !== true);
+  if (awaited.length === 0 && head.isAborted === true) return Infinity;
+  if (awaited.length === 0)
+    return (
+      Math.max(activeAt, ...seats.map(({ abortedAt = Infinity }) => abortedAt)) + ALONE_SECONDS
+    );
+  const required = awaited.filter(({ id }) => stream.required.includes(id));
+  return Math.min(Math.max(...awaited.map(goneAt)), ...required.map(goneAt));
+}
+
+/**
+ * When the session ends, unless a client speaks.
+ *
+ * @param heardAt when a client last did so in this process
+ */
+export function lapseTime(head: Head, context: SessionContext, heardAt: number): number {
+  const { room, isOpened, since, overAt = Infinity, ending } = head;
+  if (ending !== undefined) return Infinity;
+  if (context.opening !== undefined)
+    return isOpened === true ? Infinity : reportTime(head, context);
+  if (room === undefined && isOpened !== true) return since + OPEN_SECONDS;
+  return Math.min(heardAt + RESUME_SECONDS, overAt + FINISH_SECONDS);
+}
+
+/** When the session stops waiting for its clients' last events, and is reported. */
+export function reportTime(head: Head, { opening, seconds }: SessionContext): number {
+  const { room, activeAt, overAt } = head;
+  if (head.reportedAt !== undefined || isGathering(head)) return Infinity;
+  if (head.ending !== undefined) return 0;
+  // In memory, a report also ends the connections.
+  if (opening === undefined) return Infinity;
+  if (head.isOpened !== true)
+    return activeAt + (room === undefined ? OPEN_SECONDS : RESUME_SECONDS);
+  if (!head.isDone) return Infinity;
+  const awaited = head.seats.filter((seat) => !hasFinished(seat));
+  if (awaited.length === 0) return 0;
+  if (overAt === undefined) {
+    // No role of the server bounds this room. A client without a folder does not come back after long.
+    const goneAt = awaited.map(({ isDurable, awayAt = Infinity }) =>
+      isDurable ? Infinity : awayAt,
+    );
+    const silence = Math.min(room?.duration ?? Infinity, seconds.retention);
+    return Math.min(Math.max(activeAt, ...goneAt), activeAt + silence) + RESUME_SECONDS;
+  }
+  const lastAway = Math.max(...awaited.map(({ awayAt = Infinity }) => awayAt));
+  const patience = head.isAborted === true ? 0 : RESUME_SECONDS;
+  return Math.min(lastAway + patience, overAt + FINISH_SECONDS);
+}

@@ -1,0 +1,285 @@
+/** The sessions of a service: those in memory, and the way to those in its store. */
+import { ProtocolError } from "../../dsl/errors.ts";
+import { versionsOf } from "../../runtime/session/open/versions.ts";
+import { Notifier } from "../../runtime/time/notifier.ts";
+import { MemoryIndex } from "./memory-index.ts";
+import * as refusals from "./refusals.ts";
+import type { Refusal } from "./refusals.ts";
+import type { OpenSession } from "./serve-options.ts";
+import type { ServiceContext } from "./session/context.ts";
+import { isOpen } from "./state/head.ts";
+import type { Head } from "./state/head.ts";
+import { listed } from "./session/served-session.ts";
+import { ServerSession } from "./session/server-session.ts";
+import type { ServerKey } from "./store/server-keys.ts";
+import type { ServerStore } from "./store/server-store.ts";
+import type { SessionTables } from "./store/session-tables.ts";
+import { SessionRow, kindOf, roomHash } from "./store/session-row.ts";
+import type { Revision } from "./store/session-row.ts";
+import { Sweeper } from "./store/sweeper.ts";
+import { Turns } from "./turns.ts";
+
+const CLOSED = {
+  code: "InvalidState",
+  reason: "Closed",
+  what: "the service is closed",
+  todo: "Call serve again",
+} as const;
+const OTHER_KEY = {
+  code: "Storage",
+  reason: "Failed",
+  what: "the store has a session that was encrypted under another key",
+  todo: "Pass the secretKey that it began with, or restore the folder's server.key",
+} as const;
+const PAGE = 500;
+/** A store that fails does so for every session, and is reported this seldom. */
+const QUIET_SECONDS = 60;
+
+export class ServedSessions {
+  /** By id. Without a store, this includes ended sessions whose actions or callbacks still run. */
+  readonly resident = new Map<string, ServerSession>();
+  readonly changes = new Notifier();
+  readonly #context: ServiceContext;
+  readonly #store: ServerStore | undefined;
+  readonly #keys: readonly ServerKey[];
+  readonly #sweeper: Sweeper | undefined;
+  readonly #loads = new Turns();
+  readonly #index: MemoryIndex;
+  readonly #quiet = new Map<string, number>();
+  #count = 0;
+  #countedAt = -Infinity;
+  #isClosing = false;
+
+  constructor(context: ServiceContext, keeping: ServerStore | ServerKey) {
+    this.#context = context;
+    this.#index = new MemoryIndex(context.limits.sessions);
+    if (!("keys" in keeping)) {
+      this.#keys = [keeping];
+      return;
+    }
+    [this.#store, this.#keys] = [keeping, keeping.keys];
+    this.#sweeper = new Sweeper({
+      time: context.time,
+      tables: () => this.#tables(keeping),
+      kinds: () => this.#kinds(),
+      attend: (id) => this.#attend(id),
+      onTick: async (tables) => void (await this.#recount(tables)),
+      onError: (error) => this.reportStoreError(error),
+    });
+  }
+
+  /** The key of new sessions. Absent until a shared store has opened. */
+  get key(): ServerKey | undefined {
+    return this.#keys[0];
+  }
+
+  /** With a shared store, other processes' sessions are counted every few seconds. */
+  get count(): number {
+    return this.#count;
+  }
+
+  isOwnKey(hex: string): boolean {
+    return this.#keys.some(({ publicKey }) => publicKey === hex);
+  }
+
+  /** Opens the store, if there is one and it is not open. */
+  tables(): Promise<SessionTables> | undefined {
+    return this.#store && this.#tables(this.#store);
+  }
+
+  /** Counts again before a client is refused, since other processes may have ended sessions. */
+  async refreshCount(pending: number): Promise<void> {
+    const [{ limits, time }, tables] = [this.#context, await this.tables()];
+    const isDoubtful = this.#count + pending >= limits.sessions && this.#countedAt < time.epoch();
+    if (tables?.isShared === true && isDoubtful) await this.#recount(tables);
+  }
+
+  async countOf(owner: string): Promise<number> {
+    const isOwn = ({ head }: ServerSession): boolean =>
+      isOpen(head) && head.seats.some((seat) => seat.owner === owner);
+    return (
+      (await this.tables())?.countOf(owner) ?? [...this.resident.values()].filter(isOwn).length
+    );
+  }
+
+  /** The id of the session with this seat, of this room's open session, or of this session on the ledger. */
+  async find(by: "token" | "room" | "session", value: string): Promise<string | undefined> {
+    if (by === "token" && this.resident.has(value)) return value;
+    const tables = await this.tables();
+    if (tables !== undefined) return tables.find(by, by === "room" ? roomHash(value) : value);
+    if (by !== "session") return this.#index[by].get(value);
+    return [...this.resident.values()].find(({ head }) => head.session === value)?.id;
+  }
+
+  endingOf(token: string): Refusal | undefined {
+    return this.#index.endings.get(token);
+  }
+
+  /**
+   * Runs the work on the session, which it loads if necessary, and again if the work returns nothing.
+   *
+   * @returns nothing if there is no such session
+   */
+  async use<Result>(
+    id: string,
+    work: (session: ServerSession) => Result | undefined | Promise<Result | undefined>,
+  ): Promise<Result | undefined> {
+    for (;;) {
+      const known = this.resident.get(id);
+      const session = known ?? (await this.#loads.take(id, () => this.#load(id)));
+      if (session === undefined) return undefined;
+      const result = await session.use(() => work(session), known === undefined);
+      if (result !== undefined) return result;
+      await session.gone;
+    }
+  }
+
+  /** A new session, which is not stored yet. */
+  add(id: string, head: Head, tables: SessionTables | undefined): ServerSession {
+    const { key } = this;
+    if (key === undefined) throw new TypeError("an open store has no key");
+    if (tables !== undefined) this.#requireRunning();
+    return this.#add(id, head, key, tables);
+  }
+
+  async list(): Promise<readonly OpenSession[]> {
+    const tables = await this.tables();
+    const resident = (): readonly OpenSession[] =>
+      [...this.resident.values()].flatMap((session) =>
+        isOpen(session.head) ? session.listed : [],
+      );
+    const list = tables === undefined ? resident() : await this.#listStored(tables);
+    return list.toSorted((a, b) => a.since.getTime() - b.since.getTime());
+  }
+
+  reportStoreError(error: unknown): void {
+    const { reporter, time } = this.#context;
+    const text = error instanceof Error ? error.message : "";
+    for (const [each, until] of this.#quiet) if (until <= time.epoch()) this.#quiet.delete(each);
+    if (this.#quiet.has(text)) return;
+    this.#quiet.set(text, time.epoch() + QUIET_SECONDS);
+    reporter.error(error);
+  }
+
+  /** No session enters memory after this. */
+  stop(): void {
+    this.#isClosing = true;
+    this.#sweeper?.stop();
+  }
+
+  async #tables(store: ServerStore): Promise<SessionTables> {
+    this.#requireRunning();
+    const tables = await store.open({
+      onWrite: (id, version) => this.resident.get(id)?.hear(version),
+      onReconnect: () => this.resident.forEach((session) => session.hear()),
+    });
+    if (this.#countedAt === -Infinity) this.#reportStranded(await this.#recount(tables));
+    return tables;
+  }
+
+  #requireRunning(): void {
+    if (this.#isClosing) throw new ProtocolError(CLOSED);
+  }
+
+  #kinds(): readonly string[] {
+    const versions = versionsOf(this.#context.served);
+    return [
+      ...new Set(this.#keys.flatMap((key) => versions.map(({ digest }) => kindOf(digest, key)))),
+    ];
+  }
+
+  async #recount(tables: SessionTables): Promise<ReadonlyMap<string, number>> {
+    const counts = await tables.counts();
+    this.#countedAt = this.#context.time.epoch();
+    this.#count = [...counts.values()].reduce((sum, count) => sum + count, 0);
+    return counts;
+  }
+
+  /** They stay as they are, so that a corrected deployment can finish them. */
+  #reportStranded(counts: ReadonlyMap<string, number>): void {
+    const { name } = this.#context.served;
+    for (const [kind, count] of counts) {
+      if (this.#kinds().includes(kind)) continue;
+      const { code, reason, what, todo } = this.#store?.keyOf(kind)
+        ? refusals.versionGone(name)
+        : OTHER_KEY;
+      const all = `${what} (${count} open, of version ${kind.split(" ")[0]})`;
+      this.reportStoreError(new ProtocolError({ code, reason, what: all, todo }));
+    }
+  }
+
+  /** Leaves out the sessions that this process cannot read. */
+  async #listStored(tables: SessionTables): Promise<readonly OpenSession[]> {
+    const list: OpenSession[] = [];
+    for (let last: string | undefined = ""; last !== undefined;) {
+      const rows = await tables.list(last, PAGE);
+      for (const row of rows) {
+        const key = this.#store?.keyOf(row.kind);
+        try {
+          const head = key && new SessionRow(tables, row.id, key).headOf(row);
+          if (head !== undefined) list.push(listed(row.id, head, head.waits ?? [], new Map()));
+        } catch (error) {
+          this.reportStoreError(error);
+        }
+      }
+      last = rows[PAGE - 1]?.id;
+    }
+    return list;
+  }
+
+  async #attend(id: string): Promise<void> {
+    const attend = async (session: ServerSession): Promise<true> => (await session.attend(), true);
+    await this.use(id, attend).catch((error: unknown) => {
+      if (this.#isClosing) return;
+      this.reportStoreError(error);
+      this.#sweeper?.expect(this.#context.time.epoch() + 10);
+    });
+  }
+
+  async #load(id: string): Promise<ServerSession | undefined> {
+    const tables = await this.tables();
+    const row = this.resident.has(id) ? undefined : await tables?.read(id, 0);
+    if (this.resident.has(id) || tables === undefined || row === undefined)
+      return this.resident.get(id);
+    this.#requireRunning();
+    const key = this.#store?.keyOf(row.kind);
+    if (key === undefined) throw new ProtocolError(OTHER_KEY);
+    const session = this.#add(id, new SessionRow(tables, id, key).revisionOf(row), key, tables);
+    // A write that followed the read found nobody to tell.
+    if (tables.isShared) session.hear();
+    return session;
+  }
+
+  #add(id: string, first: Head | Revision, key: ServerKey, tables?: SessionTables): ServerSession {
+    const { digest } = "head" in first ? first.head : first;
+    const session: ServerSession = new ServerSession(first, {
+      id,
+      context: {
+        ...this.#context,
+        protocol: versionsOf(this.#context.served).find((version) => version.digest === digest),
+        key,
+        opening: tables?.opening,
+        isShared: tables?.isShared === true,
+        users: new Map(),
+      },
+      stored: tables && new SessionRow(tables, id, key),
+      onWritten: (head, before) => this.#written(session, head, before),
+      onStoreError: (error) => this.reportStoreError(error),
+      onGone: (due) => {
+        this.resident.delete(id);
+        this.#sweeper?.expect(due);
+        this.changes.notify();
+      },
+    });
+    this.resident.set(id, session);
+    return session;
+  }
+
+  /** Without a store, a session counts until its clients have left, because it takes memory until then. */
+  #written(session: ServerSession, head: Head, before: Head | undefined): void {
+    const counts = (each: Head | undefined): number =>
+      Number(each !== undefined && (this.#store ? isOpen(each) : each.ending === undefined));
+    this.#count = Math.max(0, this.#count + counts(head) - counts(before));
+    if (this.#store === undefined) this.#index.update(session, before);
+  }
+}

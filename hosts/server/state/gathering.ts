@@ -1,0 +1,170 @@
+/** How a room fills, from its first client until its session begins. */
+import { ProtocolError } from "../../../dsl/errors.ts";
+import { present } from "../../../dsl/present.ts";
+import { fromHex, toHex } from "../../../runtime/crypto/hash.ts";
+import type { Session } from "../../../runtime/event/session.ts";
+import type { AnyProtocol } from "../../../runtime/session/parties/requirements.ts";
+import { sessionDuration } from "../../../runtime/session/role/duration.ts";
+import { PartyLedger } from "../../wire/ledger.ts";
+import { encodeParams, sessionOf } from "../../wire/opening.ts";
+import type { Roster } from "../../wire/opening.ts";
+import * as refusals from "../refusals.ts";
+import type { Refusal } from "../refusals.ts";
+import { SERVER } from "../../wire/roles.ts";
+import { isAway, isGathering, withEnding } from "./head.ts";
+import type { Ending, Head, Room, Seat } from "./head.ts";
+import { RESUME_SECONDS } from "../../wire/web-frames.ts";
+
+/** What a room's session follows from, beside its head. */
+export interface Venue {
+  /** Absent if this process lacks the room's version. It can then only end the room. */
+  readonly protocol: AnyProtocol | undefined;
+  readonly serverKey: Uint8Array;
+}
+
+export interface Entrant {
+  readonly seat: Seat;
+  readonly digest: string;
+  /** In hex. */
+  readonly params: string | undefined;
+  /** Its user may enter no further session. */
+  readonly isAtLimit?: boolean;
+}
+
+const NO_PARAMS: Ending = {
+  code: "InvalidInput",
+  reason: "Declined",
+  why: "no client of the room passed its params",
+  todo: "Pass params to connect in at least one client",
+};
+
+/** The room with the entrant, or why it cannot enter. */
+export function entered(head: Head, entrant: Entrant, now: number): Head | Refusal {
+  const { seat, digest, params } = entrant;
+  if (head.seats.some(({ token }) => token === seat.token)) return head;
+  if (head.room === undefined || !isGathering(head)) return refusals.ROOM_BEGUN;
+  if (entrant.isAtLimit === true && head.seats.every(({ owner }) => owner !== seat.owner))
+    return refusals.TOO_MANY_OF_USER;
+  const { sizes } = head.room;
+  const fullRole = (seats: readonly Seat[]): string | undefined =>
+    sizes.find(({ role, max }) => seat.roles.includes(role) && players(seats, role).length >= max)
+      ?.role;
+  // A page without a folder comes back from a reload as a new client.
+  const earlier = head.seats.find((other) => isAway(other, now) && mayReplace(seat, other));
+  const isReplaced = seat.owner !== undefined || fullRole(head.seats) !== undefined;
+  const rest = without(head, (other) => isReplaced && other === earlier);
+  const taken = fullRole(rest.seats);
+  if (taken !== undefined) return refusals.roleTaken(taken);
+  const own = rest.seats.filter(({ owner }) => owner !== undefined && owner === seat.owner);
+  const twice = seat.roles.find((role) => players(own, role).length > 0);
+  if (twice !== undefined) return refusals.alreadyMember(twice);
+  if (rest.seats.some(({ key }) => key === seat.key)) return refusals.INVALID_GREETING;
+  if (digest !== head.digest) return { ...refusals.ROOM_VERSION, digest: head.digest };
+  const agreed = rest.room?.params ?? params;
+  if (params !== undefined && params !== agreed) return refusals.OTHER_PARAMS;
+  return { ...rest, room: { ...head.room, params: agreed }, seats: [...rest.seats, seat] };
+}
+
+/** Frees the seats of clients that will not come back, and begins or ends the session if it is time. */
+export function gathered(given: Head, venue: Venue, now: number): Head {
+  if (given.room === undefined || !isGathering(given)) return given;
+  const head = without(given, (seat) => seat.ending !== undefined || lapseTime(seat) <= now);
+  const { sizes, deadline } = given.room;
+  if (head.seats.length === 0)
+    return withEnding({ reason: "Disconnected", why: "everyone left the room" })(head);
+  // A client without a folder may be gone for good.
+  const ready = without(head, (seat) => !seat.isDurable && isAway(seat, now));
+  const lacking = (bound: "min" | "max"): readonly string[] =>
+    sizes.filter((size) => players(ready.seats, size.role).length < size[bound]).map(roleOf);
+  const [{ protocol, serverKey }, missing] = [venue, lacking(now < deadline ? "max" : "min")];
+  if (missing.length === 0 && protocol !== undefined) return begun(ready, protocol, serverKey, now);
+  if (now < deadline) return head;
+  return withEnding({
+    code: "Aborted",
+    reason: "Timeout",
+    why: `its room still lacked ${missing.join(", ") || "a server with its version"} at the server's roomTimeout`,
+  })(head);
+}
+
+/** When `gathered` may next change the head. */
+export function gatheringTime({ room, seats }: Head): number {
+  return Math.min(room?.deadline ?? Infinity, ...seats.map(lapseTime));
+}
+
+/** The roles that can take more clients. */
+export function vacancies({ room, seats }: Head): readonly string[] {
+  const sizes = room?.sizes ?? [];
+  return sizes.filter(({ role, max }) => players(seats, role).length < max).map(roleOf);
+}
+
+export function partiesOf(head: Head, serverKey: Uint8Array): Roster["parties"] {
+  const server = { ...head, id: SERVER, roles: head.serverRoles, key: toHex(serverKey) };
+  return [server, ...head.seats]
+    .filter(({ roles }) => roles.length > 0)
+    .map(({ id, roles, key, sealingKey }) => ({
+      id,
+      roles: [...roles],
+      key: fromHex(key),
+      ...present({ sealingKey: sealingKey === undefined ? undefined : fromHex(sealingKey) }),
+    }));
+}
+
+function begun(head: Head, protocol: AnyProtocol, serverKey: Uint8Array, now: number): Head {
+  if (head.room === undefined) return head;
+  try {
+    const params = paramsOf(head.room, protocol);
+    const parties = partiesOf(head, serverKey);
+    const session = sessionOf(protocol, new PartyLedger(parties, SERVER).ledger, {
+      parties,
+      params,
+    });
+    const seats = head.seats.map((seat) =>
+      isAway(seat, now) ? seat : { ...seat, awayAt: undefined },
+    );
+    const room = { ...head.room, params: toHex(params), duration: durationOf(protocol, session) };
+    return { ...head, room, seats, session: session.id, activeAt: now };
+  } catch (error) {
+    // Each client's keys and params were checked when it entered.
+    if (!(error instanceof ProtocolError)) throw error;
+    return withEnding(NO_PARAMS)(head);
+  }
+}
+
+/** Nothing if the params make a duration impossible, which the roles then report. */
+function durationOf({ scripts }: AnyProtocol, session: Session): number | undefined {
+  try {
+    const seconds = sessionDuration({ scripts, session });
+    return Number.isFinite(seconds) ? Math.ceil(seconds) : undefined;
+  } catch {
+    return undefined;
+  }
+}
+
+function paramsOf({ params }: Room, protocol: AnyProtocol): Uint8Array {
+  return params === undefined ? encodeParams(protocol, {}) : fromHex(params);
+}
+
+/** The params go with the last client that passed them. */
+function without(head: Head, isGone: (seat: Seat) => boolean): Head {
+  const seats = head.seats.filter((seat) => !isGone(seat));
+  if (seats.length === head.seats.length || head.room === undefined) return head;
+  const params = seats.some(({ hasParams }) => hasParams === true) ? head.room.params : undefined;
+  return { ...head, seats, room: { ...head.room, params } };
+}
+
+function mayReplace(seat: Seat, other: Seat): boolean {
+  const isSame = seat.owner === other.owner && seat.roles.join() === other.roles.join();
+  return isSame && (seat.owner !== undefined || !other.isDurable);
+}
+
+function lapseTime({ isDurable, awayAt = Infinity }: Seat): number {
+  return isDurable ? Infinity : awayAt + RESUME_SECONDS;
+}
+
+function players(seats: readonly Seat[], role: string): readonly Seat[] {
+  return seats.filter(({ roles }) => roles.includes(role));
+}
+
+function roleOf({ role }: { readonly role: string }): string {
+  return role;
+}

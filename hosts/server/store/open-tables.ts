@@ -1,0 +1,106 @@
+/** Opens a service's session tables. The services of a process share a store's connections. Each driver is loaded on demand. */
+import { realpathSync } from "node:fs";
+import { fileError } from "../../../dsl/file-error.ts";
+import { sha256Hex, toHex, utf8ToBytes } from "../../../runtime/crypto/hash.ts";
+import { systemEntropy } from "../../../runtime/crypto/system-entropy.ts";
+import { getOrMake } from "../../../runtime/get-or-make.ts";
+import type { TimeSource } from "../../../runtime/time/time-source.ts";
+import { wallClock } from "../../../runtime/time/wall-clock.ts";
+import { isPostgresUrl } from "../../relay/store/database.ts";
+import { unusable } from "../../database/owner.ts";
+import { SERVER } from "./session-database.ts";
+import type { SessionDatabase, Writer, WritesListener } from "./session-database.ts";
+import { sessionQueries } from "./session-queries.ts";
+import type { SessionTables, TablesListener } from "./session-tables.ts";
+
+interface OpenStore {
+  readonly opening: string;
+  readonly database: Promise<SessionDatabase>;
+  /** A user has no listener until its tables are open. */
+  readonly users: Map<Writer, TablesListener | undefined>;
+}
+
+/** By URL or real path. */
+const stores = new Map<string, OpenStore>();
+
+/**
+ * @param store an existing folder, or a PostgreSQL URL
+ * @param clock counts milliseconds, for the deadlines of database calls
+ */
+export async function openSessionTables(
+  store: string,
+  service: string,
+  listener: TablesListener,
+  clock: TimeSource = wallClock({ epochMs: 1 }),
+): Promise<SessionTables> {
+  const place = isPostgresUrl(store) ? store : realFolder(store);
+  const { opening, users, database: opened } = getOrMake(stores, place, () => open(place, clock));
+  // A hash, because an index takes neither long texts nor every character.
+  const writer = { service: sha256Hex(utf8ToBytes(service)).slice(0, 16), name: randomName() };
+  const leave = (): boolean => users.delete(writer) && users.size === 0 && stores.delete(place);
+  users.set(writer, undefined);
+  const database = await opened.catch((error: unknown) => {
+    leave();
+    throw error;
+  });
+  users.set(writer, listener);
+  const usable = (): SessionDatabase => {
+    if (users.has(writer)) return database;
+    throw unusable(SERVER, database.isShared ? "in PostgreSQL" : place, SERVER.closed);
+  };
+  let closing: Promise<void> | undefined;
+  return {
+    ...sessionQueries((sql, parameters) => usable().query(sql, parameters), writer.service),
+    isShared: database.isShared,
+    opening,
+    write: async (write) => usable().write(writer, write),
+    expire: async (now) => {
+      while (await usable().deleteExpired(writer.service, now));
+      await usable().shrink();
+    },
+    close: () => (closing ??= leave() ? database.close() : Promise.resolve()),
+  };
+}
+
+function open(place: string, clock: TimeSource): OpenStore {
+  const users: OpenStore["users"] = new Map();
+  const listener: WritesListener = {
+    onWrite: (writer, id, version) => {
+      for (const [{ service, name }, user] of users)
+        if (service === writer.service && name !== writer.name) user?.onWrite(id, version);
+    },
+    onReconnect: () => users.forEach((user) => user?.onReconnect()),
+  };
+  return { opening: randomName(), users, database: openDatabase(place, clock, listener) };
+}
+
+async function openDatabase(
+  place: string,
+  clock: TimeSource,
+  listener: WritesListener,
+): Promise<SessionDatabase> {
+  const isUrl = isPostgresUrl(place);
+  try {
+    return isUrl
+      ? await (await import("./postgres-sessions.ts")).openPostgresSessions(place, clock, listener)
+      : await (await import("./sqlite-sessions.ts")).openSqliteSessions(place, clock, listener);
+  } catch (error) {
+    throw cannotUse(isUrl ? "in PostgreSQL" : place, error);
+  }
+}
+
+function realFolder(folder: string): string {
+  try {
+    return realpathSync.native(folder);
+  } catch (error) {
+    throw cannotUse(folder, error);
+  }
+}
+
+function cannotUse(store: string, cause: unknown): Error {
+  return fileError("Storage", `the server cannot use its session store ${store}`, cause);
+}
+
+function randomName(): string {
+  return toHex(systemEntropy(8));
+}

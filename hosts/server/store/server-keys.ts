@@ -1,0 +1,75 @@
+/** The server's keys: the one that it was given, and the one that its store keeps. */
+import { existsSync, linkSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { ProtocolError } from "../../../dsl/errors.ts";
+import { fileError } from "../../../dsl/file-error.ts";
+import { fromHex, labelled, toHex } from "../../../runtime/crypto/hash.ts";
+import { signatures } from "../../../runtime/crypto/signature.ts";
+import type { SignatureKeyPair } from "../../../runtime/crypto/signature.ts";
+import { systemEntropy as random } from "../../../runtime/crypto/system-entropy.ts";
+import { nodeFiles } from "../../../runtime/platform/node-files.ts";
+import type { SessionTables } from "./session-tables.ts";
+
+export interface ServerKey {
+  readonly signing: SignatureKeyPair;
+  /** In hex. */
+  readonly publicKey: string;
+  /** Encrypts the sessions in the store. */
+  readonly vault: Uint8Array;
+}
+
+const KEY_FILE = "server.key";
+
+export function serverKey(secret: Uint8Array): ServerKey {
+  const signing = signatures.keyPair(secret);
+  const vault = labelled("aura/web/store/v1", secret);
+  return { signing, publicKey: toHex(signing.publicKey), vault };
+}
+
+/**
+ * Makes the folder, and returns its key.
+ *
+ * @param isNeeded whether to make a key if there is none
+ * @throws ProtocolError `Storage`
+ */
+export function folderKey(folder: string, isNeeded: boolean): ServerKey | undefined {
+  const path = join(folder, KEY_FILE);
+  try {
+    nodeFiles.makeFolder(folder);
+    if (isNeeded && !existsSync(path)) createKeyFile(path);
+    return existsSync(path) ? storedKey(readFileSync(path, "utf8").trim(), path) : undefined;
+  } catch (error) {
+    throw fileError("Storage", `the server cannot keep its sessions in ${folder}`, error);
+  }
+}
+
+/** Like {@link folderKey}, for a database that processes share. */
+export async function sharedKey(
+  tables: SessionTables,
+  isNeeded: boolean,
+): Promise<ServerKey | undefined> {
+  const hex = await tables.setting("server-key", isNeeded ? toHex(random(32)) : undefined);
+  return hex === undefined ? undefined : storedKey(hex, "the database's setting server-key");
+}
+
+/** A link makes the file appear whole, and fails if another process was first. */
+function createKeyFile(path: string): void {
+  const draft = `${path}.${toHex(random(6))}`;
+  try {
+    writeFileSync(draft, `${toHex(random(32))}\n`, { mode: 0o600, flush: true });
+    linkSync(draft, path);
+  } catch (error) {
+    if (!existsSync(path)) throw error;
+  } finally {
+    rmSync(draft, { force: true });
+  }
+}
+
+function storedKey(hex: string, place: string): ServerKey {
+  if (/^[\da-f]{64}$/.test(hex)) return serverKey(fromHex(hex));
+  throw new ProtocolError({
+    code: "Storage",
+    what: `the server's key in ${place} is damaged`,
+    todo: "Restore it from a backup. Removing it makes a new key, which cannot read the stored sessions",
+  });
+}

@@ -1,0 +1,65 @@
+/** The option `store`: its tables, which open in the background and again after a failure, and the server's keys. */
+import { resolve } from "node:path";
+import { ProtocolError } from "../../../dsl/errors.ts";
+import { isPostgresUrl } from "../../relay/store/database.ts";
+import { folderKey, sharedKey } from "./server-keys.ts";
+import type { ServerKey } from "./server-keys.ts";
+import type { SessionTables, TablesListener } from "./session-tables.ts";
+import { kindOf } from "./session-row.ts";
+
+export class ServerStore {
+  /** The first signs new sessions. A stored key beside a given one finishes the sessions that it began. */
+  readonly keys: ServerKey[];
+  readonly #location: string;
+  readonly #service: string;
+  #tables: Promise<SessionTables> | undefined;
+  #isClosed = false;
+
+  /** @throws ProtocolError `InvalidInput` for neither a folder nor a URL; `Storage` for a folder that cannot be used */
+  constructor(location: unknown, service: string, given: ServerKey | undefined) {
+    const isUrl = typeof location === "string" && isPostgresUrl(location);
+    // A URL is not repeated, because it may hold a password.
+    if (typeof location !== "string" || location.trim() === "" || (!isUrl && isUrlLike(location)))
+      throw new ProtocolError({
+        code: "InvalidInput",
+        what: "the option store is invalid",
+        todo: "Pass the path of a folder, or a URL that begins with postgres://",
+      });
+    [this.#location, this.#service] = [isUrl ? location : resolve(location), service];
+    const kept = isUrl ? undefined : folderKey(this.#location, given === undefined);
+    this.keys = [given, kept].filter((key) => key !== undefined);
+  }
+
+  open(listener: TablesListener): Promise<SessionTables> {
+    return (this.#tables ??= this.#open(listener).catch((error: unknown) => {
+      if (!this.#isClosed) this.#tables = undefined;
+      throw error;
+    }));
+  }
+
+  keyOf(kind: string): ServerKey | undefined {
+    return this.keys.find((key) => kind.endsWith(kindOf("", key)));
+  }
+
+  async close(): Promise<void> {
+    this.#isClosed = true;
+    await (await this.#tables?.catch(() => undefined))?.close();
+  }
+
+  async #open(listener: TablesListener): Promise<SessionTables> {
+    const { openSessionTables } = await import("./open-tables.ts");
+    const tables = await openSessionTables(this.#location, this.#service, listener);
+    try {
+      const kept = tables.isShared ? await sharedKey(tables, this.keys.length === 0) : undefined;
+      if (kept !== undefined) this.keys.push(kept);
+      return tables;
+    } catch (error) {
+      await tables.close();
+      throw error;
+    }
+  }
+}
+
+function isUrlLike(location: string): boolean {
+  return /^\s*["']?[a-z][a-z\d+:]+:\/|\bpassword=|^:memory:$|^(?:file|sqlite):/i.test(location);
+}

@@ -1,0 +1,122 @@
+/** Reads and writes one session in the tables, encrypted under the server's key. */
+import * as v from "valibot";
+import { ProtocolError } from "../../../dsl/errors.ts";
+import { labelled, toHex, utf8ToBytes } from "../../../runtime/crypto/hash.ts";
+import { systemEntropy as random } from "../../../runtime/crypto/system-entropy.ts";
+import { openAtRest, sealAtRest } from "../../../runtime/crypto/vault.ts";
+import type { SignedEvent } from "../../../runtime/event/envelope.ts";
+import { decode, encode } from "../../../runtime/value/cbor.ts";
+import { binary } from "../../wire/encoding.ts";
+import { readEvents } from "../../wire/ledger.ts";
+import { isOpen } from "../state/head.ts";
+import type { Head } from "../state/head.ts";
+import type { ServerKey } from "./server-keys.ts";
+import type { SessionTables, StoredHead } from "./session-tables.ts";
+import { decodeHead, encodeHead } from "./stored-head.ts";
+
+/** A secret's name, how many of its bytes stay, and the bytes that follow them. `null` erases it. */
+export type SecretEdit = readonly [name: string, kept: number, rest: Uint8Array | null];
+
+/** A new head, and the additions to the log that come with it. */
+export interface Revision {
+  readonly version: number;
+  readonly head: Head;
+  readonly events: readonly SignedEvent[];
+  readonly secrets: readonly SecretEdit[];
+}
+
+export interface WriteOptions {
+  readonly due: number;
+  readonly expires: number | undefined;
+  readonly erasesSecrets: boolean;
+  readonly changesSeats: boolean;
+}
+
+type Part = "head" | "events" | "secrets";
+
+const LIMITS = { maxBytes: 2 ** 30, maxDepth: 3 };
+const eventList = v.array(binary());
+const editList = v.array(v.strictTuple([v.string(), v.number(), v.nullable(binary())]));
+
+export function kindOf(digest: string, { publicKey }: ServerKey): string {
+  return `${digest} ${publicKey}`;
+}
+
+export function roomHash(name: string): string {
+  return toHex(labelled("aura/web/room/v1", name));
+}
+
+export class SessionRow {
+  readonly tables: SessionTables;
+  readonly id: string;
+  readonly #key: ServerKey;
+
+  constructor(tables: SessionTables, id: string, key: ServerKey) {
+    [this.tables, this.id, this.#key] = [tables, id, key];
+  }
+
+  /** Returns false if another write has taken the version, or another session the room. */
+  write({ version, head, events, secrets }: Revision, options: WriteOptions): Promise<boolean> {
+    const { due, expires, erasesSecrets, changesSeats } = options;
+    const seal = (part: Part, bytes: Uint8Array): Uint8Array =>
+      sealAtRest(bytes, this.#key.vault, this.#place(part, version), random);
+    const list = (part: Part, items: readonly unknown[]): Uint8Array | undefined =>
+      items.length === 0 ? undefined : seal(part, encode(items));
+    return this.tables.write({
+      id: this.id,
+      version,
+      kind: kindOf(head.digest, this.#key),
+      room: head.room && roomHash(head.room.name),
+      session: head.session,
+      isOpen: isOpen(head),
+      due: due === Infinity ? undefined : due,
+      expires,
+      head: seal("head", encodeHead(head)),
+      events: list(
+        "events",
+        events.map(({ bytes }) => bytes),
+      ),
+      secrets: erasesSecrets ? undefined : list("secrets", secrets),
+      erasesSecrets,
+      seats: changesSeats ? head.seats.map(({ token, owner }) => ({ token, owner })) : undefined,
+    });
+  }
+
+  /** @throws ProtocolError `Storage` for a damaged session */
+  revisionOf(row: NonNullable<Awaited<ReturnType<SessionTables["read"]>>>): Revision {
+    const head = this.headOf(row);
+    // Entries that a later one has replaced may not be deleted yet.
+    const entries = row.entries.filter(({ version }) => version >= (head.dropped?.version ?? 0));
+    const all = <Item>(part: "events" | "secrets", shape: v.GenericSchema<Item[]>): Item[] =>
+      entries.flatMap(({ version, [part]: bytes }) =>
+        bytes === undefined ? [] : v.parse(shape, decode(this.#open(part, version, bytes), LIMITS)),
+      );
+    return {
+      version: row.version,
+      head,
+      events: readEvents(all("events", eventList)),
+      secrets: all("secrets", editList),
+    };
+  }
+
+  headOf({ version, head }: StoredHead): Head {
+    return decodeHead(this.#open("head", version, head));
+  }
+
+  #open(part: Part, version: number, sealed: Uint8Array): Uint8Array {
+    try {
+      return openAtRest(sealed, this.#key.vault, this.#place(part, version));
+    } catch (cause) {
+      throw new ProtocolError({
+        code: "Storage",
+        what: `the stored session ${this.id} is damaged`,
+        todo: "Restore the database from a backup, or delete the session's rows",
+        cause,
+      });
+    }
+  }
+
+  #place(part: Part, version: number): Uint8Array {
+    return utf8ToBytes(`${this.id} ${part} ${version}`);
+  }
+}

@@ -1,0 +1,94 @@
+/** Sessions in a SQLite file, for one process at a time. */
+import { join } from "node:path";
+import type { TimeSource } from "../../../runtime/time/time-source.ts";
+import { sqliteError } from "../../database/sqlite-errors.ts";
+import { SqliteFile, targetOf } from "../../database/sqlite-file.ts";
+import { lockForServing } from "../../database/sqlite-lock.ts";
+import {
+  SELECT_VERSION,
+  SERVER,
+  SETTINGS_TABLE,
+  refuseNewerSchema,
+  tables,
+} from "./session-database.ts";
+import type { SessionDatabase, WritesListener } from "./session-database.ts";
+import { SqliteWrites } from "./sqlite-writes.ts";
+
+const TRIGGER = `
+  CREATE TRIGGER aura_session_delete AFTER DELETE ON aura_sessions BEGIN
+    DELETE FROM aura_session_log WHERE service = OLD.service AND id = OLD.id;
+    DELETE FROM aura_session_seats WHERE service = OLD.service AND id = OLD.id;
+  END;`;
+const HAS_SETTINGS = "SELECT 1 FROM sqlite_schema WHERE name = 'aura_session_settings'";
+const DELETE_EXPIRED = `
+  DELETE FROM aura_sessions WHERE rowid IN (
+    SELECT rowid FROM aura_sessions WHERE service = $1 AND expires <= $2 LIMIT $3)`;
+/** About how many rows a session has in all tables. */
+const SESSION_ROWS = 10;
+
+export async function openSqliteSessions(
+  folder: string,
+  clock: TimeSource,
+  listener: WritesListener,
+): Promise<SessionDatabase> {
+  const path = targetOf(join(folder, "sessions.db"));
+  const unlock = await lockForServing(path, clock, SERVER);
+  const file = await openFile(path, clock).catch((error: unknown) => {
+    unlock();
+    throw sqliteError(SERVER, path, error);
+  });
+  const writes = new SqliteWrites(file, clock);
+  let hasErased = false;
+  return {
+    isShared: false,
+    query: (sql, parameters = []) => {
+      const run = (): unknown[] => file.prepared(sql).all([...parameters]);
+      return sql.startsWith("INSERT") ? file.write(run) : file.read(run);
+    },
+    write: async (writer, write) => {
+      if (!(await writes.add(writer.service, write))) return false;
+      hasErased ||= write.erasesSecrets;
+      listener.onWrite(writer, write.id, write.version);
+      return true;
+    },
+    deleteExpired: async (service, now) => {
+      const limit = Math.ceil((await file.nextBatch()) / SESSION_ROWS);
+      const { changes } = await file.write(() =>
+        file.prepared(DELETE_EXPIRED).run([service, now, limit]),
+      );
+      hasErased ||= changes > 0;
+      return changes >= limit;
+    },
+    shrink: async () => {
+      await file.shrink(false);
+      if (!hasErased) return;
+      hasErased = false;
+      await file.truncateFiles();
+    },
+    close: async () => {
+      file.close();
+      unlock();
+    },
+  };
+}
+
+/** An existing database is only read, so that it opens while the disk is full. */
+async function openFile(path: string, clock: TimeSource): Promise<SqliteFile> {
+  const file = new SqliteFile(path, clock, SERVER);
+  const hasTables = (): boolean => {
+    if (file.prepared(HAS_SETTINGS).all([]).length === 0) return false;
+    const [stored] = file.prepared(SELECT_VERSION).all([]);
+    refuseNewerSchema(stored);
+    return stored !== undefined;
+  };
+  try {
+    await file.configure("serve");
+    file.exec("PRAGMA secure_delete = ON");
+    if (!(await file.read(hasTables)))
+      await file.write(() => file.exec(`${SETTINGS_TABLE}; ${tables("TEXT", "BLOB")} ${TRIGGER}`));
+    return file;
+  } catch (error) {
+    file.close();
+    throw error;
+  }
+}

@@ -1,0 +1,95 @@
+/** Writes to a SQLite file's sessions. Those of one turn of the event loop share a transaction, and so one fsync. */
+import type { TimeSource } from "../../../runtime/time/time-source.ts";
+import { soon } from "../../../runtime/time/wall-clock.ts";
+import { DEADLINE_MS, ROW_BYTES } from "../../relay/store/database.ts";
+import type { SqliteFile } from "../../database/sqlite-file.ts";
+import type { SessionWrite } from "./session-tables.ts";
+
+const CREATE = `
+  INSERT INTO aura_sessions VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10) ON CONFLICT DO NOTHING`;
+/** SQLite rewrites the index entries of every column that is set, so the usual write sets only those that change. */
+const ADVANCE = `
+  UPDATE aura_sessions SET version = $3, due = $8, expires = $9, head = $10
+  WHERE service = $1 AND id = $2 AND version = $3 - 1
+    AND kind = $4 AND room IS $5 AND session IS $6 AND is_open = $7`;
+const REPLACE = `
+  UPDATE OR IGNORE aura_sessions SET version = $3, kind = $4, room = $5, session = $6,
+    is_open = is_open AND $7, due = $8, expires = $9, head = $10
+  WHERE service = $1 AND id = $2 AND version = $3 - 1`;
+const ERASE = `
+  UPDATE aura_session_log SET secrets = NULL WHERE service = $1 AND id = $2 AND secrets IS NOT NULL`;
+const LOG = "INSERT INTO aura_session_log VALUES ($1, $2, $3, $4, $5)";
+const UNSEAT = "DELETE FROM aura_session_seats WHERE service = $1 AND id = $2";
+const SEAT = `
+  INSERT INTO aura_session_seats
+  SELECT service, id, $3, iif(is_open, $4, NULL) FROM aura_sessions WHERE service = $1 AND id = $2`;
+const DISOWN = "UPDATE aura_session_seats SET owner = NULL WHERE service = $1 AND id = $2";
+
+interface Pending {
+  readonly service: string;
+  readonly write: SessionWrite;
+  readonly resolve: (isWritten: boolean) => void;
+  readonly reject: (error: unknown) => void;
+}
+
+export class SqliteWrites {
+  readonly #file: SqliteFile;
+  readonly #clock: TimeSource;
+  readonly #pending: Pending[] = [];
+
+  constructor(file: SqliteFile, clock: TimeSource) {
+    this.#file = file;
+    this.#clock = clock;
+  }
+
+  add(service: string, write: SessionWrite): Promise<boolean> {
+    if (this.#pending.length === 0) soon(() => void this.#commit(this.#pending.splice(0)));
+    return new Promise((resolve, reject) =>
+      this.#pending.push({ service, write, resolve, reject }),
+    );
+  }
+
+  async #commit(batch: readonly Pending[]): Promise<void> {
+    const deadline = this.#clock.epoch() + DEADLINE_MS;
+    try {
+      const results = await this.#file.grow(
+        batch.reduce((bytes, { write }) => bytes + sizeOf(write), 0),
+        () => batch.map(({ service, write }) => this.#apply(service, write)),
+      );
+      batch.forEach(({ resolve }, at) => resolve(results[at] === true));
+    } catch (error) {
+      // The cause may be a single write, such as one that is too large for the disk.
+      const triesEach = batch.length > 1 && this.#clock.epoch() < deadline;
+      for (const pending of batch) {
+        if (triesEach) void this.#commit([pending]);
+        else pending.reject(error);
+      }
+    }
+  }
+
+  #apply(service: string, write: SessionWrite): boolean {
+    const { id, version, kind, room, session, isOpen, due, expires, head, events, seats } = write;
+    const run = (sql: string, ...values: readonly unknown[]): boolean =>
+      this.#file.prepared(sql).run([service, id, ...values.map((value) => value ?? null)]).changes >
+      0;
+    const row = [version, kind, room, session, Number(isOpen), due, expires, bufferOf(head)];
+    if (!(version === 1 ? run(CREATE, ...row) : run(ADVANCE, ...row) || run(REPLACE, ...row)))
+      return false;
+    const secrets = write.erasesSecrets ? undefined : write.secrets;
+    if (write.erasesSecrets) run(ERASE);
+    if (events !== undefined || secrets !== undefined)
+      run(LOG, version, bufferOf(events), bufferOf(secrets));
+    if (seats !== undefined) run(UNSEAT);
+    else if (!isOpen) run(DISOWN);
+    for (const { token, owner } of seats ?? []) run(SEAT, token, owner);
+    return true;
+  }
+}
+
+function sizeOf({ head, events, secrets }: SessionWrite): number {
+  return ROW_BYTES + head.length + (events?.length ?? 0) + (secrets?.length ?? 0);
+}
+
+function bufferOf(bytes: Uint8Array | undefined): Buffer | undefined {
+  return bytes && Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
+}

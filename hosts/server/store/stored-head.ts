@@ -1,0 +1,87 @@
+/** The stored form of a session's head. */
+import * as v from "valibot";
+import { REASONS } from "../../../dsl/reasons.ts";
+import { utf8ToBytes } from "../../../runtime/crypto/hash.ts";
+import { refuseNewer } from "../../../runtime/format.ts";
+import type { Head } from "../state/head.ts";
+import { REFUSAL_CODES } from "../../wire/web-frames.ts";
+
+const VERSION = 1;
+
+const [text, time, flag] = [
+  v.optional(v.string()),
+  v.optional(v.number()),
+  v.optional(v.boolean()),
+];
+const names = v.array(v.string());
+const counts = v.record(v.string(), v.number());
+const wait = v.object({ step: v.string(), from: names, deadline: v.number() });
+const ending = v.optional(
+  v.object({
+    code: v.exactOptional(v.picklist(REFUSAL_CODES)),
+    reason: v.picklist(REASONS),
+    why: v.string(),
+    todo: v.exactOptional(v.string()),
+  }),
+);
+const seat = v.object({
+  id: v.string(),
+  token: v.string(),
+  roles: names,
+  key: v.string(),
+  sealingKey: text,
+  owner: text,
+  user: text,
+  isDurable: v.boolean(),
+  hasParams: flag,
+  awayAt: time,
+  abortedAt: time,
+  isDone: flag,
+  ending,
+  wait: v.optional(wait),
+});
+const room = v.object({
+  name: v.string(),
+  sizes: v.array(v.object({ role: v.string(), min: v.number(), max: v.number() })),
+  deadline: v.number(),
+  params: text,
+  duration: time,
+});
+const head = v.object({
+  digest: v.string(),
+  since: v.number(),
+  serverRoles: names,
+  sealingKey: text,
+  seats: v.array(seat),
+  room: v.optional(room),
+  session: text,
+  isOpened: flag,
+  isAborted: flag,
+  activeAt: v.number(),
+  wasJoined: flag,
+  saved: v.optional(counts),
+  dropped: v.optional(v.object({ version: v.number(), counts })),
+  isSaved: flag,
+  isDone: v.boolean(),
+  ending,
+  overAt: time,
+  isErased: flag,
+  reportedAt: time,
+  lease: v.optional(v.object({ holder: v.string(), until: v.number(), opening: v.string() })),
+  wake: time,
+  isBusy: flag,
+  hasActed: flag,
+  waits: v.optional(v.array(wait)),
+  stream: v.optional(v.object({ required: names, patience: v.number() })),
+});
+
+export function encodeHead(value: Head): Uint8Array {
+  return utf8ToBytes(JSON.stringify({ version: VERSION, ...value }));
+}
+
+/** @throws ProtocolError `Outdated` for the head of a newer release */
+export function decodeHead(bytes: Uint8Array): Head {
+  const value: unknown = JSON.parse(new TextDecoder().decode(bytes));
+  refuseNewer("a session in the server's store", value, VERSION);
+  return v.parse(head, value);
+}

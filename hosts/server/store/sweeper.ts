@@ -1,0 +1,97 @@
+/** Brings stored sessions back when they are due, and deletes those past their retention. */
+import { Notifier } from "../../../runtime/time/notifier.ts";
+import type { TimeSource } from "../../../runtime/time/time-source.ts";
+import { waitUntil } from "../../../runtime/time/wait-until.ts";
+import type { DueSession, SessionTables } from "./session-tables.ts";
+
+export interface SweeperOptions {
+  readonly time: TimeSource;
+  readonly tables: () => Promise<SessionTables>;
+  /** The kinds of sessions that this process can run. */
+  readonly kinds: () => readonly string[];
+  /** Resolves when the session's work has begun. Never rejects. */
+  readonly attend: (id: string) => Promise<void>;
+  /** Called now and then. */
+  readonly onTick: (tables: SessionTables) => Promise<void>;
+  readonly onError: (error: unknown) => void;
+}
+
+/** After a start, clients get this long to come back with what they wrote while no process ran. */
+const START_SECONDS = 3;
+/** Other processes add sessions without telling this one. */
+const [SHARED_SECONDS, TICK_SECONDS, EXPIRY_SECONDS] = [2, 10, 3600];
+const BATCH = 32;
+
+export class Sweeper {
+  readonly #options: SweeperOptions;
+  readonly #changes = new Notifier();
+  #next: number;
+  #tickAt = 0;
+  #expiryAt = 0;
+  #isStopped = false;
+
+  constructor(options: SweeperOptions) {
+    this.#options = options;
+    this.#next = options.time.epoch() + START_SECONDS;
+    void this.#run();
+  }
+
+  /** A session that is not in memory is due then. */
+  expect(due: number): void {
+    if (due >= this.#next) return;
+    this.#next = Math.max(due, this.#options.time.epoch() + 1);
+    this.#changes.notify();
+  }
+
+  stop(): void {
+    this.#isStopped = true;
+    this.#changes.notify();
+  }
+
+  async #run(): Promise<void> {
+    const { time, onError } = this.#options;
+    while (!this.#isStopped) {
+      const epoch = this.#next;
+      const isChanged = (): boolean => this.#isStopped || this.#next !== epoch;
+      if (await waitUntil(isChanged, { watch: this.#changes.watch, deadline: { time, epoch } }))
+        continue;
+      this.#next = Infinity;
+      const next = await this.#sweep().catch((error: unknown) => {
+        if (!this.#isStopped) onError(error);
+        return time.epoch() + SHARED_SECONDS;
+      });
+      this.expect(next);
+    }
+  }
+
+  /** Returns when to sweep again. */
+  async #sweep(): Promise<number> {
+    const { time, kinds, onTick } = this.#options;
+    const tables = await this.#options.tables();
+    let next = Infinity;
+    for (const kind of kinds()) next = Math.min(next, await this.#sweepKind(tables, kind));
+    const now = time.epoch();
+    if (tables.isShared && now >= this.#tickAt) {
+      this.#tickAt = now + TICK_SECONDS;
+      await onTick(tables);
+    }
+    if (now >= this.#expiryAt) {
+      this.#expiryAt = now + EXPIRY_SECONDS;
+      await tables.expire(now);
+    }
+    return Math.min(next, tables.isShared ? now + SHARED_SECONDS : this.#expiryAt);
+  }
+
+  async #sweepKind(tables: SessionTables, kind: string): Promise<number> {
+    const { time, attend } = this.#options;
+    const now = time.epoch();
+    for (let last: DueSession | undefined; !this.#isStopped;) {
+      const batch = await tables.due(kind, last, BATCH);
+      const due = batch.filter((session) => session.due <= now);
+      await Promise.all(due.map(({ id }) => attend(id)));
+      if (due.length < BATCH) return batch[due.length]?.due ?? Infinity;
+      last = batch.at(-1);
+    }
+    return Infinity;
+  }
+}

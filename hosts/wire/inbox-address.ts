@@ -1,0 +1,36 @@
+/**
+ * An inbox is a relay channel that anyone with its address can append to, and only its owner can read. The address holds
+ * a prefix of the token's hash, to find the credential, and a MAC under the whole hash, which only owner and relay know.
+ */
+import { hmac } from "@noble/hashes/hmac.js";
+import { sha256 } from "@noble/hashes/sha2.js";
+import { sha256Hex, toHex, utf8ToBytes } from "../../runtime/crypto/hash.ts";
+
+export const INBOX_PATH: RegExp = /^\/inbox-([0-9a-f]{16})-([0-9a-f]{32})-[0-9a-f]{32}$/;
+
+export function inboxPath(tokenHash: string, id: string): string {
+  const mac = hmac(sha256, utf8ToBytes(tokenHash), utf8ToBytes(`aura/inbox/v1 ${id}`));
+  return `/inbox-${tokenHash.slice(0, 16)}-${id}-${toHex(mac.subarray(0, 16))}`;
+}
+
+/** Keeps a reverse proxy's path prefix, and drops the token, user name, password and query. */
+export function inboxUrl(relayUrl: string, id: string): string {
+  const { origin, pathname } = new URL(relayUrl);
+  const at = pathname.lastIndexOf("/");
+  return (
+    origin + pathname.slice(0, at) + inboxPath(sha256Hex(utf8ToBytes(pathname.slice(at + 1))), id)
+  );
+}
+
+export function inboxChannel(id: string): string {
+  return `inbox-${id}`;
+}
+
+/** Why an inbox refuses a message: its own size, the inboxes' half of the quota, or the whole quota. */
+export type InboxLimit = "inbox" | "half" | "quota";
+export const INBOX_LIMITS: readonly InboxLimit[] = ["inbox", "half", "quota"];
+
+/** The relay names the limit in this channel when it refuses a message. Only the owner can read it, and none has to. */
+export function refusalChannel(inbox: string): string {
+  return `refused-${inbox}`;
+}

@@ -1,0 +1,45 @@
+/** Whether more of the peer's events may be on their way. Until they are read, the role starts no action. */
+import { Notifier } from "../../runtime/time/notifier.ts";
+import { nowOf } from "../../runtime/time/time-source.ts";
+import type { TimeSource } from "../../runtime/time/time-source.ts";
+import { soon } from "../../runtime/time/wall-clock.ts";
+
+/** The longest that a peer can delay this side at a time. */
+const MAX_SECONDS = 5;
+
+export class LinkBacklog {
+  readonly #changes = new Notifier();
+  readonly watch: Notifier["watch"] = this.#changes.watch;
+  readonly #time: TimeSource;
+  readonly #isOpen: () => boolean;
+  #cancelTimer: (() => void) | undefined;
+  #expectations = 0;
+
+  /** @param isOpen false from the moment that the peer's close frame is read */
+  constructor(time: TimeSource, isOpen: () => boolean) {
+    [this.#time, this.#isOpen] = [time, isOpen];
+  }
+
+  isUnread(): boolean {
+    return this.#cancelTimer !== undefined;
+  }
+
+  /** The connection was lost or replaced, or the peer has announced more events. */
+  expect(): void {
+    this.#expectations += 1;
+    this.#cancelTimer ??= this.#time.at(nowOf(this.#time) + MAX_SECONDS, () => this.clear());
+  }
+
+  /** The peer has announced nothing more. Its next message may still be in the socket's buffer, so that is polled first. */
+  drain(): void {
+    this.expect();
+    const last = this.#expectations;
+    soon(() => soon(() => last === this.#expectations && this.#isOpen() && this.clear()));
+  }
+
+  clear(): void {
+    this.#cancelTimer?.();
+    this.#cancelTimer = undefined;
+    this.#changes.notify();
+  }
+}

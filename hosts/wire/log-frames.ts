@@ -1,0 +1,100 @@
+/** The log protocol: one CBOR map per WebSocket message. The client chooses the `id` of each request and subscription. */
+import * as v from "valibot";
+import { present } from "../../dsl/present.ts";
+import { CborReader } from "../../runtime/value/cbor-reader.ts";
+import { encode } from "../../runtime/value/cbor.ts";
+import { variant } from "../../runtime/value/variant.ts";
+
+export const LOG_VERSION = 2;
+export const MAX_MESSAGE_BYTES: number = 1024 * 1024;
+export const MAX_WIRE_BYTES: number = 2 * MAX_MESSAGE_BYTES;
+
+const MAX_DEPTH = 32;
+const MAX_NOTICE_BYTES = 256;
+
+const id = v.pipe(v.number(), v.safeInteger());
+const name = v.pipe(v.string(), v.regex(/^[\w-]{1,64}$/));
+const cursor = v.pipe(v.string(), v.regex(/^(?:\d{1,15}:[\w-]{22})?$/));
+const message = v.custom<Uint8Array>(
+  (value) => value instanceof Uint8Array && value.length <= MAX_MESSAGE_BYTES,
+);
+const notice = v.pipe(
+  message,
+  v.check(({ length }) => length <= MAX_NOTICE_BYTES),
+);
+const notices = v.optional(v.object({ busy: notice, closed: notice, silent: notice }));
+/** Version 0.2 sends none of these, and ignores them. */
+const flag = v.optional(v.boolean());
+const lifetime = v.picklist(["retention", "until-truncated", "permanent"]);
+
+const clientFrame = variant("type", [
+  v.object({ type: v.literal("append"), id, channel: name, message, lifetime }),
+  v.object({ type: v.literal("publish"), id, message, to: v.optional(name) }),
+  v.object({ type: v.literal("ping") }),
+  v.object({ type: v.literal("read"), id, channel: name, cursor }),
+  v.object({ type: v.literal("more"), id }),
+  v.object({ type: v.literal("listen"), id, channel: name, address: v.optional(name), notices }),
+  v.object({ type: v.literal("stop"), id }),
+  v.object({ type: v.literal("truncate"), id, channel: name, cursor }),
+  // Also a valid greeting for an Automerge sync server, which answers `peer` instead of `welcome`.
+  v.object({ type: v.literal("join"), senderId: name, logVersion: id, takesPieces: flag }),
+]);
+
+const serverFrame = variant("type", [
+  v.object({
+    type: v.literal("page"),
+    id,
+    messages: v.array(message),
+    cursor,
+    isGap: v.boolean(),
+    isCurrent: v.boolean(),
+  }),
+  v.object({
+    type: v.literal("result"),
+    id,
+    outcome: v.picklist(["done", "quota", "unavailable"]),
+  }),
+  v.object({ type: v.literal("message"), id, message }),
+  // Part of a long frame, for a client that takes pieces.
+  v.object({ type: v.literal("piece"), message }),
+  // An unasked one says that an upload is arriving.
+  v.object({ type: v.literal("pong"), isUnasked: flag }),
+  // A relay that watches publishes notices, and shows the progress of every long frame.
+  v.object({ type: v.literal("welcome"), version: id, watches: flag }),
+  v.object({ type: v.literal("peer") }),
+]);
+
+export type ClientFrame = v.InferOutput<typeof clientFrame>;
+export type ServerFrame = v.InferOutput<typeof serverFrame>;
+export type Outcome = Extract<ServerFrame, { type: "result" }>["outcome"];
+
+/** WebSocket close codes. */
+export const CLOSE = { stopping: 1001, invalid: 1002, revoked: 4001, subscriptions: 4002 } as const;
+
+export function encodeFrame(frame: ClientFrame | ServerFrame): Uint8Array {
+  return encode(present(frame));
+}
+
+export function isValidFrame(frame: ClientFrame): boolean {
+  return v.is(clientFrame, frame);
+}
+
+export function readClientFrame(bytes: Uint8Array): ClientFrame | undefined {
+  return read(clientFrame, bytes);
+}
+
+export function readServerFrame(bytes: Uint8Array): ServerFrame | undefined {
+  return read(serverFrame, bytes);
+}
+
+function read<Frame>(
+  schema: v.GenericSchema<unknown, Frame>,
+  bytes: Uint8Array,
+): Frame | undefined {
+  try {
+    // Earlier releases and Automerge sync servers do not write canonical frames.
+    return v.parse(schema, new CborReader(bytes, false).read(MAX_DEPTH));
+  } catch {
+    return undefined;
+  }
+}

@@ -1,0 +1,63 @@
+/** The session that follows from a roster. Each party computes it alone, so none can open another. */
+import type { Participants } from "../../dsl/role.ts";
+import { labelled } from "../../runtime/crypto/hash.ts";
+import { EVENT_LIMITS } from "../../runtime/event/envelope.ts";
+import type { Session } from "../../runtime/event/session.ts";
+import type { Ledger } from "../../runtime/ledger/ledger.ts";
+import { openWired } from "../../runtime/origin/new-session.ts";
+import { paramsToWire } from "../../runtime/origin/params.ts";
+import type { ScriptHead } from "../../runtime/origin/params.ts";
+import type { AnyProtocol } from "../../runtime/session/parties/requirements.ts";
+import { openingParams } from "../../runtime/session/open/arguments.ts";
+import { sealingKeysFor } from "../../runtime/session/sealing/offers.ts";
+import { decode, encode } from "../../runtime/value/cbor.ts";
+import type { CborValue } from "../../runtime/value/cbor.ts";
+import type { Frame } from "./web-frames.ts";
+
+export type Roster = Omit<Frame<"roster">, "type">;
+
+/** @throws ProtocolError `InvalidInput` for params that the schema refuses or that cannot be sent */
+export function encodeParams(protocol: AnyProtocol, params: unknown): Uint8Array {
+  return encode(paramsToWire(headOf(protocol), openingParams(protocol, params)));
+}
+
+/** @throws ProtocolError for malformed bytes */
+export function decodeParams(bytes: Uint8Array): CborValue {
+  return decode(bytes, { maxBytes: EVENT_LIMITS.maxBytes, maxDepth: 32 });
+}
+
+/** A family's members are in the order of `parties`. */
+export function castOf(
+  { roles }: AnyProtocol,
+  parties: readonly { readonly id: string; readonly roles: readonly string[] }[],
+): Participants {
+  return Object.fromEntries(
+    Object.entries(roles).flatMap(([role, kind]) => {
+      const ids = parties.filter((party) => party.roles.includes(role)).map(({ id }) => id);
+      return ids[0] === undefined ? [] : [[role, kind === "one" ? ids[0] : ids]];
+    }),
+  );
+}
+
+/**
+ * The session's id covers the params and each party's roles and keys, so parties that compare it compare those.
+ *
+ * @param ledger of the roster's parties
+ * @throws ProtocolError `InvalidInput` for params that the schema refuses
+ */
+export function sessionOf(protocol: AnyProtocol, ledger: Ledger, roster: Roster): Session {
+  const participants = castOf(protocol, roster.parties);
+  const keys = roster.parties.map(({ sealingKey = "" }) => sealingKey);
+  const spec = {
+    roster: { account: ledger.account, constitution: ledger.state.constitution },
+    script: headOf(protocol),
+    participants,
+    nonce: labelled("aura/web/opening/v1", ...keys),
+    sealingKeys: sealingKeysFor(Object.values(protocol.scripts), participants, ledger),
+  };
+  return openWired(spec, decodeParams(roster.params));
+}
+
+export function headOf({ name, digest, scripts }: AnyProtocol): ScriptHead {
+  return { ...Object.values(scripts)[0], protocol: name, digest };
+}

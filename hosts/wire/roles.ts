@@ -1,0 +1,47 @@
+/** Divides a protocol's roles between a client and a server. */
+import { ProtocolError } from "../../dsl/errors.ts";
+import type { Script } from "../../dsl/projection/script.ts";
+import { nodesWithin } from "../../runtime/monitor/local-types.ts";
+import type { AnyProtocol } from "../../runtime/session/parties/requirements.ts";
+
+export const SERVER = "server";
+
+/** The role or roles of one side. The other side plays the rest. */
+export type RolesOf<Who> = (keyof Who & string) | readonly (keyof Who & string)[];
+
+/** Infers the roles of one side, for the type of its `actions`. */
+export interface Playing<Role> {
+  readonly role: Role | readonly Role[];
+}
+
+/**
+ * @param isRoom whether the other side may have no role
+ * @throws ProtocolError `InvalidInput` for an unknown role, or if either side would have none
+ */
+export function otherRoles(
+  { name, roles }: AnyProtocol,
+  role: string | readonly string[],
+  isRoom = false,
+): readonly string[] {
+  const [own, all] = [[role].flat(), Object.keys(roles)];
+  const [unknown, rest] = [
+    own.filter((each) => !all.includes(each)),
+    all.filter((each) => !own.includes(each)),
+  ];
+  if (unknown.length === 0 && own.length > 0 && (isRoom || rest.length > 0)) return rest;
+  throw new ProtocolError({
+    code: "InvalidInput",
+    what:
+      unknown.length > 0
+        ? `the protocol has no role '${unknown[0]}'`
+        : isRoom
+          ? "a client needs a role"
+          : "the client and the server each need a role",
+    todo: `${isRoom ? "Choose from these roles" : "Divide these roles between them"}: ${all.join(", ")}`,
+    where: { protocol: name },
+  });
+}
+
+export function hasOnceStep(scripts: readonly Script[]): boolean {
+  return nodesWithin(scripts).some((node) => "once" in node && node.once);
+}

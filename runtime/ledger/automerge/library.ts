@@ -1,0 +1,65 @@
+/** Automerge on Node, loaded at first use: no module of the runtime imports it. */
+
+import { ProtocolError } from "../../../dsl/errors.ts";
+import { nodeModule } from "../../platform/node-module.ts";
+import { type DecodedChange, valueAt } from "./entries.ts";
+
+/** What is used of `@automerge/automerge`. Its own declarations would burden every user of the runtime. */
+export interface Library {
+  isWasmInitialized(): boolean;
+  init(): object;
+  load(bytes: Uint8Array): object;
+  save(document: object): Uint8Array;
+  free(document: object): void;
+  change(document: object, options: { time: number }, edit: (root: unknown) => void): object;
+  getAllChanges(document: object): readonly Uint8Array[];
+  decodeChange(change: Uint8Array): DecodedChange;
+}
+
+let loaded: Library | undefined;
+
+/** `undefined` outside Node, and in a bundle that cannot resolve the package. */
+export function automerge(): Library | undefined {
+  try {
+    return load();
+  } catch {
+    return undefined;
+  }
+}
+
+/**
+ * Loads Automerge and its WebAssembly, unless the application has. `AutomergeLedger` does so itself when it needs them.
+ *
+ * @throws ProtocolError `InvalidState` if the package cannot be loaded, as in a bundle
+ */
+export function loadAutomerge(): void {
+  try {
+    load();
+  } catch (cause) {
+    throw new ProtocolError({
+      code: "InvalidState",
+      what: "@automerge/automerge cannot be loaded",
+      todo: "Call loadAutomerge on Node 20.19 or later, and keep aura-choreography out of the bundle",
+      cause,
+    });
+  }
+}
+
+function load(): Library {
+  if (loaded !== undefined) return loaded;
+  const slim = required("@automerge/automerge/slim");
+  // The full build replaces the WebAssembly instance, which would break the documents of an earlier one.
+  return (loaded = slim.isWasmInitialized() ? slim : required("@automerge/automerge"));
+}
+
+/** The ES module, which applications share. By its name, `require` would find a CommonJS copy with its own WebAssembly. */
+function required(name: string): Library {
+  const path = nodeModule("node:url")?.fileURLToPath(import.meta.resolve(name)) ?? "";
+  const library: unknown = nodeModule("node:module")?.createRequire(path)(path);
+  if (isLibrary(library)) return library;
+  throw new TypeError(`${name} is not available`);
+}
+
+function isLibrary(library: unknown): library is Library {
+  return typeof valueAt(library, "decodeChange") === "function";
+}

@@ -1,0 +1,135 @@
+/** The archive's segments and the checkpoint in a ledger's folder. */
+import { ProtocolError } from "../../../dsl/errors.ts";
+import { joinBytes } from "../../crypto/hash.ts";
+import type { SegmentStore } from "../archive/archive.ts";
+import type { Checkpoint } from "../archive/checkpoint.ts";
+import { encodeCheckpoint, readCheckpoint } from "./checkpoint-file.ts";
+import type { RecordCodec } from "./codec.ts";
+import type { FileProblem } from "./contents.ts";
+import { type Files, writeWhole } from "../../platform/files.ts";
+import { CHECKPOINT_FILE, asideName, segmentFile, segmentOf } from "./names.ts";
+
+export class ArchiveFiles implements SegmentStore {
+  /** What opening has found. */
+  readonly problems: FileProblem[] = [];
+  /** Set when a read finds damage. No checkpoint is written after that. */
+  damage: ProtocolError | undefined;
+  onDamage: ((error: ProtocolError) => void) | undefined;
+  readonly #files: Files;
+  readonly #folder: string;
+  readonly #codec: RecordCodec;
+  #nextId: number;
+  #key = { keyId: "", keyFrom: 0 };
+
+  constructor(files: Files, folder: string, codec: RecordCodec) {
+    [this.#files, this.#folder, this.#codec] = [files, folder, codec];
+    this.#nextId = (this.ids().at(-1) ?? 0) + 1;
+  }
+
+  /** Ascending. */
+  ids(): readonly number[] {
+    return this.#files
+      .list(this.#folder)
+      .flatMap((file) => segmentOf(file) ?? [])
+      .sort((a, b) => a - b);
+  }
+
+  /** Segments with a lower id are not stored under the current key. */
+  keyFrom(): number {
+    const { keyId } = this.#codec;
+    if (keyId !== this.#key.keyId) this.#key = { keyId, keyFrom: this.#nextId };
+    return this.#key.keyFrom;
+  }
+
+  /** The checkpoint, if it is intact and its segments exist. */
+  checkpoint(): Checkpoint | undefined {
+    if (!this.#files.list(this.#folder).includes(CHECKPOINT_FILE)) return undefined;
+    const path = this.#at(CHECKPOINT_FILE);
+    const stored = readCheckpoint(this.#codec, path, this.#files.read(path));
+    if (stored === undefined) return undefined;
+    this.#key = { keyId: stored.keyId, keyFrom: stored.keyFrom };
+    this.#nextId = Math.max(this.#nextId, stored.keyFrom);
+    const present = new Set(this.ids());
+    const missing = stored.segments.filter(({ id }) => !present.has(id));
+    for (const { id } of missing)
+      this.problems.push({
+        file: segmentFile(id),
+        fault: "Missing",
+        detail: "the checkpoint lists it",
+      });
+    return missing.length === 0 ? stored : undefined;
+  }
+
+  /** All intact events of a segment that no checkpoint covers. */
+  salvage(id: number): readonly Uint8Array[] {
+    const file = segmentFile(id);
+    const { records, damaged, torn } = this.#codec.read(
+      this.#at(file),
+      this.#files.read(this.#at(file)),
+    );
+    if (torn || damaged > 0)
+      this.problems.push({
+        file,
+        fault: "Damaged",
+        detail: torn ? "it is truncated" : `${damaged} bytes`,
+      });
+    return records.map(({ payload }) => payload);
+  }
+
+  write(events: readonly Uint8Array[]): ReturnType<SegmentStore["write"]> {
+    const id = Math.max(this.#nextId, this.keyFrom());
+    this.#nextId = id + 1;
+    const records = events.map((event) => this.#codec.encode("event", event));
+    writeWhole(this.#files, this.#folder, segmentFile(id), joinBytes(records));
+    let end = 0;
+    return { id, offsets: [0, ...records.map(({ length }) => (end += length))] };
+  }
+
+  read(id: number, from: number, to: number): readonly Uint8Array[] {
+    const path = this.#at(segmentFile(id));
+    try {
+      const bytes =
+        this.#files.readRange?.(path, from, to) ?? this.#files.read(path).subarray(from, to);
+      const { records, damaged, torn } = this.#codec.read(path, bytes);
+      if (damaged > 0 || torn || bytes.length < to - from) this.#report(`${path} is damaged`);
+      return records.map(({ payload }) => payload);
+    } catch (error) {
+      this.#report(
+        `${path} cannot be read (${error instanceof Error ? error.message : "unknown"})`,
+      );
+      return [];
+    }
+  }
+
+  /** Writes the checkpoint, and removes the segments that it does not list. Their events must be stored elsewhere. */
+  commit(checkpoint: Checkpoint): void {
+    const files = this.#files;
+    const stored = { ...checkpoint, keyFrom: this.keyFrom(), keyId: this.#codec.keyId };
+    writeWhole(files, this.#folder, CHECKPOINT_FILE, encodeCheckpoint(this.#codec, stored));
+    const listed = new Set(checkpoint.segments.map(({ id }) => id));
+    for (const file of this.ids()
+      .filter((id) => !listed.has(id))
+      .map(segmentFile)) {
+      if (this.problems.every((problem) => problem.file !== file)) files.remove(this.#at(file));
+      else files.rename(this.#at(file), this.#at(asideName(file, files.list(this.#folder))));
+    }
+  }
+
+  /** The next opening then verifies everything and rebuilds the index. */
+  discardCheckpoint(): void {
+    if (this.#files.list(this.#folder).includes(CHECKPOINT_FILE))
+      this.#files.remove(this.#at(CHECKPOINT_FILE));
+  }
+
+  #report(what: string): void {
+    if (this.damage !== undefined) return;
+    const todo =
+      "Check the disk, then close and reopen the device: it keeps what is intact, and its peers resend the rest";
+    this.damage = new ProtocolError({ code: "Storage", what, todo });
+    this.onDamage?.(this.damage);
+  }
+
+  #at(file: string): string {
+    return `${this.#folder}/${file}`;
+  }
+}

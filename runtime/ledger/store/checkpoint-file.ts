@@ -1,0 +1,81 @@
+/** The checkpoint file: a header record, then the tables in pieces. All of it can be rebuilt from the other files. */
+import * as v from "valibot";
+import { joinBytes } from "../../crypto/hash.ts";
+import { encode, readCbor } from "../../value/cbor.ts";
+import { FORMAT, refuseNewer } from "../../format.ts";
+import type { Checkpoint } from "../archive/checkpoint.ts";
+import type { RecordCodec } from "./codec.ts";
+
+export interface StoredCheckpoint extends Checkpoint {
+  readonly keyId: string;
+  /** Segments with a lower id were written under another key. */
+  readonly keyFrom: number;
+}
+
+const PIECE_BYTES = 16 * 1024 * 1024;
+const LIMITS = { maxBytes: 64 * 1024 * 1024, maxDepth: 8 };
+
+const [text, count] = [v.string(), v.number()];
+/** Without valibot's `tuple`, which a page would load for this alone. */
+const entriesOf = <Value>(value: v.GenericSchema<Value>) =>
+  v.array(
+    v.custom<[string, Value]>(
+      (entry) => Array.isArray(entry) && v.is(text, entry[0]) && v.is(value, entry[1]),
+    ),
+  );
+const counts = entriesOf(count);
+const steps = v.array(
+  v.object({ step: text, type: text, first: count, last: count, decided: count }),
+);
+const header = v.object({
+  constitution: text,
+  admitted: v.array(text),
+  waiting: v.array(text),
+  succeeded: v.array(text),
+  lengths: counts,
+  depths: counts,
+  digests: entriesOf(v.instance(Uint8Array)),
+  segments: v.array(v.object({ id: count, bytes: count, oldest: count, steps })),
+  /** The number of pieces of each. */
+  tables: v.array(count),
+  keyId: text,
+  keyFrom: count,
+});
+
+export function encodeCheckpoint(codec: RecordCodec, checkpoint: StoredCheckpoint): Uint8Array {
+  const tables = checkpoint.tables.map((table) =>
+    Array.from({ length: Math.ceil(table.length / PIECE_BYTES) }, (_, at) =>
+      table.subarray(at * PIECE_BYTES, (at + 1) * PIECE_BYTES),
+    ),
+  );
+  const first = encode({
+    ...checkpoint,
+    version: FORMAT,
+    tables: tables.map(({ length }) => length),
+  });
+  return joinBytes([first, ...tables.flat()].map((payload) => codec.encode("checkpoint", payload)));
+}
+
+/**
+ * Returns nothing for a damaged file.
+ *
+ * @throws ProtocolError as {@link RecordCodec.read}
+ */
+export function readCheckpoint(
+  codec: RecordCodec,
+  path: string,
+  bytes: Uint8Array,
+): StoredCheckpoint | undefined {
+  const { records, damaged } = codec.read(path, bytes);
+  const [first, ...pieces] = records.map(({ payload }) => payload);
+  const reading = first && readCbor(first, LIMITS);
+  if (damaged > 0 || reading?.ok !== true) return undefined;
+  refuseNewer(path, reading.value);
+  const parsed = v.safeParse(header, reading.value);
+  if (!parsed.success || parsed.output.tables.reduce((a, b) => a + b, 0) !== pieces.length)
+    return undefined;
+  return {
+    ...parsed.output,
+    tables: parsed.output.tables.map((length) => joinBytes(pieces.splice(0, length))),
+  };
+}

@@ -1,0 +1,48 @@
+/** When a checkpoint is worth its cost, which grows with the events in memory and with the archive's index. */
+import type { Checkpoint } from "../archive/checkpoint.ts";
+import type { StoredLedger } from "./stored-ledger.ts";
+import { LEAF_BYTES } from "../archive/expiry.ts";
+
+const WHILE_OPEN = 512;
+const ON_CLOSE = 128;
+
+export class CheckpointSchedule {
+  readonly #ledger: StoredLedger;
+  #inMemory = 0;
+  #expired = 0;
+  #constitution = "";
+
+  constructor(ledger: StoredLedger, last: Checkpoint | undefined) {
+    this.#ledger = ledger;
+    if (last !== undefined)
+      [this.#inMemory, this.#expired, this.#constitution] = [
+        last.admitted.length,
+        (last.tables[2]?.length ?? 0) / LEAF_BYTES,
+        last.constitution,
+      ];
+  }
+
+  isDue(isClosing: boolean): boolean {
+    const { history, state, total } = this.#ledger;
+    // Deleted events must leave the disk, and replaying a removal reads the whole archive.
+    if (history.expired.size !== this.#expired) return true;
+    if (history.archive.segments.size > 0 && state.constitution.hash !== this.#constitution)
+      return true;
+    const added = this.#countInMemory() - this.#inMemory;
+    return added >= (isClosing ? ON_CLOSE : Math.max(WHILE_OPEN, this.#inMemory / 2, total / 256));
+  }
+
+  /** After an attempt, even a failed one: a full disk is not tried again at each event. */
+  reset(): void {
+    const { history, state } = this.#ledger;
+    [this.#inMemory, this.#expired, this.#constitution] = [
+      this.#countInMemory(),
+      history.expired.size,
+      state.constitution.hash,
+    ];
+  }
+
+  #countInMemory(): number {
+    return this.#ledger.size - this.#ledger.history.archive.events.size;
+  }
+}

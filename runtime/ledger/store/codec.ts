@@ -1,0 +1,83 @@
+/** Encrypts a ledger record by record, so that torn writes, damage and partial reads work as without encryption. */
+import type { RandomBytes } from "../../../dsl/action.ts";
+import { ProtocolError } from "../../../dsl/errors.ts";
+import { concatBytes, fromHex, labelled, toHex } from "../../crypto/hash.ts";
+import { openAtRest, sealAtRest } from "../../crypto/vault.ts";
+import { newerFormat } from "../../format.ts";
+import {
+  RECORD_KINDS,
+  type RecordReading,
+  type StoredRecord,
+  encodeRecord,
+  hasNewerRecord,
+  readRecords,
+} from "./record.ts";
+
+export interface LedgerKeys {
+  /** Encrypts new records. Without it they are plaintext. */
+  readonly current: Uint8Array | undefined;
+  /** All keys that the folder has had. */
+  readonly all: readonly Uint8Array[];
+  readonly random: RandomBytes;
+}
+
+/** An encrypted record begins with its kind and a key id. */
+const HEADER_BYTES = 9;
+
+export class RecordCodec {
+  /** The id of the current key; empty without one. */
+  keyId = "";
+  /** Whether data was read that is not stored under the current key. */
+  hasReadStale = false;
+  #keys: LedgerKeys | undefined;
+  #byId = new Map<string, Uint8Array>();
+
+  constructor(keys?: LedgerKeys) {
+    if (keys !== undefined) this.use(keys);
+  }
+
+  use(keys: LedgerKeys): void {
+    this.#keys = keys;
+    this.#byId = new Map(keys.all.map((key) => [idOf(key), key]));
+    this.keyId = keys.current === undefined ? "" : idOf(keys.current);
+  }
+
+  encode(kind: StoredRecord["kind"], payload: Uint8Array): Uint8Array {
+    if (this.#keys?.current === undefined) return encodeRecord(kind, payload);
+    const header = concatBytes(Uint8Array.of(RECORD_KINDS.indexOf(kind)), fromHex(this.keyId));
+    return encodeRecord(
+      "encrypted",
+      concatBytes(header, sealAtRest(payload, this.#keys.current, header, this.#keys.random)),
+    );
+  }
+
+  /** @throws ProtocolError `Storage` for a record under an unknown key, `Outdated` for a newer one */
+  read(path: string, bytes: Uint8Array): RecordReading {
+    const reading = readRecords(bytes);
+    if (reading.damaged > 0 && hasNewerRecord(bytes)) throw newerFormat(path);
+    return { ...reading, records: reading.records.map((record) => this.#decrypt(path, record)) };
+  }
+
+  #decrypt(path: string, record: StoredRecord): StoredRecord {
+    const header = record.payload.subarray(0, HEADER_BYTES);
+    const id = record.kind === "encrypted" ? toHex(header.subarray(1)) : "";
+    if (id !== this.keyId) this.hasReadStale = true;
+    if (id === "") return record;
+    const [kind, key] = [RECORD_KINDS[header[0] ?? 0], this.#byId.get(id)];
+    if (kind === undefined) throw newerFormat(path);
+    if (key !== undefined)
+      return { kind, payload: openAtRest(record.payload.subarray(HEADER_BYTES), key, header) };
+    throw new ProtocolError({
+      code: "Storage",
+      what: `${path} is encrypted${this.#keys === undefined ? "" : " with a key that the device's key store lacks"}`,
+      todo:
+        this.#keys === undefined
+          ? "Set AURA_PASSPHRASE, or pass `passphrase` (--passphrase) to Home.open, inspectLedger or readLedger. It also needs keys/ledger-keys.sealed"
+          : "Restore the keys folder and the ledger folder from the same backup",
+    });
+  }
+}
+
+function idOf(key: Uint8Array): string {
+  return toHex(labelled("aura/ledger/key/v1", key).subarray(0, HEADER_BYTES - 1));
+}

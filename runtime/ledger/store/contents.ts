@@ -1,0 +1,231 @@
+/** Reads what a folder holds, changing nothing. */
+
+import { fileFault } from "../../../dsl/file-error.ts";
+import type { ClosedSession } from "../snapshot.ts";
+import { EVENT_LIMITS, type SignedEvent, readEvent } from "../../event/envelope.ts";
+import { beginsDocument, readDocument } from "../sync/document.ts";
+import type { Files } from "../../platform/files.ts";
+import { STATE_FILE, eventsFile, incarnationOf, kindOf, sessionOf } from "./names.ts";
+import { type RecordReading, type StoredRecord, beginsRecord } from "./record.ts";
+import { type Origin, type StoredState, readClosed, readLogOrigin, readState } from "./schema.ts";
+import { RecordCodec } from "./codec.ts";
+import { refuseNewerFolder } from "./folder-format.ts";
+import { unknownRecord } from "./other-formats.ts";
+
+/**
+ * What is wrong with a file. `Torn`: it ends in the middle of a record. `Damaged`: some of its bytes
+ * make no sense. `Misplaced`: it says that it is another one. `Foreign`: it belongs to another account
+ * or device. `Missing`: it was there. `Unreadable`: the platform does not read it. `Stray`: no file of
+ * a ledger has such a name.
+ */
+type FileFault = "Torn" | "Damaged" | "Misplaced" | "Foreign" | "Missing" | "Unreadable" | "Stray";
+
+export interface FileProblem {
+  readonly file: string;
+  readonly fault: FileFault;
+  readonly detail: string;
+}
+
+interface EventsFile {
+  readonly file: string;
+  readonly origin: Origin | undefined;
+  readonly events: readonly Uint8Array[];
+  /** Sessions whose events were dropped. */
+  readonly closed: readonly ClosedSession[];
+  /** Length of the file. */
+  readonly bytes: number;
+}
+
+/** A copy of the events of one session. */
+interface DocumentFile {
+  readonly file: string;
+  readonly account: string;
+  readonly events: readonly Uint8Array[];
+}
+
+export interface FolderContents {
+  readonly state: StoredState | undefined;
+  readonly events: readonly EventsFile[];
+  readonly documents: readonly DocumentFile[];
+  readonly problems: readonly FileProblem[];
+  /** The highest incarnation that left a trace. */
+  readonly incarnation: number;
+}
+
+/** What one file gave. */
+interface FileReading {
+  readonly state?: StoredState | undefined;
+  readonly events?: EventsFile;
+  readonly document?: DocumentFile;
+  readonly zeroFilledAt?: number | undefined;
+  readonly problem?: Omit<FileProblem, "file"> | undefined;
+}
+
+/** @throws ProtocolError `Outdated` for a folder of another format */
+export function readFolder(
+  files: Files,
+  folder: string,
+  codec = new RecordCodec(),
+): FolderContents {
+  refuseNewerFolder(files, folder);
+  const names = [...files.list(folder)].sort();
+  const problems: FileProblem[] = [];
+  const whole = new Map(names.map((file) => [file, readFile(files, folder, file, codec)]));
+  const cuts = [...whole.values()].flatMap(({ events, state }) => [
+    ...(events?.origin?.cut ?? []),
+    ...(state?.cut ?? []),
+  ]);
+  for (const { file, bytes } of cuts) {
+    const reading = whole.get(file);
+    if (reading?.events === undefined || reading.events.bytes <= bytes) continue;
+    whole.set(file, { ...readFile(files, folder, file, codec, bytes), problem: FAILED_WRITE });
+  }
+  const readings = [...whole.values()];
+  const state = readings.flatMap((reading) => reading.state ?? [])[0];
+  const listedBytes = (file: string): number =>
+    state?.files.find((entry) => entry.file === file)?.bytes ?? 0;
+  for (const [file, { problem, zeroFilledAt = -1 }] of whole) {
+    // Zeros in place of bytes that are known to have been stored are damage.
+    const isInterrupted = kindOf(file) === "events" && zeroFilledAt >= listedBytes(file);
+    if (problem) problems.push({ file, ...(isInterrupted ? FAILED_WRITE : problem) });
+  }
+  const events = readings.flatMap((reading) => reading.events ?? []);
+  const documents = readings.flatMap((reading) => reading.document ?? []);
+  for (const file of missing(state, events, names)) {
+    problems.push({
+      file,
+      fault: "Missing",
+      detail: "the file existed when the ledger was last open",
+    });
+  }
+  for (const { file, bytes } of events) {
+    const listed = listedBytes(file);
+    if (bytes >= listed || problems.some((problem) => problem.file === file)) continue;
+    problems.push({
+      file,
+      fault: "Torn",
+      detail: `${listed} bytes were stored, ${bytes} are left`,
+    });
+  }
+  const incarnation = Math.max(
+    state?.incarnation ?? 0,
+    ...names.filter((name) => name.startsWith("events-")).map(incarnationOf),
+    ...events.map(({ origin }) => origin?.incarnation ?? 0),
+  );
+  return { state, events, documents, problems, incarnation };
+}
+
+const FAILED_WRITE = { fault: "Torn", detail: "a failed write, which is ignored" } as const;
+
+/** A state is written whenever files of events are. */
+function missing(
+  state: StoredState | undefined,
+  events: readonly EventsFile[],
+  names: readonly string[],
+): readonly string[] {
+  if (state !== undefined) {
+    return state.files.map(({ file }) => file).filter((file) => !names.includes(file));
+  }
+  const first = events.every(({ events: stored }) => stored.length === 0);
+  return first || names.includes(STATE_FILE) ? [] : [STATE_FILE];
+}
+
+function readFile(
+  files: Files,
+  folder: string,
+  file: string,
+  codec: RecordCodec,
+  most?: number,
+): FileReading {
+  const kind = kindOf(file);
+  if (kind === "passed over") return {};
+  if (kind === "stray") return { problem: { fault: "Stray", detail: "not a ledger file" } };
+  let bytes: Uint8Array;
+  try {
+    bytes = files.read(`${folder}/${file}`).subarray(0, most);
+  } catch (error) {
+    return { problem: { fault: "Unreadable", detail: fileFault(error).what } };
+  }
+  const isDocument = kind === "document" ? !beginsRecord(bytes) : beginsDocument(bytes);
+  if (isDocument && codec.keyId !== "") codec.hasReadStale = true;
+  if (isDocument) return documentIn(file, bytes);
+  const reading = codec.read(`${folder}/${file}`, bytes);
+  const [copy] = payloads(reading.records, "copy");
+  if (copy !== undefined) return documentIn(file, copy);
+  const content = contentOf(folder, file, reading, bytes.length);
+  return {
+    ...content,
+    zeroFilledAt: reading.zeroFilledAt,
+    problem: damageOf(reading, bytes) ?? misplacementOf(file, content),
+  };
+}
+
+function damageOf({ damaged, torn }: RecordReading, bytes: Uint8Array): FileReading["problem"] {
+  if (torn || bytes.length === 0)
+    return { fault: "Torn", detail: "the file ends in the middle of a record" };
+  return damaged === 0 ? undefined : { fault: "Damaged", detail: `${damaged} bytes` };
+}
+
+/** Everything readable, whatever the name of the file promises. */
+function contentOf(
+  folder: string,
+  file: string,
+  { records }: RecordReading,
+  bytes: number,
+): FileReading {
+  const all = <Value>(
+    kind: StoredRecord["kind"],
+    read: (payload: Uint8Array) => Value | undefined,
+  ): Value[] =>
+    payloads(records, kind).map((payload) => {
+      const value = read(payload);
+      if (value === undefined) throw unknownRecord(`${folder}/${file}`, payload);
+      return value;
+    });
+  const [state] = all("state", readState);
+  const [origin] = all("origin", readLogOrigin);
+  const events = payloads(records, "event");
+  const closed = all("closed", readClosed);
+  const isOfEvents = kindOf(file) === "events" || origin !== undefined || events.length > 0;
+  return {
+    ...(state === undefined ? {} : { state }),
+    ...(isOfEvents ? { events: { file, origin, events, closed, bytes } } : {}),
+  };
+}
+
+/** A copy of a session's events. If it was merged with others, any event of the session says whose it is. */
+function documentIn(file: string, bytes: Uint8Array): FileReading {
+  const { events, damaged } = readDocument(bytes);
+  let found: SignedEvent | undefined;
+  for (const each of events) {
+    const reading = readEvent(each, EVENT_LIMITS);
+    if (reading.ok) found = reading.event;
+    if (found?.session === sessionOf(file)) break;
+  }
+  if (!found) return { problem: { fault: "Damaged", detail: `${bytes.length} bytes` } };
+  const { account, session } = found;
+  const document = { file, account, events };
+  if (damaged > 0) return { document, problem: { fault: "Damaged", detail: `${damaged} bytes` } };
+  if (session === sessionOf(file)) return { document };
+  return { document, problem: { fault: "Misplaced", detail: `it belongs to session ${session}` } };
+}
+
+/** A file holds one thing, the one that its name says. */
+function misplacementOf(file: string, { state, events }: FileReading) {
+  const names = [
+    ...(state === undefined ? [] : [STATE_FILE]),
+    ...(events?.origin === undefined
+      ? []
+      : [eventsFile(events.origin.incarnation, events.origin.part)]),
+  ];
+  if (names.length === 1 && names[0] === file) return undefined;
+  if (names.length === 0) return { fault: "Damaged", detail: "it has no readable header" } as const;
+  return { fault: "Misplaced", detail: `this is ${names.join(" and ")}` } as const;
+}
+
+function payloads(
+  records: readonly StoredRecord[],
+  kind: StoredRecord["kind"],
+): readonly Uint8Array[] {
+  return records.filter((record) => record.kind === kind).map(({ payload }) => payload);
+}

@@ -1,0 +1,56 @@
+/** The description of a ledger folder that `inspectLedger` returns. */
+import type { SessionStatus } from "../../account/sessions.ts";
+import type { UnclosedSession } from "../closing.ts";
+import type { Quarantined } from "../quarantine.ts";
+import type { Fork } from "../session-index.ts";
+import type { FileProblem } from "./contents.ts";
+
+/** Two different events of one author for the same step and iteration. */
+export interface Equivocation {
+  readonly author: string;
+  readonly step: string;
+  readonly iteration: number;
+  readonly hashes: readonly string[];
+}
+
+export interface SessionInspection {
+  readonly session: string;
+  /** Whether this is the account's own session, and not a protocol's. */
+  readonly isAccount: boolean;
+  /** Absent if the session has no opening record. */
+  readonly status?: SessionStatus;
+  readonly events: readonly EventInspection[];
+  readonly heads: readonly string[];
+  readonly equivocations: readonly Equivocation[];
+  readonly forks: readonly Fork[];
+}
+
+export interface EventInspection {
+  readonly hash: string;
+  readonly author: string;
+  readonly step: string;
+  readonly iteration: number;
+  readonly type: string;
+  readonly nonce: number;
+  readonly epoch: number;
+}
+
+export interface LedgerInspection {
+  readonly account: string;
+  readonly device: string;
+  readonly devices: readonly string[];
+  readonly incarnation: number;
+  readonly epoch: number;
+  /** Hash of the account's state: equal on two devices that hold the same events. */
+  readonly stateHash: string;
+  readonly events: number;
+  /** Events that were recovered from documents, because their log file is damaged. */
+  readonly recovered: number;
+  /** How many events have gone since the ledger was last closed or flushed. */
+  readonly lost: number;
+  readonly sessions: readonly SessionInspection[];
+  readonly quarantine: readonly Quarantined[];
+  /** Compacted sessions whose events in this folder differ from the account's record of them. */
+  readonly unclosed: readonly UnclosedSession[];
+  readonly problems: readonly FileProblem[];
+}

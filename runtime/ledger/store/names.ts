@@ -1,0 +1,63 @@
+/** The names of a store's files, which say what each holds. */
+
+import { TEMPORARY } from "../../platform/files.ts";
+import { FORMAT_FILE } from "./folder-format.ts";
+
+export const STATE_FILE = "state";
+
+export const CHECKPOINT_FILE = "checkpoint";
+
+export type FileKind = "state" | "events" | "document" | "passed over" | "stray";
+
+/** What a file is, by its name. Files that were set aside are not looked at again. */
+export function kindOf(file: string): FileKind {
+  if (file === STATE_FILE) return "state";
+  if (/^events-\d{1,15}-\d{1,15}$/.test(file)) return "events";
+  if (sessionOf(file) !== undefined) return "document";
+  const known =
+    file === CHECKPOINT_FILE ||
+    segmentOf(file) !== undefined ||
+    file === FORMAT_FILE ||
+    file === "lock" ||
+    file === "lock.db" ||
+    file.endsWith(TEMPORARY) ||
+    /\.corrupt-\d+$/.test(file);
+  return known ? "passed over" : "stray";
+}
+
+/** The file of the events that one incarnation of the device stored: its n-th. */
+export function eventsFile(incarnation: number, part: number): string {
+  return `events-${incarnation}-${part}`;
+}
+
+/** The incarnation in such a name. */
+export function incarnationOf(file: string): number {
+  return Number(/^events-(\d+)-/.exec(file)?.[1] ?? 0);
+}
+
+/** The file with a copy of a session's events, for any program that reads Automerge's format. */
+export function documentFile(session: string): string {
+  return `${session}.automerge`;
+}
+
+/** The session in such a name. */
+export function sessionOf(file: string): string | undefined {
+  return /^([0-9a-f]{1,64})\.automerge$/.exec(file)?.[1];
+}
+
+export function segmentFile(id: number): string {
+  return `archive-${id}`;
+}
+
+/** The id in the name of an archive segment. */
+export function segmentOf(file: string): number | undefined {
+  const id = /^archive-([1-9]\d{0,8})$/.exec(file)?.[1];
+  return id === undefined ? undefined : Number(id);
+}
+
+/** A name for a corrupt file that none of these has. */
+export function asideName(file: string, taken: readonly string[]): string {
+  let number = 1;
+  while (taken.includes(`${file}.corrupt-${number}`)) number += 1;
+  return `${file}.corrupt-${number}`;
+}

@@ -1,0 +1,475 @@
+/** A ledger that is kept in a folder. */
+
+import { ProtocolError } from "../../../dsl/errors.ts";
+import { fileError } from "../../../dsl/file-error.ts";
+import { DEVICE_ID, eventHash } from "../../event/envelope.ts";
+import type { SignedEvent } from "../../event/envelope.ts";
+import type { AccountRoster } from "../../account/authority.ts";
+import type { KeepPolicy } from "../archive/finished.ts";
+import type { MemoryLedger } from "../memory.ts";
+import { eventOfLeaf } from "../snapshot.ts";
+import { documentOf } from "../sync/document.ts";
+import { type FileProblem, type FolderContents, readFolder } from "./contents.ts";
+import { EventLog } from "./event-log.ts";
+import { type Files, TEMPORARY, writeWhole } from "../../platform/files.ts";
+import { STATE_FILE, asideName, documentFile, kindOf, sessionOf } from "./names.ts";
+import { ArchiveFiles } from "./archive-files.ts";
+import { CheckpointSchedule } from "./checkpoint-schedule.ts";
+import { type LedgerKeys, RecordCodec } from "./codec.ts";
+import { type StoredLedger, loadLedger } from "./stored-ledger.ts";
+import { type FileLength, encodeState, storedRefusal } from "./schema.ts";
+import { refuseDowngrade } from "./other-formats.ts";
+import { archiveFinished } from "../archive/retire.ts";
+
+export interface OpenLedgerOptions {
+  readonly roster: AccountRoster;
+  /** Id of this device. */
+  readonly device: string;
+}
+
+/** What was found in the folder. */
+export interface OpenReport {
+  /** Counts the times that the device opened its ledger, from 1. */
+  readonly incarnation: number;
+  /** Events in the ledger. */
+  readonly events: number;
+  /** Of these, events that were in documents only. */
+  readonly recovered: number;
+  /** Stored records that are not admitted. The ledger lists them as waiting or as quarantined. */
+  readonly refused: number;
+  /** How many events fewer there are than there were; peers may have them. */
+  readonly lost: number;
+  /** Files that are not as they were written; what is good in them is kept. */
+  readonly problems: readonly FileProblem[];
+}
+
+export interface OpenLedger {
+  readonly ledger: MemoryLedger;
+  readonly report: OpenReport;
+  /**
+   * Writes a copy of each session's events as an Automerge document, and what was refused or waits. Events
+   * themselves are stored before anybody hears of them.
+   */
+  readonly flush: () => void;
+  /**
+   * Drops the events of sessions that the account's snapshots have closed, see `Ledger.compact`. The disk
+   * has the room back when the folder is opened the next time.
+   *
+   * @returns hex ids of the sessions that were closed now
+   */
+  readonly compact: () => readonly string[];
+  /** As `flush`, and lets other processes in. The ledger takes no more events. */
+  readonly close: () => void;
+}
+
+/** Turns on checkpoints, the archive and encryption. */
+interface Upkeep {
+  /** Called once the folder is locked. */
+  readonly keys: () => LedgerKeys;
+  /** Called once the folder is known to be readable. It must lock out releases that would take these files for damage. */
+  readonly beforeWriting: () => void;
+  readonly policy: (ledger: MemoryLedger) => KeepPolicy;
+  /** Receives a failed checkpoint, which loses nothing, and damage in the archive. */
+  readonly onError: (error: unknown) => void;
+}
+
+export interface OpenFolder extends OpenLedger {
+  /** Rewrites the whole folder under other keys. After a crash, opening it with them finishes that. */
+  readonly rekey: (keys: LedgerKeys) => void;
+}
+
+/** So many segments are in memory at once while they are encrypted again. */
+const REKEYED_AT_ONCE = 32;
+
+/** So many files of events are merged into one. */
+const MANY_FILES = 16;
+
+/**
+ * Opens the ledger in a folder, and makes the folder where it is not there. A file that is damaged is
+ * reported and set aside under a name that ends in `.corrupt-N`; everything else loads.
+ *
+ * @throws ProtocolError `Storage` where another process has the folder open, or it belongs to another
+ *   account or device, or it cannot be read or written to; `InvalidInput` for a malformed device id;
+ *   `Outdated` for a ledger of another format, which is left untouched
+ */
+export function openFolder(
+  files: Files,
+  folder: string,
+  options: OpenLedgerOptions,
+  upkeep?: Upkeep,
+): OpenFolder {
+  const { device } = options;
+  if (!DEVICE_ID.test(device)) {
+    throw new ProtocolError({
+      code: "InvalidInput",
+      what: `${JSON.stringify(device)} is not a valid device id`,
+      todo: "use up to 32 lower-case letters, digits and hyphens, and no hyphen first",
+      where: { device },
+    });
+  }
+  files.makeFolder(folder);
+  let unlock: (() => void) | undefined;
+  try {
+    unlock = files.lock(folder);
+    const opened = new FolderLedger(folder, options, files, unlock, upkeep);
+    const { ledger, report } = opened;
+    const saving = (save: () => void) => () => {
+      try {
+        save();
+      } catch (error) {
+        throw failed(folder, "cannot be saved", error);
+      }
+    };
+    // Its functions can be taken out of it.
+    return Object.freeze({
+      ledger,
+      report,
+      flush: saving(() => opened.flush()),
+      compact: () => ledger.compact(),
+      rekey: (keys: LedgerKeys) => opened.rekey(keys),
+      close: saving(() => opened.close()),
+    });
+  } catch (error) {
+    unlock?.();
+    throw failed(folder, "cannot be opened", error);
+  }
+}
+
+function failed(folder: string, what: string, cause: unknown): ProtocolError {
+  return fileError("Storage", `the ledger in ${folder} ${what}, but nothing is lost`, cause);
+}
+
+class FolderLedger {
+  readonly ledger: StoredLedger;
+  readonly report: OpenReport;
+  readonly #folder: string;
+  readonly #files: Files;
+  readonly #unlock: () => void;
+  readonly #log: EventLog;
+  readonly #device: string;
+  /** Files of events of earlier incarnations that stay. */
+  #kept: readonly FileLength[];
+  /** Sessions whose copies are not as their events are. */
+  readonly #uncopied = new Set<string>();
+  /** Hashes of the events of closed sessions. */
+  readonly #dropped: ReadonlySet<string>;
+  readonly #upkeep: Upkeep | undefined;
+  readonly #codec: RecordCodec;
+  readonly #archive: ArchiveFiles;
+  readonly #schedule: CheckpointSchedule;
+  /** Stored records that this release does not admit. Checkpoints carry them along. */
+  readonly #unadmitted: readonly Uint8Array[];
+  readonly #closedSessions: string[];
+  #closed = false;
+
+  constructor(
+    folder: string,
+    options: OpenLedgerOptions,
+    files: Files,
+    unlock: () => void,
+    upkeep?: Upkeep,
+  ) {
+    const { roster, device } = options;
+    [this.#folder, this.#files, this.#unlock, this.#device] = [folder, files, unlock, device];
+    this.#upkeep = upkeep;
+    const codec = (this.#codec = new RecordCodec(upkeep?.keys()));
+    const contents = ownContents(folder, options, readFolder(files, folder, codec));
+    const incarnation = contents.incarnation + 1;
+    this.#log = new EventLog(files, folder, { ...roster, incarnation, device }, codec);
+    const archive = (this.#archive = new ArchiveFiles(files, folder, codec));
+    const { ledger, found, resumed } = loadLedger({
+      folder,
+      contents,
+      archive,
+      roster,
+      checkpoint: archive.checkpoint(),
+      store: (events) => this.#store(events),
+    });
+    this.ledger = ledger;
+    this.#unadmitted = found.unadmitted ?? [];
+    this.#schedule = new CheckpointSchedule(ledger, resumed);
+    ledger.onRetract(({ session }) => void this.#uncopied.add(session));
+    ledger.onCompact = (ids) => this.#compacted(ids);
+    ledger.onAdopt = (next) => this.#reporting(() => this.#log.adopt(next));
+    refuseDowngrade(folder, this.ledger, device);
+    const closed = contents.events.flatMap((file) => file.closed);
+    for (const session of closed) this.ledger.restoreClosed(session);
+    this.#closedSessions = [...new Set(closed.map(({ session }) => session))];
+    this.#dropped = new Set(
+      closed.flatMap(({ leaves }) => leaves.map((leaf) => eventOfLeaf(leaf).hash)),
+    );
+    this.report = Object.freeze({
+      incarnation,
+      events: found.events - ledger.history.expired.size,
+      recovered: found.recovered.length,
+      refused: found.refused,
+      lost: found.lost,
+      problems: [...contents.problems, ...archive.problems],
+    });
+    upkeep?.beforeWriting();
+    this.#kept = this.#tidy(contents, [...found.recovered, ...found.admitted]);
+    archive.onDamage = (error) =>
+      this.#later(() => {
+        upkeep?.onError(error);
+        archive.discardCheckpoint();
+      });
+    const isUntidy =
+      codec.hasReadStale ||
+      this.#staleSegments().length > 0 ||
+      archive.problems.length > 0 ||
+      (ledger.history.expired.size > 0 &&
+        contents.events.some(({ events }) =>
+          events.some(
+            (bytes) => ledger.hasExpired(eventHash(bytes)) && !ledger.find(eventHash(bytes)),
+          ),
+        )) ||
+      archive.ids().length !== ledger.history.archive.segments.size;
+    this.#reporting(() => (isUntidy ? this.#rewrite() : this.#checkpointIfDue(false)));
+  }
+
+  rekey(keys: LedgerKeys): void {
+    this.#codec.use(keys);
+    this.#rewrite();
+  }
+
+  flush(): void {
+    for (const session of this.#uncopied) {
+      const events = this.ledger.recentEvents({ session });
+      const file = documentFile(session);
+      const copy = (): Uint8Array =>
+        this.#codec.keyId === ""
+          ? documentOf(events)
+          : this.#codec.encode("copy", documentOf(events));
+      if (events.length > 0) writeWhole(this.#files, this.#folder, file, copy());
+      else if (this.#has(file)) this.#files.remove(`${this.#folder}/${file}`);
+      this.#uncopied.delete(session);
+    }
+    this.#writeState(this.#kept);
+  }
+
+  #store(events: readonly SignedEvent[]): void {
+    try {
+      this.#log.append(events.map(({ bytes }) => bytes));
+    } catch (error) {
+      throw fileError("Storage", `the event could not be stored in ${this.#folder}`, error);
+    }
+    for (const { session } of events) this.#uncopied.add(session);
+    if (this.#upkeep !== undefined) this.#later(() => this.#checkpointIfDue(false));
+  }
+
+  #compacted(ids: readonly string[]): void {
+    this.#log.appendClosed(ids.flatMap((id) => this.ledger.closed(id) ?? []));
+    for (const id of ids) this.#uncopied.add(id);
+    this.#closedSessions.push(...ids);
+    if (ids.length > 0) this.#later(() => this.#checkpoint());
+  }
+
+  /** Runs once the ledger has finished its current change. */
+  #later(work: () => void): void {
+    void Promise.resolve().then(() => this.#closed || this.#reporting(work));
+  }
+
+  #reporting(work: () => void): void {
+    try {
+      work();
+    } catch (error) {
+      this.#upkeep?.onError(error);
+    }
+  }
+
+  #checkpointIfDue(isClosing: boolean): void {
+    if (this.#archive.damage === undefined && this.#schedule.isDue(isClosing)) this.#checkpoint();
+  }
+
+  #staleSegments() {
+    const from = this.#archive.keyFrom();
+    return [...this.ledger.history.archive.segments.values()].filter(({ id }) => id < from);
+  }
+
+  /** Leaves nothing under an earlier key. */
+  #rewrite(): void {
+    if (this.#upkeep === undefined) return;
+    for (const id of this.ledger.sessionsInMemory()) this.#uncopied.add(id);
+    do {
+      for (const segment of this.#staleSegments().slice(0, REKEYED_AT_ONCE))
+        this.ledger.history.unarchive(segment);
+      this.#checkpoint();
+    } while (this.#staleSegments().length > 0);
+  }
+
+  #checkpoint(): void {
+    if (this.#upkeep === undefined) return;
+    try {
+      archiveFinished(this.ledger.history, this.#upkeep.policy(this.ledger));
+      if (this.#archive.damage !== undefined) throw this.#archive.damage;
+      this.#replaceLog();
+    } catch (cause) {
+      throw failed(this.#folder, "could not be rewritten", cause);
+    } finally {
+      this.#schedule.reset();
+    }
+  }
+
+  /** Starts a log of the events in memory. Each file is removed only after what replaces it is durable. */
+  #replaceLog(): void {
+    const { ledger } = this;
+    const names = this.#files.list(this.#folder);
+    const live = new Set(ledger.sessionsInMemory());
+    for (const id of this.#uncopied) if (!live.has(id)) this.#uncopied.delete(id);
+    // A copy may hold events that have expired since.
+    for (const id of live)
+      if (id === ledger.account || ledger.hasExpired(id)) this.#uncopied.add(id);
+    const isOutdated = (id: string | undefined): boolean =>
+      id !== undefined && (!live.has(id) || this.#uncopied.has(id));
+    const going = names.filter((file) => kindOf(file) === "events" || isOutdated(sessionOf(file)));
+    this.#log.rotate();
+    this.#log.appendClosed(this.#closedSessions.flatMap((id) => ledger.closed(id) ?? []));
+    this.#log.append([
+      ...ledger.inMemory().map(({ bytes }) => bytes),
+      ...this.#unadmitted.filter((bytes) => ledger.lacks(eventHash(bytes))),
+    ]);
+    this.#log.forget(going);
+    this.#kept = [];
+    this.#writeState([], new Set(going));
+    this.#archive.commit(ledger.checkpoint());
+    for (const file of going) this.#files.remove(`${this.#folder}/${file}`);
+    this.#files.syncFolder(this.#folder);
+  }
+
+  close(): void {
+    if (this.#closed) return;
+    this.#closed = true;
+    try {
+      if (this.#archive.damage !== undefined) this.#archive.discardCheckpoint();
+      this.#reporting(() => this.#checkpointIfDue(true));
+      this.flush();
+    } finally {
+      this.#log.close();
+      this.#unlock();
+    }
+  }
+
+  /**
+   * Begins the files of this incarnation, and writes to them the events of those files that cannot
+   * stay, before these go. The incarnation is on the disk before anything is written under it.
+   */
+  #tidy(contents: FolderContents, recovered: readonly Uint8Array[]) {
+    const files = this.#files;
+    const at = (file: string): string => `${this.#folder}/${file}`;
+    const faulty = contents.problems.filter(
+      ({ fault }) => fault !== "Missing" && fault !== "Stray" && fault !== "Unreadable",
+    );
+    const leaves = new Set(faulty.map(({ file }) => file));
+    const merged = contents.events.length >= MANY_FILES;
+    const going = contents.events.filter(
+      ({ file, events }) =>
+        merged || leaves.has(file) || events.some((bytes) => this.#isDropped(bytes)),
+    );
+    const events = new Map<string, Uint8Array>();
+    for (const bytes of [...going.flatMap((file) => file.events), ...recovered]) {
+      const event = this.ledger.find(eventHash(bytes));
+      if (event !== undefined) events.set(event.hash, bytes);
+    }
+    // Merging intact files loses no record, not even one that this release does not admit.
+    for (const bytes of going.flatMap((file) => (leaves.has(file.file) ? [] : file.events))) {
+      const hash = eventHash(bytes);
+      if (this.ledger.lacks(hash)) events.set(hash, bytes);
+    }
+    this.#log.appendClosed(going.flatMap(({ closed }) => closed));
+    this.#log.append([...events.values()]);
+    for (const { file, fault } of faulty) {
+      if (fault === "Torn") files.remove(at(file));
+      else files.rename(at(file), at(asideName(file, files.list(this.#folder))));
+      // What of it does not count is said in a later file, which may go next.
+      files.syncFolder(this.#folder);
+    }
+    for (const { file } of going) if (!leaves.has(file)) files.remove(at(file));
+    for (const file of files.list(this.#folder)) {
+      if (file.endsWith(TEMPORARY)) files.remove(at(file));
+    }
+    const kept = contents.events
+      .filter((file) => !going.includes(file))
+      .map(({ file, bytes }) => ({ file, bytes }));
+    const copied = new Set(files.list(this.#folder).map(sessionOf));
+    for (const id of this.ledger.sessionsInMemory()) if (!copied.has(id)) this.#uncopied.add(id);
+    this.#writeState(kept);
+    return kept;
+  }
+
+  #has(file: string): boolean {
+    return this.#files.list(this.#folder).includes(file);
+  }
+
+  /** Whether the event is one of those that were dropped with their session. */
+  #isDropped(bytes: Uint8Array): boolean {
+    const hash = eventHash(bytes);
+    return this.#dropped.has(hash) && this.ledger.get(hash) === undefined;
+  }
+
+  #writeState(kept: readonly FileLength[], going: ReadonlySet<string> = new Set()): void {
+    const copies = this.#files
+      .list(this.#folder)
+      .filter((file) => kindOf(file) === "document" && !going.has(file));
+    const state = encodeState({
+      account: this.ledger.account,
+      device: this.#device,
+      incarnation: this.report.incarnation,
+      events: this.ledger.total,
+      files: [...kept, ...this.#log.written(), ...copies.map((file) => ({ file, bytes: 0 }))],
+      cut: this.#log.cut(),
+      waiting: this.ledger.waiting().map(({ bytes }) => bytes),
+      refusals: this.ledger.quarantined().filter(this.ledger.isStillRefused).map(storedRefusal),
+    });
+    writeWhole(this.#files, this.#folder, STATE_FILE, this.#codec.encode("state", state));
+  }
+}
+
+/**
+ * Without the events of a file that is there, the device would use its nonces a second time. Documents
+ * are copies: the ledger opens without them.
+ */
+function checkReadable(folder: string, { problems }: FolderContents): void {
+  const unread = problems.find(
+    ({ file, fault }) => fault === "Unreadable" && kindOf(file) !== "document",
+  );
+  if (unread === undefined) return;
+  throw new ProtocolError({
+    code: "Storage",
+    what: `${folder}/${unread.file} cannot be read: ${unread.detail}`,
+    todo: "repair the disk or the file's permissions, and open the ledger again",
+  });
+}
+
+/**
+ * Where the state says that the folder is the device's own, single files of others are a problem;
+ * where there is no state, they are all there is to go by.
+ */
+function ownContents(
+  folder: string,
+  { roster, device }: OpenLedgerOptions,
+  contents: FolderContents,
+): FolderContents {
+  checkReadable(folder, contents);
+  const { state, events, documents, problems } = contents;
+  const foreign = [
+    ...events.filter(({ origin }) => {
+      if (origin === undefined) return false;
+      return origin.account !== roster.account || origin.device !== device;
+    }),
+    ...documents.filter(({ account }) => account !== roster.account),
+  ].map(({ file }) => file);
+  const own = state?.account === roster.account && state.device === device;
+  if (!own && (state !== undefined || foreign.length > 0)) {
+    throw new ProtocolError({
+      code: "Storage",
+      what: `${folder} holds the ledger of another account or device`,
+      todo: "open it with the roster and the device that it was made with, or use another folder",
+      where: { device },
+    });
+  }
+  const known = new Set(problems.map(({ file }) => file));
+  const added = foreign
+    .filter((file) => !known.has(file))
+    .map((file) => ({ file, fault: "Foreign" as const, detail: "of another account or device" }));
+  return { ...contents, problems: [...problems, ...added] };
+}

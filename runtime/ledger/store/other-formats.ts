@@ -1,0 +1,51 @@
+/**
+ * Refuses a ledger of another format before anything is written. Opening it as "damaged" would set its files aside, and
+ * the device would sign again with nonces that it has used.
+ */
+import { ProtocolError } from "../../../dsl/errors.ts";
+import { EVENT_LIMITS, readEvent } from "../../event/envelope.ts";
+import { newerMessage } from "../../value/newer-message.ts";
+import { formatOf } from "../format-support.ts";
+import { FORMAT, newerFormat } from "../../format.ts";
+import { objectionTo } from "../admission.ts";
+import type { Ledger } from "../ledger.ts";
+import { readCbor } from "../../value/cbor.ts";
+import { isPlainObject } from "../../value/plain.ts";
+
+/** The error for a record whose checksum is right and whose fields are unknown: another release wrote it that way. */
+export function unknownRecord(path: string, payload: Uint8Array): ProtocolError {
+  const newer = newerMessage(path, payload);
+  if (newer !== undefined || !listsDevices(payload)) return newer ?? newerFormat(path);
+  return new ProtocolError({
+    code: "Outdated",
+    what: `${path} belongs to a format 0 ledger, which is read-only because its membership rules were insecure`,
+    todo: "Read it with readFormat0Ledger or `aura ledger inspect`, and use a new folder for new sessions. See docs/upgrading.md",
+  });
+}
+
+/** The first record of a format 0 log lists the account's devices, where later formats have a constitution. */
+function listsDevices(payload: Uint8Array): boolean {
+  const reading = readCbor(payload, { maxBytes: payload.length, maxDepth: 16 });
+  if (!reading.ok || !isPlainObject(reading.value)) return false;
+  return "devices" in reading.value && !("constitution" in reading.value);
+}
+
+/** Only admitted events are logged. So a logged event with unknown fields or an unknown type was admitted by newer rules. */
+export function refuseNewerEvent(path: string, bytes: Uint8Array): void {
+  const reading = readEvent(bytes, EVENT_LIMITS);
+  const isUnknown = reading.ok
+    ? "reason" in objectionTo(reading.event, reading.event.account)
+    : reading.fault === "UnknownVersion" || beginsEnvelope(bytes);
+  if (isUnknown) throw newerMessage(path, bytes) ?? newerFormat(path);
+}
+
+/** Whether the bytes begin a CBOR map of at least an event's 13 fields. */
+function beginsEnvelope([head = 0]: Uint8Array): boolean {
+  return head >= 0xad && head <= 0xb8;
+}
+
+/** Peers rely on the format that a device has advertised, so the device cannot go back to an earlier one. */
+export function refuseDowngrade(folder: string, ledger: Ledger, device: string): void {
+  const advertised = formatOf(ledger, device);
+  if (advertised > FORMAT) throw newerFormat(folder, advertised);
+}

@@ -1,0 +1,129 @@
+/** What the records of a store hold: canonical CBOR, read field by field. */
+
+import * as v from "valibot";
+
+import { type CborLimits, encode, readCbor } from "../../value/cbor.ts";
+import type { ClosedSession } from "../snapshot.ts";
+import { DEVICE_ID, SESSION_ID } from "../../event/envelope.ts";
+import { QUARANTINE_REASONS, type Quarantined } from "../quarantine.ts";
+import { constitutionDocument } from "../../account/constitution-schema.ts";
+import type { ConstitutionDocument } from "../../account/constitution.ts";
+
+const LIMITS: CborLimits = Object.freeze({ maxBytes: 64 * 1024 * 1024, maxDepth: 8 });
+const MAX_KEPT_BYTES = 4 * 1024;
+
+type Stored<Value> = v.GenericSchema<unknown, Value>;
+
+const count = v.pipe(v.number(), v.safeInteger(), v.minValue(0));
+const bytes = v.custom<Uint8Array>((value) => value instanceof Uint8Array);
+const sessionId = v.pipe(v.string(), v.regex(SESSION_ID));
+const deviceId = v.pipe(v.string(), v.regex(DEVICE_ID));
+
+/** Begins each file of events: who wrote it, and which file it is, by its own words. */
+export interface Origin {
+  readonly account: string;
+  readonly incarnation: number;
+  readonly part: number;
+  readonly device: string;
+  /** The roster when the file was begun. The newest file's is the one to replay the whole folder with. */
+  readonly constitution: ConstitutionDocument;
+  readonly earlier: readonly ConstitutionDocument[];
+  /** Earlier files whose last write failed: what comes after so many bytes does not count. */
+  readonly cut: readonly FileLength[];
+}
+
+export interface FileLength {
+  readonly file: string;
+  readonly bytes: number;
+}
+
+/** What was there when the store was last open: so that a lost file is noticed. */
+export interface StoredState {
+  readonly account: string;
+  readonly device: string;
+  readonly incarnation: number;
+  readonly files: readonly FileLength[];
+  /** As in {@link Origin}: no later file may have been begun that says so. */
+  readonly cut: readonly FileLength[];
+  readonly events: number;
+  /** Events that may yet be admitted. */
+  readonly waiting: readonly Uint8Array[];
+  readonly refusals: readonly Quarantined[];
+}
+
+const files = v.array(v.strictObject({ file: v.string(), bytes: count }));
+
+// Fields that a former version did not write are optional: its folders open.
+const origin: Stored<Origin> = v.strictObject({
+  account: sessionId,
+  incarnation: count,
+  part: count,
+  device: deviceId,
+  constitution: constitutionDocument,
+  earlier: v.array(constitutionDocument),
+  cut: v.optional(files, []),
+});
+
+const refusal = v.strictObject({
+  reason: v.picklist(QUARANTINE_REASONS),
+  detail: v.string(),
+  bytes,
+});
+
+const state: Stored<StoredState> = v.strictObject({
+  account: sessionId,
+  device: deviceId,
+  incarnation: count,
+  files,
+  cut: v.optional(files, []),
+  events: count,
+  waiting: v.optional(v.array(bytes), []),
+  refusals: v.array(refusal),
+});
+
+/** What a session had whose events were dropped. */
+const closed: Stored<ClosedSession> = v.strictObject({
+  session: sessionId,
+  leaves: v.array(v.pipe(v.string(), v.regex(/^[0-9a-f]{128}$/))),
+});
+
+export function encodeOrigin(value: Origin): Uint8Array {
+  return encode(value);
+}
+
+export function encodeState(value: StoredState): Uint8Array {
+  return encode(value);
+}
+
+/** Refused input with no more of its bytes than is worth keeping. */
+export function storedRefusal({ reason, detail, bytes: refused }: Quarantined) {
+  return { reason, detail: wellFormed(detail), bytes: refused.slice(0, MAX_KEPT_BYTES) };
+}
+
+export function readLogOrigin(payload: Uint8Array): Origin | undefined {
+  return parse(origin, payload);
+}
+
+export function readState(payload: Uint8Array): StoredState | undefined {
+  return parse(state, payload);
+}
+
+export function encodeClosed({ session, leaves }: ClosedSession): Uint8Array {
+  return encode({ session, leaves });
+}
+
+export function readClosed(payload: Uint8Array): ClosedSession | undefined {
+  return parse(closed, payload);
+}
+
+function parse<Value>(schema: Stored<Value>, payload: Uint8Array): Value | undefined {
+  const reading = readCbor(payload, LIMITS);
+  if (!reading.ok) return undefined;
+  const parsed = v.safeParse(schema, reading.value, { abortEarly: true });
+  return parsed.success ? parsed.output : undefined;
+}
+
+/** Details can quote what a peer sent, and a lone surrogate has no encoding. */
+function wellFormed(text: string): string {
+  return text.replaceAll(/\p{Surrogate}/gu, "\u{fffd}");
+}

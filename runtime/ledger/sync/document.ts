@@ -1,0 +1,165 @@
+/**
+ * Events as an Automerge document, which any tool, storage or server of that ecosystem can hold: a map from
+ * the hash of each event to its bytes. The change that puts an event there is a function of the event, so
+ * documents that were made apart merge into that of all events, and no change can be forged or doubled. A
+ * document is a copy: it decides nothing. Its events are offered to a ledger like any other bytes.
+ *
+ * These changes are encoded by hand because they are a wire format: relay mailboxes accept them byte for byte, and
+ * refuse all others without decoding them. Devices also store them without loading WebAssembly. Whatever else a
+ * document holds is left to Automerge.
+ *
+ * Format: https://automerge.org/automerge-binary-format-spec/
+ */
+
+import { eventsInChunk } from "../automerge/saved.ts";
+import {
+  concatBytes,
+  equalBytes,
+  joinBytes,
+  sha256,
+  toHex,
+  utf8ToBytes,
+} from "../../crypto/hash.ts";
+
+const MAGIC = Uint8Array.of(0x85, 0x6f, 0x4a, 0x83);
+const CHECKSUM_BYTES = 4;
+const ACTOR_BYTES = 16;
+const DOCUMENT_CHUNK = 0;
+const CHANGE_CHUNK = 1;
+/** A column of one row: minus one, as a run of literal values has it. */
+const ONE = 0x7f;
+/** In a change's content, the length of its event stands so far from the beginning. */
+const LENGTH_AT = 24 + 9;
+/** Bytes after the event. */
+const AFTER = 2;
+/** The kind of a value that is bytes, in the low bits under its length. */
+const BYTES = 7;
+
+/** A document of these events. Documents of one session after the other make one of both. */
+export function documentOf(events: readonly { readonly bytes: Uint8Array }[]): Uint8Array {
+  return joinBytes(events.map(({ bytes }) => changeOf(bytes)));
+}
+
+/** What a document holds. */
+export interface DocumentReading {
+  /** The bytes of its events, unread. */
+  readonly events: readonly Uint8Array[];
+  /** Bytes that cannot be read. */
+  readonly damaged: number;
+}
+
+/**
+ * Reads every event that was put into a document, even if it was deleted since. On Node, it loads Automerge for
+ * documents that Automerge has written, saved, compacted or merged. Elsewhere it reads those of {@link documentOf}.
+ */
+export function readDocument(document: Uint8Array): DocumentReading {
+  return readChunks(document, eventsInChunk);
+}
+
+/** Reads only the changes that {@link documentOf} writes, and decodes no others: they may be compression bombs. */
+export function readEventChanges(changes: Uint8Array): readonly Uint8Array[] {
+  return readChunks(changes, () => []).events;
+}
+
+function readChunks(document: Uint8Array, readOther: typeof eventsInChunk): DocumentReading {
+  const events: (readonly Uint8Array[])[] = [];
+  let [damaged, at] = [0, 0];
+  while (at < document.length) {
+    const chunk = chunkAt(document, at);
+    const bytes = document.subarray(at, chunk?.end ?? nextChunk(document, at + 1));
+    const isDocument = bytes[MAGIC.length + CHECKSUM_BYTES] === DOCUMENT_CHUNK;
+    const event = chunk && eventOf(bytes, chunk.body - at);
+    const found = event ? [event] : chunk && readOther(bytes, isDocument);
+    if (found) events.push(found);
+    else if (!chunk || isDocument) damaged += bytes.length;
+    at += bytes.length;
+  }
+  return { events: events.flat(), damaged };
+}
+
+/** Whether the bytes are one change, as {@link documentOf} writes it. */
+export function isEventChange(bytes: Uint8Array): boolean {
+  const chunk = chunkAt(bytes, 0);
+  return chunk !== undefined && eventOf(bytes, chunk.body) !== undefined;
+}
+
+/** Whether the bytes begin as a document does. */
+export function beginsDocument(bytes: Uint8Array): boolean {
+  return equalBytes(bytes.subarray(0, MAGIC.length), MAGIC);
+}
+
+/** The one change that puts the event under its hash: the first and only one of an actor of its own. */
+function changeOf(event: Uint8Array): Uint8Array {
+  const hash = sha256(event);
+  const columns = [
+    [0x15, Uint8Array.of(ONE, 64, ...utf8ToBytes(toHex(hash)))], // key
+    [0x34, Uint8Array.of(1)], // inserts nothing into a list
+    [0x42, Uint8Array.of(ONE, 1)], // action: set
+    [0x56, Uint8Array.of(ONE, ...unsigned(event.length * 16 + BYTES))],
+    [0x57, event],
+    [0x70, Uint8Array.of(ONE, 0)], // replaces nothing
+  ] as const;
+  const actor = hash.subarray(0, ACTOR_BYTES);
+  const body = concatBytes(
+    // No dependencies; actor; sequence number and first operation; no time, message or other actors.
+    Uint8Array.of(0, ACTOR_BYTES, ...actor, 1, 1, 0, 0, 0, columns.length),
+    Uint8Array.from(columns.flatMap(([name, { length }]) => [name, ...unsigned(length)])),
+    ...columns.map(([, data]) => data),
+  );
+  const hashed = concatBytes(Uint8Array.of(CHANGE_CHUNK, ...unsigned(body.length)), body);
+  return concatBytes(MAGIC, sha256(hashed).subarray(0, CHECKSUM_BYTES), hashed);
+}
+
+/** Nothing where the change is not the one that the event would make. */
+function eventOf(change: Uint8Array, body: number): Uint8Array | undefined {
+  const length = unsignedAt(change, body + LENGTH_AT)?.value;
+  if (length === undefined || length + AFTER > change.length) return undefined;
+  const event = change.slice(change.length - AFTER - length, -AFTER);
+  return equalBytes(changeOf(event), change) ? event : undefined;
+}
+
+interface Chunk {
+  /** Where its content begins, and where it ends. */
+  readonly body: number;
+  readonly end: number;
+}
+
+/** The chunk that begins here, if it is whole. */
+function chunkAt(bytes: Uint8Array, at: number): Chunk | undefined {
+  const start = at + MAGIC.length + CHECKSUM_BYTES;
+  const length = unsignedAt(bytes, start + 1);
+  if (length === undefined || !equalBytes(bytes.subarray(at, at + MAGIC.length), MAGIC)) {
+    return undefined;
+  }
+  const end = length.end + length.value;
+  const checksum = bytes.subarray(at + MAGIC.length, start);
+  const isWhole =
+    end <= bytes.length &&
+    equalBytes(sha256(bytes.subarray(start, end)).subarray(0, CHECKSUM_BYTES), checksum);
+  return isWhole ? { body: length.end, end } : undefined;
+}
+
+/** Where a whole chunk begins next; the end where none does. */
+function nextChunk(bytes: Uint8Array, from: number): number {
+  for (let at = bytes.indexOf(MAGIC[0] ?? 0, from); at >= 0;) {
+    if (chunkAt(bytes, at) !== undefined) return at;
+    at = bytes.indexOf(MAGIC[0] ?? 0, at + 1);
+  }
+  return bytes.length;
+}
+
+/** LEB128. */
+function unsigned(value: number): readonly number[] {
+  return value < 0x80 ? [value] : [(value % 0x80) + 0x80, ...unsigned(Math.floor(value / 0x80))];
+}
+
+function unsignedAt(bytes: Uint8Array, at: number) {
+  let value = 0;
+  for (let place = 0; place < 5; place += 1) {
+    const byte = bytes[at + place];
+    if (byte === undefined) return undefined;
+    value += (byte % 0x80) * 0x80 ** place;
+    if (byte < 0x80) return { value, end: at + place + 1 };
+  }
+  return undefined;
+}

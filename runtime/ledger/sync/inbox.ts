@@ -1,0 +1,91 @@
+/** Messages that came in over a channel, kept until somebody asks for them. */
+import { ProtocolError } from "../../../dsl/errors.ts";
+import type { Channel } from "./channel.ts";
+
+/** So many are kept, of so many bytes together; more are lost, as on any channel. */
+const CAPACITY = 256;
+const CAPACITY_BYTES = 4 * 1024 * 1024;
+
+type Handler = (message: Uint8Array) => void;
+
+export class Inbox {
+  readonly #kept: Uint8Array[] = [];
+  readonly #closing = new Set<() => void>();
+  #handlers: readonly { readonly handle: Handler }[] = [];
+  /** Whoever waits for the next message. */
+  #waiting: Handler | undefined;
+  #isClosed = false;
+
+  /** For whoever takes the messages of a channel one by one. */
+  static of(channel: Channel): Inbox {
+    const inbox = new Inbox();
+    channel.onMessage((message) => inbox.receive(message));
+    channel.onClose(() => inbox.close());
+    return inbox;
+  }
+
+  /** The channel that hears what this inbox receives, until it is closed. */
+  channel({ send, close }: Pick<Channel, "send" | "close">): Channel {
+    return Object.freeze({
+      send: (message: Uint8Array) => {
+        if (!this.#isClosed) send(message);
+      },
+      onMessage: (handle: Handler) => this.onMessage(handle),
+      close,
+      onClose: (handle: () => void) => this.#onClose(handle),
+    });
+  }
+
+  receive(message: Uint8Array): void {
+    if (this.#isClosed) return;
+    const waiting = this.#waiting;
+    this.#waiting = undefined;
+    if (waiting !== undefined) return waiting(message);
+    if (this.#handlers.length > 0) for (const { handle } of this.#handlers) handle(message);
+    else if (this.#hasRoom()) this.#kept.push(message);
+  }
+
+  /** @throws ProtocolError `Aborted` where it is closed, and nothing is left that came before */
+  next(): Promise<Uint8Array> {
+    const message = this.#kept.shift();
+    if (message !== undefined) return Promise.resolve(message);
+    return new Promise((resolve, reject) => {
+      this.#onClose(() => reject(ended()));
+      this.#waiting = resolve;
+    });
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    const told = [...this.#closing];
+    this.#closing.clear();
+    for (const tell of told) tell();
+  }
+
+  /** As a channel's. The first handler is given what was kept. */
+  onMessage(handle: Handler): () => void {
+    const entry = { handle };
+    this.#handlers = [...this.#handlers, entry];
+    for (const message of this.#kept.splice(0)) handle(message);
+    return () => void (this.#handlers = this.#handlers.filter((each) => each !== entry));
+  }
+
+  #hasRoom(): boolean {
+    const bytes = this.#kept.reduce((sum, { length }) => sum + length, 0);
+    return this.#kept.length < CAPACITY && bytes < CAPACITY_BYTES;
+  }
+
+  #onClose(handle: () => void): void {
+    if (this.#isClosed) handle();
+    else this.#closing.add(handle);
+  }
+}
+
+function ended(): ProtocolError {
+  return new ProtocolError({
+    code: "Aborted",
+    reason: "Disconnected",
+    what: "the connection has ended",
+    todo: "Connect again",
+  });
+}

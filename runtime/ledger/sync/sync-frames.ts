@@ -1,0 +1,124 @@
+/** What two replicas say to each other about the sets of events that they hold. */
+
+import * as v from "valibot";
+
+import { fromHex, joinBytes, toHex } from "../../crypto/hash.ts";
+import { type CborLimits, encode, readCbor } from "../../value/cbor.ts";
+import { DEVICE_ID, EVENT_LIMITS, SESSION_ID } from "../../event/envelope.ts";
+import { variant } from "../../value/variant.ts";
+
+/** Most parts of the set that one frame compares. */
+export const MAX_PARTS = 64;
+/** Most hashes of one part that are listed, and that one frame lists or asks for. */
+export const MAX_LISTED = 64;
+export const MAX_HASHES = 512;
+/** Most events of a closed session whose list fits a frame. */
+export const MAX_CLOSED_EVENTS = 8000;
+/** Most names that an event carries along. */
+export const MAX_SENT_TO = 128;
+/** Most sessions that one frame asks about: the answers can be long. */
+export const MAX_SESSIONS = 16;
+/** Longest frame, in bytes. */
+export const MAX_FRAME_BYTES = 512 * 1024;
+
+const LIMITS: CborLimits = Object.freeze({ maxBytes: MAX_FRAME_BYTES, maxDepth: 4 });
+const MAX_EVENTS = 4096;
+export const HASH_BYTES = 32;
+const LEAF_BYTES = 2 * HASH_BYTES;
+
+const bytes = (isLong: (length: number) => boolean) =>
+  v.custom<Uint8Array>((value) => value instanceof Uint8Array && isLong(value.length));
+const digest = bytes((length) => length === HASH_BYTES);
+const hashes = (most: number) =>
+  bytes((length) => length % HASH_BYTES === 0 && length / HASH_BYTES <= most);
+const prefix = v.pipe(v.string(), v.regex(/^[0-9a-f]{0,64}$/));
+const session = v.pipe(v.string(), v.regex(SESSION_ID));
+const device = v.pipe(v.string(), v.regex(DEVICE_ID));
+
+/** All hashes of a part. */
+const list = v.strictObject({ prefix, hashes: hashes(MAX_LISTED) });
+
+const frame = variant("kind", [
+  /** Digests of parts of the sender's set: of the events whose hashes begin with these digits. */
+  v.strictObject({
+    kind: v.literal("compare"),
+    parts: v.pipe(v.array(v.strictObject({ prefix, digest })), v.maxLength(MAX_PARTS)),
+  }),
+  /** All hashes of parts of the sender's set; an answer to such lists is not answered. */
+  v.strictObject({
+    kind: v.literal("have"),
+    parts: v.pipe(v.array(list), v.maxLength(MAX_PARTS)),
+    isAnswer: v.boolean(),
+  }),
+  /** Asks for events. */
+  v.strictObject({ kind: v.literal("want"), hashes: hashes(MAX_HASHES) }),
+  /** Events, and the peers that they were sent to besides. */
+  v.strictObject({
+    kind: v.literal("events"),
+    events: v.pipe(
+      v.array(bytes((length) => length <= EVENT_LIMITS.maxBytes)),
+      v.maxLength(MAX_EVENTS),
+    ),
+    sentTo: v.pipe(v.array(device), v.maxLength(MAX_SENT_TO)),
+  }),
+  /** Asks what these sessions had when the account closed them: the sender has other events. */
+  v.strictObject({
+    kind: v.literal("unclosed"),
+    sessions: v.pipe(v.array(session), v.maxLength(MAX_SESSIONS)),
+  }),
+  /** What a session had when the account closed it. */
+  v.strictObject({
+    kind: v.literal("closed"),
+    session,
+    leaves: bytes((size) => size % LEAF_BYTES === 0 && size / LEAF_BYTES <= MAX_CLOSED_EVENTS),
+  }),
+]);
+
+export type Frame = v.InferOutput<typeof frame>;
+
+export type FrameReading =
+  | { readonly ok: true; readonly frame: Frame }
+  | { readonly ok: false; readonly detail: string };
+
+/**
+ * By their very bytes, not by a copy: the frames that were made here. Where both ends are in one process, the
+ * other need not read them.
+ */
+const made = new WeakMap<Uint8Array, Frame>();
+
+export function encodeFrame(value: Frame): Uint8Array {
+  const encoded = encode(value);
+  made.set(encoded, value);
+  return encoded;
+}
+
+export function readFrame(encoded: Uint8Array): FrameReading {
+  const own = made.get(encoded);
+  if (own !== undefined) return { ok: true, frame: own };
+  const reading = readCbor(encoded, LIMITS);
+  if (!reading.ok) return { ok: false, detail: reading.detail };
+  const parsed = v.safeParse(frame, reading.value, { abortEarly: true });
+  if (parsed.success) return { ok: true, frame: parsed.output };
+  const [issue] = parsed.issues;
+  return { ok: false, detail: `${v.getDotPath(issue) ?? "frame"}: ${issue.message}` };
+}
+
+/** Hex hashes as a frame has them, one after the other. */
+export function packHashes(hex: readonly string[]): Uint8Array {
+  return joinBytes(hex.map(fromHex));
+}
+
+export function unpackHashes(packed: Uint8Array): readonly string[] {
+  return unpack(packed, HASH_BYTES);
+}
+
+/** The same for what is left of a closed session's events. */
+export function unpackLeaves(packed: Uint8Array): readonly string[] {
+  return unpack(packed, LEAF_BYTES);
+}
+
+function unpack(packed: Uint8Array, size: number): readonly string[] {
+  return Array.from({ length: packed.length / size }, (_, at) =>
+    toHex(packed.subarray(at * size, (at + 1) * size)),
+  );
+}

@@ -1,0 +1,21 @@
+/** Each party has one sealing key, which comes with the roster. */
+import type { Device } from "../../event/device.ts";
+import { secretOfKey } from "../../event/sealed.ts";
+import type { Ledger } from "../../ledger/ledger.ts";
+import { fixedKeys } from "../sealing/offers.ts";
+import { PARTY_KEY } from "./roster.ts";
+import type { Party } from "./roster.ts";
+
+export function withSealingSecret(device: Device, secret: Uint8Array): Device {
+  const { erasable } = device;
+  const load: typeof erasable.load = (name) =>
+    name === secretOfKey(PARTY_KEY) ? secret : erasable.load(name);
+  return { ...device, erasable: { ...erasable, load } };
+}
+
+export function fixSealingKeys(ledger: Ledger, parties: readonly Party[]): void {
+  const offers = parties.flatMap(({ id, sealingKey: key }) =>
+    key === undefined ? [] : [[id, { serial: 0, name: PARTY_KEY, key }] as const],
+  );
+  fixedKeys.set(ledger, new Map(offers));
+}

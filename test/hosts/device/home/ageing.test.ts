@@ -1,0 +1,90 @@
+import { expect, it } from "vitest";
+import { utf8ToBytes } from "../../../../runtime/crypto/hash.ts";
+import { makeReceipt } from "../../../../runtime/receipt/make.ts";
+import { DAY, World } from "../world/world.ts";
+
+const world = new World("ageing", { cooldown: 60 });
+const members = ["laptop", "phone"];
+const mail = { application: "mail", context: "inbox" };
+const ledgerOf = (id: string) => world.home(id).account.agent.ledger;
+const stores = (id: string, text: string | Uint8Array): boolean =>
+  [...world.backup(id).folders.values()]
+    .flatMap((files) => [...files.values()])
+    .some((bytes) => Buffer.from(bytes).includes(text));
+
+async function restart(
+  id: string,
+  options: { retention?: number; passphrase?: string },
+): Promise<void> {
+  await world.close(id);
+  await world.open(id, options);
+  await world.settle();
+}
+
+async function nextToken(id: string): Promise<number> {
+  const { token, release } = await world.run(world.home(id).lock("backup"));
+  release();
+  return token;
+}
+
+it("archives, expires and encrypts history, and the account stays recoverable", async () => {
+  const laptop = await world.account(members, ["bob"]);
+  await world.run(laptop.makeKey("dkd", { members, threshold: 2 }));
+  await world.run(laptop.entrust("dkd", { members: ["bob"], threshold: 1 }));
+  const key = await world.run(laptop.derive(mail));
+  const ciphertext = await world.run(laptop.encrypt(utf8ToBytes("diary")));
+  await nextToken("phone");
+  const session = ledgerOf("phone").state.lock("backup")?.session ?? "";
+  await world.settle();
+  const events = ledgerOf("phone").events({ session });
+  const storesSession = (id: string): boolean => events.some(({ bytes }) => stores(id, bytes));
+  expect(storesSession("bob")).toBe(true);
+  const backup = world.backup("phone");
+  await world.close("bob");
+  for (let left = 14; left > 0; left -= 1) await nextToken("laptop");
+
+  await restart("laptop", { retention: DAY });
+  await world.pass(3 * DAY);
+  expect((await world.home("laptop").status()).pending).toMatchObject([
+    { kind: "retention", waitingFor: ["phone"] },
+  ]);
+  expect(
+    ledgerOf("laptop")
+      .recentSessions?.()
+      .map(({ id }) => id),
+  ).not.toContain(session);
+  await restart("phone", { retention: 5 * DAY });
+  expect(makeReceipt(ledgerOf("laptop"), session).protocol).toBe("take-lock");
+
+  await world.pass(4 * DAY);
+  await world.open("bob");
+  await world.settle();
+  for (const id of [...members, "bob"]) {
+    expect(() => makeReceipt(ledgerOf(id), session)).toThrow("retention");
+    expect(storesSession(id)).toBe(false);
+  }
+
+  world.restore("phone", backup);
+  await world.pass(60);
+  await world.open("phone", { restored: true });
+  await world.settle();
+  expect(await nextToken("phone")).toBe(16);
+
+  expect(stores("bob", "laptop")).toBe(true);
+  await world.run(world.home("bob").setPassphrase("correct horse"));
+  expect(stores("bob", "laptop")).toBe(false);
+  await restart("bob", { passphrase: "correct horse" });
+
+  await world.close(...members);
+  await world.run((await world.recover("bob", "tablet")).recovered);
+  await world.settle();
+  expect(await world.run(world.home("tablet").derive(mail))).toEqual(key);
+  expect(await world.run(world.home("tablet").decrypt(ciphertext))).toEqual(utf8ToBytes("diary"));
+  expect(ledgerOf("tablet").state.hash()).toEqual(ledgerOf("bob").state.hash());
+  expect(stores("bob", "laptop")).toBe(false);
+  expect(world.errors).toEqual([]);
+});
+
+it("refuses a retention that looks like a number of days", async () => {
+  await expect(world.open("watch", { retention: 30 })).rejects.toThrow('from "1d"');
+});

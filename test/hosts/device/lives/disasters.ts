@@ -1,0 +1,177 @@
+/** Lost devices. A disaster meets the account as it is: with its faults, and with members away. */
+import assert from "node:assert/strict";
+import type { KeyStatus } from "../../../../hosts/device/index.ts";
+import { changedByHand } from "../../../../runtime/index.ts";
+import { DAY, HOUR } from "../world/world.ts";
+import { leave, passTime, summon } from "./absences.ts";
+import { attempt, insist } from "./calls.ts";
+import type { Call } from "./calls.ts";
+import { MOST_DEVICES } from "./changes.ts";
+import { outlastFaults } from "./faults.ts";
+import type { Life, Operation, Plan, View } from "./life.ts";
+import { allOf, holdersOf, votes } from "./prediction.ts";
+import { cancelRecovery, checkNumbers, prospectOf, recover } from "./recovery.ts";
+import type { Prospect } from "./recovery.ts";
+
+/** Goes by the status of a lost device, or by a survivor's if the lost ones were closed. */
+function prospectAfter(life: Life, { all }: View, gone: readonly string[]): Prospect | undefined {
+  const witness = life.callers.find((id) => gone.includes(id)) ?? life.pick(life.callers);
+  const status = all.get(witness);
+  return status && prospectOf(life, witness, status);
+}
+
+export function noteRelayLoss(life: Life): void {
+  life.model.isRelayWiped = true;
+  life.model.documents.forgetRelay();
+  for (const [id, machine] of life.machines) machine.hasLostProof ||= !life.isCurrent(id);
+}
+
+/** The devices are gone, sometimes with the relay's database, and it can be a year until the owner acts. */
+async function strike(life: Life, gone: readonly string[], wipeRate: number): Promise<void> {
+  life.remember();
+  life.note(`lose ${gone.join() || "no device"}`);
+  for (const id of gone) life.lose(id);
+  if (life.chance.happens(0.5)) await leave(life, life.healthy);
+  if (life.chance.happens(wipeRate)) {
+    life.note(`${life.relayHost} loses its database`);
+    life.world.relay.wipe(life.relayHost);
+    noteRelayLoss(life);
+  }
+  const delay = life.pick([0, 0, HOUR, 32 * DAY, 365 * DAY]);
+  if (delay > 0) await passTime(life, delay);
+}
+
+function strandedBy(keys: readonly KeyStatus[], gone: readonly string[]): readonly KeyStatus[] {
+  return keys.filter(
+    (key) => key.usable && holdersOf(key).filter((id) => !gone.includes(id)).length < key.threshold,
+  );
+}
+
+function reporting(life: Life, on: string, id: string, abandonKeys: boolean): Call<void> {
+  const others = life.devices.filter((device) => device !== id);
+  const request: Call<void> = {
+    on,
+    what: `lost ${id} ${JSON.stringify({ abandonKeys })}`,
+    run: (home, options) => home.lost(id, { ...options, abandonKeys }),
+  };
+  if (others.length === 1) return { ...request, mustFail: ["InvalidState"] };
+  return {
+    ...request,
+    isChange: true,
+    ifAbsent: ["Timeout", "Aborted"],
+    ifRefused: ["Aborted"],
+    needs: [others.length === 2 ? allOf(others) : votes(life)],
+    // The call also waits for the resharing.
+    wants: [allOf(others)],
+  };
+}
+
+/** A quorum, or two of three, remove the lost devices one by one. */
+async function removeLost(
+  life: Life,
+  on: string,
+  gone: readonly string[],
+  abandonKeys: boolean,
+): Promise<void> {
+  for (const id of gone.slice(1))
+    for (let tries = 1; life.devices.includes(id); tries += 1) {
+      assert(tries <= 3, `${id} is not removed although the owner follows the advice`);
+      if (tries > 1) await outlastFaults(life);
+      await attempt(life, reporting(life, on, id, abandonKeys), true);
+    }
+  await insist(life, reporting(life, on, gone[0] ?? "", abandonKeys));
+}
+
+/** The members that are at hand adopt the roster. The others learn of it when they return. */
+async function override(life: Life, on: string, gone: readonly string[]): Promise<void> {
+  if (life.hasFault(on)) await outlastFaults(life);
+  const roster = changedByHand(life.home(on).account.agent.ledger, { remove: gone });
+  life.model.overrides += 1;
+  for (const id of life.healthy) {
+    life.note(`${id}: adopt a roster without ${gone.join()}`);
+    await life.world.run(life.home(id).adopt(roster));
+    life.machine(id).overrides = life.model.overrides;
+  }
+  await life.world.pass(40);
+}
+
+type Remedy = "lost" | "adopt" | "recover";
+
+/** Some devices survive. The owner reports the loss on one, and goes on as the outcome suggests. */
+function loseSome(preferred: Remedy): Plan {
+  return (life, view) => {
+    const { devices } = life;
+    const count = life.varies(0.4) ? life.chance.between(1, Math.max(1, devices.length - 1)) : 1;
+    const gone = life.shuffled(devices).slice(0, count);
+    const survivors = devices.filter((id) => !gone.includes(id));
+    const on = survivors.find((id) => life.isCurrent(id));
+    const prospect = prospectAfter(life, view, gone);
+    if (on === undefined || (preferred === "recover" && prospect === undefined)) return undefined;
+    const canVote = survivors.length >= votes(life).count || (devices.length === 3 && count === 1);
+    const isStranding = strandedBy(view.status.keys, gone).length > 0;
+    return async () => {
+      await strike(life, gone, prospect?.isPromised === false ? 0 : 0.2);
+      if (preferred === "recover" && prospect !== undefined)
+        return recover(life, { prospect, gone });
+      await summon(life, [on]);
+      const isEnough = preferred === "lost" && canVote && !(isStranding && prospect !== undefined);
+      if (preferred === "lost" && (!canVote || (isStranding && count === 1))) {
+        const request = reporting(life, on, gone[0] ?? "", !canVote);
+        const mustFail = canVote
+          ? (["InvalidState"] as const)
+          : (["InvalidState", "Timeout"] as const);
+        if (!life.model.isChanging) await attempt(life, { mustFail, ...request }, false);
+      }
+      if (isEnough) await removeLost(life, on, gone, isStranding || life.model.isChanging);
+      else if (preferred === "lost" && prospect !== undefined)
+        return recover(life, { prospect, gone });
+      else await override(life, on, gone);
+      life.model.dropUnreadable();
+      return checkNumbers(life, on);
+    };
+  };
+}
+
+function loseAll({ isInTurns = false, wipeRate = 0.25 } = {}): Plan {
+  return (life, view) => {
+    const gone = life.devices;
+    const prospect = prospectAfter(life, view, gone);
+    if (prospect === undefined || (isInTurns && prospect.guardians.length < 2)) return undefined;
+    if (wipeRate === 1 && !prospect.isPromised) return undefined;
+    return async () => {
+      const on = life.healthy.find((id) => life.callers.includes(id) && life.chance.happens(0.5));
+      const ticket =
+        on === undefined
+          ? undefined
+          : await life.world.run(life.home(on).issueTicket({ lifetime: 5000 * DAY }));
+      await strike(life, gone, prospect.isPromised ? wipeRate : 0);
+      await recover(life, { prospect, gone, isInTurns });
+      if (ticket !== undefined)
+        await assert.rejects(
+          life.world.run(life.home(life.pick(life.devices)).checkTicket(ticket)),
+          {
+            code: "NotAdmitted",
+          },
+        );
+    };
+  };
+}
+
+/** `recover([])` adds a device, and removes none. */
+const loseNone: Plan = (life, view) => {
+  const prospect = prospectAfter(life, view, []);
+  if (prospect === undefined || life.devices.length >= MOST_DEVICES) return undefined;
+  return () => recover(life, { prospect, gone: [] });
+};
+
+export const disasters = {
+  cancelRecovery,
+  lost: { weight: 4, plan: loseSome("lost") },
+  adopt: { weight: 1, plan: loseSome("adopt") },
+  recoverSome: { weight: 2, plan: loseSome("recover") },
+  recoverNone: { weight: 1, plan: loseNone },
+  recoverAll: { weight: 2, plan: loseAll() },
+  recoverInTurns: { weight: 1, isUndisturbed: true, plan: loseAll({ isInTurns: true }) },
+  // Scripted lives only: the guardians' own copies are all that is left.
+  recoverWithoutRelay: { weight: 0, plan: loseAll({ wipeRate: 1 }) },
+} satisfies Record<string, Operation>;

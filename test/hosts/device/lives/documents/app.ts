@@ -1,0 +1,62 @@
+/** The application on one device. Its `Repo` has no storage, and opens only the documents that the user does. */
+import * as Automerge from "@automerge/automerge";
+import { Repo, isValidAutomergeUrl } from "@automerge/automerge-repo";
+import type { AutomergeUrl, DocHandle } from "@automerge/automerge-repo";
+import { DocumentJournal } from "../../../../../hosts/automerge/documents/journal.ts";
+import { DocumentLibrary } from "../../../../../hosts/automerge/documents/library.ts";
+import { requireHome } from "../../../../../hosts/automerge/documents/require-home.ts";
+import { documents } from "../../../../../hosts/automerge/index.ts";
+import type { DocumentsAdapter } from "../../../../../hosts/automerge/index.ts";
+import type { Home } from "../../../../../hosts/device/index.ts";
+import { joinBytes } from "../../../../../runtime/crypto/hash.ts";
+import type { Note } from "../../../automerge/documents/apps.ts";
+import type { SimulatedHome } from "../../world/device.ts";
+import { DELETED } from "./model.ts";
+import type { Copy } from "./model.ts";
+
+export class App {
+  readonly home: Home;
+  readonly network: DocumentsAdapter;
+  readonly repo: Repo;
+  readonly handles = new Map<AutomergeUrl, DocHandle<Note>>();
+  readonly #machine: SimulatedHome;
+
+  constructor(home: Home, machine: SimulatedHome) {
+    [this.home, this.#machine] = [home, machine];
+    this.network = documents(home);
+    this.repo = new Repo({ network: [this.network] });
+  }
+
+  get isRunning(): boolean {
+    return this.#machine.home === this.home;
+  }
+
+  /** Takes the `Repo`'s changes without its delay, which is in real time. It does not wait for the relay. */
+  save(): Promise<void> {
+    return this.network.flush({ signal: AbortSignal.abort() }).catch(() => undefined);
+  }
+
+  /** Reads the disk. Opening the documents in a `Repo` would repair what an idle device has to get right alone. */
+  copy(): Copy {
+    const { device, options } = requireHome(this.home, "copy");
+    const files = this.#machine.disk.mount(
+      () => true,
+      () => undefined,
+    );
+    const library = new DocumentLibrary(new DocumentJournal(files, options.folder, device));
+    const copy = new Map<AutomergeUrl, Note>();
+    for (const [id, { parts, detached, isRemoved }] of library.documents) {
+      const url = `automerge:${id}`;
+      const bytes = joinBytes([...parts, ...detached].map(({ data }) => data));
+      if (isValidAutomergeUrl(url)) copy.set(url, isRemoved ? { [DELETED]: true } : load(bytes));
+    }
+    return copy;
+  }
+}
+
+function load(bytes: Uint8Array): Note {
+  const document = Automerge.loadIncremental(Automerge.init<Note>(), bytes);
+  const fields = { ...document };
+  Automerge.free(document);
+  return fields;
+}

@@ -1,0 +1,108 @@
+/** What must hold for documents between operations. */
+import assert from "node:assert/strict";
+import { partsOf } from "../../../../../hosts/device/account/device.ts";
+import { documentChannel } from "../../../../../hosts/device/home/document-fences.ts";
+import { sum } from "../../../../bench/timing.ts";
+import { HOUR } from "../../world/world.ts";
+import type { Life } from "../life.ts";
+import { covers, shows } from "./model.ts";
+import type { Copy } from "./model.ts";
+
+/** The relay may hold three times the content, and this much more. */
+const SLACK_BYTES = 100_000;
+/** What an edit adds to a saved document beyond its value. */
+const EDIT_BYTES = 40;
+
+/** @param devices those that are online and have the latest constitution */
+export async function checkDocuments(
+  life: Life,
+  devices: readonly string[],
+  isTogether: boolean,
+): Promise<void> {
+  if (life.model.documents.edits.length === 0) return;
+  for (const id of life.machines.keys()) if (life.apps.has(id)) observe(life, id);
+  for (const epochs of [60, HOUR, 0]) {
+    const difference = divergence(life, devices);
+    if (difference === undefined) break;
+    assert(epochs > 0, `documents do not converge: ${difference}`);
+    life.note(`waiting ${epochs} epochs: ${difference}`);
+    await life.world.pass(epochs);
+  }
+  for (const id of devices.slice(0, 1)) {
+    life.model.documents.acknowledge(life.app(id).copy());
+    if (isTogether) await checkBounded(life, id);
+  }
+  checkNoPlaintext(life);
+}
+
+/** Reads a device's disk. It has lost no edit, and has none that a removal rules out. */
+export function observe(life: Life, id: string): Copy {
+  const [model, copy] = [life.model.documents, life.app(id).copy()];
+  for (const edit of model.edits) {
+    const name = model.nameOf(edit);
+    assert(covers(copy, edit) || !edit.holders.has(id), `${id} has lost ${name}`);
+    if (!shows(copy, edit)) continue;
+    assert(!edit.hiddenFrom.includes(id), `${id} has read ${name} after its removal`);
+    assert(
+      !edit.isForbidden || !life.machines.has(id),
+      `${id} has accepted ${name} from a removed device`,
+    );
+    edit.holders.add(id);
+  }
+  return copy;
+}
+
+/** Each device has what the relay has acknowledged and what the others have, and says so. */
+function divergence(life: Life, devices: readonly string[]): string | undefined {
+  const model = life.model.documents;
+  const copies = devices.map((id) => [id, observe(life, id)] as const);
+  const due = model.edits.filter(
+    ({ isAtRelay, holders }) => isAtRelay || devices.some((id) => holders.has(id)),
+  );
+  for (const [id, copy] of copies) {
+    const { isCurrent, unsent, error } = life.app(id).network.status();
+    const status = JSON.stringify({ isCurrent, unsent, error: error?.message });
+    const missing = due.find((edit) => !covers(copy, edit));
+    if (missing !== undefined) return `${id} lacks ${model.nameOf(missing)}, with ${status}`;
+    if (!isCurrent || unsent > 0 || error !== undefined) return `${id} has the status ${status}`;
+  }
+  return undefined;
+}
+
+/** Counts the logs of all data keys together. */
+async function checkBounded(life: Life, id: string): Promise<void> {
+  const { world, model, relayHost } = life;
+  const keys = await world.run(partsOf(life.home(id).account).dataKeys.all());
+  const copy = life.app(id).copy();
+  const held = model.documents.edits.filter((edit) => shows(copy, edit));
+  const content = sum(held.map(({ value }) => value.length + EDIT_BYTES));
+  const stored = (): number =>
+    sum(keys.map((key) => world.relay.channelBytes(documentChannel(key), relayHost)));
+  assert(
+    await world.within(() => stored() <= 3 * content + SLACK_BYTES, HOUR),
+    `the relay keeps ${stored()} bytes for documents of ${content}`,
+  );
+}
+
+/** Attachments do not compress, so they show even where compression hides the text. */
+function checkNoPlaintext({ world, model, movedTo }: Life): void {
+  const { urls, edits } = model.documents;
+  const secrets = [
+    ...urls.map((url) => url.replace("automerge:", "")),
+    ...edits.map(({ value }) =>
+      typeof value === "string" ? value.slice(0, 12) : value.slice(-16),
+    ),
+  ];
+  const places = new Map<string, readonly Uint8Array[]>();
+  for (const host of ["relay.invalid", ...movedTo]) places.set(host, world.relay.stored(host));
+  for (const [id, { disk }] of world.devices)
+    places.set(
+      id,
+      [...disk.backup().folders.values()].flatMap((files) => [...files.values()]),
+    );
+  for (const [place, contents] of places) {
+    const all = Buffer.concat(contents);
+    for (const secret of new Set(secrets))
+      assert(all.indexOf(Buffer.from(secret)) < 0, `${place} stores a document in the clear`);
+  }
+}

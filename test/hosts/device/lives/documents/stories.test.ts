@@ -1,0 +1,55 @@
+/** Short lives with documents. Those with a step switched off test the invariants themselves. */
+import { afterEach, expect, it, vi } from "vitest";
+import { DocumentLibrary } from "../../../../../hosts/automerge/documents/library.ts";
+import { DocumentLog } from "../../../../../hosts/automerge/documents/log.ts";
+import { DocumentLogs } from "../../../../../hosts/automerge/documents/logs.ts";
+import * as fences from "../../../../../hosts/device/home/document-fences.ts";
+import { scriptedLife } from "../run.ts";
+
+const entrusted = ["addGuardian", "makeKey", "entrust"] as const;
+const pair = ["addDevice", "createDocument"] as const;
+
+afterEach(() => void vi.restoreAllMocks());
+
+it.each([
+  [[...entrusted, ...pair, "editOffline", "recoverAll", "useRemovedDevice", "recoverAll"]],
+  [[...pair, "backup", "editOnFullDisk", "moveRelay", "editOffline", "restore", "deleteDocument"]],
+  [["editOften"]],
+  [["addDevice", ...pair, "lost", "useRemovedDevice", "adopt", "useRemovedDevice"]],
+  [[...pair, "removeSelf", "rollBackRelay", "useRemovedDevice"]],
+  [[...pair, "removeSelf", "wipeRelay", "leaveToRemoved", "addDevice"]],
+] as const)("keeps every invariant in %j", async (script) => {
+  expect(await scriptedLife(1, script)).toContainEqual(expect.stringMatching(/of document 1/));
+});
+
+it("fails a life in which the relay's log is never truncated", async () => {
+  vi.spyOn(DocumentLog.prototype, "truncate").mockResolvedValue();
+  await expect(scriptedLife(1, ["editOften"])).rejects.toThrow("the relay keeps");
+});
+
+it("fails a life in which devices do not refill a relay", async () => {
+  const script = ["createDocument", "rollBackRelay", "addDevice"] as const;
+  await scriptedLife(1, script);
+  vi.spyOn(DocumentLibrary.prototype, "forgetPosted").mockReturnValue();
+  await expect(scriptedLife(1, script)).rejects.toThrow("documents do not converge");
+});
+
+const removal = [...pair, "removeSelf", "useRemovedDevice"] as const;
+
+it("fails a life without fences", async () => {
+  await scriptedLife(1, removal);
+  vi.spyOn(fences, "postFences").mockReturnValue();
+  await expect(scriptedLife(1, removal)).rejects.toThrow("from a removed device");
+});
+
+it("fails a life in which documents stay under the first key", async () => {
+  const update: DocumentLogs["update"] = Reflect.get(DocumentLogs.prototype, "update");
+  vi.spyOn(DocumentLogs.prototype, "update").mockImplementation(function (
+    this: DocumentLogs,
+    keys,
+    currentIds,
+  ) {
+    update.call(this, keys, this.current === undefined ? currentIds : [this.current.key.id]);
+  });
+  await expect(scriptedLife(1, removal)).rejects.toThrow(/^.*can decrypt/);
+});

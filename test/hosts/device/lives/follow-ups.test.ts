@@ -1,0 +1,61 @@
+/** Tests the invariants themselves: without any one follow-up of the reconciler, a life must fail. */
+import { afterEach, expect, it, vi } from "vitest";
+import { Reconciler } from "../../../../hosts/device/account/reconcile.ts";
+import type { FollowUp } from "../../../../hosts/device/account/reconcile.ts";
+
+import { RecoverySet } from "../../../../hosts/device/account/recovery-set/recovery-set.ts";
+import { scriptedLife } from "./run.ts";
+import type { OperationName } from "./run.ts";
+
+const entrusted = ["addGuardian", "makeKey", "entrust"] as const;
+
+/** The owner fetches the guardians only if `status()` says so. Then all devices and the relay's database are lost. */
+const withoutRelay = ["askGuardians", "recoverWithoutRelay"] as const;
+
+/** A short life that depends on each kind of follow-up. */
+const scripts: Readonly<Record<string, readonly OperationName[]>> = {
+  rewrap: ["encrypt", "addDevice"],
+  "revoke-tickets": ["addDevice", "tickets"],
+  retention: ["addDevice", "expireHistory"],
+  consent: ["addDevice", "makeKey"],
+  "key-change": ["addDevice", "makeKey", "reshareSlowly"],
+  reshare: ["addDevice", "addDevice", "makeKey", "lost"],
+  guardians: [...entrusted, "replaceKey"],
+  erase: [...entrusted, "replaceKey"],
+  record: [...entrusted, "replaceKey"],
+  recovery: [...entrusted, "recoverAll"],
+  "session-epoch": [...entrusted, "recoverAll"],
+  restore: [...entrusted, "makeKey", "recoverAll"],
+  endorse: ["addGuardian", ...entrusted, "recoverInTurns"],
+  "recovery-set": [...entrusted, "encrypt", "recoverAll"],
+  "high-marks": [...entrusted, "guardiansLeave", "countFar", ...withoutRelay],
+};
+
+afterEach(() => void vi.restoreAllMocks());
+
+it("has a life for every follow-up", async () => {
+  const add = vi.spyOn(Reconciler.prototype, "add");
+  await scriptedLife(1, []);
+  expect(new Set(add.mock.calls.map(([{ kind }]) => kind))).toEqual(new Set(Object.keys(scripts)));
+});
+
+it.each(Object.entries(scripts))("fails a life without %s", async (kind, script) => {
+  await scriptedLife(1, script);
+  const add: Reconciler["add"] = Reflect.get(Reconciler.prototype, "add");
+  vi.spyOn(Reconciler.prototype, "add").mockImplementation(function (
+    this: Reconciler,
+    followUp: FollowUp,
+  ) {
+    if (followUp.kind !== kind) add.call(this, followUp);
+  });
+  await expect(scriptedLife(1, script)).rejects.toThrow(/^life 1: /);
+});
+
+it("fails a life with acknowledgements switched off", async () => {
+  // A removal rotates the data key.
+  const rotation = ["guardiansLeave", "removeSelf", "encrypt"] as const;
+  const script = ["addDevice", ...entrusted, ...rotation, ...withoutRelay] as const;
+  await scriptedLife(1, script);
+  vi.spyOn(RecoverySet.prototype, "hasAcknowledged").mockReturnValue(true);
+  await expect(scriptedLife(1, script)).rejects.toThrow(/^life 1: /);
+});

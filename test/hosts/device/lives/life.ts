@@ -1,0 +1,238 @@
+/** One account in a simulated world: its machines, and which of them are in use. */
+import assert from "node:assert/strict";
+import { Home } from "../../../../hosts/device/index.ts";
+import type { HomeStatus, OpenHomeOptions } from "../../../../hosts/device/index.ts";
+import { present } from "../../../../dsl/present.ts";
+import { pingPong } from "../../../fixtures/protocols/ping-pong/generated/ping-pong.protocol.ts";
+import { checkout } from "../../../fixtures/protocols/checkout/generated/checkout.protocol.ts";
+import type { Constitution } from "../../../../runtime/index.ts";
+import { Chance } from "../../../../runtime/simulator/world/chance.ts";
+import type { Backup } from "../world/disk.ts";
+import { World } from "../world/world.ts";
+import { App } from "./documents/app.ts";
+import { Model } from "./model.ts";
+
+/** What the open members' `status()` said just before an operation. */
+export interface View {
+  /** Of a device that is up to date. */
+  readonly status: HomeStatus;
+  readonly all: ReadonlyMap<string, HomeStatus>;
+}
+
+export type Plan = (life: Life, view: View) => (() => Promise<unknown>) | undefined;
+
+export interface Operation {
+  readonly weight: number;
+  /** Chooses the arguments. Returns nothing if the account's state does not allow the operation. */
+  readonly plan: Plan;
+  /** The operation brings its own faults, so none is drawn for it. */
+  readonly isUndisturbed?: true;
+}
+
+export type FaultKind =
+  | "refuses"
+  | "answers late"
+  | "is offline"
+  | "is off"
+  | "crashes"
+  | "cancels";
+
+export interface Fault {
+  readonly id: string;
+  readonly kind: FaultKind;
+  readonly ended: Promise<unknown>;
+  isOver: boolean;
+}
+
+/** What a folder's user has to know about it. A backup keeps its own. */
+interface Folder {
+  passphrase?: string | undefined;
+  /** The number of manual overrides that it has adopted. */
+  overrides: number;
+}
+
+export interface Machine extends Folder {
+  /** The latest one, which may be closed. */
+  home?: Home;
+  /** Whether it has been restored since it last had the latest constitution. */
+  wasRestored?: boolean;
+  /** Whether the relay has lost its database while this member lacked the latest constitution. */
+  hasLostProof?: boolean;
+  /** While it is closed: the epoch after which its user opens it again unasked. */
+  awayUntil?: number | undefined;
+  backup?: Folder & {
+    readonly disk: Backup;
+    readonly epoch: number;
+    readonly secrets: readonly object[];
+  };
+}
+
+export class Life {
+  readonly world: World;
+  readonly chance: Chance;
+  readonly model = new Model();
+  readonly log: string[] = [];
+  /** The machines that the owner and the guardians still have. */
+  readonly machines = new Map<string, Machine>();
+  /** The latest application on each device, also on a lost one. Empty in a life without documents. */
+  readonly apps = new Map<string, App>();
+  readonly hasDocuments: boolean;
+  /** The faults that have not ended, or whose end the members may not have noticed yet. */
+  readonly faults = new Set<Fault>();
+  /** Passed to the current call. */
+  cancel = new AbortController();
+  relayHost = "relay.invalid";
+  /** The targets of all moves, since a cancelled one may take effect too. */
+  readonly movedTo: string[] = [];
+  /** The application's setting, which each device gets at its next start. */
+  retention: number | undefined;
+  readonly #lost = new Map<string, Machine>();
+  readonly #isScripted: boolean;
+  readonly #start: number;
+  #constitution: Constitution | undefined;
+  #names = 0;
+
+  constructor(seed: number, { isScripted = false, hasDocuments = false }) {
+    [this.#isScripted, this.hasDocuments] = [isScripted, hasDocuments];
+    this.world = new World(seed);
+    this.chance = new Chance(seed, "life");
+    this.#start = this.world.clock.now;
+  }
+
+  /** The latest constitution that any device has adopted. */
+  get constitution(): Constitution {
+    const adopted = this.open
+      .map((id) => this.home(id))
+      .filter(({ id, constitution }) => constitution.voters.some((voter) => voter.id === id))
+      .map(({ constitution }) => constitution);
+    const [latest] = [...adopted, this.#constitution ?? []]
+      .flat()
+      .toSorted((a, b) => b.height - a.height);
+    return latest ?? assert.fail("no device has a vote");
+  }
+
+  /** Keeps the latest constitution for when its devices are closed or lost. */
+  remember(constitution = this.constitution): void {
+    this.#constitution = constitution;
+  }
+
+  get devices(): readonly string[] {
+    return this.constitution.voters.map(({ id }) => id);
+  }
+
+  get guardians(): readonly string[] {
+    return this.constitution.members.filter(({ kind }) => kind === "guardian").map(({ id }) => id);
+  }
+
+  get members(): readonly string[] {
+    return [...this.devices, ...this.guardians];
+  }
+
+  /** The machines that run the application. */
+  get open(): readonly string[] {
+    return [...this.machines.keys()].filter((id) => this.world.device(id).home !== undefined);
+  }
+
+  get away(): readonly string[] {
+    return [...this.machines].flatMap(([id, { awayUntil }]) => (awayUntil === undefined ? [] : id));
+  }
+
+  /** The open members without a fault. */
+  get healthy(): readonly string[] {
+    const { members } = this;
+    return this.open.filter((id) => members.includes(id) && !this.hasFault(id));
+  }
+
+  /** The devices on which the owner can make a call: open, and up to date. */
+  get callers(): readonly string[] {
+    return this.devices.filter((id) => this.open.includes(id) && this.isCurrent(id));
+  }
+
+  hasFault(id: string): boolean {
+    return [...this.faults].some((fault) => fault.id === id && fault.kind !== "cancels");
+  }
+
+  /** Whether the member, open or not, has the latest constitution. */
+  isCurrent(id: string): boolean {
+    return this.machines.get(id)?.home?.constitution.hash === this.constitution.hash;
+  }
+
+  machine(id: string): Machine {
+    return this.machines.get(id) ?? assert.fail(`${id} is a member, but nobody has that device`);
+  }
+
+  home(id: string): Home {
+    return this.machine(id).home ?? assert.fail(`${id} has never been open`);
+  }
+
+  app(id: string): App {
+    return this.apps.get(id) ?? assert.fail(`${id} has never had documents`);
+  }
+
+  pick<Item>(items: readonly Item[]): Item {
+    return items[this.chance.below(items.length)] ?? assert.fail("nothing to choose from");
+  }
+
+  /** Whether to depart from an operation's usual course. A scripted life never does. */
+  varies(probability: number): boolean {
+    return !this.#isScripted && this.chance.happens(probability);
+  }
+
+  shuffled<Item>(items: readonly Item[]): readonly Item[] {
+    return items
+      .map((item) => ({ item, rank: this.chance.draw() }))
+      .toSorted((a, b) => a.rank - b.rank)
+      .map(({ item }) => item);
+  }
+
+  /** A random first letter varies which device leads the follow-up work. */
+  newName(kind: string): string {
+    return `${this.pick(["a", "m", "z"])}-${kind}${(this.#names += 1)}`;
+  }
+
+  note(text: string): void {
+    const epochs = this.world.clock.now - this.#start;
+    this.log.push(`[${Math.floor(epochs / 86_400)}d ${epochs % 86_400}s] ${text}`);
+  }
+
+  /** Starts the application, which registers its handlers once. Pass the result to `world.run`. */
+  async start(
+    id: string,
+    options: Pick<OpenHomeOptions, "restored" | "relay"> = {},
+  ): Promise<void> {
+    const machine = this.machines.get(id) ?? { overrides: this.model.overrides };
+    const home = await this.#launch(id, machine, options);
+    this.machines.set(id, Object.assign(machine, { home, awayUntil: undefined }));
+  }
+
+  /** Starts the application on a lost machine, which stays lost to the owner. */
+  async startLost(id: string): Promise<void> {
+    await this.#launch(id, this.#lost.get(id) ?? assert.fail(`${id} was never lost`), {});
+  }
+
+  async #launch(id: string, machine: Machine, options: Partial<OpenHomeOptions>): Promise<Home> {
+    const device = this.world.device(id);
+    const [{ passphrase }, { retention }] = [machine, this];
+    const given = { ...device.options(), ...present({ passphrase, retention }), ...options };
+    const home = await Home.open(given);
+    home.handle(pingPong, () => ({ onRun: () => undefined }));
+    home.handle(checkout, () => ({ inputs: { cents: 450 } }));
+    device.home = home;
+    const isGuardian = home.account.agent.ledger.state.member(id)?.kind === "guardian";
+    if (this.hasDocuments && !isGuardian) this.apps.set(id, new App(home, device));
+    return home;
+  }
+
+  /** The machine is gone for good. */
+  lose(id: string): void {
+    const machine = this.machines.get(id);
+    if (machine !== undefined) this.#lost.set(id, machine);
+    this.machines.delete(id);
+    this.world.crash(id);
+    this.model.lockClaims.delete(id);
+    if (this.model.lock?.holder === id) this.model.lock = undefined;
+    for (const { readers } of this.model.secrets) readers.delete(id);
+    for (const fault of this.faults)
+      if (fault.id === id && fault.kind !== "cancels") this.faults.delete(fault);
+  }
+}

@@ -1,0 +1,200 @@
+/** A recovery as its owner would arrange it: with as few guardians as it takes. */
+import assert from "node:assert/strict";
+import type { HomeStatus, KeyStatus } from "../../../../hosts/device/index.ts";
+import { ProtocolError } from "../../../../dsl/index.ts";
+import { checkReceipt, makeReceipt } from "../../../../runtime/index.ts";
+import { DAY, HOUR } from "../world/world.ts";
+import { inTurns, summon } from "./absences.ts";
+import { attempt, insist } from "./calls.ts";
+import type { Call } from "./calls.ts";
+import { checkReturned } from "./documents/editing.ts";
+import { counting, locking, usingKey } from "./everyday.ts";
+import { outlastFaults } from "./faults.ts";
+import { checkSecretsOn } from "./invariants.ts";
+import type { Life, Operation } from "./life.ts";
+import { allOf, holdersOf } from "./prediction.ts";
+
+/** What a recovery must bring back, going by one device's status at the moment of the loss. */
+export interface Prospect {
+  /** Whether the status said recoverable. If not, the guardians are behind, and the relay has what they lack. */
+  readonly isPromised: boolean;
+  readonly keys: readonly KeyStatus[];
+  /** A threshold for each key. The first is the sponsor. */
+  readonly guardians: readonly string[];
+  readonly secrets: readonly { readonly readers: Set<string> }[];
+  /** Other work was under way, which may end the first attempt. */
+  readonly isContested: boolean;
+  readonly sessionEpoch: number;
+}
+
+export function prospectOf(life: Life, witness: string, status: HomeStatus): Prospect | undefined {
+  const { model } = life;
+  const keys = status.keys.filter(({ guardians }) => guardians !== undefined);
+  const lag = (id: string): number =>
+    Number(status.guardians.find((one) => one.id === id)?.behindSince !== undefined);
+  const order = life.shuffled(life.guardians).toSorted((a, b) => lag(a) - lag(b));
+  const teams = keys.map(({ guardians }) =>
+    order.filter((id) => guardians?.members.includes(id) === true).slice(0, guardians?.threshold),
+  );
+  const guardians = [...new Set(teams.flat())];
+  const isOnRelay =
+    status.pending.some(({ kind }) => kind === "recovery-set") &&
+    status.pending.every(({ kind }) => kind !== "guardians" && kind !== "rewrap") &&
+    keys.every((key, at) => teams[at]?.length === key.guardians?.threshold) &&
+    guardians.every((id) => life.machines.get(id)?.overrides === model.overrides) &&
+    !life.hasFault(witness) &&
+    !model.isRelayWiped;
+  if (!status.recoverable && !isOnRelay) return undefined;
+  return {
+    isPromised: status.recoverable,
+    keys,
+    guardians,
+    secrets: model.secrets.filter(({ readers }) => readers.has(witness)),
+    isContested: model.isChanging || status.pending.some(({ kind }) => kind === "guardians"),
+    sessionEpoch: life.home(witness).account.agent.ledger.state.sessionEpoch,
+  };
+}
+
+interface Recovery {
+  readonly prospect: Prospect;
+  readonly gone: readonly string[];
+  readonly isInTurns?: boolean;
+}
+
+/** Follows the advice of a guardian that has not followed the removal of a lost device yet. */
+async function followLosses(life: Life, sponsor: string): Promise<void> {
+  for (const { lost, confirmed } of (await life.home(sponsor).status()).losses)
+    if (confirmed)
+      await insist(life, { on: sponsor, what: `lost ${lost}`, run: (home) => home.lost(lost) });
+}
+
+function recovering(life: Life, id: string, { prospect, gone, isInTurns }: Recovery): Call<void> {
+  const { guardians, isContested } = prospect;
+  const survivors = life.devices.filter((device) => !gone.includes(device));
+  const lost = survivors.length === 0 && life.chance.happens(0.5) ? undefined : gone;
+  let hasJoined = false;
+  return {
+    on: guardians[0] ?? assert.fail("status() says recoverable without guardians"),
+    what: `recover ${JSON.stringify(lost)} on ${id} with ${guardians.join()}${isInTurns === true ? " in turns" : ""}`,
+    wants: [allOf([...guardians, ...survivors])],
+    ifRefused: ["Aborted", "NotAdmitted"],
+    mayFail: isContested ? ["Aborted"] : [],
+    helpers: survivors,
+    isSlow: true,
+    isShown: () => hasJoined,
+    run: async (home, options) => {
+      hasJoined = false;
+      const { code, recovered } = await home.recover(lost, options);
+      await life.world.join(id, code).catch((error: unknown) => {
+        life.model.failedInviters.add(home.id);
+        throw error;
+      });
+      await life.start(id);
+      hasJoined = true;
+      await (isInTurns === true ? inTurns(life, guardians, DAY / 2, recovered) : recovered);
+    },
+  };
+}
+
+/** Waits while the member's status shows a recovery, and fetches the devices that it names. */
+async function awaitRecovery(life: Life, id: string): Promise<void> {
+  for (let days = 0; days < 30; days += 1) {
+    const { recoveries, pending } = await life.home(id).status();
+    const work = pending.filter(({ kind }) =>
+      ["restore", "reshare", "session-epoch"].includes(kind),
+    );
+    if (work.length === 0 && recoveries.every(({ state }) => state !== "open")) return;
+    const awaited = new Set(work.flatMap(({ waitingFor }) => waitingFor));
+    await summon(
+      life,
+      life.devices.filter((device) => awaited.has(device)),
+    );
+    await life.world.pass(DAY);
+  }
+}
+
+/** Recovers on a new device. After a failure, the owner looks at the sponsor's status and tries again. */
+export async function recover(life: Life, recovery: Recovery): Promise<void> {
+  const { prospect, gone } = recovery;
+  const id = life.newName("new");
+  const request = recovering(life, id, recovery);
+  const remaining = life.devices.filter((device) => !gone.includes(device)).length + 1;
+  for (const { keyset } of life.constitution.keys)
+    life.model.allowThreshold(keyset, "devices", remaining);
+  life.note(`status() ${prospect.isPromised ? "said recoverable" : "waited for the guardians"}`);
+  await summon(life, prospect.guardians);
+  if (recovery.isInTurns === true) await outlastFaults(life);
+  for (let tries = 1; !life.devices.includes(id); tries += 1) {
+    assert(tries <= 3, "the recovery fails although the owner follows the advice");
+    if (life.open.includes(id)) await life.world.close(id);
+    if (life.open.includes(request.on)) await followLosses(life, request.on);
+    if ("value" in (await attempt(life, request, true))) break;
+    await outlastFaults(life);
+    await awaitRecovery(life, request.on);
+    if (life.devices.includes(id)) await awaitRecovery(life, id);
+  }
+  await life.world.settle();
+  for (const { readers } of prospect.secrets) readers.add(id);
+  life.model.dropUnreadable();
+  await checkRecovered(life, id, prospect);
+  if (recovery.isInTurns === true) life.world.online(...prospect.guardians);
+}
+
+/** Every entrusted key, secret and document is back, and counters and locks continue. */
+async function checkRecovered(life: Life, id: string, prospect: Prospect): Promise<void> {
+  const home = life.home(id);
+  const { ledger } = home.account.agent;
+  assert(life.devices.includes(id), `${id} has no vote`);
+  await checkSecretsOn(life, id);
+  if (life.hasDocuments) await checkReturned(life, id);
+  assert(ledger.state.sessionEpoch > prospect.sessionEpoch, "the session epoch was not bumped");
+  const { keys } = await home.status();
+  for (const { keyset } of prospect.keys) {
+    const key = keys.find((one) => one.keyset === keyset);
+    assert(key?.usable === true, `${keyset} was not recovered`);
+    const holder = holdersOf(key).includes(id) ? id : life.pick(holdersOf(key));
+    await summon(life, [holder]);
+    if (keyset !== "link") await insist(life, usingKey(life, holder, key));
+  }
+  await checkNumbers(life, id);
+  const session = ledger.state
+    .sessions()
+    .findLast(({ participants }) => participants["counter"] === id);
+  const { unproved } = checkReceipt(JSON.stringify(makeReceipt(ledger, session?.id ?? "")));
+  assert(
+    life.model.overrides > 0 || unproved.length === 0,
+    "a receipt does not prove the recovery",
+  );
+}
+
+/** After a disaster, the counter and the lock's tokens are above all earlier ones. */
+export async function checkNumbers(life: Life, id: string): Promise<void> {
+  await insist(life, counting(life, id, 1));
+  if (life.model.lastToken > 0) await attempt(life, locking(life, id), true);
+}
+
+/** A guardian starts a recovery by mistake, and withdraws it during the cooldown. Nothing changes. */
+export const cancelRecovery: Operation = {
+  weight: 1,
+  isUndisturbed: true,
+  plan: (life, { status }) => {
+    const sponsors = status.keys
+      .flatMap(({ guardians, recoverable }) => (recoverable ? (guardians?.members ?? []) : []))
+      .filter((id) => life.healthy.includes(id) && life.isCurrent(id));
+    if (sponsors.length === 0 || life.model.isChanging) return undefined;
+    return async () => {
+      const { world, devices } = life;
+      const [home, id] = [life.home(life.pick(sponsors)), life.newName("stray")];
+      life.note(`${home.id}: recover on ${id}, and cancelRecovery`);
+      const { recovered } = await world.recover(home.id, id);
+      await world.pass(life.pick([5, HOUR, DAY]));
+      await world.run(home.cancelRecovery());
+      await assert.rejects(world.run(recovered, 60), (error) => {
+        return error instanceof ProtocolError && error.code === "Aborted";
+      });
+      await world.settle();
+      world.crash(id);
+      assert.deepEqual(life.devices, devices);
+    };
+  },
+};

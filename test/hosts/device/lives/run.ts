@@ -1,0 +1,132 @@
+/** Runs a life. A seed determines it, and a failure lists everything that the owner did. */
+import assert from "node:assert/strict";
+import { createAccount } from "../../../../hosts/device/index.ts";
+import type { HomeStatus } from "../../../../hosts/device/index.ts";
+import { absences, returnWhenDue, reunite, summon } from "./absences.ts";
+import { insist } from "./calls.ts";
+import { changes, inviting } from "./changes.ts";
+import { disasters } from "./disasters.ts";
+import { editMeanwhile } from "./documents/editing.ts";
+import { compareDocuments, documentOperations } from "./documents/operations.ts";
+import { everyday } from "./everyday.ts";
+import { clearEndedFaults, injectFault, outlastFaults } from "./faults.ts";
+import { check } from "./invariants.ts";
+import { Life } from "./life.ts";
+import type { Operation, View } from "./life.ts";
+import { restores } from "./restores.ts";
+import { settings } from "./settings.ts";
+
+const ofAccount = { ...everyday, ...settings, ...changes, ...absences, ...disasters, ...restores };
+const operations = { ...ofAccount, ...documentOperations };
+export type OperationName = keyof typeof operations;
+
+function weighted(table: Readonly<Record<string, Operation>>): readonly Operation[] {
+  return Object.values(table).flatMap((operation) =>
+    Array.from({ length: operation.weight }, () => operation),
+  );
+}
+
+/** Sets up an account and draws operations and faults. Often all devices are lost at the end. Then everybody meets. */
+export function randomLife(
+  seed: number,
+  length: number,
+  { hasDocuments = true } = {},
+): Promise<readonly string[]> {
+  const choices = weighted(hasDocuments ? operations : ofAccount);
+  return live(new Life(seed, { hasDocuments }), async (life) => {
+    for (let more = life.pick([0, 0, 0, 0, 1, 1, 1, 1, 2, 2, 2, 3, 3, 4, 5]); more > 0; more -= 1)
+      await perform(life, operations.addDevice);
+    for (let more = life.pick([0, 1, 1, 2, 2, 3]); more > 0; more -= 1)
+      await perform(life, operations.addGuardian);
+    for (const name of ["makeKey", "entrust", "backup"] as const)
+      await perform(life, operations[name]);
+    // Most guardians open the application when they are asked to, and then not for months.
+    if (life.chance.happens(0.5)) await perform(life, operations.guardiansLeave);
+    for (const name of ["derive", "encrypt", "count"] as const)
+      await perform(life, operations[name]);
+    if (hasDocuments) await perform(life, operations.createDocument);
+    if (life.chance.happens(0.15))
+      for (const name of ["makeKey", "makeKey", "link"] as const)
+        await perform(life, operations[name]);
+    for (let done = 0; done < length;) {
+      const operation = life.pick(choices);
+      if (await perform(life, operation, 0.35)) done += stepsFor(life, operation);
+    }
+    if (life.chance.happens(0.6)) await perform(life, operations.recoverAll);
+    if (hasDocuments && life.chance.happens(0.5)) await perform(life, operations.useRemovedDevice);
+    await reunite(life);
+    await prepare(life);
+    await check(life);
+    if (hasDocuments) await compareDocuments(life);
+  });
+}
+
+/** Disasters and large accounts take much longer to simulate, so they use up more of a life. */
+function stepsFor(life: Life, operation: Operation): number {
+  if (Object.values<Operation>(documentOperations).includes(operation)) return 0.5;
+  if (Object.values<Operation>(absences).includes(operation)) return 1;
+  const isHeavy = [...Object.values<Operation>(disasters), restores.restore].includes(operation);
+  return (isHeavy ? 3 : 1) * (life.members.length > 5 ? 2 : 1);
+}
+
+/** The same checks, for given operations without faults. */
+export function scriptedLife(
+  seed: number,
+  script: readonly OperationName[],
+): Promise<readonly string[]> {
+  const hasDocuments = script.some((name) => name in documentOperations);
+  return live(new Life(seed, { isScripted: true, hasDocuments }), async (life) => {
+    for (const name of script)
+      if (!(await perform(life, operations[name]))) throw new Error(`${name} is not possible`);
+    if (hasDocuments) await compareDocuments(life);
+  });
+}
+
+/** Returns whether the operation was possible. */
+async function perform(life: Life, operation: Operation, faultRate = 0): Promise<boolean> {
+  const run = operation.plan(life, await prepare(life));
+  if (run === undefined) return false;
+  if (operation.isUndisturbed !== true && life.chance.happens(faultRate)) injectFault(life);
+  const isOnDocuments = Object.values<Operation>(documentOperations).includes(operation);
+  const editing = life.hasDocuments && !isOnDocuments ? editMeanwhile(life) : undefined;
+  await run();
+  if (editing !== undefined) await life.world.run(editing);
+  await clearEndedFaults(life);
+  await check(life);
+  return true;
+}
+
+/** The owner picks up a device that is up to date, and reads its status. */
+async function prepare(life: Life): Promise<View> {
+  await clearEndedFaults(life);
+  await returnWhenDue(life);
+  if (life.callers.length === 0) await outlastFaults(life);
+  if (life.callers.length === 0)
+    await summon(life, life.devices.filter((id) => life.isCurrent(id)).slice(0, 1));
+  assert(life.callers.length > 0, "no device has the latest constitution");
+  for (const { id, kind } of life.constitution.members)
+    // The vote has passed, but the answer has not reached the new member. Its error says to try again.
+    if (!life.machines.has(id))
+      await insist(life, inviting(life, life.pick(life.callers), id, kind));
+  const all = new Map<string, HomeStatus>();
+  for (const id of life.open) all.set(id, await life.home(id).status());
+  const reference = life.callers.find((id) => !life.hasFault(id)) ?? life.pick(life.callers);
+  return { all, status: all.get(reference) ?? assert.fail(`${reference} is closed`) };
+}
+
+async function live(life: Life, body: (life: Life) => Promise<void>): Promise<readonly string[]> {
+  const { world, log } = life;
+  try {
+    const id = life.newName("device");
+    await world.run(createAccount(world.device(id).options(), id, `ws://${life.relayHost}`));
+    await world.run(life.start(id));
+    await body(life);
+    return log;
+  } catch (cause) {
+    throw new Error([`life ${world.seed}: ${String(cause)}`, ...log, ...world.errors].join("\n"), {
+      cause,
+    });
+  } finally {
+    for (const id of world.devices.keys()) world.crash(id);
+  }
+}

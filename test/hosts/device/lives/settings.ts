@@ -1,0 +1,94 @@
+/** Passphrases, the relay's address, retention and clocks. */
+import assert from "node:assert/strict";
+import { makeReceipt } from "../../../../runtime/receipt/make.ts";
+import { DAY } from "../world/world.ts";
+import { call } from "./calls.ts";
+import { onDevice } from "./everyday.ts";
+import type { Life, Operation } from "./life.ts";
+import { allOf } from "./prediction.ts";
+
+/** Sets a passphrase, or removes it. */
+async function setPassphrase(life: Life, id: string): Promise<void> {
+  const machine = life.machine(id);
+  const passphrase = machine.passphrase === undefined ? `the words of ${id}` : undefined;
+  life.note(`${id}: setPassphrase ${passphrase ?? null}`);
+  await life.world.run(life.home(id).setPassphrase(passphrase ?? null));
+  machine.passphrase = passphrase;
+}
+
+/** The earlier relays keep running. */
+async function moveRelay(life: Life, on: string): Promise<void> {
+  const host = `${life.newName("relay")}.invalid`;
+  life.movedTo.push(host);
+  const moved = await call(life, {
+    on,
+    what: `moveRelay ${host}`,
+    wants: [allOf([on])],
+    run: (home, options) => home.moveRelay(`ws://${host}`, options),
+  });
+  if (moved !== undefined) life.relayHost = host;
+}
+
+async function setRetention(life: Life, retention: number): Promise<void> {
+  life.note(`restart the devices with a retention of ${retention} epochs`);
+  life.remember();
+  life.retention = retention;
+  for (const id of life.devices.filter((device) => life.open.includes(device))) {
+    await life.world.close(id);
+    await life.world.run(life.start(id));
+  }
+  await life.world.pass(40);
+}
+
+/** Once every device has chosen a retention, an old session is deleted on all of them. */
+async function expireHistory(life: Life, on: string): Promise<void> {
+  const takeLock = (): Promise<unknown> =>
+    call(life, {
+      on,
+      what: "lock and release",
+      run: async (home) => (await home.lock("history")).release(),
+    });
+  await takeLock();
+  const old = life.home(on).account.agent.ledger.state.lock("history")?.session;
+  assert(old !== undefined, "the lock has no session");
+  // Enough later history for that session to be archived.
+  for (let left = 14; left > 0; left -= 1) await takeLock();
+  await life.world.settle();
+  await setRetention(life, DAY);
+  await life.world.pass(4 * DAY);
+  await life.world.settle();
+  for (const device of life.devices)
+    assert.throws(() => makeReceipt(life.home(device).account.agent.ledger, old), /retention/);
+}
+
+/** Not a fault: clocks may differ by less than the shortest lease. */
+async function skew(life: Life, id: string): Promise<void> {
+  const epochs = life.pick([-40, -30, 30, 40]);
+  life.note(`${id}: clock ${epochs} epochs ahead`);
+  life.world.skew(id, epochs);
+  // A running clock that is set back stands still for that long.
+  for (let left = 9; left > 0; left -= 1) await life.world.pass(10);
+}
+
+function onMember(weight: number, run: (life: Life, id: string) => Promise<void>): Operation {
+  return {
+    weight,
+    isUndisturbed: true,
+    plan: (life) =>
+      life.healthy.length === 0 ? undefined : () => run(life, life.pick(life.healthy)),
+  };
+}
+
+export const settings = {
+  setPassphrase: onMember(1, setPassphrase),
+  skew: onMember(2, skew),
+  retention: {
+    weight: 2,
+    isUndisturbed: true,
+    plan: (life) =>
+      life.faults.size > 0 ? undefined : () => setRetention(life, life.pick([DAY, 40 * DAY])),
+  },
+  moveRelay: onDevice(2, moveRelay),
+  // Scripted lives only: it assumes that everybody is online.
+  expireHistory: onDevice(0, expireHistory),
+} satisfies Record<string, Operation>;

@@ -1,0 +1,29 @@
+import { expect, it } from "vitest";
+import { Meeting } from "../../../../../hosts/device/network/channel/meeting.ts";
+import { Room } from "../../../../../hosts/device/network/channel/relay-channel.ts";
+import { seededEntropy } from "../../../../../runtime/crypto/entropy.ts";
+import { virtualClock } from "../../../../../runtime/index.ts";
+import type { TimeSource } from "../../../../../runtime/index.ts";
+import { MemoryRelay } from "../../world/relay.ts";
+
+it("keeps the channel to a hidden tab, whose timers fire once a minute", () => {
+  const [clock, relay, random] = [virtualClock(), new MemoryRelay(), seededEntropy("hidden")];
+  const hidden: TimeSource = {
+    epoch: () => clock.epoch(),
+    at: (epoch, task) => clock.at(Math.ceil(epoch / 60) * 60, task),
+  };
+  const room = new Room(random(32), random);
+  let channels = 0;
+  const meetings = [clock, hidden].map(
+    (time) =>
+      new Meeting({
+        relay: relay.connect(() => true),
+        room,
+        time,
+        random,
+        found: () => (channels += 1),
+      }),
+  );
+  for (; clock.epoch() < 300; clock.advance(1)) while (relay.deliver());
+  expect(channels).toBe(meetings.length);
+});

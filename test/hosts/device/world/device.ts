@@ -1,0 +1,120 @@
+/** One simulated machine with its disk, clock, network and user. */
+import { loadOnDemand } from "../../../../hosts/device/home/load.ts";
+import { PLATFORM } from "../../../../hosts/device/home/platform.ts";
+import type { Platform } from "../../../../hosts/device/home/platform.ts";
+import type {
+  Home,
+  OpenHomeOptions,
+  Policy,
+  RecoveryPolicy,
+} from "../../../../hosts/device/index.ts";
+import type { RandomBytes } from "../../../../dsl/action.ts";
+import { accepted } from "../../../../dsl/index.ts";
+import { seededEntropy } from "../../../../runtime/crypto/entropy.ts";
+import type { TimeSource } from "../../../../runtime/index.ts";
+import { Chance } from "../../../../runtime/simulator/world/chance.ts";
+import { atOnce } from "../../../../runtime/platform/files.ts";
+import type { WorldClock } from "./clock.ts";
+import { DeviceDisk } from "./disk.ts";
+import type { MemoryRelay } from "./relay.ts";
+
+// An import takes real time, in which the virtual clock would run on.
+await loadOnDemand();
+
+/** The user's answers. A question without one is approved. */
+type Answers = Partial<Omit<Policy, "recovery"> & { recovery: RecoveryPolicy["isWanted"] }>;
+
+interface Environment {
+  readonly seed: number | string;
+  readonly clock: WorldClock;
+  readonly relay: MemoryRelay;
+  readonly cooldown: number;
+}
+
+export class SimulatedHome {
+  readonly disk: DeviceDisk;
+  /** Every question that the user was asked. */
+  readonly questions: { readonly kind: keyof Answers; readonly about: unknown }[] = [];
+  /** Everything that `onError` received. */
+  readonly errors: unknown[] = [];
+  /** Read at each question, so it can change while the device runs. */
+  policy: Answers = {};
+  /** Absent while the device is closed or crashed. */
+  home: Home | undefined;
+  isOnline = true;
+  isSuspended = false;
+  skew = 0;
+  /** The device crashes instead of making the next disk write after this many. */
+  writesUntilCrash = Infinity;
+  /** Asked before each disk write. True fails it, as a full disk does. */
+  failsWrite: (operation: string) => boolean = () => false;
+  readonly #environment: Environment;
+  readonly #random: RandomBytes;
+  #crashes = 0;
+
+  constructor(name: string, environment: Environment) {
+    const chance = new Chance(environment.seed, "disk", name);
+    this.#environment = environment;
+    this.#random = seededEntropy(environment.seed, "device", name);
+    this.disk = new DeviceDisk(() => chance.draw());
+  }
+
+  /** Options for `createAccount`, `joinAccount` and `Home.open`. They stop working at the next crash. */
+  options(): OpenHomeOptions & { readonly time: TimeSource } {
+    const { clock, relay } = this.#environment;
+    const crashes = this.#crashes;
+    const isAlive = (): boolean => this.#crashes === crashes;
+    const isSuspended = (): boolean => this.isSuspended;
+    const files = this.disk.mount(isAlive, (operation) => {
+      clock.markBusy();
+      this.writesUntilCrash -= 1;
+      if (this.writesUntilCrash < 0) this.crash();
+      else if (this.failsWrite(operation)) throw new Error("ENOSPC: no space left on device");
+    });
+    const settle = async (): Promise<void> => undefined;
+    const time = clock.source({ skew: () => this.skew, isAlive, isSuspended });
+    const platform: Platform = {
+      // It outlives a crash, so that closing the dead `Home` ends.
+      clock: clock.source({ skew: () => 0, isAlive: () => true, isSuspended }),
+      random: this.#random,
+      changeTime: () => String(this.disk.generation),
+      openDisk: async () => ({ files, afterWriting: atOnce, settle, close: settle }),
+      connect: (url) =>
+        relay.connect(() => isAlive() && this.isOnline && !isSuspended(), url, this),
+    };
+    return {
+      [PLATFORM]: platform,
+      folder: "/aura",
+      time,
+      policy: this.#policy(),
+      onError: (error) => void (isAlive() && this.errors.push(error)),
+    };
+  }
+
+  /** Cuts the power. The dead `Home` is closed without disk or network, only so that its pending calls reject. */
+  crash(): void {
+    const { home } = this;
+    this.#crashes += 1;
+    [this.home, this.writesUntilCrash] = [undefined, Infinity];
+    this.disk.losePower();
+    queueMicrotask(() => void home?.close().catch(() => undefined));
+  }
+
+  #policy(): Policy {
+    const asked = (kind: keyof Answers, about: unknown): Answers => {
+      this.questions.push({ kind, about });
+      return this.policy;
+    };
+    return {
+      change: (about, asking) => asked("change", about).change?.(about, asking) ?? true,
+      derive: (about, asking) => asked("derive", about).derive?.(about, asking) ?? accepted,
+      reshare: (about, asking) => asked("reshare", about).reshare?.(about, asking) ?? accepted,
+      link: (about, asking) => asked("link", about).link?.(about, asking) ?? accepted,
+      sign: (about, asking) => asked("sign", about).sign?.(about, asking) ?? accepted,
+      recovery: {
+        cooldown: this.#environment.cooldown,
+        isWanted: (about, asking) => asked("recovery", about).recovery?.(about, asking) ?? true,
+      },
+    };
+  }
+}

@@ -1,0 +1,321 @@
+/** The relay's SQLite file: locks, disk space and unusable folders. */
+import { execFileSync } from "node:child_process";
+import { cpSync, mkdirSync, renameSync, rmSync, statSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
+import Sqlite from "libsql";
+import { describe, expect, it, onTestFinished } from "vitest";
+import { credentialsIn } from "../../../hosts/relay/credentials.ts";
+import { newMessage } from "../../../hosts/relay/store/messages.ts";
+import { openDatabase } from "../../../hosts/relay/store/open.ts";
+import { systemEntropy } from "../../../runtime/crypto/system-entropy.ts";
+import { virtualClock, wallClock } from "../../../runtime/index.ts";
+import { aura } from "../../codegen/workbench.ts";
+import { findProgram, testWith } from "../../tools.ts";
+import { bytesOf, clientOf, eventually, readAll, relayWith, temporaryFolder } from "./harness.ts";
+import { mount, smallDisk } from "./small-disk.ts";
+
+const clock = wallClock({ epochMs: 1 });
+const sizeOf = (folder: string): number =>
+  ["relay.db", "relay.db-wal"]
+    .map((name) => statSync(join(folder, name), { throwIfNoEntry: false })?.size ?? 0)
+    .reduce((a, b) => a + b);
+
+/** The database as a command opens it. */
+async function manage(folder: string, time = clock) {
+  const database = await openDatabase(folder, undefined, time);
+  onTestFinished(database.close);
+  const store = (account: string, count: number, bytes: number, now = 2e9) =>
+    database.append(
+      Array.from({ length: count }, () =>
+        newMessage(account, "c", systemEntropy(bytes), "retention"),
+      ),
+      now,
+    );
+  return { ...credentialsIn(database, time), store, close: database.close };
+}
+
+describe("a lock that outlasts the deadline", () => {
+  it("fails that write only, and later writes are committed", async () => {
+    const { folder, issue } = await relayWith();
+    await Promise.all([issue("ada"), issue("bob")]);
+    const time = virtualClock();
+    const admin = await manage(folder, time);
+    const other = new Sqlite(join(folder, "relay.db"));
+    other.exec("BEGIN IMMEDIATE");
+    const refused = admin.setQuota("bob", 5).catch(String);
+    expect(await (await manage(folder)).list()).toHaveLength(3);
+    time.advance(5000);
+    expect(await refused).toContain("relay.db: another program has kept it locked");
+    other.exec("ROLLBACK");
+    await admin.revoke("ada");
+    await admin.store("bob", 1, 100);
+    expect(await (await manage(folder)).list()).toMatchObject([
+      { name: "ada", revoked: true },
+      { name: "bob", quotaBytes: 1e9, usedBytes: 300 },
+      {},
+    ]);
+  });
+});
+
+describe("the file shrinks", () => {
+  async function filled(isFromEarlierRelease: boolean) {
+    const folder = temporaryFolder();
+    if (isFromEarlierRelease)
+      new Sqlite(join(folder, "relay.db")).exec("PRAGMA journal_mode = WAL");
+    const time = virtualClock({ start: 100 });
+    const relay = await relayWith({ folder, time, retention: 50 });
+    const [admin, kept] = [await manage(folder), clientOf(await relay.issue("kept"))];
+    await admin.issue("big");
+    await admin.store("big", 200, 50_000, 100);
+    await kept.append("c", bytesOf("kept"), "permanent");
+    expect(sizeOf(folder)).toBeGreaterThan(10e6);
+    return { ...relay, admin, kept, time };
+  }
+
+  it.each([false, true])("after a purge (earlier release: %s)", async (isOld) => {
+    const { folder, admin, kept } = await filled(isOld);
+    await admin.revoke("big", { purge: true });
+    expect(sizeOf(folder)).toBeLessThan(200_000);
+    expect((await readAll(kept, "c")).texts).toEqual(["kept"]);
+  });
+
+  it("at the start, if an earlier release has left it mostly unused", async () => {
+    const { folder, close, admin } = await filled(true);
+    new Sqlite(join(folder, "relay.db")).exec("DELETE FROM aura_messages WHERE account = 'big'");
+    await Promise.all([close(), admin.close()]);
+    expect(sizeOf(folder)).toBeGreaterThan(10e6);
+    await relayWith({ folder });
+    expect(sizeOf(folder)).toBeLessThan(200_000);
+  });
+
+  it.each([false, true])("after messages expire (earlier release: %s)", async (isOld) => {
+    const { folder, time, errors } = await filled(isOld);
+    time.advance(50);
+    await eventually(() => (time.advance(10), sizeOf(folder))).toBeLessThan(2e6);
+    expect(errors).toEqual([]);
+  });
+});
+
+describe("on a full disk", () => {
+  for (const bytes of [10, 30_000, 1_000_000])
+    testWith(mount)(`a purge makes room after messages of ${bytes} bytes`, async () => {
+      const { folder } = smallDisk(10);
+      const { issue, url } = await relayWith({ folder });
+      await issue("big");
+      const relay = await manage(folder);
+      const flood = async (count: number): Promise<void> => {
+        for (;;) await relay.store("big", count, bytes);
+      };
+      for (const count of [Math.min(256, Math.floor(4e6 / bytes)), 1])
+        await expect(flood(count)).rejects.toThrow(/relay\.db: the disk is full\. .*--purge/);
+      const admin = await manage(folder);
+      expect((await admin.list())[0]?.usedBytes).toBeGreaterThan(1e6);
+      await admin.revoke("big", { purge: true });
+      expect((await admin.list())[0]).toMatchObject({ revoked: true, usedBytes: 0 });
+      await clientOf(url).append("c", new Uint8Array(500_000));
+    });
+
+  testWith(mount)(
+    "it stores again once a long reader that held the log back has ended",
+    async () => {
+      const { folder } = smallDisk(60);
+      const { issue, url, credentials } = await relayWith({ folder });
+      await issue("big");
+      const [relay, reader] = [await manage(folder), new Sqlite(join(folder, "relay.db"))];
+      reader.exec("BEGIN; SELECT count(*) FROM aura_accounts");
+      const flood = async (): Promise<void> => {
+        for (;;) await relay.store("big", 10, 100_000);
+      };
+      await expect(flood()).rejects.toThrow("the disk is full");
+      reader.exec("COMMIT");
+      await relay.store("big", 100, 100_000);
+      await credentials.revoke("big", { purge: true });
+      await clientOf(url).append("c", new Uint8Array(500_000));
+    },
+  );
+
+  testWith(mount)("list leaves the reserve of a stopped relay alone", async () => {
+    const { folder } = await stoppedOnFullDisk(["token", "relay.db", "relay.db.reserve"]);
+    const admin = await manage(folder);
+    expect(await admin.list()).toHaveLength(2);
+    expect(statSync(join(folder, "relay.db.reserve")).size).toBeGreaterThan(2e6);
+    await admin.revoke("big", { purge: true });
+    expect(sizeOf(folder)).toBeLessThan(4e6);
+  });
+
+  /** A copy has no index file, like the folder of a relay that has stopped. */
+  async function stoppedOnFullDisk(files: readonly string[]) {
+    const [relay, disk] = [await relayWith(), smallDisk(16)];
+    await relay.issue("big");
+    await (await manage(relay.folder)).store("big", 2000, 4000);
+    await relay.close();
+    for (const name of files) cpSync(join(relay.folder, name), join(disk.folder, name));
+    disk.fill();
+    return disk;
+  }
+
+  testWith(mount)(
+    "a stopped relay starts and purges, when another program has filled it",
+    async () => {
+      const { folder, freeBytes } = await stoppedOnFullDisk([
+        "token",
+        "relay.db",
+        "relay.db.reserve",
+      ]);
+      const { credentials, url } = await relayWith({ folder });
+      await credentials.revoke("big", { purge: true });
+      expect(freeBytes()).toBeGreaterThan(5e6);
+      await clientOf(url).append("c", new Uint8Array(500_000));
+    },
+  );
+
+  testWith(mount)("without the reserve, list works and a change says what to do", async () => {
+    const { folder, empty } = await stoppedOnFullDisk(["token", "relay.db"]);
+    const admin = await manage(folder);
+    expect(await admin.list()).toHaveLength(2);
+    await expect(admin.revoke("big")).rejects.toThrow("the disk is full. Free 4 MB");
+    empty();
+    await admin.revoke("big");
+  });
+});
+
+describe("a restore under a running relay", () => {
+  async function backedUp() {
+    const [time, backup] = [virtualClock(), join(temporaryFolder(), "backup.db")];
+    const relay = await relayWith({ time });
+    const sqlite3 = (command: string) =>
+      execFileSync("sqlite3", [join(relay.folder, "relay.db"), command]);
+    await clientOf(await relay.issue("ada")).append("c", bytesOf("old"));
+    sqlite3(`VACUUM INTO '${backup}'`);
+    return { ...relay, time, backup, restore: () => sqlite3(`.restore ${backup}`) };
+  }
+
+  testWith(findProgram("sqlite3"))(
+    "keeps a revocation and a new default token, even if the relay stops at once",
+    async () => {
+      const { folder, close, restore, time } = await backedUp();
+      await close();
+      rmSync(join(folder, "token"));
+      const rotated = await relayWith({ folder, time });
+      await rotated.credentials.revoke("ada");
+      restore();
+      await clientOf(rotated.url).append("c", bytesOf("new"));
+      restore();
+      await rotated.close();
+      expect(await (await manage(folder)).list()).toMatchObject([
+        { name: "ada", revoked: true },
+        {},
+      ]);
+    },
+  );
+
+  testWith(findProgram("sqlite3"))(
+    "is handled before the next change of a credential",
+    async () => {
+      const { credentials, restore } = await backedUp();
+      await credentials.revoke("ada");
+      restore();
+      await credentials.setQuota("ada", 5);
+      expect((await credentials.list())[0]).toMatchObject({ revoked: true, quotaBytes: 5 });
+    },
+  );
+
+  testWith(findProgram("sqlite3"))(
+    "keeps a command's change that the relay has not seen",
+    async () => {
+      const { folder, credentials, restore, time } = await backedUp();
+      await aura(folder, ["relay", "revoke", "ada", "--folder", folder]);
+      restore();
+      time.advance(2);
+      await eventually(async () => (await credentials.list())[0]?.revoked).toBe(true);
+    },
+  );
+
+  testWith(findProgram("sqlite3"))(
+    "is handled by a change that was waiting for its lock",
+    async () => {
+      const { folder, credentials, restore } = await backedUp();
+      await credentials.revoke("ada");
+      const other = new Sqlite(join(folder, "relay.db"));
+      other.exec("BEGIN IMMEDIATE");
+      const changed = credentials.setQuota("ada", 5);
+      await sleep(50);
+      other.exec("ROLLBACK");
+      restore();
+      await changed;
+      expect((await credentials.list())[0]).toMatchObject({ revoked: true, quotaBytes: 5 });
+    },
+  );
+
+  testWith(findProgram("sqlite3"))("leaves another relay's database as it is", async () => {
+    const [{ folder, credentials, issue }, other] = [await backedUp(), await backedUp()];
+    await credentials.revoke("ada", { purge: true });
+    await issue("eve");
+    execFileSync("sqlite3", [join(folder, "relay.db"), `.restore ${other.backup}`]);
+    await credentials.setQuota("default", 5);
+    expect(await credentials.list()).toMatchObject([
+      { name: "ada", revoked: false },
+      { name: "default" },
+    ]);
+  });
+
+  testWith(findProgram("sqlite3"))(
+    "repeats the purge of a name that was issued again",
+    async () => {
+      const { credentials, issue, restore } = await backedUp();
+      await credentials.revoke("ada", { purge: true });
+      const url = await issue("ada");
+      restore();
+      const ada = clientOf(url);
+      await ada.append("c", bytesOf("new"));
+      await eventually(async () => (await readAll(ada, "c")).texts).toEqual(["new"]);
+    },
+  );
+});
+
+describe("a relay's folder", () => {
+  it("is refused to a second relay, until the first has closed", async () => {
+    const { folder, close, url } = await relayWith();
+    await expect(relayWith({ folder })).rejects.toMatchObject({
+      code: "InvalidInput",
+      what: expect.stringMatching(
+        `another relay \\(process ${process.pid} .*\\) is using ${folder}`,
+      ),
+    });
+    await clientOf(url).append("c", bytesOf("kept"));
+    const next = relayWith({ folder });
+    await close();
+    expect((await readAll(clientOf((await next).url), "c")).texts).toEqual(["kept"]);
+  });
+
+  it("takes no write once its database has been replaced", async () => {
+    const { folder, credentials, get } = await relayWith();
+    cpSync(join(folder, "relay.db"), join(folder, "copy"));
+    renameSync(join(folder, "copy"), join(folder, "relay.db"));
+    await expect(credentials.revoke("default")).rejects.toThrow(/replaced .* Restart the relay/);
+    expect((await get("/health")).status).toBe(503);
+  });
+
+  it.each([
+    ["relay.db", (path: string) => mkdirSync(path), "it is a folder"],
+    [
+      "relay.db",
+      (path: string) => writeFileSync(path, "text ".repeat(999)),
+      "not a SQLite database",
+    ],
+    ["token", (path: string) => mkdirSync(path), "it is a folder"],
+    ["documents", (path: string) => writeFileSync(path, ""), "not a folder"],
+    [
+      "",
+      (path: string) => (rmSync(path, { recursive: true }), writeFileSync(path, "")),
+      "not a folder",
+    ],
+  ])("with an unusable %j is named, with the cause", async (name, spoil, cause) => {
+    const folder = temporaryFolder();
+    spoil(join(folder, name));
+    const error: unknown = await relayWith({ folder }).catch((thrown: unknown) => thrown);
+    expect(error).toMatchObject({ code: "Storage", what: expect.stringContaining(cause) });
+    expect(error).toMatchObject({ what: expect.stringContaining(join(folder, name)) });
+  });
+});

@@ -1,0 +1,125 @@
+/** Server processes on one store behind a balancer, and their clients. It needs a build. */
+import { fork } from "node:child_process";
+import type { ChildProcess } from "node:child_process";
+import { once } from "node:events";
+import { readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
+import { onTestFinished } from "vitest";
+import { connect } from "../../../../hosts/client/index.ts";
+import { brokerage } from "../../../fixtures/protocols/brokerage/generated/brokerage.protocol.ts";
+import { temporaryFolder } from "../../relay/harness.ts";
+import { Balancer } from "./balancer.ts";
+import type { Call, Deal, Evidence } from "./evidence.ts";
+
+interface News {
+  readonly port?: number;
+  readonly error?: string;
+  readonly stored?: readonly string[];
+  readonly open?: number;
+}
+
+export class Deployment {
+  /** The running processes, oldest first. */
+  readonly processes = new Map<string, ChildProcess>();
+  /** What the servers' `onError` got, and the failures of clients. */
+  readonly errors: string[] = [];
+  readonly #store: string;
+  readonly #file = join(temporaryFolder(), "calls");
+  readonly #balancer = new Balancer();
+  readonly #url = this.#balancer.listen();
+  readonly #kills = new Map<string, number>();
+  readonly #deals: Promise<Deal>[] = [];
+  readonly #end = new AbortController();
+  #launched = 0;
+  #clients = 0;
+
+  constructor(store: string) {
+    this.#store = store;
+    writeFileSync(this.#file, "");
+    onTestFinished(async () => {
+      this.#end.abort();
+      await Promise.all([...this.processes.keys()].map((name) => this.kill(name)));
+      this.#balancer.close();
+    });
+  }
+
+  /** How many clients no server has welcomed yet. */
+  get connecting(): number {
+    return this.#clients - this.#balancer.admitted.size;
+  }
+
+  async launch(): Promise<void> {
+    const name = `server ${(this.#launched += 1)}`;
+    const program = "dist/test/hosts/server/crashes/broker.js";
+    const child = fork(program, [name, this.#store, this.#file], { execArgv: [] });
+    this.processes.set(name, child);
+    child.on("message", ({ error }: News) => error !== undefined && this.errors.push(error));
+    this.#balancer.backends.set(name, (await newsOf(child, "port")).port ?? 0);
+  }
+
+  async kill(name: string): Promise<void> {
+    const child = this.processes.get(name);
+    this.processes.delete(name);
+    this.#balancer.backends.delete(name);
+    if (child?.kill("SIGKILL") === true) await once(child, "exit");
+    this.#kills.set(name, Date.now());
+  }
+
+  /** Every third deal is a room of two clients. */
+  startDeal(): void {
+    const n = this.#deals.length;
+    const clients =
+      n % 3 === 0
+        ? [this.#play(n, ["buyer"], `room ${n}`), this.#play(n, ["seller"], `room ${n}`)]
+        : [this.#play(n, ["buyer", "seller"])];
+    this.#deals.push(Promise.all(clients).then((results) => ({ cents: 1001 * n, results })));
+  }
+
+  /** A call that has ended has two lines, of which the later one counts. */
+  calls(): readonly Call[] {
+    const lines = readFileSync(this.#file, "utf8").split("\n").slice(0, -1);
+    const calls = lines.map((line) => JSON.parse(line) as Call);
+    return [...new Map(calls.map((call) => [call.answer, call])).values()];
+  }
+
+  /** Waits for the clients, kills every server, and asks a new one what is stored. */
+  async finish(): Promise<Evidence & { readonly open: number | undefined }> {
+    const deals = await Promise.all(this.#deals);
+    const [calls, kills] = [this.calls(), new Map(this.#kills)];
+    await Promise.all([...this.processes.keys()].map((name) => this.kill(name)));
+    await this.launch();
+    const { sent, acknowledged, resumptions } = this.#balancer;
+    const [auditor] = this.processes.values();
+    auditor?.send([...new Set(acknowledged.map(({ session }) => session))]);
+    const { stored, open } = auditor === undefined ? {} : await newsOf(auditor, "stored");
+    return { deals, calls, kills, sent, acknowledged, resumptions, stored: new Set(stored), open };
+  }
+
+  async #play(n: number, role: ("buyer" | "seller")[], room?: string): Promise<Deal["results"][0]> {
+    this.#clients += 1;
+    const slowly = <Value>(value: Value): Promise<Value> => sleep(Math.random() * 500, value);
+    return connect(brokerage, {
+      url: await this.#url,
+      role,
+      ...(room !== undefined && { room }),
+      credential: `${role.join()} ${n}`,
+      params: {},
+      signal: this.#end.signal,
+      actions: {
+        buyer: { Bid: () => ({ cents: 1000 * n }), Note: () => slowly({ text: "soon" }) },
+        seller: { Ask: () => ({ cents: n }), Agree: ({ Price }) => slowly({ text: Price.text }) },
+      },
+    }).result.catch((error: unknown) => {
+      this.errors.push(`${role.join()} ${n}: ${String(error)}`);
+      return String(error);
+    });
+  }
+}
+
+function newsOf(child: ChildProcess, field: keyof News): Promise<News> {
+  return new Promise((resolve, reject) => {
+    child.on("message", (news: News) => field in news && resolve(news));
+    child.once("exit", () => reject(new Error("the server has ended")));
+  });
+}
