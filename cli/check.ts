@@ -14,7 +14,7 @@ import {
   noChoreography,
   noneFound,
 } from "../codegen/generate.ts";
-import { withFiles } from "../codegen/problem.ts";
+import { messageOf, problemLines, withFiles } from "../codegen/problem.ts";
 import type { SourceProblem } from "../codegen/problem.ts";
 import { roleModulesOf } from "../codegen/role-modules.ts";
 import type { OnFile } from "../codegen/generate.ts";
@@ -225,17 +225,6 @@ function usesDurations(steps: Steps<unknown>): boolean {
   });
 }
 
-/** One problem for a person: what, what to do, its rule, and what else has to do with it. */
-export function problemLines(problem: SourceProblem): readonly string[] {
-  const { code, step, places } = problem;
-  const [at, ...others] = places.map(({ file, line, column }) => `${file}:${line}:${column}`);
-  const which = step === undefined ? "" : `step ${step}: `;
-  return [
-    `${at}: ${which}${messageOf(problem)} (${code})`,
-    ...others.map((other) => `  also at ${other}`),
-  ];
-}
-
 function asJson({ file, problems, lengths, warnings = [] }: FileReport) {
   return {
     file,
@@ -254,10 +243,4 @@ function asJson({ file, problems, lengths, warnings = [] }: FileReport) {
     // Not among the diagnostics, each of which means that the file is refused.
     warnings: warnings.length > 0 ? warnings : undefined,
   };
-}
-
-function messageOf({ what, todo, role, locals = {} }: SourceProblem): string {
-  const types = Object.entries(locals).map(([branch, local]) => `in '${branch}', ${local}`);
-  const apart = types.length === 0 ? "" : ` The local types of '${role}': ${types.join("; ")}.`;
-  return `${what}. ${todo}.${apart}`;
 }

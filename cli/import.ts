@@ -1,11 +1,11 @@
 /** The command `aura import`: a Scribble protocol as a choreography for its author to fill in. */
 import type { AddCommand } from "../codegen/command.ts";
 import { compileScribble } from "../codegen/compile.ts";
+import { problemLines } from "../codegen/problem.ts";
 import { requireText } from "../codegen/text-file.ts";
 import type { ImportedChoreography } from "../codegen/scribble/read-scribble.ts";
 import { writeChoreography } from "../codegen/scribble/write-choreography.ts";
 import { ProtocolError } from "../dsl/index.ts";
-import { problemLines } from "./check.ts";
 import { forceFlag, writeOutput } from "./output.ts";
 
 interface ImportOptions {

@@ -113,3 +113,20 @@ export function errorOf(problem: SourceProblem): ProtocolError {
   };
   return new ProtocolError({ code: "NotProjectable", what, todo, where });
 }
+
+/** One problem for a person: what, what to do, its rule, and what else has to do with it. */
+export function problemLines(problem: SourceProblem): readonly string[] {
+  const { code, step, places } = problem;
+  const [at, ...others] = places.map(({ file, line, column }) => `${file}:${line}:${column}`);
+  const which = step === undefined ? "" : `step ${step}: `;
+  return [
+    `${at}: ${which}${messageOf(problem)} (${code})`,
+    ...others.map((other) => `  also at ${other}`),
+  ];
+}
+
+export function messageOf({ what, todo, role, locals = {} }: SourceProblem): string {
+  const types = Object.entries(locals).map(([branch, local]) => `in '${branch}', ${local}`);
+  const apart = types.length === 0 ? "" : ` The local types of '${role}': ${types.join("; ")}.`;
+  return `${what}. ${todo}.${apart}`;
+}

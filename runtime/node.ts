@@ -9,7 +9,7 @@ export type {
   LedgerInspection,
   SessionInspection,
 } from "./ledger/store/inspection.ts";
-export { openLedger } from "./platform/node-files.ts";
+export { openLedger } from "./ledger/store/open.ts";
 export { socketChannel } from "./ledger/sync/socket.ts";
 export type { ByteSocket } from "./ledger/sync/socket.ts";
 export type { OpenLedger, OpenLedgerOptions, OpenReport } from "./ledger/store/open.ts";

@@ -27,6 +27,8 @@ const castBudget: Readonly<Record<(typeof tree.sourceFolders)[number], number>> 
 const ambientAllowed: Readonly<Record<string, readonly string[]>> = {
   "runtime/time/wall-clock.ts": ["Date.now", "performance.now", "setTimeout", "setImmediate"],
   "runtime/crypto/system-entropy.ts": ["getRandomValues"],
+  // It waits for the real file system, and the generator cannot import the runtime's clock.
+  "codegen/plugin/watch.ts": ["setTimeout"],
 };
 
 /** The files that must read a text, because nothing else carries the fact. */

@@ -1,8 +1,6 @@
 /** Refreshes the scripts when files change. It watches folder by folder, so that node_modules costs nothing. */
 import { existsSync, statSync, watch } from "node:fs";
 import type { FSWatcher } from "node:fs";
-import { nowOf } from "../../runtime/time/time-source.ts";
-import { wallClock } from "../../runtime/time/wall-clock.ts";
 import type { LiveScripts, Refreshed } from "./live-scripts.ts";
 
 /** An editor empties or renames a file before it writes it. */
@@ -16,15 +14,14 @@ interface Listener {
 
 /** @returns how to stop */
 export function watchScripts(scripts: LiveScripts, listener: Listener): () => void {
-  const clock = wallClock({ epochMs: SETTLE_MS });
   const watchers = new Map<string, FSWatcher>();
-  let cancel: (() => void) | undefined;
+  let timer: NodeJS.Timeout | undefined;
   const lookSoon = (): void => {
-    cancel ??= clock.at(nowOf(clock) + 1, () => {
-      cancel = undefined;
+    timer ??= setTimeout(() => {
+      timer = undefined;
       attempt(() => listener.refreshed(scripts.refresh()));
       attempt(followFolders);
-    });
+    }, SETTLE_MS);
   };
   const attempt = (act: () => void): void => {
     try {
@@ -49,7 +46,7 @@ export function watchScripts(scripts: LiveScripts, listener: Listener): () => vo
   };
   attempt(followFolders);
   return () => {
-    cancel?.();
+    clearTimeout(timer);
     for (const watcher of watchers.values()) watcher.close();
   };
 }

@@ -10,7 +10,7 @@ import { Client, DatabaseError, Pool } from "pg";
 import type { ClientBase, PoolClient, QueryConfig } from "pg";
 import { systemEntropy } from "../../runtime/crypto/system-entropy.ts";
 import type { TimeSource } from "../../runtime/time/time-source.ts";
-import { DEADLINE_MS, pause } from "../relay/store/database.ts";
+import { DEADLINE_MS, pause } from "./connection.ts";
 import type { DatabaseOwner } from "./owner.ts";
 import { PostgresErrors, urlError } from "./postgres-errors.ts";
 

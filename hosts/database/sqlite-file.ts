@@ -19,7 +19,7 @@ import Sqlite from "libsql";
 import * as v from "valibot";
 import { getOrMake } from "../../runtime/get-or-make.ts";
 import type { TimeSource } from "../../runtime/time/time-source.ts";
-import { DEADLINE_MS, pause } from "../relay/store/database.ts";
+import { DEADLINE_MS, pause } from "./connection.ts";
 import { unusable } from "./owner.ts";
 import type { DatabaseOwner } from "./owner.ts";
 import {

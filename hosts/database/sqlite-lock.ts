@@ -5,7 +5,7 @@ import { fileError } from "../../dsl/file-error.ts";
 import { lockFolder } from "../../runtime/platform/folder-lock.ts";
 import { nodeFiles } from "../../runtime/platform/node-files.ts";
 import type { TimeSource } from "../../runtime/time/time-source.ts";
-import { pause } from "../relay/store/database.ts";
+import { pause } from "./connection.ts";
 import type { DatabaseOwner } from "./owner.ts";
 import { mayLackSpace } from "./sqlite-errors.ts";
 import { DiskSpace } from "./sqlite-space.ts";

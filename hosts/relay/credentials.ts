@@ -4,7 +4,8 @@ import { ProtocolError } from "../../dsl/errors.ts";
 import { toHex } from "../../runtime/crypto/hash.ts";
 import { systemEntropy } from "../../runtime/crypto/system-entropy.ts";
 import type { TimeSource } from "../../runtime/time/time-source.ts";
-import { requirePositive } from "./options.ts";
+import { DEADLINE_MS, pause } from "../database/connection.ts";
+import { requirePositive } from "../wire/limit.ts";
 import {
   CHANGE_STEP,
   allAccounts,
@@ -14,7 +15,6 @@ import {
   stampOf,
 } from "./store/accounts.ts";
 import type { AccountRow } from "./store/accounts.ts";
-import { DEADLINE_MS, pause } from "./store/database.ts";
 import type { Database } from "./store/database.ts";
 import { purge } from "./store/messages.ts";
 

@@ -5,7 +5,7 @@ import { createServer } from "node:http";
 import type { IncomingMessage, Server, ServerResponse } from "node:http";
 import { createServer as createTlsServer } from "node:https";
 import { ProtocolError } from "../../dsl/errors.ts";
-import { bareHost, webSocketUrl } from "../device/network/listen.ts";
+import { bareHost, webSocketUrl } from "../wire/address.ts";
 import type { Metrics } from "./metrics.ts";
 import type { RelayServerOptions } from "./options.ts";
 

@@ -1,10 +1,10 @@
 /** Decides whether an inbox has room for a guest's message, and leaves a notice for its owner if not. */
 import * as v from "valibot";
 import { utf8ToBytes } from "../../runtime/crypto/hash.ts";
+import { ROW_BYTES } from "../database/connection.ts";
 import { INBOX_LIMITS, refusalChannel } from "../wire/inbox-address.ts";
 import type { InboxLimit } from "../wire/inbox-address.ts";
 import type { Logs } from "./logs.ts";
-import { ROW_BYTES } from "./store/database.ts";
 import type { Database, NewMessage } from "./store/database.ts";
 import { newMessage } from "./store/messages.ts";
 

@@ -46,12 +46,3 @@ export function retentionOf(
     todo: "Pass only retention; retentionSeconds is its deprecated name",
   });
 }
-
-export function requirePositive(option: string, value: number): void {
-  if (value === Infinity || (Number.isSafeInteger(value) && value > 0)) return;
-  throw new ProtocolError({
-    code: "InvalidInput",
-    what: `${option} cannot be ${value}`,
-    todo: "Pass a positive whole number, or Infinity for no limit",
-  });
-}

@@ -8,7 +8,7 @@ import { versionsOf } from "../../runtime/session/open/versions.ts";
 import { epochsOf } from "../../runtime/time/durations.ts";
 import type { TimeSource } from "../../runtime/time/time-source.ts";
 import { wallClock } from "../../runtime/time/wall-clock.ts";
-import { requirePositive } from "../relay/options.ts";
+import { requirePositive } from "../wire/limit.ts";
 import { inSeconds } from "../wire/seconds.ts";
 import { Reporter } from "./reporter.ts";
 import { otherRoles } from "../wire/roles.ts";

@@ -6,8 +6,6 @@ import { atOnce } from "./files.ts";
 import type { Disk, Files } from "./files.ts";
 import { lockFolder } from "./folder-lock.ts";
 import { nodeFileAccess } from "./node-file-access.ts";
-import { openFolder } from "../ledger/store/open.ts";
-import type { OpenLedger, OpenLedgerOptions } from "../ledger/store/open.ts";
 
 export const nodeFiles: Files = Object.freeze({ ...nodeFileAccess, lock: lockFolder });
 
@@ -46,13 +44,4 @@ export async function untilUnlocked(
     const deadline = { time, epoch: time.epoch() + RETRY };
     await waitUntil(() => false, { watch: () => () => undefined, deadline, signal });
   }
-}
-
-/**
- * Opens the ledger in a folder of the disk, as {@link openFolder} does.
- *
- * @throws ProtocolError as there
- */
-export function openLedger(folder: string, options: OpenLedgerOptions): OpenLedger {
-  return openFolder(nodeFiles, folder, options);
 }

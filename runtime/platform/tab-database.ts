@@ -1,6 +1,6 @@
 /** What a browser keeps for a device: parts of files, in a database that one tab has open at a time. */
+import * as v from "valibot";
 import { ProtocolError } from "../../dsl/errors.ts";
-import { bytes, fits, integer, list, record, text } from "../schema.ts";
 import { newerFormat } from "../format.ts";
 
 /** What is appended to a file is a part of its own: nothing is written twice. */
@@ -13,7 +13,13 @@ export interface FilePart {
 export type FileChange = (parts: IDBObjectStore) => void;
 
 const PARTS = "parts";
-const kept = list(record<FilePart>({ path: text(), number: integer(), bytes: bytes() }));
+const kept = v.array(
+  v.strictObject({
+    path: v.string(),
+    number: v.pipe(v.number(), v.safeInteger()),
+    bytes: v.instance(Uint8Array),
+  }),
+);
 
 export function openDatabase(name: string): Promise<IDBDatabase> {
   const opening = indexedDB.open(name, 1);
@@ -29,7 +35,7 @@ export function openDatabase(name: string): Promise<IDBDatabase> {
 /** In the order of their numbers. */
 export async function readParts(database: IDBDatabase): Promise<readonly FilePart[]> {
   const all: unknown = await done(database.transaction(PARTS).objectStore(PARTS).getAll());
-  if (fits(kept, all)) return all;
+  if (v.is(kept, all)) return all;
   throw newerFormat(`the browser database "${database.name}"`);
 }
 

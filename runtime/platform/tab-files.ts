@@ -2,7 +2,7 @@
  * The files of a browser's tab. It has them all in memory, and writes each change to a database of the browser, behind
  * what it does: see `WriteBehind`.
  */
-import { concatBytes } from "../crypto/hash.ts";
+import { concatBytes } from "@noble/hashes/utils.js";
 import type { Disk, DiskAccess, Files } from "./files.ts";
 import { openDatabase, readParts, unkept, write } from "./tab-database.ts";
 import type { FileChange, FilePart } from "./tab-database.ts";

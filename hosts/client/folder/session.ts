@@ -2,9 +2,11 @@
 import * as v from "valibot";
 import { ProtocolError } from "../../../dsl/errors.ts";
 import { sha256Hex } from "../../../runtime/crypto/hash.ts";
+import type { Device } from "../../../runtime/event/device.ts";
 import type { ErasableSecrets } from "../../../runtime/event/erasable.ts";
 import { Effects } from "../../../runtime/session/journal/effects.ts";
 import { eraseRole } from "../../../runtime/session/journal/erase.ts";
+import type { AnyProtocol } from "../../../runtime/session/parties/requirements.ts";
 import { drive } from "../../../runtime/task.ts";
 import type { SignedEvent } from "../../../runtime/event/envelope.ts";
 import { openedStep, readRecord } from "../../../runtime/event/record.ts";
@@ -18,7 +20,6 @@ import { encode } from "../../../runtime/value/cbor.ts";
 import { VERSION, binary, readAs } from "../../wire/encoding.ts";
 import { PartyLedger, droppedShape } from "../../wire/ledger.ts";
 import type { Dropped } from "../../wire/ledger.ts";
-import type { Applicant } from "../applicant.ts";
 import { cancelled } from "../errors.ts";
 import type { ClientOptions } from "../options.ts";
 import { hasUndo, undone } from "./undo.ts";
@@ -195,7 +196,7 @@ export class StoredSession {
 
   /** Aborts a session whose version the client lacks, and reports its `once` actions. Returns all of the client's events. */
   async decline(
-    { device, version }: Applicant,
+    { device, version }: { readonly device: Omit<Device, "id">; readonly version: AnyProtocol },
     { roles, time, onOrphan }: ClientOptions,
   ): Promise<readonly SignedEvent[]> {
     const { roster, welcome } = this;

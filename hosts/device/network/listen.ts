@@ -2,6 +2,7 @@
 import WebSocket from "isomorphic-ws";
 import { nodeModule } from "../../../runtime/platform/node-module.ts";
 import type { Channel } from "../../../runtime/ledger/sync/channel.ts";
+import { bareHost, webSocketUrl } from "../../wire/address.ts";
 import { OPEN_WITHIN_MS, SOCKET_OPTIONS, channelOf, unreachable } from "./web-socket.ts";
 
 /** Bounds the memory that silent, unauthenticated connections can hold. */
@@ -47,15 +48,4 @@ export async function listenForDevices(
   };
   const at = typeof address === "object" && address !== null ? address.port : port;
   return { address: webSocketUrl(host, at), close };
-}
-
-/** A host as `listen` takes it: an IPv6 address has no brackets. */
-export function bareHost(host: string): string {
-  return host.trim().replace(/^\[(.*)\]$/, "$1");
-}
-
-/** A URL cannot carry an IPv6 zone, which has no meaning on another machine anyway. */
-export function webSocketUrl(host: string, port: number): string {
-  const bare = bareHost(host) || "localhost";
-  return `ws://${bare.includes(":") ? `[${bare.replace(/%.*/, "")}]` : bare}:${port}`;
 }

@@ -1,19 +1,10 @@
 /** What differs between SQLite and PostgreSQL. All other queries are shared. */
-import type { TimeSource } from "../../../runtime/time/time-source.ts";
+import type { DatabaseConnection } from "../../database/connection.ts";
 import type { Lifetime } from "../../wire/log-client.ts";
 
 export const SCHEMA_VERSION = 2;
-/** Charged to the quota for each message, for its row and index entries. */
-export const ROW_BYTES = 200;
 /** Permanent messages may exceed the quota by this much, so that a full account can still rotate its key or move. */
 export const RESERVE_BYTES = 1_000_000;
-
-/** How long one call may take, including its wait for a lock. */
-export const DEADLINE_MS = 5000;
-
-export function isPostgresUrl(text: string): boolean {
-  return /^postgres(?:ql)?:\/\//.test(text);
-}
 
 export interface NewMessage {
   readonly account: string;
@@ -38,15 +29,7 @@ interface PeerListener {
   readonly onReconnect: () => void;
 }
 
-/** Every call has a deadline, and fails with a `ProtocolError`. A write is durable when its call resolves. */
-export interface Database {
-  /** Whether other relay processes may be serving the same accounts. */
-  readonly isShared: boolean;
-  /** Parameters are written `$1`, `$2` and so on. */
-  readonly query: (
-    sql: string,
-    parameters?: readonly (string | number | null)[],
-  ) => Promise<readonly unknown[]>;
+export interface Database extends DatabaseConnection {
   /** One durable transaction. `messages` are sorted by account. An account's sequence numbers become visible in order. */
   readonly append: (messages: readonly NewMessage[], now: number) => Promise<readonly Appended[]>;
   /** Lets other writers in, and returns how many rows the next statement of a bulk deletion may take. */
@@ -60,8 +43,6 @@ export interface Database {
   readonly wake: (account: string, channel: string) => Promise<void>;
   /** Sends ASCII text to the other processes, in order and at most once. Returns false if it is dropped at once. */
   readonly broadcast: (text: string) => boolean;
-  /** Calls in progress fail. It can be called again. */
-  readonly close: () => Promise<void>;
 }
 
 export const SETTINGS_TABLE =
@@ -81,8 +62,4 @@ export function tables(bytesType: string): string {
     CREATE UNIQUE INDEX aura_digests ON aura_messages (digest);
     CREATE INDEX aura_expiry ON aura_messages (stored_at) WHERE lifetime = 'retention';
     INSERT INTO aura_settings VALUES ('version', '${SCHEMA_VERSION}');`;
-}
-
-export function pause(clock: TimeSource, milliseconds: number): Promise<void> {
-  return new Promise((resolve) => clock.at(clock.epoch() + milliseconds, resolve));
 }

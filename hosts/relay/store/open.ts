@@ -6,7 +6,7 @@ import { fileError } from "../../../dsl/file-error.ts";
 import { FORMAT_FILE, refuseNewerFolder } from "../../../runtime/ledger/store/folder-format.ts";
 import { nodeFiles } from "../../../runtime/platform/node-files.ts";
 import type { TimeSource } from "../../../runtime/time/time-source.ts";
-import { isPostgresUrl } from "./database.ts";
+import { isPostgresUrl } from "../../database/connection.ts";
 import type { Database } from "./database.ts";
 
 export const SQLITE_FILE = "relay.db";

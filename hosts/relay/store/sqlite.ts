@@ -2,9 +2,9 @@
 import * as v from "valibot";
 import { refuseNewer } from "../../../runtime/format.ts";
 import type { TimeSource } from "../../../runtime/time/time-source.ts";
+import { ROW_BYTES } from "../../database/connection.ts";
 import {
   RESERVE_BYTES,
-  ROW_BYTES,
   SCHEMA_VERSION,
   SELECT_VERSION,
   SETTINGS_TABLE,

@@ -6,7 +6,7 @@ import { systemEntropy } from "../../../runtime/crypto/system-entropy.ts";
 import { getOrMake } from "../../../runtime/get-or-make.ts";
 import type { TimeSource } from "../../../runtime/time/time-source.ts";
 import { wallClock } from "../../../runtime/time/wall-clock.ts";
-import { isPostgresUrl } from "../../relay/store/database.ts";
+import { isPostgresUrl } from "../../database/connection.ts";
 import { unusable } from "../../database/owner.ts";
 import { SERVER } from "./session-database.ts";
 import type { SessionDatabase, Writer, WritesListener } from "./session-database.ts";

@@ -1,7 +1,7 @@
 /** The option `store`: its tables, which open in the background and again after a failure, and the server's keys. */
 import { resolve } from "node:path";
 import { ProtocolError } from "../../../dsl/errors.ts";
-import { isPostgresUrl } from "../../relay/store/database.ts";
+import { isPostgresUrl } from "../../database/connection.ts";
 import { folderKey, sharedKey } from "./server-keys.ts";
 import type { ServerKey } from "./server-keys.ts";
 import type { SessionTables, TablesListener } from "./session-tables.ts";

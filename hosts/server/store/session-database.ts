@@ -1,7 +1,7 @@
 /** The session tables, and what differs between SQLite and PostgreSQL. All other queries are shared. */
 import { ProtocolError } from "../../../dsl/errors.ts";
 import { refuseNewer } from "../../../runtime/format.ts";
-import type { Database } from "../../relay/store/database.ts";
+import type { DatabaseConnection } from "../../database/connection.ts";
 import type { DatabaseOwner } from "../../database/owner.ts";
 import type { SessionWrite } from "./session-tables.ts";
 
@@ -36,7 +36,7 @@ export interface WritesListener {
   readonly onReconnect: () => void;
 }
 
-export interface SessionDatabase extends Pick<Database, "isShared" | "query" | "close"> {
+export interface SessionDatabase extends DatabaseConnection {
   readonly write: (writer: Writer, write: SessionWrite) => Promise<boolean>;
   /** Deletes some of the expired sessions. Returns whether there may be more. */
   readonly deleteExpired: (service: string, now: number) => Promise<boolean>;

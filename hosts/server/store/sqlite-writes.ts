@@ -1,7 +1,7 @@
 /** Writes to a SQLite file's sessions. Those of one turn of the event loop share a transaction, and so one fsync. */
 import type { TimeSource } from "../../../runtime/time/time-source.ts";
 import { soon } from "../../../runtime/time/wall-clock.ts";
-import { DEADLINE_MS, ROW_BYTES } from "../../relay/store/database.ts";
+import { DEADLINE_MS, ROW_BYTES } from "../../database/connection.ts";
 import type { SqliteFile } from "../../database/sqlite-file.ts";
 import type { SessionWrite } from "./session-tables.ts";
 

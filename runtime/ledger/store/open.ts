@@ -5,6 +5,7 @@ import { fileError } from "../../../dsl/file-error.ts";
 import { DEVICE_ID, eventHash } from "../../event/envelope.ts";
 import type { SignedEvent } from "../../event/envelope.ts";
 import type { AccountRoster } from "../../account/authority.ts";
+import { nodeFiles } from "../../platform/node-files.ts";
 import type { KeepPolicy } from "../archive/finished.ts";
 import type { MemoryLedger } from "../memory.ts";
 import { eventOfLeaf } from "../snapshot.ts";
@@ -472,4 +473,13 @@ function ownContents(
     .filter((file) => !known.has(file))
     .map((file) => ({ file, fault: "Foreign" as const, detail: "of another account or device" }));
   return { ...contents, problems: [...problems, ...added] };
+}
+
+/**
+ * Opens the ledger in a folder of the disk, as {@link openFolder} does.
+ *
+ * @throws ProtocolError as there
+ */
+export function openLedger(folder: string, options: OpenLedgerOptions): OpenLedger {
+  return openFolder(nodeFiles, folder, options);
 }

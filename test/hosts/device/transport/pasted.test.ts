@@ -4,8 +4,8 @@ import {
   readInvitationCode,
 } from "../../../../hosts/device/network/invitation-code.ts";
 import { readAddress } from "../../../../hosts/device/transport/pasted.ts";
-import { webSocketUrl } from "../../../../hosts/device/network/listen.ts";
 import { contact, readCard } from "../../../../hosts/device/index.ts";
+import { webSocketUrl } from "../../../../hosts/wire/address.ts";
 import { identity } from "../contacts/contact-party.ts";
 
 const token = "0123456789abcdef".repeat(2);

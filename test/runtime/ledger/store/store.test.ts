@@ -8,8 +8,7 @@ import { afterEach, describe, expect, test } from "vitest";
 import { encode, readCbor } from "../../../../runtime/value/cbor.ts";
 import { encodeRecord, readRecords } from "../../../../runtime/ledger/store/record.ts";
 import { replicate } from "../../../../runtime/ledger/sync/replicator.ts";
-import { openLedger } from "../../../../runtime/platform/node-files.ts";
-import { openFolder } from "../../../../runtime/ledger/store/open.ts";
+import { openFolder, openLedger } from "../../../../runtime/ledger/store/open.ts";
 import { inProcessChannel } from "../../../../runtime/ledger/sync/channel.ts";
 import {
   ROSTER,
