@@ -9,10 +9,10 @@ const SESSION = "runtime/session/";
 
 /** The folders of `runtime/session`. Each may import only those after it. */
 const stages = [
+  "parties",
   "open",
   "run",
   "undo",
-  "bridge",
   "finish",
   "calls",
   "receive",

@@ -10,14 +10,10 @@ import type { Task } from "../../task.ts";
 import type { SessionWait } from "../../wait/aborts.ts";
 import { sessionDuration } from "../role/duration.ts";
 import type { CallSite, RoleEnv } from "../role/role-env.ts";
-import type { LockGate, lockGate } from "./lock-gate.ts";
+import { lockGate } from "./lock-gate.ts";
+import type { LockGate } from "./lock-gate.ts";
 import { SealedParams } from "./sealed-params.ts";
-import type { SessionLocks } from "./session-locks.ts";
-
-interface LockSteps {
-  readonly lockGate: typeof lockGate;
-  readonly SessionLocks: typeof SessionLocks;
-}
+import { SessionLocks } from "./session-locks.ts";
 
 /** A nested session to run. */
 export interface CallPlan
@@ -36,23 +32,17 @@ export interface OpenCallee {
 export type RunCallee = (plan: CallPlan) => Task<InstructionResult>;
 
 export class Calls {
-  /** Absent without an account. */
-  readonly locks: SessionLocks | undefined;
+  readonly locks: SessionLocks;
   readonly sealedParams: SealedParams;
   /** Absent unless the role acts under a lock that other roles take. */
   readonly gate: LockGate | undefined;
   readonly #env: RoleEnv;
   readonly #waitAt: (label: string) => SessionWait;
 
-  constructor(
-    env: RoleEnv,
-    waitAt: (label: string) => SessionWait,
-    caller: Calls | undefined,
-    account: LockSteps | undefined,
-  ) {
-    this.locks = caller?.locks ?? (account && new account.SessionLocks());
+  constructor(env: RoleEnv, waitAt: (label: string) => SessionWait, caller: Calls | undefined) {
+    this.locks = caller?.locks ?? new SessionLocks();
     this.sealedParams = new SealedParams(env.script, env.call?.hasSealedParams ?? false);
-    this.gate = account?.lockGate(env);
+    this.gate = lockGate(env);
     this.#env = env;
     this.#waitAt = waitAt;
   }
@@ -66,7 +56,7 @@ export class Calls {
   *callee(calling: Calling, published: Session): Task<{ session: Session; call: CallSite }> {
     const env = this.#env;
     const { label, roles, member } = calling;
-    this.locks?.requireMatch(published, label, env);
+    this.locks.requireMatch(published, label, env);
     const call = {
       roles,
       hasSealedParams: this.sealedParams.has(member ? addressedStep(label, member.id) : label),

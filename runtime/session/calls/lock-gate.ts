@@ -9,7 +9,7 @@ import { iterationOf } from "../../interpreter/counts.ts";
 import { nodeOf } from "../../interpreter/frames.ts";
 import type { InterpreterState } from "../../interpreter/instruction.ts";
 import type { RoleEnv } from "../role/role-env.ts";
-import { GIVE_LOCK, TAKE_LOCK } from "./lock-protocols.ts";
+import { GIVE_LOCK, TAKE_LOCK } from "./session-locks.ts";
 
 type CallNode = Extract<ScriptNode, { readonly instruction: "RunSubProtocol" }>;
 

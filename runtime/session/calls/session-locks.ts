@@ -3,7 +3,10 @@ import { ProtocolError } from "../../../dsl/errors.ts";
 import { openedStep } from "../../event/record.ts";
 import type { Session } from "../../event/session.ts";
 import type { RoleEnv } from "../role/role-env.ts";
-import { GIVE_LOCK, TAKE_LOCK } from "./lock-protocols.ts";
+
+/** Names of the protocols that take and release the account's operation locks. */
+export const TAKE_LOCK = "take-lock";
+export const GIVE_LOCK = "give-lock";
 
 interface Lock {
   readonly operation: unknown;

@@ -1,7 +1,7 @@
 /**
  * A role's journal: what it computed and saw, so that it continues from the same facts after a restart. It is stored
  * with the device's erasable secrets, as numbered pages of JSON lines. A flush extends or rewrites the last page.
- * After a compaction (`run/compact-journal.ts`), page 0 has only a header, which names the page where the entries begin.
+ * After a compaction, page 0 has only a header, which names the page where the entries begin.
  */
 import * as v from "valibot";
 import { ProtocolError } from "../../../dsl/errors.ts";
@@ -18,24 +18,11 @@ const LOG_PAGE_LENGTH = 64 * 1024;
 /** Longer entries are split, so that a page fits a key store's record at six bytes a character. */
 const PART_LENGTH = 128 * 1024;
 
-export const HEADER = JSON.stringify({ version: FORMAT });
+const HEADER = JSON.stringify({ version: FORMAT });
 /** Key, offset of this part, length of the entry, and the part. */
-const lineShape = v.custom<[string, number, number, string]>(
-  (line) =>
-    Array.isArray(line) && line.map((part) => typeof part).join() === "string,number,number,string",
-);
+const lineShape = v.strictTuple([v.string(), v.number(), v.number(), v.string()]);
 
 const encoder = new TextEncoder();
-
-/** A list puts no names into a page's bundle. */
-export type JournalParts = readonly [
-  store: ErasableSecrets,
-  name: string,
-  start: { first: number; stale: number },
-  page: { index: number; text: string },
-  recovered: Map<string, string>,
-  recorded: Map<string, string> | undefined,
-];
 
 export class Journal {
   readonly #store: ErasableSecrets;
@@ -50,6 +37,8 @@ export class Journal {
   readonly #afterSync: (() => void)[] = [];
   /** The entries begin at page `first`. A crash may have left the pages from `stale` up to there. */
   #start = { first: 0, stale: 1 };
+  /** The page at which the journal has doubled since its last compaction. */
+  #compactAt = 2;
 
   constructor(store: ErasableSecrets, name: string, isCompacted = false) {
     this.#recorded = isCompacted ? new Map() : undefined;
@@ -95,11 +84,11 @@ export class Journal {
   record(key: string, entry: string): void {
     if (this.#recovered.get(key) === entry) return;
     this.#recorded?.set(key, entry);
-    this.write(key, entry);
+    this.#write(key, entry);
   }
 
   /** As {@link record}, even if the journal has the entry. */
-  write(key: string, entry: string): void {
+  #write(key: string, entry: string): void {
     for (let offset = 0; offset === 0 || offset < entry.length; offset += PART_LENGTH) {
       const part = entry.slice(offset, offset + PART_LENGTH);
       this.#unsaved.push(JSON.stringify([key, offset, entry.length, part]));
@@ -127,9 +116,33 @@ export class Journal {
     return this.#isUnsynced;
   }
 
-  /** What `run/compact-journal.ts` works on. */
-  get parts(): JournalParts {
-    return [this.#store, this.#name, this.#start, this.#page, this.#recovered, this.#recorded];
+  /**
+   * Drops the entries that are not needed, if the journal has grown enough. The others are first written to new pages, so
+   * a crash loses none.
+   */
+  *compact(isNeeded: (key: string, has: (key: string) => boolean) => boolean): Task<void> {
+    yield* this.flush();
+    const first = this.#page.index + 1;
+    if (this.#recorded === undefined || first < this.#compactAt) return;
+    // A stream in another parallel block shares the journal.
+    this.#compactAt = Infinity;
+    this.#page = { index: first, text: HEADER };
+    const all = new Map([...this.#recovered, ...this.#recorded]);
+    for (const [key, entry] of all) {
+      if (isNeeded(key, (other) => all.has(other))) this.#write(key, entry);
+      else for (const entries of [this.#recovered, this.#recorded]) entries.delete(key);
+    }
+    yield* this.flush();
+    const store = this.#store;
+    const { stale } = this.#start;
+    const header = JSON.stringify({ version: FORMAT, first, stale });
+    yield* stored(store.save(this.#pageName(0), encoder.encode(header)));
+    for (let index = stale; index < first; index += 1) {
+      const old = this.#pageName(index);
+      yield* settled(store.discard === undefined ? store.erase(old) : store.discard(old));
+    }
+    this.#start = { first, stale: first };
+    this.#compactAt = 2 * this.#page.index - first + 3;
   }
 
   /** Erases from the end, so that the pages that a crash leaves are found again. */

@@ -1,4 +1,4 @@
-/** What a role's effects need of its compensation, which `../undo/` implements and only its users load. */
+/** What a role's effects need of its compensation, which `../undo/` implements. */
 import type { Session } from "../../event/session.ts";
 import type { Knowledge } from "../../interpreter/instruction.ts";
 import type { Orphan } from "./orphan.ts";

@@ -26,10 +26,10 @@ import { storedInputsOf } from "../journal/secret.ts";
 import { Cancellation } from "../run/cancel.ts";
 import { epochLengthFor } from "../run/epoch-length.ts";
 import { offeredBy, sealingKeysFor } from "../sealing/offers.ts";
-import { accountSteps } from "../run/account-steps.ts";
 import { offerKey } from "../sealing/one-time-keys.ts";
 import { Drafts } from "../send/draft-approval.ts";
 import type { DraftVerdict } from "../send/draft-approval.ts";
+import { groupKeyFor } from "../send/group.ts";
 import type { Group } from "../send/group.ts";
 import { acknowledgeAbort } from "./acknowledge.ts";
 import {
@@ -70,7 +70,7 @@ export class DeviceAgent {
 
   constructor(options: AgentOptions) {
     this.#options = options;
-    this.#runner = new SessionRunner(options, accountSteps, this.#drafts);
+    this.#runner = new SessionRunner(options, this.#drafts);
     if (options.keepsLeftovers !== true) this.effects.onLeftToUndo = (role) => this.#remind(role);
     advertiseFormat(options.device, options.ledger, options.off);
     this.#runner.group = options.group?.(this);
@@ -183,10 +183,7 @@ export class DeviceAgent {
       ...present({ expires, pace }),
       epochMs: epochLengthFor(Object.values(protocol.scripts), this.#options.time),
       sealingKeys: sealingKeysFor(Object.values(protocol.scripts), participants, ledger),
-      groupKey: accountSteps.groupKeyFor(
-        Object.values(protocol.scripts),
-        ledger.state.constitution,
-      ),
+      groupKey: groupKeyFor(Object.values(protocol.scripts), ledger.state.constitution),
     });
     return this.#runner.play<Params, Who, Inputs, Result, Actions>(protocol, session, starting);
   }

@@ -2,7 +2,6 @@
 import type { Script } from "../../../dsl/projection/script.ts";
 import { drive } from "../../task.ts";
 import type { Eraser } from "../journal/erase.ts";
-import { accountSteps } from "../run/account-steps.ts";
 import { eraseRoleSecrets } from "../run/driver.ts";
 import type { Participant } from "../send/write.ts";
 import { abortUnknownVersion } from "./unknown-abort.ts";
@@ -14,12 +13,7 @@ export function declineUnknownVersion(
   reason?: string,
 ): void {
   for (const role of abortUnknownVersion(participant, script, reason)) {
-    const ended = {
-      ...participant,
-      script: { ...script, role },
-      inputs: undefined,
-      account: accountSteps,
-    };
+    const ended = { ...participant, script: { ...script, role }, inputs: undefined };
     // If erasing fails, eraseLeftOver tries again at the next start.
     drive(eraseRoleSecrets(ended)).catch(() => undefined);
   }

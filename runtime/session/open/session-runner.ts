@@ -22,12 +22,12 @@ import type { Orphan, OrphanHandlers } from "../journal/orphan.ts";
 import type { Notice, Observer } from "../observe/notices.ts";
 import { Progress } from "../observe/progress.ts";
 import type { FollowedRun } from "../observe/progress.ts";
-import type { AccountSteps } from "../run/account-steps.ts";
 import { Cancellation } from "../run/cancel.ts";
 import { eraseRoleSecrets, roleTask } from "../run/driver.ts";
 import type { Outcome } from "../run/outcome-type.ts";
 import { requireRunnable } from "../run/preconditions.ts";
 import type { Drafts } from "../send/draft-approval.ts";
+import { groupKeyFault } from "../send/group.ts";
 import type { Group } from "../send/group.ts";
 import { announce } from "../send/write.ts";
 import { bindRoles, ownActions, unattended } from "./passed-actions.ts";
@@ -134,12 +134,11 @@ export class SessionRunner {
   readonly playing = new Map<string, PromptingRun<unknown>>();
   readonly effects: Effects;
   readonly #options: RunnerOptions;
-  readonly #account: AccountSteps | undefined;
   readonly #drafts: Drafts | undefined;
 
   /** A web client has no account, and so signs no drafts. */
-  constructor(options: RunnerOptions, account?: AccountSteps, drafts?: Drafts) {
-    [this.#account, this.#drafts] = [account, drafts];
+  constructor(options: RunnerOptions, drafts?: Drafts) {
+    this.#drafts = drafts;
     this.effects = new Effects(options);
     this.#options = options;
   }
@@ -163,7 +162,7 @@ export class SessionRunner {
     requireRunnable(Object.values(scripts), session);
     const { off, onPause } = this.#options;
     if (own.length > 0) announce({ ...this.#options, session });
-    const refusal = await this.#account?.groupKeyFault(session, this.#options);
+    const refusal = await groupKeyFault(session, this.#options);
     const refused =
       refusal === undefined
         ? {}
@@ -175,7 +174,6 @@ export class SessionRunner {
       onOrphan: more.onOrphan,
       effects: this.effects,
       group: this.group,
-      account: this.#account,
       drafts: this.#drafts,
       // A derived signal: Node warns of a leak when one signal has many listeners.
       ...(off === undefined ? {} : { off: AbortSignal.any([off]) }),

@@ -3,8 +3,8 @@ import { ProtocolError } from "../../../dsl/errors.ts";
 import type { Protocol } from "../../../dsl/protocol.ts";
 import type { Participants } from "../../../dsl/role.ts";
 import { nodesWithin } from "../../monitor/local-types.ts";
+import { GIVE_LOCK, TAKE_LOCK } from "../calls/session-locks.ts";
 import { requireProtocol } from "../open/arguments.ts";
-import { GIVE_LOCK, TAKE_LOCK } from "../calls/lock-protocols.ts";
 
 export type AnyProtocol = Protocol<unknown, Participants, unknown, unknown>;
 

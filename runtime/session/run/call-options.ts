@@ -1,31 +1,21 @@
 /** Prepares a call that has `inputs` or `each`: computes the callee's inputs, and each member's params. */
 import type { CallingNode } from "../../../dsl/projection/script.ts";
-import {
-  addressedStep,
-  instructionOf,
-  membersOf,
-  restore,
-  resumedInputs,
-  storedInputs,
-} from "../bridge/runtime.ts";
-import type {
-  Instruction,
-  InstructionResult,
-  InterpreterState,
-} from "../../interpreter/instruction.ts";
+import { addressedStep } from "../../event/addressed.ts";
+import { membersOf } from "../../event/session.ts";
+import type { InstructionResult, InterpreterState } from "../../interpreter/instruction.ts";
+import { instructionOf } from "../../interpreter/request.ts";
 import type { Task } from "../../task.ts";
+import { restore } from "../../value/snapshot.ts";
 import type { CallPlan, RunCallee } from "../calls/calls.ts";
+import { resumedInputs, storedInputs } from "../journal/inputs.ts";
 import { collectCalls } from "./call-quorum.ts";
 import { MemberCall } from "./member-call.ts";
 import type { Limit, Prepare } from "./member-call.ts";
+import { perform } from "./perform.ts";
 import type { Stages } from "./stages.ts";
 
 interface Calling {
   readonly stages: Stages;
-  readonly perform: (
-    stages: Stages,
-    step: Extract<Instruction, { readonly kind: "Compute" }>,
-  ) => Task<InstructionResult>;
   readonly node: CallingNode;
   readonly state: InterpreterState;
 }
@@ -67,10 +57,7 @@ function scopeOf({ label, member }: CallPlan) {
     : { label: addressedStep(label, member.id), facts: { member: member.id } };
 }
 
-function* withParams(
-  { stages, node, state, perform }: Calling,
-  plan: CallPlan,
-): Task<CallPlan | Failed> {
+function* withParams({ stages, node, state }: Calling, plan: CallPlan): Task<CallPlan | Failed> {
   const compute = instructionOf(node, state);
   if (compute?.kind !== "Compute") throw new TypeError("a call does not begin with its params");
   const { label, facts } = scopeOf(plan);
@@ -83,7 +70,7 @@ function* withParams(
 
 /** As with a device's own inputs, the journal keeps their plain data, and functions come from the new answer. */
 function* withInputs(
-  { stages, node, state, perform }: Calling,
+  { stages, node, state }: Calling,
   plan: CallPlan,
   limit?: Limit,
 ): Task<CallPlan | Failed> {

@@ -1,18 +1,16 @@
 /** Runs one nested session for each member of a family, until a quorum has completed. */
-import {
-  ProtocolError,
-  abortedError,
-  amountsOf,
-  detached,
-  nowOf,
-  placeOf,
-  sideBySide,
-  turnIn,
-  waitFor,
-} from "../bridge/runtime.ts";
+import { ProtocolError } from "../../../dsl/errors.ts";
 import type { CallingNode } from "../../../dsl/projection/script.ts";
+import { detached } from "../../event/detached.ts";
+import { amountsOf } from "../../interpreter/amount.ts";
 import type { InstructionResult, InterpreterState } from "../../interpreter/instruction.ts";
+import { turnIn } from "../../interpreter/turns.ts";
+import { sideBySide } from "../../task.ts";
 import type { Task } from "../../task.ts";
+import { nowOf } from "../../time/time-source.ts";
+import { abortedError } from "../../wait/aborts.ts";
+import { waitFor } from "../../wait/watch.ts";
+import { placeOf } from "../role/role-env.ts";
 import type { MemberCall } from "./member-call.ts";
 import type { Stages } from "./stages.ts";
 

@@ -1,9 +1,11 @@
 /** What a role carries into a segment. It is journalled, so that a restart replays only that segment. */
-import { ProtocolError, placeOf, restore, snapshotOf, stored } from "../bridge/runtime.ts";
+import { ProtocolError } from "../../../dsl/errors.ts";
 import type { Stream } from "../../../dsl/projection/script.ts";
 import type { Facts } from "../../interpreter/instruction.ts";
+import { stored } from "../../task.ts";
 import type { Task } from "../../task.ts";
-import { compact } from "./compact-journal.ts";
+import { restore, snapshotOf } from "../../value/snapshot.ts";
+import { placeOf } from "../role/role-env.ts";
 import type { RoleEnv } from "../role/role-env.ts";
 import { segmentAround, segmentOf } from "./segment.ts";
 
@@ -92,7 +94,7 @@ export function* forgetBefore(
     effect.usedBy ??= sessions;
     if (at < index - 1 && undo === undefined) effects.drop(key);
   }
-  yield* compact(secret.journal, (key, has) => {
+  yield* secret.journal.compact((key, has) => {
     const isUndone = key.startsWith("undo ") || has(`undo at ${key.slice(key.indexOf("action "))}`);
     return isUndone || (segmentAt(key) ?? index) >= index - 1;
   });

@@ -16,16 +16,13 @@ import { perform, performReturn } from "./perform.ts";
 import type { Performable } from "./perform.ts";
 import { closeStages, openStages } from "./stages.ts";
 import type { Stages } from "./stages.ts";
-import { accountSteps } from "./account-steps.ts";
-import { SessionLocks } from "../calls/session-locks.ts";
 
 export interface ContextOptions extends RoleOptions {
   /** The context of the calling session. Its abort also ends this one. */
   readonly around?: ProtocolContext;
 }
 
-interface Guards extends Pick<Calls, "callee"> {
-  readonly locks: SessionLocks;
+interface Guards extends Pick<Calls, "locks" | "callee"> {
   /** Performs the instruction with `performer`, unless a run-time check answers it. */
   run(
     state: InterpreterState,
@@ -56,7 +53,7 @@ export class ProtocolContext {
 
   constructor(options: ProtocolContext["options"]) {
     const stages = openStages(
-      { ...options, account: accountSteps },
+      options,
       options.secret,
       options.around && stagesOf.get(options.around),
     );
@@ -64,7 +61,7 @@ export class ProtocolContext {
     this.#stages = stages;
     this.options = { ...options, time: stages.env.time };
     this.guards = {
-      locks: stages.calls.locks ?? new SessionLocks(),
+      locks: stages.calls.locks,
       callee: (calling, published) => stages.calls.callee(calling, published),
       *run(state, instruction, performer) {
         const guarded = yield* guard(stages, state, instruction);

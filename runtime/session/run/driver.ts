@@ -13,7 +13,7 @@ import { isEnding, learnt, proceed, start } from "../../interpreter/interpreter.
 import { calledScripts, hasStream, hasUndoSteps } from "../../monitor/local-types.ts";
 import { childSession } from "../../origin/child-session.ts";
 import { withParsedParams } from "../../origin/params.ts";
-import { settled, sideBySide } from "../../task.ts";
+import { sideBySide } from "../../task.ts";
 import type { Task } from "../../task.ts";
 import type { CallPlan } from "../calls/calls.ts";
 import { explainTimeout } from "../calls/params-mismatch.ts";
@@ -22,29 +22,30 @@ import { eraseRole } from "../journal/erase.ts";
 import { beginSecret, hasEnded, nestedSecret } from "../journal/secret.ts";
 import type { RoleSecret } from "../journal/secret.ts";
 import { isSealed } from "../sealing/offers.ts";
-import { missingSealingKey } from "../sealing/one-time-keys.ts";
+import { eraseKeys, missingSealingKey, renewKey } from "../sealing/one-time-keys.ts";
 import { announce } from "../send/write.ts";
+import { nameSteps } from "../undo/steps.ts";
+import { withUndo } from "../undo/undoing.ts";
+import { runWithOptions } from "./call-options.ts";
 import { sharesSync, syncAtPause, syncBefore } from "./deferred-sync.ts";
 import { clockMismatch } from "./epoch-length.ts";
 import { abortAtExpiry } from "./expiry.ts";
 import { guard } from "./guards.ts";
 import type { Request } from "./guards.ts";
-import { loadOnDemand } from "./load.ts";
 import type { DriverOptions, RoleOptions } from "./options.ts";
 import type { Outcome } from "./outcome-type.ts";
 import { perform, performReturn } from "./perform.ts";
 import { requireRunnable } from "./preconditions.ts";
-import { sessionEnd } from "./session-end.ts";
 import { closeStages, openStages } from "./stages.ts";
 import type { Stages } from "./stages.ts";
-import { accountSteps } from "./account-steps.ts";
+import { StreamRun } from "./stream-run.ts";
 
 /** Runs a script of any format to its end, and then erases the role's secrets. */
 export function* scriptTask<const S extends Script>(
   given: RoleOptions & { readonly script: S },
   caller?: Stages,
 ): Task<Outcome<S>> {
-  const options = { effects: new Effects({}), ...given, account: accountSteps };
+  const options = { effects: new Effects({}), ...given };
   const { digest } = options.session;
   const script = scriptUnder<S>(options.script, digest);
   const all = options.scripts && { scripts: scriptsUnder(options.scripts, digest) };
@@ -65,7 +66,7 @@ export function* eraseRoleSecrets(options: DriverOptions): Task<void> {
   const { ledger, device, session, script } = options;
   if (hasEnded({ ledger, device: device.id }, session.id, script.role))
     yield* eraseRole(options, session.id, script.role);
-  if (options.account !== undefined) yield* options.account.eraseKeys(options, options.session);
+  yield* eraseKeys(options, options.session);
 }
 
 /** Runs a role to its end, or resumes it from the ledger and its journal. Its secrets stay, for the caller to erase. */
@@ -87,7 +88,6 @@ export function* roleTask<const S extends Script>(
 }
 
 function* playUndoable(options: DriverOptions, secret: RoleSecret): Task<unknown> {
-  const { nameSteps, withUndo } = yield* settled(loadOnDemand());
   const named = nameSteps(options.script);
   const stages = openStages({ ...options, script: named.script }, secret);
   return yield* withUndo(stages, named, options, (error) => play(stages, error));
@@ -116,7 +116,7 @@ function* prepare({ options, env, abort, caller, stops }: Stages): Task<void> {
   // A role without sealed steps takes part even if the opener has not seen its latest key.
   const refusal = isSealed([script]) ? yield* missingSealingKey(session, device) : undefined;
   if (refusal !== undefined) throw abort.abort(refusal);
-  if (options.account !== undefined) yield* options.account.renewKey(options, session);
+  yield* renewKey(options, session);
 }
 
 function* runToEnd(stages: Stages): Task<Outcome> {
@@ -131,8 +131,7 @@ function* runToEnd(stages: Stages): Task<Outcome> {
 
 /** The driver's loop, for a whole script or for one parallel block. */
 function* runSteps(base: Stages, first: Step): Task<Step & { readonly instruction: Ending }> {
-  const code = hasStream(base.env.script) ? yield* settled(loadOnDemand()) : undefined;
-  const stream = code && new code.StreamRun(base, [openStages, closeStages, sessionEnd]);
+  const stream = hasStream(base.env.script) ? new StreamRun(base) : undefined;
   const isOutermost = (base.env.session.segment ? base.caller : base)?.caller === undefined;
   const { journal } = base.env.secret;
   const { progress } = base;
@@ -190,8 +189,7 @@ function* runCall(
   const run = (plan: CallPlan) => runCallee(stages, plan);
   if (node?.instruction !== "RunSubProtocol" || (node.each ?? node.inputs) === undefined)
     return yield* run(call);
-  const { runWithOptions } = yield* settled(loadOnDemand());
-  return yield* runWithOptions({ stages, node, state, perform }, call, run);
+  return yield* runWithOptions({ stages, node, state }, call, run);
 }
 
 const ABSENT = { kind: "SubProtocol", result: undefined, isAbsent: true } as const;
@@ -230,7 +228,7 @@ function* runCallee(stages: Stages, call: CallPlan): Task<InstructionResult> {
     stages.onCall?.(own, call);
     call.onOpen?.(own.abort);
     const { result } = yield* play(own, own.abort.failure);
-    calls.locks?.record(session, result);
+    calls.locks.record(session, result);
     return { kind: "SubProtocol", result };
   } catch (thrown) {
     if (!(thrown instanceof ProtocolError)) throw thrown;

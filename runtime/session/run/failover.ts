@@ -1,21 +1,17 @@
 /** Performs a wait with `failover`: the members of the writer's family vote, and every role follows the outcome. */
 import type { Contribution } from "../../../dsl/action.ts";
-import {
-  ProtocolError,
-  VOTE,
-  abortedError,
-  isDue,
-  majorityOf,
-  membersOf,
-  nowOf,
-  quorumWatch,
-  voteStep,
-  waitFor,
-} from "../bridge/runtime.ts";
+import { ProtocolError } from "../../../dsl/errors.ts";
 import type { AnyEvent } from "../../../dsl/event.ts";
 import type { SignedEvent } from "../../event/envelope.ts";
+import { membersOf } from "../../event/session.ts";
+import { VOTE, voteStep } from "../../event/vote.ts";
 import type { Instruction } from "../../interpreter/instruction.ts";
+import { majorityOf } from "../../interpreter/wait-rule.ts";
 import type { Task } from "../../task.ts";
+import { nowOf } from "../../time/time-source.ts";
+import { abortedError } from "../../wait/aborts.ts";
+import { isDue, waitFor } from "../../wait/watch.ts";
+import { quorumWatch } from "../receive/quorum.ts";
 import type { QuorumWait } from "../receive/quorum.ts";
 import { standingOf } from "../receive/votes.ts";
 import type { Standing } from "../receive/votes.ts";

@@ -11,9 +11,8 @@ import type {
 } from "../../interpreter/instruction.ts";
 import { instructionOf } from "../../interpreter/request.ts";
 import { shortPin } from "../../interpreter/short-pin.ts";
-import { settled } from "../../task.ts";
 import type { Task } from "../../task.ts";
-import { loadOnDemand } from "./load.ts";
+import { awaitLock } from "../calls/await-lock.ts";
 import type { Stages } from "./stages.ts";
 
 export type Request = Exclude<Instruction, Ending>;
@@ -31,7 +30,6 @@ export function* guard(
   const { label, action } = instruction;
   const { calls, views } = stages;
   for (const [section, iteration] of calls.gate?.(state, label) ?? []) {
-    const { awaitLock } = yield* settled(loadOnDemand());
     const error = yield* awaitLock(section, iteration, stages.env, stages.abort.waitAt(label));
     if (error !== undefined) return { result: { kind: "Failed", error } };
   }

@@ -1,17 +1,14 @@
 /** One member's session of a call with `each`, from its `inputs` to its end. */
-import {
-  ProtocolError,
-  abortedStep,
-  callAuthor,
-  childSession,
-  completedStep,
-  isPromise,
-  membersOf,
-  startAgain,
-} from "../bridge/runtime.ts";
+import { ProtocolError } from "../../../dsl/errors.ts";
+import { abortedStep, completedStep } from "../../event/record.ts";
+import { membersOf } from "../../event/session.ts";
 import type { Session } from "../../event/session.ts";
+import { callAuthor } from "../../interpreter/instruction.ts";
 import type { Action, Facts, InstructionResult } from "../../interpreter/instruction.ts";
+import { childSession } from "../../origin/child-session.ts";
+import { isPromise } from "../../task.ts";
 import type { Task } from "../../task.ts";
+import { startAgain } from "../../wait/aborts.ts";
 import type { CallPlan, OpenCallee, RunCallee } from "../calls/calls.ts";
 import type { Stages } from "./stages.ts";
 

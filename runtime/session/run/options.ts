@@ -14,7 +14,6 @@ import type { Progress } from "../observe/progress.ts";
 import type { CallSite } from "../role/role-env.ts";
 import type { Drafts } from "../send/draft-approval.ts";
 import type { Group } from "../send/group.ts";
-import type { AccountSteps } from "./account-steps.ts";
 
 export interface RoleOptions {
   readonly session: Session;
@@ -61,8 +60,6 @@ export interface RoleOptions {
 }
 
 export interface DriverOptions extends RoleOptions {
-  /** Absent in a web client, which refuses protocols that need an account. */
-  readonly account: AccountSteps | undefined;
   /** The role has neither actions nor inputs, so it runs no `undo`. */
   readonly isDeclined?: boolean;
 }

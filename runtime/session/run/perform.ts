@@ -7,14 +7,12 @@ import type {
   InterpreterState,
 } from "../../interpreter/instruction.ts";
 import type { EventsWait } from "../../interpreter/wait-rule.ts";
-import { settled } from "../../task.ts";
 import type { Task } from "../../task.ts";
 import { complete, finalAbort } from "../finish/complete.ts";
 import type { Contributions } from "../receive/quorum.ts";
 import { send } from "../send/send.ts";
 import { isRequested, tallyStep, writeNote } from "../send/tally.ts";
-import type { StepContent } from "../send/write.ts";
-import { loadOnDemand } from "./load.ts";
+import { awaitMajority } from "./failover.ts";
 import { untilSessionEnd } from "./session-end.ts";
 import type { Stages } from "./stages.ts";
 
@@ -79,22 +77,12 @@ function* dispatch(
     case "WriteToLedger": {
       const { label, event } = instruction;
       const wait = abort.waitAt(label);
-      const writeForGroup = function* (content: StepContent): Task<unknown> {
-        const code = yield* settled(loadOnDemand());
-        return yield* code.writeForGroup(content, env, {
-          writer,
-          group: options.group,
-          account: options.account,
-          wait,
-        });
-      };
-      const payload = yield* send(instruction, env, { writer, writeForGroup, wait });
+      const payload = yield* send(instruction, env, { writer, group: options.group, wait });
       notices.tell(label, { kind: "wrote", event: event.name });
       return { kind: "Written", payload };
     }
     case "AwaitEvent":
       if (instruction.failover) {
-        const { awaitMajority } = yield* settled(loadOnDemand());
         return { kind: "Event", event: yield* awaitMajority(stages, instruction) };
       }
       return { kind: "Event", event: (yield* receive(stages, instruction))[0] };

@@ -1,7 +1,10 @@
 /** The session of a segment. It is called by the session in which its stream begins, which holds segment 0. */
-import { decode, encode, idOf, present, sessionOn } from "../bridge/runtime.ts";
+import { present } from "../../../dsl/present.ts";
 import type { Stream } from "../../../dsl/projection/script.ts";
+import { idOf } from "../../event/session.ts";
 import type { Session } from "../../event/session.ts";
+import { decode, encode } from "../../value/cbor.ts";
+import { sessionOn } from "../journal/erase.ts";
 import type { RoleEnv } from "../role/role-env.ts";
 
 /** The fields of an origin that a segment copies or follows, as they were signed. */

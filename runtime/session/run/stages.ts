@@ -92,7 +92,7 @@ export function openStages(options: DriverOptions, secret: RoleSecret, caller?: 
     collectors,
     waits,
     receiver: new Receiver(env, { collectors, waits, notices }),
-    calls: new Calls(env, (label) => abort.waitAt(label), caller?.calls, options.account),
+    calls: new Calls(env, (label) => abort.waitAt(label), caller?.calls),
     records,
     confirmation,
     results,

@@ -2,29 +2,24 @@
  * Moves a role through the segments of a stream. Each segment is a nested session with stages of its own, so all that a
  * role collects in one is freed with it. The rest of the script, or of its parallel block, runs in the last segment.
  */
-import {
-  ProtocolError,
-  StreamContinued,
-  announce,
-  complete,
-  continuedStep,
-  enterSegment,
-  entriesOf,
-  isEnding,
-  isEntry,
-  nestedSecret,
-  placeOf,
-  withCallees,
-} from "../bridge/runtime.ts";
+import { ProtocolError } from "../../../dsl/errors.ts";
 import type { Stream } from "../../../dsl/projection/script.ts";
+import { StreamContinued, continuedStep } from "../../event/continued.ts";
 import type { InterpreterState, Step, Turn } from "../../interpreter/instruction.ts";
+import { isEnding } from "../../interpreter/interpreter.ts";
+import { enterSegment, entriesOf, isEntry } from "../../interpreter/segment.ts";
 import type { Place } from "../../interpreter/segment.ts";
 import type { Task } from "../../task.ts";
+import { complete, withCallees } from "../finish/complete.ts";
+import { nestedSecret } from "../journal/secret.ts";
 import type { RoleSecret } from "../journal/secret.ts";
 import type { Notice } from "../observe/notices.ts";
+import { placeOf } from "../role/role-env.ts";
 import type { RoleEnv } from "../role/role-env.ts";
-import type { sessionEnd } from "./session-end.ts";
-import type { Stages, closeStages, openStages } from "./stages.ts";
+import { announce } from "../send/write.ts";
+import { sessionEnd } from "./session-end.ts";
+import { closeStages, openStages } from "./stages.ts";
+import type { Stages } from "./stages.ts";
 import { forgetBefore, hasCheckpoint, readCheckpoint, writeCheckpoint } from "./checkpoint.ts";
 import type { Checkpoint } from "./checkpoint.ts";
 import { segmentOf } from "./segment.ts";
@@ -35,24 +30,17 @@ const BURST = 64;
 /** Notices that a run keeps for readers who start late or are slow. */
 const KEPT_NOTICES = 1000;
 
-/** The functions of this stage, which the bridge cannot name. */
-type Tools = readonly [open: typeof openStages, close: typeof closeStages, end: typeof sessionEnd];
-
 export class StreamRun {
   /** Where the role's next instruction is performed. */
   stages: Stages;
   /** Of the session in which the stream begins. */
   readonly #base: Stages;
-  readonly #open: Tools[0];
-  readonly #close: Tools[1];
-  readonly #errorIn: Tools[2];
   #streams: readonly Stream[];
   /** The segment before the current one. It stays open, because peers may still show that they differ there. */
   #previous: Stages | undefined;
   #count = 0;
 
-  constructor(base: Stages, tools: Tools) {
-    [this.#open, this.#close, this.#errorIn] = tools;
+  constructor(base: Stages) {
     const { session, script } = base.env;
     this.stages = this.#base = base;
     // A parallel block inside a segment ends in it.
@@ -141,7 +129,7 @@ export class StreamRun {
   *#leave(state: InterpreterState, stream: Stream): Task<Step> {
     const [stages, base, index] = [this.stages, this.#base, this.#index];
     const { script, computed } = stages.env;
-    const error = this.#errorIn(stages, stream.loop);
+    const error = sessionEnd(stages, stream.loop);
     if (error !== undefined) throw error;
     yield* stages.env.secret.journal.flush();
     stages.writer.writeRecord(continuedStep(script.role, stream.loop), StreamContinued, null);
@@ -150,7 +138,7 @@ export class StreamRun {
       // The slowest role compares now: the ledger may forget the previous segment at any moment.
       yield* this.#compare(stream);
       yield* awaitPeers(base, stream, stages.env, this.#previous?.env, () =>
-        this.#errorIn(base, stream.loop),
+        sessionEnd(base, stream.loop),
       );
       yield* this.#compare(stream);
       this.#closePrevious();
@@ -185,7 +173,7 @@ export class StreamRun {
     for (const { results } of withCallees(previous))
       for (const label of results.uncompared()) env.computed.uncompared.add(label);
     callees.splice(callees.indexOf(previous), 1);
-    this.#close(previous);
+    closeStages(previous);
   }
 
   *#enter(state: InterpreterState, stream: Stream, checkpoint: Checkpoint): Task<Step> {
@@ -196,8 +184,8 @@ export class StreamRun {
     announce({ ...env, session });
     const options = { ...base.options, session, time: env.time, observe: this.#observe };
     const secret = { ...nestedSecret(env.secret, options), pause: this.#pause };
-    const stages = this.#open(options, secret, base);
-    if (this.stages === base) base.stops.push(() => this.#close(this.stages));
+    const stages = openStages(options, secret, base);
+    if (this.stages === base) base.stops.push(() => closeStages(this.stages));
     stages.step = this.stages.step;
     if (agreed.length > 0) stages.results.note("earlier", stream.loop, agreed);
     base.onCall?.(stages, { label: stream.loop, roles: {} });

@@ -1,20 +1,16 @@
 /** The waits that a stream adds to those of its script. */
-import {
-  ProtocolError,
-  abortWatch,
-  abortedStep,
-  addressedStep,
-  completedStep,
-  continuedStep,
-  membersOf,
-  nowOf,
-  startAgain,
-  waitFor,
-} from "../bridge/runtime.ts";
+import { ProtocolError } from "../../../dsl/errors.ts";
 import type { ErrorPlace } from "../../../dsl/errors.ts";
 import type { Stream } from "../../../dsl/projection/script.ts";
+import { addressedStep } from "../../event/addressed.ts";
+import { continuedStep } from "../../event/continued.ts";
+import { abortedStep, completedStep } from "../../event/record.ts";
+import { membersOf } from "../../event/session.ts";
 import type { Instruction, Wanted } from "../../interpreter/instruction.ts";
 import type { Task } from "../../task.ts";
+import { nowOf } from "../../time/time-source.ts";
+import { abortWatch, startAgain } from "../../wait/aborts.ts";
+import { waitFor } from "../../wait/watch.ts";
 import type { RoleEnv } from "../role/role-env.ts";
 import type { Stages } from "./stages.ts";
 import { segmentOf } from "./segment.ts";

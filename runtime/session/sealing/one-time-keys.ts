@@ -93,8 +93,8 @@ const erasedKeys = new WeakMap<Ledger, Set<string>>();
 /** Call after a session. Erases the keys that no open session names, except the latest. */
 export function* eraseKeys(holder: Keyholder, session: Session): Task<void> {
   const { device, ledger } = holder;
-  if (session.sealingKeys?.[device.id] === undefined || (yield* hasOpenRole(holder, session)))
-    return;
+  if (fixedKeys.has(ledger) || session.sealingKeys?.[device.id] === undefined) return;
+  if (yield* hasOpenRole(holder, session)) return;
   const named = yield* namedByOpen(holder);
   const erased = getOrMake(erasedKeys, ledger, () => new Set());
   for (const [age, { name }] of offeredBy(ledger, device.id).entries()) {

@@ -11,22 +11,16 @@ import type { Instruction } from "../../interpreter/instruction.ts";
 import { settled } from "../../task.ts";
 import type { Task } from "../../task.ts";
 import { awaited } from "../../value/parse.ts";
-import type { SessionWait } from "../../wait/aborts.ts";
 import { pinnedContributions } from "../role/pin-value.ts";
 import type { RoleEnv } from "../role/role-env.ts";
+import { writeForGroup } from "./group-write.ts";
+import type { Outlet } from "./group-write.ts";
 import { requireSameCiphertext, seal } from "../sealing/seal.ts";
 import { commitBeforeStep } from "./computed-record.ts";
 import { encodePayload } from "./payload.ts";
-import type { EventWriter, StepContent } from "./write.ts";
+import type { StepContent } from "./write.ts";
 
 type Write = Extract<Instruction, { readonly kind: "WriteToLedger" }>;
-
-interface Outlet {
-  readonly writer: EventWriter;
-  readonly writeForGroup: (content: StepContent) => Task<unknown>;
-  /** For the wait for the receiver's sealing key. */
-  readonly wait: SessionWait;
-}
 
 /** @returns the step's value for its author, which reads the payload as its receivers will */
 export function* send(instruction: Write, env: RoleEnv, outlet: Outlet): Task<unknown> {
@@ -58,20 +52,24 @@ export function* send(instruction: Write, env: RoleEnv, outlet: Outlet): Task<un
   if (rules.comparesResults && earlier === undefined)
     yield* commitBeforeStep(slot, isTransformed ? { value, wire } : undefined, env, outlet.writer);
   if (sealedTo === undefined) {
-    yield* signAndWrite({ label, step, iteration, event, wire }, outlet);
+    yield* signAndWrite({ label, step, iteration, event, wire }, env, outlet);
     return pins === undefined ? value : yield* settled(pinnedContributions(value, pins, ledger));
   }
   const receiver = to ?? membersOf(env.session.participants, sealedTo)[0] ?? "";
   const sealed = yield* seal(wire, { step, iteration, event, to: receiver }, env, wait);
-  const written = yield* signAndWrite({ event: sealedEvent(event), wire: sealed, ...slot }, outlet);
+  const written = yield* signAndWrite(
+    { event: sealedEvent(event), wire: sealed, ...slot },
+    env,
+    outlet,
+  );
   requireSameCiphertext(written, sealed, wait.place);
   return value;
 }
 
 /** @returns the payload on the ledger, which an earlier run may have written, without a group's signature */
-function* signAndWrite(content: StepContent, outlet: Outlet): Task<unknown> {
+function* signAndWrite(content: StepContent, env: RoleEnv, outlet: Outlet): Task<unknown> {
   if (content.event.authorization === "device") return outlet.writer.writeStep(content).payload;
-  return yield* outlet.writeForGroup(content);
+  return yield* writeForGroup(content, env, outlet);
 }
 
 function* readBack(event: AnyEvent, wire: unknown, where: ErrorPlace): Task<unknown> {

@@ -1,18 +1,16 @@
 /** Undoes a role's finished steps, the latest first, once the session's records say so. */
 import type { ProtocolError } from "../../../dsl/errors.ts";
-import {
-  Notifier,
-  abortWatch,
-  answerOf,
-  callAuthor,
-  stored,
-  tellError,
-  waitFor,
-} from "../bridge/runtime.ts";
+import { callAuthor } from "../../interpreter/instruction.ts";
+import { stored } from "../../task.ts";
 import type { Task } from "../../task.ts";
+import { Notifier } from "../../time/notifier.ts";
+import { abortWatch } from "../../wait/aborts.ts";
+import { answerOf } from "../../wait/user-function.ts";
+import { waitFor } from "../../wait/watch.ts";
 import type { Watch } from "../../wait/watch.ts";
 import type { Finishing } from "../finish/complete.ts";
 import type { Doubt } from "../journal/doubt.ts";
+import { tellError } from "../journal/orphan.ts";
 import type { Orphan } from "../journal/orphan.ts";
 import type { Site, Undoable, Undoer } from "../journal/undo.ts";
 import { Conditions } from "./conditions.ts";

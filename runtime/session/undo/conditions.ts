@@ -2,18 +2,15 @@
  * Follows the steps that may have to be undone although the session succeeds: those inside an optional call, and optional
  * messages. Each is kept only if its calls are, and if its message was counted.
  */
-import {
-  ProtocolError,
-  UNSETTLED,
-  abortRecord,
-  abortedStep,
-  completedStep,
-  startAgain,
-  writeRecordAlone,
-} from "../bridge/runtime.ts";
+import { ProtocolError } from "../../../dsl/errors.ts";
+import { abortedStep, completedStep } from "../../event/record.ts";
 import type { Session } from "../../event/session.ts";
+import { startAgain } from "../../wait/aborts.ts";
+import { abortRecord } from "../finish/abort-record.ts";
 import type { CallMade, Finishing } from "../finish/complete.ts";
+import { UNSETTLED } from "../journal/undo.ts";
 import type { Site } from "../journal/undo.ts";
+import { writeRecordAlone } from "../send/write.ts";
 import { eventOf, messageOf, messageVerdict, requestTallies } from "./counted.ts";
 import type { Message } from "./counted.ts";
 import { callVerdict, isRequired, ownRecord } from "./decision.ts";

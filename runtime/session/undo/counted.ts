@@ -1,24 +1,18 @@
 /** Decides from a session's records whether any receiver has counted an optional message of this device. */
-import {
-  REQUEST,
-  abortedStep,
-  addressedStep,
-  allNodes,
-  completedStep,
-  confirmedStep,
-  majorityOf,
-  mayReadComputed,
-  membersOf,
-  tallyStep,
-  voteStep,
-  writeNote,
-} from "../bridge/runtime.ts";
+import { allNodes } from "../../../dsl/projection/script.ts";
+import { addressedStep } from "../../event/addressed.ts";
+import { abortedStep, completedStep, confirmedStep } from "../../event/record.ts";
+import { membersOf } from "../../event/session.ts";
+import { voteStep } from "../../event/vote.ts";
+import { majorityOf } from "../../interpreter/wait-rule.ts";
+import { mayReadComputed } from "../../ledger/format-support.ts";
 import { standingOf } from "../receive/votes.ts";
 import type { ScriptNode } from "../../../dsl/projection/script.ts";
 import type { SignedEvent } from "../../event/envelope.ts";
 import type { Finishing } from "../finish/complete.ts";
 import type { Site } from "../journal/undo.ts";
 import type { RoleEnv } from "../role/role-env.ts";
+import { REQUEST, tallyStep, writeNote } from "../send/tally.ts";
 import type { Verdict } from "./decision.ts";
 
 export interface Message {

@@ -2,18 +2,13 @@
  * Decides from a session's records whether its side effects are kept or undone. Every device computes the same
  * decision, and no later record changes it. `docs/compensation.md` states the rule.
  */
-import {
-  abortCauseOf,
-  abortedStep,
-  allNodes,
-  completedStep,
-  confirmedStep,
-  isEventWrite,
-  labelOf,
-  membersOf,
-} from "../bridge/runtime.ts";
+import { allNodes, isEventWrite } from "../../../dsl/projection/script.ts";
 import type { Script } from "../../../dsl/projection/script.ts";
+import { labelOf } from "../../event/addressed.ts";
 import type { SignedEvent } from "../../event/envelope.ts";
+import { abortedStep, completedStep, confirmedStep } from "../../event/record.ts";
+import { membersOf } from "../../event/session.ts";
+import { abortCauseOf } from "../finish/abort-record.ts";
 import type { Finishing } from "../finish/complete.ts";
 import { remainingAfter } from "./remaining.ts";
 

@@ -1,18 +1,15 @@
 /** Keeps a role that has something to undo from completing while a later step of another role can still fail. */
-import {
-  COMPARE_WITHIN,
-  ProtocolError,
-  abortCauseOf,
-  abortedError,
-  abortedStep,
-  placeOf,
-  sessionDuration,
-  startAgain,
-  waitFor,
-} from "../bridge/runtime.ts";
+import { ProtocolError } from "../../../dsl/errors.ts";
 import type { SignedEvent } from "../../event/envelope.ts";
+import { abortedStep } from "../../event/record.ts";
 import type { Task } from "../../task.ts";
+import { abortedError, startAgain } from "../../wait/aborts.ts";
+import { waitFor } from "../../wait/watch.ts";
+import { abortCauseOf } from "../finish/abort-record.ts";
 import type { Finishing } from "../finish/complete.ts";
+import { COMPARE_WITHIN } from "../finish/result-check.ts";
+import { sessionDuration } from "../role/duration.ts";
+import { placeOf } from "../role/role-env.ts";
 import { requestTallies } from "./counted.ts";
 import { isRequired, outlookOf, ownRecord, requiredRoles } from "./decision.ts";
 import type { Standing } from "./decision.ts";

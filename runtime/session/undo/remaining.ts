@@ -1,5 +1,5 @@
 /** What a role has left to do after the last message that it is known to have sent. */
-import { bodiesIn } from "../bridge/runtime.ts";
+import { bodiesIn } from "../../../dsl/projection/script.ts";
 import type { Script, ScriptBody, ScriptNode } from "../../../dsl/projection/script.ts";
 
 export interface Remaining {

@@ -1,5 +1,5 @@
 /** What compensation tells the application, through `onError`. */
-import { ProtocolError } from "../bridge/runtime.ts";
+import { ProtocolError } from "../../../dsl/errors.ts";
 import type { Session } from "../../event/session.ts";
 import type { Doubt } from "../journal/doubt.ts";
 import type { Orphan } from "../journal/orphan.ts";

@@ -1,8 +1,9 @@
 /** The sessions in which a role has steps to undo. A callee that has ended is not replayed, so the journal describes it. */
-import { Confirmation, calledScripts } from "../bridge/runtime.ts";
 import type { Participants } from "../../../dsl/role.ts";
 import type { Session } from "../../event/session.ts";
+import { calledScripts } from "../../monitor/local-types.ts";
 import type { CallMade, Finishing } from "../finish/complete.ts";
+import { Confirmation } from "../finish/confirmation.ts";
 import type { Role } from "./decision.ts";
 
 const CALL = "undo call ";

@@ -2,8 +2,11 @@
  * Journals what a role knew at each step that it may have to undo. A session that has ended is not replayed, so after
  * a restart this is the only source of an `undo`'s context.
  */
-import { ProtocolError, actionContext, present, restore, snapshotOf } from "../bridge/runtime.ts";
+import { ProtocolError } from "../../../dsl/errors.ts";
+import { present } from "../../../dsl/present.ts";
 import type { Facts, Turn } from "../../interpreter/instruction.ts";
+import { restore, snapshotOf } from "../../value/snapshot.ts";
+import { actionContext } from "../actions/action-context.ts";
 import type { Site } from "../journal/undo.ts";
 import type { RoleEnv } from "../role/role-env.ts";
 

@@ -1,6 +1,7 @@
 /** Names the steps of a script that have an `undo`, so that a journal can refer to them after a restart. */
-import { callAuthor, changedBody } from "../bridge/runtime.ts";
+import { changedBody } from "../../../dsl/projection/script.ts";
 import type { Script, ScriptNode } from "../../../dsl/projection/script.ts";
+import { callAuthor } from "../../interpreter/instruction.ts";
 import type { Action } from "../../interpreter/instruction.ts";
 
 export interface UndoableStep {

@@ -1,15 +1,12 @@
 /** Adds compensation to a role whose script has an `undo`. */
-import {
-  ProtocolError,
-  abortedError,
-  abortedStep,
-  drive,
-  placeOf,
-  sideBySide,
-  tellError,
-} from "../bridge/runtime.ts";
+import { ProtocolError } from "../../../dsl/errors.ts";
+import { abortedStep } from "../../event/record.ts";
+import { drive, sideBySide } from "../../task.ts";
 import type { Task } from "../../task.ts";
+import { abortedError } from "../../wait/aborts.ts";
 import type { Finishing } from "../finish/complete.ts";
+import { tellError } from "../journal/orphan.ts";
+import { placeOf } from "../role/role-env.ts";
 import { Compensation } from "./compensation.ts";
 import type { CompensationOptions } from "./compensation.ts";
 import { isServer, ownRecord, serverRoles } from "./decision.ts";

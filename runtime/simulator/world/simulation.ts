@@ -46,7 +46,6 @@ import type { Waiter } from "./role.ts";
 import { SimulatedTimeSource, SimulationScheduler } from "./scheduler.ts";
 import type { Strategy } from "./scheduler.ts";
 import { strategies } from "./strategies.ts";
-import { accountSteps } from "../../session/run/account-steps.ts";
 import { withStreamsCut } from "./streams.ts";
 import { hasStream, hasUndoSteps } from "../../monitor/local-types.ts";
 
@@ -446,7 +445,7 @@ export class Simulation {
       isSlow: slowFunctions === true,
       // If erasing fails, the next start tries again.
       cleanUp: () => {
-        const options = { ...optionsOf(), account: accountSteps };
+        const options = optionsOf();
         drive(eraseRoleSecrets(options)).catch(() => undefined);
         this.#acknowledge(device, options);
       },

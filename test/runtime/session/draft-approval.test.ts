@@ -7,7 +7,6 @@ import { drive } from "../../../runtime/task.ts";
 import { write } from "../forge.ts";
 import { Said, hear, scriptOf, sessionOf } from "../scripts.ts";
 import { stageOf } from "../stage.ts";
-import { accountSteps } from "../../../runtime/session/run/account-steps.ts";
 
 it("follows the ledger of a role that starts after the request", async () => {
   const stage = stageOf(2);
@@ -23,7 +22,6 @@ it("follows the ledger of a role that starts after the request", async () => {
     time: stage.clock,
     inputs: undefined,
     drafts,
-    account: accountSteps,
   };
   const stages = openStages(options, await drive(beginSecret(options)));
   listener.mockClear();

@@ -1,6 +1,5 @@
 /** A journal's compaction, with a crash at each of its writes. */
 import { expect, it } from "vitest";
-import { compact } from "../../../runtime/session/run/compact-journal.ts";
 import { Journal } from "../../../runtime/session/journal/journal.ts";
 import { drive } from "../../../runtime/task.ts";
 
@@ -32,7 +31,7 @@ async function rounds(pages: Map<string, Uint8Array>, allowed: number) {
       await drive(journal.flush());
       durable = round;
       await drive(
-        compact(journal, (key) => !key.startsWith("step") || key.startsWith(`step ${round} 1`)),
+        journal.compact((key) => !key.startsWith("step") || key.startsWith(`step ${round} 1`)),
       );
     }
   } catch (error) {

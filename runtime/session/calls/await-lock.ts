@@ -1,21 +1,18 @@
-/** The wait of `lock-gate.ts`, which few scripts need. */
-import {
-  ProtocolError,
-  abortWatch,
-  childSession,
-  completedStep,
-  labelOf,
-  membersOf,
-  recentSessions,
-  sessionDuration,
-  sessionOn,
-  startAgain,
-  waitFor,
-} from "../bridge/runtime.ts";
+/** Waits for a lock that other roles acquire. `lock-gate.ts` finds the steps that must. */
+import { ProtocolError } from "../../../dsl/errors.ts";
+import { labelOf } from "../../event/addressed.ts";
+import { completedStep } from "../../event/record.ts";
+import { membersOf } from "../../event/session.ts";
+import { recentSessions } from "../../ledger/live.ts";
+import { childSession } from "../../origin/child-session.ts";
 import type { Task } from "../../task.ts";
+import { abortWatch, startAgain } from "../../wait/aborts.ts";
 import type { SessionWait } from "../../wait/aborts.ts";
+import { waitFor } from "../../wait/watch.ts";
+import { sessionOn } from "../journal/erase.ts";
+import { sessionDuration } from "../role/duration.ts";
 import type { RoleEnv } from "../role/role-env.ts";
-import type { CriticalSection } from "../calls/lock-gate.ts";
+import type { CriticalSection } from "./lock-gate.ts";
 
 /** Waits until this iteration of the section's acquire has succeeded; otherwise returns why not. */
 export function* awaitLock(

@@ -1,28 +1,28 @@
 /** Writes an event that the account's group must sign. */
+import { ProtocolError } from "../../../dsl/errors.ts";
 import type { AnyEvent } from "../../../dsl/event.ts";
+import { readSigned, saidIn } from "../../event/group-signed.ts";
 import type { GroupEvent } from "../../event/group-signed.ts";
+import { anything } from "../../schema.ts";
 import type { Task } from "../../task.ts";
+import { abortWatch } from "../../wait/aborts.ts";
 import type { SessionWait } from "../../wait/aborts.ts";
-import { ProtocolError, abortWatch, answerOf } from "../bridge/runtime.ts";
+import { answerOf } from "../../wait/user-function.ts";
 import type { RoleEnv } from "../role/role-env.ts";
-import type { AccountSteps } from "./account-steps.ts";
-import type { Group, PollingGroup } from "../send/group.ts";
-import type { EventWriter, StepContent } from "../send/write.ts";
+import { judgeOf } from "./draft-approval.ts";
+import type { Group, PollingGroup } from "./group.ts";
+import type { EventWriter, StepContent } from "./write.ts";
 
-interface Outlet {
+export interface Outlet {
   readonly writer: EventWriter;
   readonly group: Group | undefined;
-  /** Absent without an account. */
-  readonly account: AccountSteps | undefined;
-  /** For the wait for the group's signature. */
+  /** For the waits for the receiver's sealing key and the group's signature. */
   readonly wait: SessionWait;
 }
 
 /** @returns the payload on the ledger, which an earlier run may have written, without the signature */
 export function* writeForGroup(content: StepContent, env: RoleEnv, outlet: Outlet): Task<unknown> {
   const { event, step, iteration, wire } = content;
-  if (outlet.account === undefined) throw new TypeError("a group signs only within an account");
-  const { anything, saidIn } = outlet.account;
   const { session, device, ledger } = env;
   const slot = { session: session.id, step, iteration };
   const [earlier] = ledger.events({ ...slot, authors: [device.id] });
@@ -35,8 +35,7 @@ export function* writeForGroup(content: StepContent, env: RoleEnv, outlet: Outle
   };
   // The payload is already validated, and the check of the signature cannot wait for an asynchronous schema.
   const type = { ...event, schema: anything() };
-  const signed =
-    earlier?.payload ?? (yield* signedByGroup(type, draft, env, outlet, outlet.account));
+  const signed = earlier?.payload ?? (yield* signedByGroup(type, draft, env, outlet));
   return saidIn(outlet.writer.writeStep({ ...content, wire: signed }).payload);
 }
 
@@ -52,7 +51,6 @@ function* signedByGroup(
   event: GroupEvent,
   { session, scripts }: RoleEnv,
   { group, wait }: { readonly group: Group | PollingGroup | undefined; readonly wait: SessionWait },
-  { judgeOf, readSigned }: AccountSteps,
 ): Task<unknown> {
   const refused = (what: string, todo: string): Error =>
     new ProtocolError({ code: "InvalidState", what, todo, where: wait.place });
