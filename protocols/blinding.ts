@@ -3,7 +3,6 @@ import type { ActionContext } from "../dsl/index.ts";
 import { proveFactor, provesFactor } from "../runtime/crypto/factor-proof.ts";
 import { labelled } from "../runtime/crypto/hash.ts";
 import { scalarFrom, times } from "../runtime/crypto/ristretto.ts";
-import type { ElementMemo } from "../runtime/crypto/ristretto.ts";
 
 export interface Blinded {
   readonly element: Uint8Array;
@@ -41,12 +40,10 @@ export function isBlinded(
   element: Uint8Array,
   mask: Uint8Array,
   { session, author }: { readonly session: string; readonly author: string },
-  memo?: ElementMemo,
 ): boolean {
   return provesFactor(
     { base: element, product, occasion: occasionOf(mask, session, author) },
     proof,
-    memo,
   );
 }
 

@@ -6,14 +6,7 @@
 import { ProtocolError } from "../dsl/index.ts";
 import type { RandomBytes } from "../dsl/index.ts";
 import { deriveEntropy } from "../runtime/crypto/entropy.ts";
-import {
-  elementMemo,
-  isElement,
-  scalars,
-  sumOfProducts,
-  times,
-} from "../runtime/crypto/ristretto.ts";
-import type { ElementMemo } from "../runtime/crypto/ristretto.ts";
+import { isElement, scalars, sumOfProducts, times } from "../runtime/crypto/ristretto.ts";
 import { weightIn } from "../runtime/crypto/secret-sharing.ts";
 import { blindEvaluate, verifyProof } from "../runtime/crypto/voprf.ts";
 import type { Evaluation } from "../runtime/crypto/voprf.ts";
@@ -40,11 +33,10 @@ export function evaluate(
   verifyingShare: Uint8Array,
   blinded: readonly Uint8Array[],
   random: RandomBytes,
-  memo: ElementMemo = elementMemo(),
 ): Evaluation {
   const path = ["aura/evaluation/proof/v1", verifyingShare, ...blinded, random(32)];
   const nonce = deriveEntropy(share, ...path);
-  return blindEvaluate(share, verifyingShare, blinded, nonce, memo);
+  return blindEvaluate(share, verifyingShare, blinded, nonce);
 }
 
 /**
@@ -55,13 +47,8 @@ export function verifyEvaluation(
   verifyingShare: Uint8Array,
   blinded: readonly Uint8Array[],
   evaluation: Evaluation,
-  memo: ElementMemo = elementMemo(),
 ): boolean {
-  try {
-    return blinded.length > 0 && verifyProof(verifyingShare, blinded, evaluation, memo);
-  } catch {
-    return false;
-  }
+  return blinded.length > 0 && verifyProof(verifyingShare, blinded, evaluation);
 }
 
 /**

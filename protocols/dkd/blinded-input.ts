@@ -33,10 +33,10 @@ export function isSessionInput(
   blinded: BlindedInput,
 ): boolean {
   const { session } = context;
-  const { elements, proofs } = memoOf(context);
+  const { proofs } = memoOf(context);
   const input = inputOf(context, about);
   return proofs.getOrMake(proofKey(input, about.mask, author, blinded), () =>
-    isBlinded(blinded, input, about.mask, { session, author }, elements),
+    isBlinded(blinded, input, about.mask, { session, author }),
   );
 }
 

@@ -29,7 +29,7 @@ export function usesShare(
   const elements = evaluations.map(({ element }) => element);
   const memo = memoOf(context);
   const holds = memo.proofs.getOrMake(revealKey(context.author, { evaluations, proof }), () =>
-    verifyEvaluation(verifyingShare, blinded, { elements, proof }, memo.elements),
+    verifyEvaluation(verifyingShare, blinded, { elements, proof }),
   );
   if (!holds) return rejected("BadProof", "its author did not use its share of the key");
   const name = ownName(context);

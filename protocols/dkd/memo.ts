@@ -1,7 +1,5 @@
 /** What one device computes once in a derivation. Its roles share it, and it holds no share, blind or key. */
 import { labelled, toHex } from "../../runtime/crypto/hash.ts";
-import { elementMemo } from "../../runtime/crypto/ristretto.ts";
-import type { ElementMemo } from "../../runtime/crypto/ristretto.ts";
 import { boundedCache } from "../../runtime/crypto/signature.ts";
 import type { BoundedCache } from "../../runtime/crypto/signature.ts";
 import { sessionMemo } from "../session-memo.ts";
@@ -9,7 +7,6 @@ import type { InSession } from "../session-memo.ts";
 import type { RevealDkdPoint } from "./events.ts";
 
 interface Memo {
-  readonly elements: ElementMemo;
   /** The session's input as an element, by what it is hashed from. */
   readonly inputs: BoundedCache<Uint8Array>;
   /** Whether a proof holds, by the hash of the proof and its statement. This device's own are entered unchecked. */
@@ -17,7 +14,6 @@ interface Memo {
 }
 
 export const memoOf: (context: InSession) => Memo = sessionMemo(() => ({
-  elements: elementMemo(),
   inputs: boundedCache<Uint8Array>(2),
   proofs: boundedCache<boolean>(512),
 }));

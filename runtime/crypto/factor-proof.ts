@@ -6,8 +6,7 @@ import { sha512 } from "@noble/hashes/sha2.js";
 import type { RandomBytes } from "../../dsl/action.ts";
 import { deriveEntropy } from "./entropy.ts";
 import { concatBytes, lengthPrefixed } from "./hash.ts";
-import { elementOf, isScalar, scalarFrom, scalars, sumOfPoints, times } from "./ristretto.ts";
-import type { ElementMemo } from "./ristretto.ts";
+import { isElement, isScalar, scalarFrom, scalars, sumOfProducts, times } from "./ristretto.ts";
 
 /** That `product` is a factor times `base`, said for one occasion. */
 export interface FactorStatement {
@@ -39,22 +38,14 @@ export function proveFactor(
 }
 
 /** Whether a proof holds. Malformed bytes and the identity do not. */
-export function provesFactor(
-  statement: FactorStatement,
-  proof: Uint8Array,
-  memo?: ElementMemo,
-): boolean {
+export function provesFactor(statement: FactorStatement, proof: Uint8Array): boolean {
   const { base, product } = statement;
   const [challenge, response] = [proof.slice(0, 32), proof.slice(32)];
+  if (!isElement(base) || !isElement(product)) return false;
   if (!isScalar(challenge) || !isScalar(response)) return false;
   const c = scalars.fromBytes(challenge);
   const factors = [scalars.fromBytes(response), scalars.sub(scalars.ZERO, c)];
-  try {
-    const points = [base, product].map((element) => elementOf(element, memo));
-    return challengeOf(statement, sumOfPoints(points, factors).toBytes()) === c;
-  } catch {
-    return false;
-  }
+  return challengeOf(statement, sumOfProducts([base, product], factors)) === c;
 }
 
 function challengeOf({ base, product, occasion }: FactorStatement, nonce: Uint8Array): bigint {

@@ -4,26 +4,24 @@
  * signs two different things gives the key share away, so whoever calls {@link frostShare} makes
  * sure that it never sees the same nonces again.
  *
- * The steps are written over the library's points, because its own FROST decodes every point and checks its order again
- * in each call. Tests compare the two.
+ * The implementation is that of `@noble/curves`. This module converts plain bytes and numbers to its types, and caches verdicts.
  */
 
-import { ed25519 } from "@noble/curves/ed25519.js";
-import { sha512 } from "@noble/hashes/sha2.js";
+import type {
+  FrostPublic as LibraryPublic,
+  NonceCommitments,
+} from "@noble/curves/abstract/frost.js";
+import { ed25519, ed25519_FROST } from "@noble/curves/ed25519.js";
 
 import type { RandomBytes } from "../../dsl/action.ts";
 import { ProtocolError } from "../../dsl/errors.ts";
-import { concatBytes, equalBytes, toHex, utf8ToBytes } from "./hash.ts";
-import { CACHED_KEYS, KEY_WINDOW, isScalar, scalarFrom, scalars } from "./ristretto.ts";
-import type { Element } from "./ristretto.ts";
-import { weightIn } from "./secret-sharing.ts";
-import { boundedCache, signatures } from "./signature.ts";
+import { concatBytes, equalBytes, labelled, toHex } from "./hash.ts";
+import { boundedCache } from "./signature.ts";
 import type { BoundedCache } from "./signature.ts";
 
+const { Identifier } = ed25519_FROST;
 const { Point } = ed25519;
 
-/** RFC 9591, section 6.1. */
-const CONTEXT = "FROST-ED25519-SHA512-v1";
 const ELEMENT_BYTES = 32;
 const COMMITMENT_BYTES = 2 * ELEMENT_BYTES;
 
@@ -66,60 +64,35 @@ export interface DrawnNonces {
   readonly commitment: Uint8Array;
 }
 
-/** A commitment's points, both of prime order. */
-interface Decoded {
-  readonly hiding: Element;
-  readonly binding: Element;
-}
-
-/** One signer's part in an attempt. */
-interface Part {
-  readonly bindingFactor: bigint;
-  /** Its summand of the group commitment. */
-  readonly commitmentShare: Element;
-  /** The challenge times its Lagrange coefficient. */
-  readonly keyFactor: bigint;
-}
-
-/** What follows from a key, a list of commitments and a message. */
-interface Attempt {
-  readonly groupCommitment: Uint8Array;
-  readonly parts: ReadonlyMap<number, Part>;
-  readonly verdicts: BoundedCache<boolean>;
-}
-
-/** What one device has computed from the public values of one session. */
-export interface FrostMemo {
-  readonly commitments: BoundedCache<Decoded | false>;
-  readonly attempts: BoundedCache<Attempt>;
-}
-
-/** Room for two attempts among 64 signers. */
-const MEMO_ENTRIES = 256;
-
-export function frostMemo(): FrostMemo {
-  return { commitments: boundedCache(MEMO_ENTRIES), attempts: boundedCache(4) };
-}
-
 /** Draws nonces for one signature: RFC 9591, section 5.1. */
-export function frostCommit({ secret }: FrostSecret, random: RandomBytes): DrawnNonces {
-  const share = scalars.toBytes(scalars.fromBytes(secret));
-  const drawn = [0, 1].map(() => scalarFrom(hash("nonce", random(32), share)));
-  share.fill(0);
-  const parts = drawn.map((nonce) => scalars.toBytes(nonce));
-  const nonces = concatBytes(...parts);
-  for (const part of parts) part.fill(0);
-  return { nonces, commitment: commitmentTo(drawn) };
+export function frostCommit({ identifier, secret }: FrostSecret, random: RandomBytes): DrawnNonces {
+  const { nonces, commitments } = ed25519_FROST.commit(
+    { identifier: Identifier.fromNumber(identifier), signingShare: secret },
+    (length = 32) => Uint8Array.from(random(length)),
+  );
+  const drawn = concatBytes(nonces.hiding, nonces.binding);
+  nonces.hiding.fill(0);
+  nonces.binding.fill(0);
+  return { nonces: drawn, commitment: concatBytes(commitments.hiding, commitments.binding) };
+}
+
+/** One device's verdicts on the commitments and shares of one session. Each takes milliseconds, and is needed several times. */
+export type FrostMemo = BoundedCache<boolean>;
+
+/** Holds the verdicts of two attempts among 64 signers. */
+export function frostMemo(): FrostMemo {
+  return boundedCache(256);
 }
 
 /** Saves the order checks of a commitment that {@link frostCommit} returned on this device. */
 export function noteOwnCommitment(commitment: Uint8Array, memo: FrostMemo): void {
-  memo.commitments.getOrMake(toHex(commitment), () => decode(commitment));
+  memo.getOrMake(toHex(commitment), () => true);
 }
 
 /** Whether bytes are a commitment: two canonical points of prime order, neither the identity. */
 export function isFrostCommitment(bytes: Uint8Array, memo: FrostMemo = frostMemo()): boolean {
-  return checked(bytes, memo) !== false;
+  if (bytes.length !== COMMITMENT_BYTES) return false;
+  return memo.getOrMake(toHex(bytes), () => halves(bytes).every(isPrimeOrder));
 }
 
 /**
@@ -136,22 +109,29 @@ export function frostShare(
   message: Uint8Array,
   memo: FrostMemo = frostMemo(),
 ): Uint8Array {
+  const [hiding, binding] = halves(nonces);
   try {
-    const part = attemptOf(shared, commitments, message, memo).parts.get(identifier);
-    const own = commitments.find((one) => one.identifier === identifier);
-    const drawn = halves(nonces).map((half) => (isScalar(half) ? scalars.fromBytes(half) : 0n));
-    const [hiding = 0n, binding = 0n] = drawn;
-    const isUsable = hiding !== 0n && binding !== 0n && isScalar(secret);
-    if (!part || !own || !isUsable || !equalBytes(own.commitment, commitmentTo(drawn))) {
-      throw invalid(
-        "cannot compute a signature share with these nonces",
-        "pass unused nonces, and commitments that include this signer's",
-      );
-    }
-    const nonce = scalars.add(hiding, scalars.mul(binding, part.bindingFactor));
-    const keyed = scalars.mul(part.keyFactor, scalars.fromBytes(secret));
-    return scalars.toBytes(scalars.add(nonce, keyed));
+    requireSigners(shared, commitments);
+    const share = ed25519_FROST.signShare(
+      { identifier: Identifier.fromNumber(identifier), signingShare: secret },
+      publicOf(shared),
+      { hiding, binding },
+      listOf(commitments),
+      message,
+    );
+    // This device's own share holds unless its stored key is damaged, and that is the cheaper check.
+    memo.getOrMake(shareKey(shared, commitments, message, { identifier, share }), () =>
+      isKeyShare(shared, { identifier, secret }),
+    );
+    return share;
+  } catch (cause) {
+    if (cause instanceof ProtocolError) throw cause;
+    const what = "cannot compute a signature share with these nonces";
+    const todo = "pass unused nonces, and valid commitments that include this signer's";
+    throw invalid(what, todo, cause);
   } finally {
+    hiding.fill(0);
+    binding.fill(0);
     nonces.fill(0);
   }
 }
@@ -164,17 +144,19 @@ export function verifyFrostShare(
   { identifier, share }: FrostShare,
   memo: FrostMemo = frostMemo(),
 ): boolean {
-  if (!isScalar(share) || !isSigningSet(shared, commitments, memo)) return false;
-  if (keyPoint(shared.groupKey) === false) return false;
-  const { parts, verdicts } = attemptOf(shared, commitments, message, memo);
-  const part = parts.get(identifier);
-  const key = shared.verifyingShares[identifier - 1];
-  if (part === undefined || key === undefined) return false;
-  return verdicts.getOrMake(`${identifier} ${toHex(key)} ${toHex(share)}`, () => {
-    const point = keyPoint(key);
-    if (point === false) return false;
-    const expected = point.multiplyUnsafe(part.keyFactor).add(part.commitmentShare);
-    return expected.equals(Point.BASE.multiplyUnsafe(scalars.fromBytes(share)));
+  return memo.getOrMake(shareKey(shared, commitments, message, { identifier, share }), () => {
+    try {
+      requireSigners(shared, commitments);
+      return ed25519_FROST.verifyShare(
+        publicOf(shared),
+        listOf(commitments),
+        message,
+        Identifier.fromNumber(identifier),
+        Uint8Array.from(share),
+      );
+    } catch {
+      return false;
+    }
   });
 }
 
@@ -189,19 +171,22 @@ export function frostAggregate(
   commitments: readonly FrostCommitment[],
   message: Uint8Array,
   shares: readonly FrostShare[],
-  memo: FrostMemo = frostMemo(),
 ): Uint8Array {
-  const { groupCommitment, parts } = attemptOf(shared, commitments, message, memo);
-  const given = new Map(shares.map(({ identifier, share }) => [identifier, share]));
-  if (given.size === parts.size && [...given].every(([n, z]) => parts.has(n) && isScalar(z))) {
-    const sum = [...given.values()].reduce((z, one) => scalars.add(z, scalars.fromBytes(one)), 0n);
-    const signature = concatBytes(groupCommitment, scalars.toBytes(sum));
-    if (signatures.verify(shared.groupKey, message, signature)) return signature;
-  }
-  throw invalid(
-    "the shares do not aggregate to a valid signature",
-    "verify each share first, and pass one of each signer",
+  requireSigners(shared, commitments);
+  const byId = shares.map(
+    ({ identifier, share }) => [Identifier.fromNumber(identifier), Uint8Array.from(share)] as const,
   );
+  try {
+    return ed25519_FROST.aggregate(
+      publicOf(shared),
+      listOf(commitments),
+      message,
+      Object.fromEntries(byId),
+    );
+  } catch (cause) {
+    const what = "the shares do not aggregate to a valid signature";
+    throw invalid(what, "verify each share first, and pass one of each signer", cause);
+  }
 }
 
 /**
@@ -222,128 +207,91 @@ export function signAlone(
     identifier,
     ...frostCommit({ identifier, secret }, random),
   }));
-  const memo = frostMemo();
-  for (const { commitment } of drawn) noteOwnCommitment(commitment, memo);
   const shares = drawn.map(({ identifier, nonces }) => ({
     identifier,
-    share: frostShare(both, { identifier, secret }, nonces, drawn, message, memo),
+    share: frostShare(both, { identifier, secret }, nonces, drawn, message),
   }));
-  return frostAggregate(both, drawn, message, shares, memo);
+  return frostAggregate(both, drawn, message, shares);
 }
 
-/** @throws ProtocolError `InvalidInput` unless the commitments are a signing set of the key */
-function attemptOf(
-  shared: FrostPublic,
+/** The key in a memo of a share's verdict: a hash of all that the verdict depends on. */
+function shareKey(
+  { threshold, size, groupKey, verifyingShares }: FrostPublic,
   commitments: readonly FrostCommitment[],
   message: Uint8Array,
-  memo: FrostMemo,
-): Attempt {
-  if (!isSigningSet(shared, commitments, memo)) {
-    throw invalid(
-      `${commitments.length} commitments are not a valid signing set for a ${shared.threshold}-of-${shared.size} key`,
-      "pass well-formed commitments of distinct signers of the key, at least its threshold",
-    );
-  }
-  const { groupKey } = shared;
-  if (keyPoint(groupKey) === false)
-    throw invalid(
-      "the group key is not a point of prime order",
-      "pass the public package from key generation",
-    );
-  // RFC 9591, sections 4.3 to 4.6.
-  const sorted = commitments.toSorted((a, b) => a.identifier - b.identifier);
-  const list = sorted.flatMap(({ identifier, commitment }) => [idBytes(identifier), commitment]);
-  const prefix = concatBytes(groupKey, hash("msg", message), hash("com", ...list));
-  return memo.attempts.getOrMake(toHex(prefix), () => {
-    const bound = sorted.flatMap(({ identifier, commitment }) => {
-      const points = checked(commitment, memo);
-      if (points === false) return [];
-      const bindingFactor = scalarFrom(hash("rho", prefix, idBytes(identifier)));
-      const binding = points.binding.multiplyUnsafe(bindingFactor);
-      return [{ identifier, bindingFactor, commitmentShare: points.hiding.add(binding) }];
-    });
-    const sum = bound.reduce<Element>(
-      (all, { commitmentShare }) => all.add(commitmentShare),
-      Point.ZERO,
-    );
-    const groupCommitment = sum.toBytes();
-    const challenge = scalarFrom(sha512(concatBytes(groupCommitment, groupKey, message)));
-    const signers = sorted.map(({ identifier }) => identifier);
-    const parts = bound.map(({ identifier, ...part }) => {
-      const keyFactor = scalars.mul(challenge, weightIn(signers, identifier));
-      return [identifier, { ...part, keyFactor }] as const;
-    });
-    return { groupCommitment, parts: new Map(parts), verdicts: boundedCache(MEMO_ENTRIES) };
-  });
+  { identifier, share }: FrostShare,
+): string {
+  const numbers = [threshold, size, identifier].join(" ");
+  const key = verifyingShares[identifier - 1] ?? "";
+  const signers = commitments.flatMap((one) => [String(one.identifier), one.commitment]);
+  return toHex(labelled("aura/frost/share/v1", numbers, groupKey, key, message, share, ...signers));
 }
 
-function isSigningSet(
-  { threshold, size }: FrostPublic,
-  commitments: readonly FrostCommitment[],
-  memo: FrostMemo,
+/** Whether the secret is the one behind its signer's verifying share. */
+function isKeyShare(
+  { verifyingShares }: FrostPublic,
+  { identifier, secret }: FrostSecret,
 ): boolean {
+  const expected = verifyingShares[identifier - 1];
+  const scalar = Point.Fn.fromBytes(secret);
+  if (expected === undefined || scalar === 0n) return false;
+  return equalBytes(Point.BASE.multiply(scalar).toBytes(), expected);
+}
+
+/** The library checks the points. It accepts signers that have no share of the key, and verifies a share among too few. */
+function requireSigners(shared: FrostPublic, commitments: readonly FrostCommitment[]): void {
   const numbers = new Set(commitments.map(({ identifier }) => identifier));
-  return (
+  const isOne = (n: number): boolean => Number.isInteger(n) && n >= 1 && n <= shared.size;
+  const isValid =
     numbers.size === commitments.length &&
-    numbers.size >= Math.max(2, threshold) &&
-    [...numbers].every((n) => Number.isInteger(n) && n >= 1 && n <= size) &&
-    commitments.every(({ commitment }) => isFrostCommitment(commitment, memo))
+    numbers.size >= shared.threshold &&
+    [...numbers].every(isOne) &&
+    commitments.every(({ commitment }) => commitment.length === COMMITMENT_BYTES);
+  if (isValid) return;
+  throw invalid(
+    `${commitments.length} commitments are not a valid signing set for a ${shared.threshold}-of-${shared.size} key`,
+    "pass well-formed commitments of distinct signers of the key, at least its threshold",
   );
 }
 
-function checked(commitment: Uint8Array, memo: FrostMemo): Decoded | false {
-  if (commitment.length !== COMMITMENT_BYTES) return false;
-  return memo.commitments.getOrMake(toHex(commitment), () => {
-    const points = decode(commitment);
-    return (
-      points !== false && points.hiding.isTorsionFree() && points.binding.isTorsionFree() && points
-    );
-  });
+function listOf(commitments: readonly FrostCommitment[]): NonceCommitments[] {
+  return commitments
+    .toSorted((a, b) => a.identifier - b.identifier)
+    .map(({ identifier, commitment }) => {
+      const [hiding, binding] = halves(commitment);
+      return { identifier: Identifier.fromNumber(identifier), hiding, binding };
+    });
 }
 
-function decode(commitment: Uint8Array): Decoded | false {
-  const [hiding, binding] = halves(commitment).map(pointOf);
-  return hiding && binding ? { hiding, binding } : false;
+function publicOf({ threshold, size, groupKey, verifyingShares }: FrostPublic): LibraryPublic {
+  const byId = verifyingShares.map(
+    (share, i) => [Identifier.fromNumber(i + 1), Uint8Array.from(share)] as const,
+  );
+  return {
+    signers: { min: threshold, max: size },
+    // Of the polynomial's commitments, signing reads only the first: the group key.
+    commitments: [Uint8Array.from(groupKey)],
+    verifyingShares: Object.fromEntries(byId),
+  };
 }
 
-const keyPoints = boundedCache<Element | false>(CACHED_KEYS);
-
-/** A group key or verifying share, if it is a point of prime order. */
-function keyPoint(bytes: Uint8Array): Element | false {
-  return keyPoints.getOrMake(toHex(bytes), () => {
-    const point = pointOf(bytes);
-    return point !== undefined && point.isTorsionFree() && point.precompute(KEY_WINDOW);
-  });
+/** Copies of the hiding and the binding half. */
+function halves(bytes: Uint8Array): readonly [Uint8Array<ArrayBuffer>, Uint8Array<ArrayBuffer>] {
+  return [
+    Uint8Array.from(bytes.subarray(0, ELEMENT_BYTES)),
+    Uint8Array.from(bytes.subarray(ELEMENT_BYTES)),
+  ];
 }
 
-/** `undefined` for the identity, and for bytes that are not the canonical encoding of a point. */
-function pointOf(bytes: Uint8Array): Element | undefined {
+function isPrimeOrder(bytes: Uint8Array): boolean {
   try {
-    const point = Point.fromBytes(bytes);
-    return point.is0() ? undefined : point;
+    const point = Point.fromBytes(Uint8Array.from(bytes));
+    return !point.is0() && point.isTorsionFree();
   } catch {
-    return undefined;
+    return false;
   }
 }
 
-function commitmentTo(nonces: readonly bigint[]): Uint8Array {
-  return concatBytes(...nonces.map((nonce) => Point.BASE.multiply(nonce).toBytes()));
-}
-
-function hash(label: "rho" | "nonce" | "msg" | "com", ...parts: readonly Uint8Array[]): Uint8Array {
-  const state = sha512.create().update(utf8ToBytes(CONTEXT + label));
-  for (const part of parts) state.update(part);
-  return state.digest();
-}
-
-function idBytes(identifier: number): Uint8Array {
-  return scalars.toBytes(BigInt(identifier));
-}
-
-function halves(bytes: Uint8Array): readonly Uint8Array[] {
-  return [bytes.subarray(0, ELEMENT_BYTES), bytes.subarray(ELEMENT_BYTES)];
-}
-
-function invalid(what: string, todo: string): ProtocolError {
-  return new ProtocolError({ code: "InvalidInput", what, todo });
+function invalid(what: string, todo: string, cause?: unknown): ProtocolError {
+  return new ProtocolError({ code: "InvalidInput", what, todo, cause });
 }

@@ -47,7 +47,7 @@ export function reveal(
   const blinded = Approve.map(({ element }) => element);
   const memo = memoOf(context);
   const random = entropy("evaluate");
-  const { elements, proof } = evaluate(secret, verifyingShare, blinded, random, memo.elements);
+  const { elements, proof } = evaluate(secret, verifyingShare, blinded, random);
   const evaluations = Approve.map(({ name, element }, i) => ({
     name,
     blinded: element,

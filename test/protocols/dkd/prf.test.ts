@@ -7,12 +7,7 @@ import { combine, evaluate, verifyEvaluation } from "../../../protocols/evaluati
 import { seededEntropy } from "../../../runtime/crypto/entropy.ts";
 import { fromHex, toHex } from "../../../runtime/crypto/hash.ts";
 import { hkdf } from "../../../runtime/crypto/kdf.ts";
-import {
-  elementMemo,
-  hashToElement,
-  scalarFrom,
-  times,
-} from "../../../runtime/crypto/ristretto.ts";
+import { hashToElement, scalarFrom, times } from "../../../runtime/crypto/ristretto.ts";
 import {
   drawPolynomial,
   shareAt,
@@ -146,7 +141,7 @@ describe("verifyEvaluation", () => {
 
   it("refuses an empty batch, even with a proof that holds for it", () => {
     const empty = evaluate(share.secret, share.verifyingShare, [], random);
-    expect(verifyProof(share.verifyingShare, [], empty, elementMemo())).toBe(true);
+    expect(verifyProof(share.verifyingShare, [], empty)).toBe(true);
     expect(verifies(empty, [])).toBe(false);
   });
 

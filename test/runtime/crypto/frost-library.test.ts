@@ -1,4 +1,4 @@
-/** Devices of version 0.2 run the FROST of `@noble/curves`, so both must give the same bytes and verdicts. */
+/** What this package adds to the FROST of `@noble/curves`: signers by number in any order, and cached verdicts. */
 import { ED25519_TORSION_SUBGROUP, ed25519, ed25519_FROST } from "@noble/curves/ed25519.js";
 import { describe, expect, it } from "vitest";
 import { seededEntropy } from "../../../runtime/crypto/entropy.ts";
@@ -11,8 +11,9 @@ import {
   verifyFrostShare,
 } from "../../../runtime/crypto/frost.ts";
 import { concatBytes } from "../../../runtime/crypto/hash.ts";
+import { signatures } from "../../../runtime/crypto/signature.ts";
 import { found } from "../stage.ts";
-import { flipped } from "./refusal.ts";
+import { flipped, refusal } from "./refusal.ts";
 
 const { Point } = ed25519;
 const message = Uint8Array.of(1, 2, 3);
@@ -23,26 +24,14 @@ function stream(seed: string): (length?: number) => Uint8Array<ArrayBuffer> {
   return (length = 32) => Uint8Array.from(random(length));
 }
 
-/** A signature by the library, with its inputs in this package's types. */
-function signedByLibrary(threshold: number, size: number, numbers: readonly number[]) {
+/** A dealt key, and both rounds of these signers. */
+function signed(threshold: number, size: number, numbers: readonly number[]) {
   const dealt = ed25519_FROST.trustedDealer(
     { min: threshold, max: size },
     undefined,
     undefined,
     stream("dealer"),
   );
-  const drawn = numbers.map((identifier) => {
-    const key = found(dealt.secretShares[idOf(identifier)]);
-    return { identifier, key, ...ed25519_FROST.commit(key, stream(`signer ${identifier}`)) };
-  });
-  const list = drawn.map(({ commitments }) => commitments);
-  const signers = drawn.map(({ identifier, key, nonces, commitments }) => ({
-    identifier,
-    secret: key.signingShare,
-    commitment: concatBytes(commitments.hiding, commitments.binding),
-    share: ed25519_FROST.signShare(key, dealt.public, nonces, list, message),
-  }));
-  const shares = Object.fromEntries(signers.map((one) => [idOf(one.identifier), one.share]));
   const shared = {
     threshold,
     size,
@@ -51,8 +40,15 @@ function signedByLibrary(threshold: number, size: number, numbers: readonly numb
       found(dealt.public.verifyingShares[idOf(at + 1)]),
     ),
   };
-  const signature = ed25519_FROST.aggregate(dealt.public, list, message, shares);
-  return { shared, signers, signature };
+  const drawn = numbers.map((identifier) => {
+    const key = { identifier, secret: found(dealt.secretShares[idOf(identifier)]).signingShare };
+    return { ...key, ...frostCommit(key, stream(`signer ${identifier}`)) };
+  });
+  const signers = drawn.map((one) => ({
+    ...one,
+    share: frostShare(shared, one, one.nonces.slice(), drawn, message),
+  }));
+  return { shared, signers };
 }
 
 it.each([
@@ -60,20 +56,16 @@ it.each([
   [2, 3, [3, 2, 1]],
   [3, 5, [5, 2, 4]],
   [2, 17, [17, 9]],
-])("a %i-of-%i key with signers %j gives the library's bytes", (threshold, size, numbers) => {
-  const { shared, signers, signature } = signedByLibrary(threshold, size, numbers);
-  const memo = frostMemo();
-  for (const signer of signers) {
-    const { nonces, commitment } = frostCommit(signer, stream(`signer ${signer.identifier}`));
-    expect(commitment).toEqual(signer.commitment);
-    expect(frostShare(shared, signer, nonces, signers, message, memo)).toEqual(signer.share);
-    expect(verifyFrostShare(shared, signers, message, signer, memo)).toBe(true);
-  }
-  expect(frostAggregate(shared, signers, message, signers, memo)).toEqual(signature);
+])("a %i-of-%i key with signers %j makes an Ed25519 signature", (threshold, size, numbers) => {
+  const { shared, signers } = signed(threshold, size, numbers);
+  for (const signer of signers)
+    expect(verifyFrostShare(shared, signers, message, signer)).toBe(true);
+  const signature = frostAggregate(shared, signers, message, signers);
+  expect(signatures.verify(shared.groupKey, message, signature)).toBe(true);
 });
 
 describe("a memo", () => {
-  const { shared, signers } = signedByLibrary(2, 3, [1, 2]);
+  const { shared, signers } = signed(2, 3, [1, 2]);
   const [first, second] = [found(signers[0]), found(signers[1])];
   const memo = frostMemo();
   const verifies = (share = first, list = signers, text = message, key = shared): boolean =>
@@ -92,14 +84,37 @@ describe("a memo", () => {
       expect(verifies(first, signers, message, key)).toBe(false);
   });
 
+  it.each([
+    ["its key share", first.secret, true],
+    ["another key share", second.secret, false],
+    ["a wiped key share", new Uint8Array(32), false],
+  ])("judges the device's own share, made with %s, as its peers do", (_, secret, isValid) => {
+    const own = frostMemo();
+    const share = frostShare(
+      shared,
+      { ...first, secret },
+      first.nonces.slice(),
+      signers,
+      message,
+      own,
+    );
+    expect(verifyFrostShare(shared, signers, message, { ...first, share }, own)).toBe(isValid);
+    expect(verifyFrostShare(shared, signers, message, { ...first, share })).toBe(isValid);
+  });
+
   it.each(ED25519_TORSION_SUBGROUP.filter((hex) => !Point.fromHex(hex).is0()))(
     "refuses torsion %s in either half of a commitment, and in a verifying share",
-    (hex) => {
+    async (hex) => {
       const mix = (bytes: Uint8Array): Uint8Array =>
         Point.fromBytes(bytes).add(Point.fromHex(hex)).toBytes();
       const [hiding, binding] = [first.commitment.slice(0, 32), first.commitment.slice(32)];
       expect(isFrostCommitment(concatBytes(mix(hiding), binding), memo)).toBe(false);
       expect(isFrostCommitment(concatBytes(hiding, mix(binding)), memo)).toBe(false);
+      const list = [first, { ...second, commitment: concatBytes(hiding, mix(binding)) }];
+      const error = await refusal(() =>
+        frostShare(shared, first, first.nonces.slice(), list, message),
+      );
+      expect(error.code).toBe("InvalidInput");
       const key = { ...shared, verifyingShares: shared.verifyingShares.map(mix) };
       expect(verifies(first, signers, message, key)).toBe(false);
     },

@@ -5,6 +5,7 @@ import { edwardsOf } from "../../../runtime/crypto/edwards.ts";
 import {
   frostAggregate,
   frostCommit,
+  frostMemo,
   frostShare,
   isFrostCommitment,
   signAlone,
@@ -165,7 +166,7 @@ describe("an element", () => {
   });
 });
 
-describe("remembered points", () => {
+describe("cached results", () => {
   const vector = found(vectors[0]);
 
   function attempt() {
@@ -182,9 +183,10 @@ describe("remembered points", () => {
   it("follow a verifying share that is overwritten in place", () => {
     const { shared, drawn, message, share } = attempt();
     const given = { identifier: 1, share: share() };
-    expect(verifyFrostShare(shared, drawn, message, given)).toBe(true);
+    const memo = frostMemo();
+    expect(verifyFrostShare(shared, drawn, message, given, memo)).toBe(true);
     found(shared.verifyingShares[0]).set(found(shared.verifyingShares[1]));
-    expect(verifyFrostShare(shared, drawn, message, given)).toBe(false);
+    expect(verifyFrostShare(shared, drawn, message, given, memo)).toBe(false);
   });
 
   it("are not changed through a converted key", () => {
