@@ -74,7 +74,11 @@ describe("signing", () => {
   it("ends for all where too few approve", async () => {
     const no = { approve: () => rejected("Unknown", "no") };
     const endings = await run(scene(), { bob: no, carol: no, dave: no });
-    for (const ending of endings.values()) errorOf(ending);
+    const declined = { reason: "Declined", blamed: [] };
+    for (const device of ["bob", "carol", "dave"])
+      expect(errorOf(endings.get(device))).toMatchObject({ code: "Rejected", ...declined });
+    for (const device of ["alice", "erin"])
+      expect(errorOf(endings.get(device))).toMatchObject({ code: "Aborted", ...declined });
   });
 });
 
