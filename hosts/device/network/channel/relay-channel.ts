@@ -3,8 +3,9 @@
  * relay sees how much is said, and when; it can read and forge nothing.
  */
 import { xchacha20poly1305 } from "@noble/ciphers/chacha.js";
+import bs58check from "bs58check";
 import { ProtocolError } from "../../../../dsl/errors.ts";
-import { concatBytes, sha256, toHex } from "../../../../runtime/crypto/hash.ts";
+import { concatBytes } from "../../../../runtime/crypto/hash.ts";
 import { hkdf } from "../../../../runtime/crypto/kdf.ts";
 import type { RandomBytes } from "../../../../dsl/action.ts";
 import { ROOM_KEY_BYTES } from "../../transport/place.ts";
@@ -32,9 +33,7 @@ export class Room {
 
   /** The document of this name. Whoever does not have the secret finds none. */
   document(name: string): string {
-    const id = hkdf(this.#key, name, "aura/room/document/v1", 16);
-    // Base58Check. Its package would add a second SHA-256 implementation to every page.
-    return base58(Uint8Array.of(...id, ...sha256(sha256(id)).subarray(0, 4)));
+    return bs58check.encode(hkdf(this.#key, name, "aura/room/document/v1", 16));
   }
 
   seal(message: Uint8Array): Uint8Array {
@@ -55,14 +54,4 @@ export class Room {
   #cipher(nonce: Uint8Array) {
     return xchacha20poly1305(this.#messageKey, nonce);
   }
-}
-
-const BASE58 = "123456789ABCDEFGHJKLMNPQRSTUVWXYZabcdefghijkmnopqrstuvwxyz";
-
-/** Bitcoin's Base58, in which each leading zero byte is a `1`. */
-function base58(bytes: Uint8Array): string {
-  let text = "";
-  for (let rest = BigInt(`0x${toHex(bytes)}`); rest > 0n; rest /= 58n)
-    text = BASE58.charAt(Number(rest % 58n)) + text;
-  return "1".repeat(bytes.findIndex((byte) => byte !== 0)) + text;
 }
