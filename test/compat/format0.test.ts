@@ -1,10 +1,7 @@
 /** What format 0 stored. The fixture and every expected value come from the build of commit 00287dc. */
 import { rmSync, truncateSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { x25519 } from "@noble/curves/ed25519.js";
-import fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { x25519PublicKey } from "../../hosts/device/compat/format0-derivation.ts";
 import {
   KeyStore,
   deriveFormat0Key,
@@ -128,14 +125,4 @@ describe("a ledger", () => {
     rmSync(join(folder, "events-1-0"));
     expect(() => readFormat0Ledger(folder)).toThrow("holds no format 0 ledger");
   });
-});
-
-it("computes a sealing key as X25519 does", () => {
-  const examples: [Uint8Array][] = [[new Uint8Array(32)], [new Uint8Array(32).fill(255)]];
-  fc.assert(
-    fc.property(fc.uint8Array({ minLength: 32, maxLength: 32 }), (secretKey: Uint8Array) => {
-      expect(toHex(x25519PublicKey(secretKey))).toBe(toHex(x25519.getPublicKey(secretKey)));
-    }),
-    { examples },
-  );
 });

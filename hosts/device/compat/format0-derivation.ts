@@ -2,8 +2,7 @@
  * Recomputes the keys that format 0 derived. Its PRF had other inputs than today's, so `derive` cannot return them. Each
  * device evaluates its own share, and the shared key is never reconstructed.
  */
-import { ed25519, ristretto255_oprf } from "@noble/curves/ed25519.js";
-import { bytesToNumberLE } from "@noble/curves/utils.js";
+import { ristretto255_oprf, x25519 } from "@noble/curves/ed25519.js";
 import { ProtocolError } from "../../../dsl/errors.ts";
 import type { DerivedKey } from "../../../protocols/dkd/context.ts";
 import { deriveKey } from "../../../protocols/dkd/prf.ts";
@@ -189,14 +188,7 @@ function elementOf(input: Uint8Array): Uint8Array {
 function sealingKeyOf(seed: Uint8Array): Uint8Array {
   const suite = "HPKE-v1KEM\u0000\u0020";
   const material = concatBytes(utf8ToBytes(`${suite}dkp_prk`), seed);
-  return x25519PublicKey(hkdf(material, "", `\u0000\u0020${suite}sk`, 32));
-}
-
-/** Computed on the equivalent Edwards curve (RFC 7748, sections 4.1 and 5), which a page has loaded anyway. */
-export function x25519PublicKey(secretKey: Uint8Array): Uint8Array {
-  const { BASE, Fn } = ed25519.Point;
-  const clamped = (bytesToNumberLE(secretKey) & ((1n << 254n) - 8n)) | (1n << 254n);
-  return ed25519.utils.toMontgomery(BASE.multiply(Fn.create(clamped)).toBytes());
+  return x25519.getPublicKey(hkdf(material, "", `\u0000\u0020${suite}sk`, 32));
 }
 
 function noShare(): ProtocolError {
