@@ -3,7 +3,6 @@ import * as v from "valibot";
 import { present } from "../../dsl/present.ts";
 import { CborReader } from "../../runtime/value/cbor-reader.ts";
 import { encode } from "../../runtime/value/cbor.ts";
-import { variant } from "../../runtime/value/variant.ts";
 
 export const LOG_VERSION = 2;
 export const MAX_MESSAGE_BYTES: number = 1024 * 1024;
@@ -27,7 +26,7 @@ const notices = v.optional(v.object({ busy: notice, closed: notice, silent: noti
 const flag = v.optional(v.boolean());
 const lifetime = v.picklist(["retention", "until-truncated", "permanent"]);
 
-const clientFrame = variant("type", [
+const clientFrame = v.variant("type", [
   v.object({ type: v.literal("append"), id, channel: name, message, lifetime }),
   v.object({ type: v.literal("publish"), id, message, to: v.optional(name) }),
   v.object({ type: v.literal("ping") }),
@@ -40,7 +39,7 @@ const clientFrame = variant("type", [
   v.object({ type: v.literal("join"), senderId: name, logVersion: id, takesPieces: flag }),
 ]);
 
-const serverFrame = variant("type", [
+const serverFrame = v.variant("type", [
   v.object({
     type: v.literal("page"),
     id,

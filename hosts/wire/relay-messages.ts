@@ -10,7 +10,6 @@ import { Tokenizer, Type } from "cborg";
 import * as v from "valibot";
 import { isEventChange } from "../../runtime/ledger/sync/document.ts";
 
-import { variant } from "../../runtime/value/variant.ts";
 import { batches } from "../../runtime/ledger/sync/batches.ts";
 
 /** No message has more CBOR items. */
@@ -29,7 +28,7 @@ const aboutDocument = { senderId: peerId, targetId: peerId, documentId };
 const syncing = { ...aboutDocument, data: v.pipe(bytes, v.transform(withLettersOnly)) };
 
 /** Fields that are not named here are dropped: the library makes a file's path of `peerMetadata`. */
-const message = variant("type", [
+const message = v.variant("type", [
   v.object({ type: v.literal("join"), senderId: peerId }),
   v.object({ type: v.literal("peer"), senderId: peerId }),
   v.object({ type: v.literal("sync"), ...syncing }),

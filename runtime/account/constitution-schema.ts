@@ -2,7 +2,6 @@
 import * as v from "valibot";
 import { DEVICE_ID, EVENT_HASH, MAX_COUNT } from "../event/envelope.ts";
 import type { ConstitutionDocument } from "./constitution.ts";
-import { variant } from "../value/variant.ts";
 
 const MAX_MEMBERS = 64;
 export const MAX_FORMER = 1024;
@@ -24,7 +23,7 @@ export const constitutionDocument: v.GenericSchema<unknown, ConstitutionDocument
   previous: v.exactOptional(hexHash),
   members: v.pipe(
     v.array(
-      variant("kind", [
+      v.variant("kind", [
         v.strictObject({
           kind: v.literal("device"),
           id: memberId,

@@ -16,14 +16,7 @@ const PIECE_BYTES = 16 * 1024 * 1024;
 const LIMITS = { maxBytes: 64 * 1024 * 1024, maxDepth: 8 };
 
 const [text, count] = [v.string(), v.number()];
-/** Without valibot's `tuple`, which a page would load for this alone. */
-const entriesOf = <Value>(value: v.GenericSchema<Value>) =>
-  v.array(
-    v.custom<[string, Value]>(
-      (entry) => Array.isArray(entry) && v.is(text, entry[0]) && v.is(value, entry[1]),
-    ),
-  );
-const counts = entriesOf(count);
+const counts = v.array(v.tuple([text, count]));
 const steps = v.array(
   v.object({ step: text, type: text, first: count, last: count, decided: count }),
 );
@@ -34,7 +27,7 @@ const header = v.object({
   succeeded: v.array(text),
   lengths: counts,
   depths: counts,
-  digests: entriesOf(v.instance(Uint8Array)),
+  digests: v.array(v.tuple([text, v.instance(Uint8Array)])),
   segments: v.array(v.object({ id: count, bytes: count, oldest: count, steps })),
   /** The number of pieces of each. */
   tables: v.array(count),

@@ -5,7 +5,6 @@ import * as v from "valibot";
 import { fromHex, joinBytes, toHex } from "../../crypto/hash.ts";
 import { type CborLimits, encode, readCbor } from "../../value/cbor.ts";
 import { DEVICE_ID, EVENT_LIMITS, SESSION_ID } from "../../event/envelope.ts";
-import { variant } from "../../value/variant.ts";
 
 /** Most parts of the set that one frame compares. */
 export const MAX_PARTS = 64;
@@ -38,7 +37,7 @@ const device = v.pipe(v.string(), v.regex(DEVICE_ID));
 /** All hashes of a part. */
 const list = v.strictObject({ prefix, hashes: hashes(MAX_LISTED) });
 
-const frame = variant("kind", [
+const frame = v.variant("kind", [
   /** Digests of parts of the sender's set: of the events whose hashes begin with these digits. */
   v.strictObject({
     kind: v.literal("compare"),
