@@ -26,7 +26,7 @@ import { storedInputsOf } from "../journal/secret.ts";
 import { Cancellation } from "../run/cancel.ts";
 import { epochLengthFor } from "../run/epoch-length.ts";
 import { offeredBy, sealingKeysFor } from "../sealing/offers.ts";
-import { offerKey } from "../sealing/one-time-keys.ts";
+import { offerKey, renewKey } from "../sealing/one-time-keys.ts";
 import { Drafts } from "../send/draft-approval.ts";
 import type { DraftVerdict } from "../send/draft-approval.ts";
 import { groupKeyFor } from "../send/group.ts";
@@ -70,7 +70,7 @@ export class DeviceAgent {
 
   constructor(options: AgentOptions) {
     this.#options = options;
-    this.#runner = new SessionRunner(options, this.#drafts);
+    this.#runner = new SessionRunner(options, { drafts: this.#drafts, renewKey });
     if (options.keepsLeftovers !== true) this.effects.onLeftToUndo = (role) => this.#remind(role);
     advertiseFormat(options.device, options.ledger, options.off);
     this.#runner.group = options.group?.(this);

@@ -24,9 +24,9 @@ import { Progress } from "../observe/progress.ts";
 import type { FollowedRun } from "../observe/progress.ts";
 import { Cancellation } from "../run/cancel.ts";
 import { eraseRoleSecrets, roleTask } from "../run/driver.ts";
+import type { DriverOptions } from "../run/options.ts";
 import type { Outcome } from "../run/outcome-type.ts";
 import { requireRunnable } from "../run/preconditions.ts";
-import type { Drafts } from "../send/draft-approval.ts";
 import { groupKeyFault } from "../send/group.ts";
 import type { Group } from "../send/group.ts";
 import { announce } from "../send/write.ts";
@@ -127,6 +127,9 @@ export interface SessionRun<Result> extends Pick<FollowedRun, "events"> {
 export interface PromptingRun<Result, Asked = Prompt, Known = Values>
   extends SessionRun<Result>, FollowedRun<Asked, Known> {}
 
+/** The work of a role for its device's account. */
+type AccountHooks = Pick<DriverOptions, "drafts" | "renewKey">;
+
 export class SessionRunner {
   /** Signs threshold events. It is set after construction, because it needs the agent. */
   group: Group | undefined;
@@ -134,11 +137,10 @@ export class SessionRunner {
   readonly playing = new Map<string, PromptingRun<unknown>>();
   readonly effects: Effects;
   readonly #options: RunnerOptions;
-  readonly #drafts: Drafts | undefined;
+  readonly #account: AccountHooks;
 
-  /** A web client has no account, and so signs no drafts. */
-  constructor(options: RunnerOptions, drafts?: Drafts) {
-    this.#drafts = drafts;
+  constructor(options: RunnerOptions, account: AccountHooks = {}) {
+    this.#account = account;
     this.effects = new Effects(options);
     this.#options = options;
   }
@@ -174,7 +176,7 @@ export class SessionRunner {
       onOrphan: more.onOrphan,
       effects: this.effects,
       group: this.group,
-      drafts: this.#drafts,
+      ...this.#account,
       // A derived signal: Node warns of a leak when one signal has many listeners.
       ...(off === undefined ? {} : { off: AbortSignal.any([off]) }),
     };

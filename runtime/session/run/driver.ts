@@ -45,7 +45,7 @@ export function* scriptTask<const S extends Script>(
   given: RoleOptions & { readonly script: S },
   caller?: Stages,
 ): Task<Outcome<S>> {
-  const options = { effects: new Effects({}), ...given };
+  const options = { effects: new Effects({}), ...given, renewKey };
   const { digest } = options.session;
   const script = scriptUnder<S>(options.script, digest);
   const all = options.scripts && { scripts: scriptsUnder(options.scripts, digest) };
@@ -116,7 +116,7 @@ function* prepare({ options, env, abort, caller, stops }: Stages): Task<void> {
   // A role without sealed steps takes part even if the opener has not seen its latest key.
   const refusal = isSealed([script]) ? yield* missingSealingKey(session, device) : undefined;
   if (refusal !== undefined) throw abort.abort(refusal);
-  yield* renewKey(options, session);
+  if (options.renewKey !== undefined) yield* options.renewKey(options, session);
 }
 
 function* runToEnd(stages: Stages): Task<Outcome> {

@@ -12,6 +12,7 @@ import type { OrphanHandlers } from "../journal/orphan.ts";
 import type { Observer } from "../observe/notices.ts";
 import type { Progress } from "../observe/progress.ts";
 import type { CallSite } from "../role/role-env.ts";
+import type { renewKey } from "../sealing/one-time-keys.ts";
 import type { Drafts } from "../send/draft-approval.ts";
 import type { Group } from "../send/group.ts";
 
@@ -60,6 +61,8 @@ export interface RoleOptions {
 }
 
 export interface DriverOptions extends RoleOptions {
+  /** Publishes the next sealing key in the account. A web client has no account. */
+  readonly renewKey?: typeof renewKey;
   /** The role has neither actions nor inputs, so it runs no `undo`. */
   readonly isDeclined?: boolean;
 }
