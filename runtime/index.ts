@@ -75,14 +75,9 @@ export type {
 } from "./account/constitution.ts";
 export type { DeviceMember } from "./event/device.ts";
 export { accountSays } from "./membership/account-says.ts";
-export {
-  changedBack,
-  changedByHand,
-  codeOf,
-  keyFingerprint,
-  encodeRoster,
-  readRoster,
-} from "./membership/by-hand.ts";
+export { changedBack, changedByHand, codeOf, keyFingerprint } from "./membership/by-hand.ts";
+export { encodeRoster } from "./account/roster-encoding.ts";
+export { readRoster } from "./account/roster-encoding.ts";
 export type { Motion } from "./membership/cast-vote.ts";
 export { AccountKeeper } from "./membership/keeper.ts";
 export type { KeeperOptions } from "./membership/keeper.ts";
@@ -104,7 +99,7 @@ export type { EventFilter, Predicate } from "./ledger/filter.ts";
 export { checkReceipt } from "./receipt/check.ts";
 export { makeReceipt } from "./receipt/make.ts";
 export type { ReceiptFault } from "./receipt/faults.ts";
-export type { AccountChange } from "./receipt/history.ts";
+export type { AccountChange } from "./receipt/changes.ts";
 export type { Receipt, ReceiptEvent } from "./receipt/receipt.ts";
 export { MemoryLedger } from "./ledger/memory.ts";
 export { AutomergeLedger } from "./ledger/sync/automerge-ledger.ts";

@@ -2,6 +2,7 @@
 import { ProtocolError } from "../../dsl/errors.ts";
 import { present } from "../../dsl/present.ts";
 import type { Participants } from "../../dsl/role.ts";
+import { makeFixedReceipt } from "../../runtime/receipt/make.ts";
 import type { AnyProtocol } from "../../runtime/session/parties/requirements.ts";
 import type { Receipt } from "../../runtime/receipt/receipt.ts";
 import type { Notice } from "../../runtime/session/observe/notices.ts";
@@ -116,7 +117,6 @@ export class ClientSession {
     const party = this.#roles?.party;
     if (party?.session === undefined) return undefined;
     await this.#until(() => false);
-    const { makeFixedReceipt } = await import("./receipt.ts");
     return makeFixedReceipt(party.ledger, party.session.id);
   }
 

@@ -2,17 +2,11 @@
  * What people carry from one device to another: where a new device starts; and a constitution for which there is no
  * quorum any more, since an account of two or three has lost a device. No device follows that by itself.
  */
-import * as v from "valibot";
-import { ProtocolError } from "../../dsl/errors.ts";
 import type { AccountRoster } from "../account/authority.ts";
 import { amended } from "../account/amendment.ts";
-import { constitutionOf, plainConstitution, faultOf } from "../account/constitution.ts";
-import { constitutionDocument } from "../account/constitution-schema.ts";
 import type { ConstitutionChange, Member } from "../account/constitution.ts";
 import { labelled, toHex } from "../crypto/hash.ts";
-import { encode, readCbor } from "../value/cbor.ts";
 import type { Ledger } from "../ledger/ledger.ts";
-import { refuseNewerMessage } from "../value/newer-message.ts";
 
 /**
  * The account after a change on which its holder decides alone. Open the ledger of each remaining device with it.
@@ -59,42 +53,4 @@ export function keyFingerprint({ signingKey }: Pick<Member, "signingKey">): stri
 function digitsOf(hash: Uint8Array): string {
   const digits = (BigInt(`0x${toHex(hash)}`) % 10n ** 20n).toString().padStart(20, "0");
   return digits.replaceAll(/(\d{5})(?=\d)/g, "$1 ");
-}
-
-const plain = v.strictObject({
-  constitution: constitutionDocument,
-  earlier: v.array(constitutionDocument),
-});
-
-/** As bytes, for a file, a code to scan, or a message. Nothing of it is secret. */
-export function encodeRoster({ constitution, earlier }: AccountRoster): Uint8Array {
-  return encode({
-    constitution: plainConstitution(constitution),
-    earlier: earlier.map(plainConstitution),
-  });
-}
-
-/**
- * What {@link encodeRoster} gave. Whoever takes it over trusts whom it came from: let people compare the {@link codeOf}.
- *
- * @throws ProtocolError `NotAdmitted` for other bytes
- */
-export function readRoster(bytes: Uint8Array): AccountRoster {
-  const reading = readCbor(bytes, { maxBytes: 1 << 28, maxDepth: 8 });
-  const parsed = v.safeParse(plain, reading.ok ? reading.value : undefined);
-  if (parsed.success) {
-    const constitution = constitutionOf(parsed.output.constitution);
-    const earlier = parsed.output.earlier.map(constitutionOf);
-    const all = [...earlier, constitution];
-    const first = all.find(({ height }) => height === 0);
-    if (first !== undefined && all.every((one) => faultOf(one) === undefined)) {
-      return Object.freeze({ account: first.hash, constitution, earlier });
-    }
-  }
-  refuseNewerMessage("the roster", bytes);
-  throw new ProtocolError({
-    code: "NotAdmitted",
-    what: "the data is not a valid account roster",
-    todo: "scan the code again, or export it again on the other device",
-  });
 }

@@ -1,10 +1,10 @@
 /** Whether a receipt holds. Takes nobody's word, and needs no ledger. */
 import * as v from "valibot";
 import { ProtocolError } from "../../dsl/errors.ts";
+import { readRoster } from "../account/roster-encoding.ts";
 import { fromHex } from "../crypto/hash.ts";
 import { EVENT_LIMITS, readEvent } from "../event/envelope.ts";
 import type { SignedEvent } from "../event/envelope.ts";
-import { readRoster } from "../membership/by-hand.ts";
 import { withAbsences } from "./absences.ts";
 import { doesNotHold, receiptOf } from "./receipt.ts";
 import type { Receipt } from "./receipt.ts";

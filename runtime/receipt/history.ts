@@ -12,19 +12,13 @@ import { objectionTo, voteFault } from "../ledger/admission.ts";
 import type { Ledger } from "../ledger/ledger.ts";
 import { lossProof, lossReports } from "../membership/loss.ts";
 import { successorIn } from "../account/successor.ts";
+import { memberOf, saysOf } from "./changes.ts";
+import type { AccountChange } from "./changes.ts";
 
 /** The account's constitutions up to one, and the votes for each that there were votes for. */
 export interface History {
   readonly roster: AccountRoster;
   readonly votes: readonly SignedEvent[];
-}
-
-/** What became of the account at a height. */
-export interface AccountChange {
-  readonly height: number;
-  readonly says: string;
-  /** Device ids. Nobody for the first; of a later one, its holder's word is all that there is. */
-  readonly votedBy: readonly string[];
 }
 
 /** Up to the first constitution that has the keys of `devices`, except those that never belonged to the account. */
@@ -106,19 +100,6 @@ export function changesOf({ roster, votes }: History): readonly AccountChange[] 
   return changes;
 }
 
-/** The only change of an account that still has its first constitution. */
-export function beginningOf(first: Constitution): AccountChange {
-  return { height: first.height, says: saysOf(first, undefined), votedBy: [] };
-}
-
-/** The last constitution to which votes lead all the way from the account's first. Anybody can make up those after it. */
-export function lastProved(
-  { earlier, constitution }: AccountRoster,
-  changes: readonly AccountChange[],
-): Constitution {
-  return earlier.find((_, at) => changes[at + 1]?.votedBy.length === 0) ?? constitution;
-}
-
 /** Some between them may be missing: even then, nobody who was ever known is forgotten, or has another key. */
 function orderFault(before: Constitution, next: Constitution): string | undefined {
   if (next.height <= before.height) return "its membership changes are out of order";
@@ -131,11 +112,6 @@ function orderFault(before: Constitution, next: Constitution): string | undefine
   return other === undefined
     ? undefined
     : `${other.id} has a changed or missing signing key in a later configuration`;
-}
-
-/** Whoever belongs to the account or did before: nobody has another key later, or the id of somebody else. */
-export function memberOf({ members, former }: Constitution, id: string) {
-  return [...members, ...former].find((member) => member.id === id);
 }
 
 /** The guardians' endorsements that prove the constitution at this index to be the result of a recovery. */
@@ -164,18 +140,4 @@ function isVoteFor(vote: SignedEvent, before: Constitution, next: Constitution):
     successorIn(objection.fact.payload, () => before).hash === next.hash &&
     voteFault(vote, before) === undefined
   );
-}
-
-function saysOf(one: Constitution, previous: Constitution | undefined): string {
-  const named = (list: Constitution["members"]) => list.map(({ id }) => id).join(", ");
-  if (previous === undefined) return `the account begins with ${named(one.members)}`;
-  const isIn = (list: Constitution["members"]) => new Set(list.map(({ id }) => id));
-  const [now, then] = [isIn(one.members), isIn(previous.members)];
-  const came = one.members.filter(({ id }) => !then.has(id));
-  const left = previous.members.filter(({ id }) => !now.has(id));
-  const changes = [
-    ...(came.length > 0 ? [`${named(came)} joins`] : []),
-    ...(left.length > 0 ? [`${named(left)} leaves`] : []),
-  ];
-  return changes.length > 0 ? changes.join(", ") : "its keys change";
 }

@@ -4,7 +4,8 @@ import type { Participants } from "../../dsl/role.ts";
 import type { SignedEvent } from "../event/envelope.ts";
 import type { FixedLedger } from "../ledger/fixed.ts";
 import type { Ledger } from "../ledger/ledger.ts";
-import { beginningOf, historyOf } from "./history.ts";
+import { beginningOf } from "./changes.ts";
+import { historyOf } from "./history.ts";
 import { devicesIn, receiptOf, receiptWith } from "./receipt.ts";
 import type { Receipt } from "./receipt.ts";
 
@@ -20,7 +21,7 @@ export function makeReceipt(ledger: Ledger, session: string): Receipt {
   return receiptOf({ ...historyOf(ledger, devicesIn(participants, events)), events });
 }
 
-/** As {@link makeReceipt}, without the code that checks changes of membership. */
+/** As {@link makeReceipt}, for a ledger whose membership never changes. */
 export function makeFixedReceipt(ledger: FixedLedger, session: string): Receipt {
   const { roster } = ledger.state;
   const { events } = recorded(ledger, session);

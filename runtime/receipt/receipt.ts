@@ -8,6 +8,7 @@ import type { Participants } from "../../dsl/role.ts";
 import type { Constitution, Member } from "../account/constitution.ts";
 import { sessionOutcome } from "../account/outcome.ts";
 import type { SessionOutcome } from "../account/outcome.ts";
+import { encodeRoster } from "../account/roster-encoding.ts";
 import { toHex } from "../crypto/hash.ts";
 import { isSignedBy } from "../event/envelope.ts";
 import { TEXT_DIGITS, computedStep, isComputedPayload } from "../event/computed.ts";
@@ -17,11 +18,12 @@ import { getOrMake } from "../get-or-make.ts";
 import { callerOf, membersOf } from "../event/session.ts";
 import { counted, printable } from "../event/show.ts";
 import { SessionIndex } from "../ledger/session-index.ts";
-import { encodeRoster } from "../membership/by-hand.ts";
+import { lastProved, memberOf } from "./changes.ts";
+import type { AccountChange } from "./changes.ts";
 import { faultsOf } from "./faults.ts";
 import type { ReceiptFault } from "./faults.ts";
-import { changesOf, lastProved, memberOf } from "./history.ts";
-import type { AccountChange, History } from "./history.ts";
+import { changesOf } from "./history.ts";
+import type { History } from "./history.ts";
 import { valueInWords, eventInWords } from "./words.ts";
 
 export interface ReceiptEvent {

@@ -1,15 +1,8 @@
-/** Replaces `folder-open.ts` in browser bundles (see package.json): a page without a folder never downloads its code. */
-import { ProtocolError } from "../../../dsl/errors.ts";
+/** Replaces `open.ts` in browser bundles (see package.json). A page has no file system. */
+import { openTabLog } from "./in-tab.ts";
+import { openStored } from "./session.ts";
 import type { StoredSession, StoredSessionOptions } from "./session.ts";
 
-export async function openFolder(options: StoredSessionOptions): Promise<StoredSession> {
-  const { openStored, openTabLog } = await import("./on-demand.ts").catch((cause: unknown) => {
-    throw new ProtocolError({
-      code: "Storage",
-      what: "the code for folder did not load",
-      todo: "Reload the page",
-      cause,
-    });
-  });
+export function openFolder(options: StoredSessionOptions): Promise<StoredSession> {
   return openStored(openTabLog, options);
 }

@@ -1,4 +1,4 @@
-/** Opens a stored session. Node imports this code statically, so that no real time passes under a virtual clock. */
+/** Opens a stored session in the file system or, without one, in the browser's database. */
 import { nodeModule } from "../../../runtime/platform/node-module.ts";
 import { openDiskLog } from "./on-disk.ts";
 import { openStored } from "./session.ts";

@@ -6,12 +6,12 @@
  */
 import { ProtocolError } from "../../../dsl/errors.ts";
 import type { Asking } from "../../../protocols/index.ts";
+import { encodeRoster, readRoster } from "../../../runtime/account/roster-encoding.ts";
 import { equalBytes, labelled } from "../../../runtime/crypto/hash.ts";
 import { SEALING_KEY_BYTES, open, seal, sealingKeyOf } from "../../../runtime/crypto/hpke.ts";
 import { signatures } from "../../../runtime/crypto/signature.ts";
 import { encode, readCbor } from "../../../runtime/value/cbor.ts";
 import { DEVICE_ID } from "../../../runtime/event/envelope.ts";
-import { encodeRoster, readRoster } from "../../../runtime/membership/by-hand.ts";
 import { memberAgain } from "../../../runtime/membership/voting-memory.ts";
 import type { AccountRoster, Device, DeviceMember, TimeSource } from "../../../runtime/index.ts";
 import { bytes, fits, integer, optional, record, text } from "../../../runtime/schema.ts";

@@ -2,6 +2,7 @@
 import { resolve } from "node:path";
 import { ProtocolError } from "../../../dsl/errors.ts";
 import { isPostgresUrl } from "../../database/connection.ts";
+import { openSessionTables } from "./open-tables.ts";
 import { folderKey, sharedKey } from "./server-keys.ts";
 import type { ServerKey } from "./server-keys.ts";
 import type { SessionTables, TablesListener } from "./session-tables.ts";
@@ -47,7 +48,6 @@ export class ServerStore {
   }
 
   async #open(listener: TablesListener): Promise<SessionTables> {
-    const { openSessionTables } = await import("./open-tables.ts");
     const tables = await openSessionTables(this.#location, this.#service, listener);
     try {
       const kept = tables.isShared ? await sharedKey(tables, this.keys.length === 0) : undefined;

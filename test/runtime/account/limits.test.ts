@@ -5,6 +5,7 @@ import {
   constitutionOf,
   plainConstitution,
 } from "../../../runtime/account/constitution.ts";
+import { encodeRoster, readRoster } from "../../../runtime/account/roster-encoding.ts";
 import { signatures } from "../../../runtime/crypto/signature.ts";
 import {
   forgetBelow,
@@ -17,7 +18,6 @@ import { publicSide } from "../../../runtime/event/device.ts";
 import { advertiseFormat } from "../../../runtime/ledger/format-support.ts";
 import { MemoryLedger } from "../../../runtime/ledger/memory.ts";
 import { factEvent } from "../../../runtime/membership/propose.ts";
-import { encodeRoster, readRoster } from "../../../runtime/membership/by-hand.ts";
 import { AccountKeeper } from "../../../runtime/membership/keeper.ts";
 import { keepSecret } from "../../../runtime/membership/voting-memory.ts";
 import { virtualClock } from "../../../runtime/time/virtual-clock.ts";

@@ -1,5 +1,6 @@
 /** Devices that keep their account: they grow, remove one another, disagree, and lose each other. */
 import { expect, test } from "vitest";
+import { encodeRoster, readRoster } from "../../../runtime/account/roster-encoding.ts";
 import { virtualClock } from "../../../runtime/index.ts";
 import {
   lossCancellations,
@@ -7,12 +8,7 @@ import {
   lossSignatures,
   signLoss,
 } from "../../../runtime/membership/loss.ts";
-import {
-  changedByHand,
-  codeOf,
-  encodeRoster,
-  readRoster,
-} from "../../../runtime/membership/by-hand.ts";
+import { changedByHand, codeOf } from "../../../runtime/membership/by-hand.ts";
 import { factEvent } from "../../../runtime/membership/propose.ts";
 import { proposalsIn, votedBy } from "../../../runtime/membership/proceedings.ts";
 import { found } from "../stage.ts";

@@ -1,12 +1,12 @@
 /** Devices of people, each with its keys, its ledger, and what its holder says to the others' wishes. */
 import { accountRoster } from "../../../runtime/account/authority.ts";
 import type { AccountRoster } from "../../../runtime/account/authority.ts";
+import { encodeRoster, readRoster } from "../../../runtime/account/roster-encoding.ts";
 import type { DeviceMember } from "../../../runtime/event/device.ts";
 import { memorySecrets } from "../../../runtime/event/erasable.ts";
 import { publicSide } from "../../../runtime/event/device.ts";
 import type { Device } from "../../../runtime/event/device.ts";
 import { MemoryLedger } from "../../../runtime/ledger/memory.ts";
-import { encodeRoster, readRoster } from "../../../runtime/membership/by-hand.ts";
 import { AccountKeeper } from "../../../runtime/membership/keeper.ts";
 import type { Proposal } from "../../../runtime/membership/proceedings.ts";
 import { keepSecret } from "../../../runtime/membership/voting-memory.ts";

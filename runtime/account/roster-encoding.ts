@@ -1,0 +1,46 @@
+/** An account's roster as bytes. */
+import * as v from "valibot";
+import { ProtocolError } from "../../dsl/errors.ts";
+import { encode, readCbor } from "../value/cbor.ts";
+import { refuseNewerMessage } from "../value/newer-message.ts";
+import type { AccountRoster } from "./authority.ts";
+import { constitutionDocument } from "./constitution-schema.ts";
+import { constitutionOf, faultOf, plainConstitution } from "./constitution.ts";
+
+const plain = v.strictObject({
+  constitution: constitutionDocument,
+  earlier: v.array(constitutionDocument),
+});
+
+/** As bytes, for a file, a code to scan, or a message. Nothing of it is secret. */
+export function encodeRoster({ constitution, earlier }: AccountRoster): Uint8Array {
+  return encode({
+    constitution: plainConstitution(constitution),
+    earlier: earlier.map(plainConstitution),
+  });
+}
+
+/**
+ * What {@link encodeRoster} gave. Whoever takes it over trusts whom it came from: let people compare the `codeOf`.
+ *
+ * @throws ProtocolError `NotAdmitted` for other bytes
+ */
+export function readRoster(bytes: Uint8Array): AccountRoster {
+  const reading = readCbor(bytes, { maxBytes: 1 << 28, maxDepth: 8 });
+  const parsed = v.safeParse(plain, reading.ok ? reading.value : undefined);
+  if (parsed.success) {
+    const constitution = constitutionOf(parsed.output.constitution);
+    const earlier = parsed.output.earlier.map(constitutionOf);
+    const all = [...earlier, constitution];
+    const first = all.find(({ height }) => height === 0);
+    if (first !== undefined && all.every((one) => faultOf(one) === undefined)) {
+      return Object.freeze({ account: first.hash, constitution, earlier });
+    }
+  }
+  refuseNewerMessage("the roster", bytes);
+  throw new ProtocolError({
+    code: "NotAdmitted",
+    what: "the data is not a valid account roster",
+    todo: "scan the code again, or export it again on the other device",
+  });
+}
