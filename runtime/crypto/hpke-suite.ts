@@ -9,34 +9,20 @@ import { XWing } from "@hpke/hybridkem-x-wing";
 import { expand, extract } from "@noble/hashes/hkdf.js";
 import { sha256 } from "@noble/hashes/sha2.js";
 import { chacha20poly1305 } from "@noble/ciphers/chacha.js";
-import { AeadId, type AeadInterface, CipherSuite, KdfId, type KdfInterface } from "@hpke/core";
+import { AeadId, type AeadInterface, CipherSuite, HkdfSha256 } from "@hpke/core";
 import { ProtocolError } from "../../dsl/errors.ts";
 import { concatBytes, utf8ToBytes } from "./hash.ts";
 
 type Bytes = ArrayBufferLike | ArrayBufferView;
 
-/** The labels are those of RFC 9180, section 4. A subclass of the library's would make a page load its WebCrypto code. */
-class Hkdf implements KdfInterface {
-  readonly id = KdfId.HkdfSha256;
-  readonly hashSize = sha256.outputLen;
-  #prefix: Uint8Array = new Uint8Array();
-
-  init(suiteId: Uint8Array): void {
-    this.#prefix = concatBytes(utf8ToBytes("HPKE-v1"), suiteId);
-  }
-  buildLabeledIkm(label: Uint8Array, ikm: Uint8Array): Uint8Array {
-    return concatBytes(this.#prefix, label, ikm);
-  }
-  buildLabeledInfo(label: Uint8Array, info: Uint8Array, length: number): Uint8Array {
-    return concatBytes(Uint8Array.of(length >> 8, length), this.#prefix, label, info);
-  }
-  async extract(salt: Bytes, ikm: Bytes): Promise<ArrayBuffer> {
+class Hkdf extends HkdfSha256 {
+  override async extract(salt: Bytes, ikm: Bytes): Promise<ArrayBuffer> {
     return toArrayBuffer(extract(sha256, toUint8Array(ikm), toUint8Array(salt)));
   }
-  async expand(prk: Bytes, info: Bytes, length: number): Promise<ArrayBuffer> {
+  override async expand(prk: Bytes, info: Bytes, length: number): Promise<ArrayBuffer> {
     return toArrayBuffer(expand(sha256, toUint8Array(prk), toUint8Array(info), length));
   }
-  async extractAndExpand(
+  override async extractAndExpand(
     salt: Bytes,
     ikm: Bytes,
     info: Bytes,
@@ -44,20 +30,9 @@ class Hkdf implements KdfInterface {
   ): Promise<ArrayBuffer> {
     return this.expand(await this.extract(salt, ikm), info, length);
   }
-  labeledExtract(salt: Bytes, label: Uint8Array, ikm: Uint8Array): Promise<ArrayBuffer> {
-    return this.extract(salt, this.buildLabeledIkm(label, ikm));
-  }
-  labeledExpand(
-    prk: Bytes,
-    label: Uint8Array,
-    info: Uint8Array,
-    length: number,
-  ): Promise<ArrayBuffer> {
-    return this.expand(prk, this.buildLabeledInfo(label, info, length), length);
-  }
 }
 
-/** hpke-js ships a copy of this cipher, which a page would load beside the original. */
+/** `@hpke/core` has only AES, through WebCrypto. */
 const aead: AeadInterface = {
   id: AeadId.Chacha20Poly1305,
   keySize: 32,

@@ -1,4 +1,4 @@
-/** HKDF over SHA-256. It is apart from the hashes so that a web client without sealed steps does not load it. */
+/** HKDF over SHA-256. */
 import { hkdf as nobleHkdf } from "@noble/hashes/hkdf.js";
 import { sha256 as nobleSha256 } from "@noble/hashes/sha2.js";
 import { ProtocolError } from "../../dsl/errors.ts";
