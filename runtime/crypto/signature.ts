@@ -3,7 +3,7 @@ import { ED25519_TORSION_SUBGROUP, ed25519 } from "@noble/curves/ed25519.js";
 import { ProtocolError } from "../../dsl/errors.ts";
 import { bytesToNumberLE, numberToBytesLE } from "@noble/curves/utils.js";
 import { equalBytes, fromHex, toHex } from "./hash.ts";
-import { opensslEd25519 } from "./openssl.ts";
+import { opensslEd25519 } from "../platform/node/openssl.ts";
 import { mulAddUnsafe } from "@noble/curves/abstract/curve.js";
 import { sha512 } from "@noble/hashes/sha2.js";
 

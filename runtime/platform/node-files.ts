@@ -4,8 +4,8 @@ import type { TimeSource } from "../time/time-source.ts";
 import { waitUntil } from "../time/wait-until.ts";
 import { atOnce } from "./files.ts";
 import type { Disk, Files } from "./files.ts";
-import { lockFolder } from "./folder-lock.ts";
-import { nodeFileAccess } from "./node-file-access.ts";
+import { lockFolder } from "./node/folder-lock.ts";
+import { nodeFileAccess } from "./node/file-access.ts";
 
 export const nodeFiles: Files = Object.freeze({ ...nodeFileAccess, lock: lockFolder });
 

@@ -8,7 +8,7 @@ import { present } from "../../../dsl/present.ts";
 import { openedStep, recordStep } from "../../../runtime/event/record.ts";
 import { FORMAT_SESSION } from "../../../runtime/ledger/format-support.ts";
 import type { Ledger, TimeSource } from "../../../runtime/index.ts";
-import { NotLoaded } from "../../../runtime/platform/not-loaded.ts";
+import { NotLoaded } from "../../../runtime/platform/download.ts";
 import { Notifier } from "../../../runtime/time/notifier.ts";
 import { waitUntil } from "../../../runtime/time/wait-until.ts";
 

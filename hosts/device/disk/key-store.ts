@@ -12,7 +12,7 @@ import { textLogs } from "../../../runtime/event/erasable.ts";
 import type { ErasableSecrets } from "../../../runtime/event/erasable.ts";
 import { TEMPORARY, createWhole, hasFile, writeWhole } from "../../../runtime/platform/files.ts";
 import type { FileAccess } from "../../../runtime/platform/files.ts";
-import { nodeFileAccess } from "../../../runtime/platform/node-file-access.ts";
+import { nodeFileAccess } from "../../../runtime/platform/node/file-access.ts";
 import { beginsRecord } from "../../../runtime/ledger/store/record.ts";
 import { openLog, sealLogRecord } from "./sealed-log.ts";
 import { stored } from "./storage.ts";

@@ -1,5 +1,5 @@
 /** Loads `on-demand.ts` at first use. */
-import { failLoading } from "../../../runtime/platform/not-loaded.ts";
+import { failLoading } from "../../../runtime/platform/download.ts";
 import type * as onDemand from "./on-demand.ts";
 
 /** Kept, because even a repeated import takes real time, in which a virtual clock runs on. */

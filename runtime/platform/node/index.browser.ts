@@ -1,6 +1,6 @@
 /** Replaces `node-file-access.ts` in browser bundles (see package.json). */
-import type { FileAccess } from "./files.ts";
-import { noFileSystem } from "./no-file-system.ts";
+import type { FileAccess } from "../files.ts";
+import { noFileSystem } from "../no-file-system.ts";
 
 export const nodeFileAccess: FileAccess = {
   makeFolder: noFileSystem,

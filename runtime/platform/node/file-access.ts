@@ -1,8 +1,8 @@
 /** Node's file operations. A browser can load this module, but its calls throw there. */
 
-import { fileError, makeFolders } from "../../dsl/file-error.ts";
-import type { FileAccess } from "./files.ts";
-import { OWNER_ONLY, errorCode, fs, needed } from "./node-host.ts";
+import { fileError, makeFolders } from "../../../dsl/file-error.ts";
+import type { FileAccess } from "../files.ts";
+import { OWNER_ONLY, errorCode, fs, needed } from "../node-host.ts";
 
 export const nodeFileAccess: FileAccess = Object.freeze({
   makeFolder,

@@ -3,8 +3,8 @@
  * it ends, and hold between containers.
  */
 import type Database from "libsql";
-import { ProtocolError } from "../../dsl/errors.ts";
-import { OWNER_ONLY, errorCode, fs, needed } from "./node-host.ts";
+import { ProtocolError } from "../../../dsl/errors.ts";
+import { OWNER_ONLY, errorCode, fs, needed } from "../node-host.ts";
 
 type Unlock = () => void;
 /** An `Error` says why this way of locking is not available. */

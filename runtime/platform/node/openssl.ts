@@ -1,7 +1,7 @@
 /** Ed25519 by Node's OpenSSL, without the checks that `signature.ts` adds. Browser bundles leave it out (see package.json). */
-import { nodeModule } from "../platform/node-module.ts";
-import { fromHex, labelled } from "./hash.ts";
-import type { SignatureScheme, boundedCache } from "./signature.ts";
+import { nodeModule } from "../node-module.ts";
+import { fromHex, labelled } from "../../crypto/hash.ts";
+import type { SignatureScheme, boundedCache } from "../../crypto/signature.ts";
 
 /** DER before the 32 bytes of a private key (RFC 8410). */
 const PKCS8_PREFIX = fromHex("302e020100300506032b657004220420");
