@@ -2,8 +2,8 @@
 import { dirname } from "node:path";
 import type { ProtocolError } from "../../dsl/errors.ts";
 import { fileError } from "../../dsl/file-error.ts";
-import { lockFolder } from "../../runtime/platform/node/folder-lock.ts";
 import { nodeFiles } from "../../runtime/platform/node-files.ts";
+import { lockFolder } from "../../runtime/platform/node/index.ts";
 import type { TimeSource } from "../../runtime/time/time-source.ts";
 import { pause } from "./connection.ts";
 import type { DatabaseOwner } from "./owner.ts";

@@ -1,7 +1,7 @@
 /** What one device computes once in a derivation. Its roles share it, and it holds no share, blind or key. */
+import { boundedCache } from "../../runtime/bounded-cache.ts";
+import type { BoundedCache } from "../../runtime/bounded-cache.ts";
 import { labelled, toHex } from "../../runtime/crypto/hash.ts";
-import { boundedCache } from "../../runtime/crypto/signature.ts";
-import type { BoundedCache } from "../../runtime/crypto/signature.ts";
 import { sessionMemo } from "../session-memo.ts";
 import type { InSession } from "../session-memo.ts";
 import type { RevealDkdPoint } from "./events.ts";

@@ -1,8 +1,8 @@
 /** Apart from FROST, so that a bundle that only verifies group signatures leaves FROST out. */
 import { ed25519, ristretto255 } from "@noble/curves/ed25519.js";
 import { ProtocolError } from "../../dsl/errors.ts";
+import { boundedCache } from "../bounded-cache.ts";
 import { toHex } from "./hash.ts";
-import { boundedCache } from "./signature.ts";
 
 const { Point } = ed25519;
 

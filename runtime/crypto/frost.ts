@@ -15,9 +15,9 @@ import { ed25519, ed25519_FROST } from "@noble/curves/ed25519.js";
 
 import type { RandomBytes } from "../../dsl/action.ts";
 import { ProtocolError } from "../../dsl/errors.ts";
+import { boundedCache } from "../bounded-cache.ts";
+import type { BoundedCache } from "../bounded-cache.ts";
 import { concatBytes, equalBytes, labelled, toHex } from "./hash.ts";
-import { boundedCache } from "./signature.ts";
-import type { BoundedCache } from "./signature.ts";
 
 const { Identifier } = ed25519_FROST;
 const { Point } = ed25519;

@@ -2,8 +2,9 @@
 import { ED25519_TORSION_SUBGROUP, ed25519 } from "@noble/curves/ed25519.js";
 import { ProtocolError } from "../../dsl/errors.ts";
 import { bytesToNumberLE, numberToBytesLE } from "@noble/curves/utils.js";
+import { boundedCache } from "../bounded-cache.ts";
+import { opensslEd25519 } from "../platform/node/index.ts";
 import { equalBytes, fromHex, toHex } from "./hash.ts";
-import { opensslEd25519 } from "../platform/node/openssl.ts";
 import { mulAddUnsafe } from "@noble/curves/abstract/curve.js";
 import { sha512 } from "@noble/hashes/sha2.js";
 
@@ -57,7 +58,7 @@ function holds(publicKey: Uint8Array, message: Uint8Array, signature: Uint8Array
  * where the host has no Node cryptography: use the portable one.
  */
 export function nativeSignatures(): SignatureScheme | undefined {
-  const native = opensslEd25519(boundedCache);
+  const native = opensslEd25519();
   if (native === undefined) return undefined;
   return checked({
     ...native,
@@ -195,35 +196,4 @@ function hasPrimeOrder(publicKey: Uint8Array): boolean {
   } catch {
     return false;
   }
-}
-
-/** A cache that forgets what was not asked for lately. */
-export interface BoundedCache<V> {
-  /** The value kept under `key`, made and kept now if there is none. */
-  readonly getOrMake: (key: string, make: () => V) => V;
-}
-
-/**
- * Two generations: when the young one is full, it becomes the old one, which is forgotten. To delete
- * the oldest entry of a map each time would cost a search past all that were deleted before.
- *
- * @param capacity entries kept, at least 1
- */
-export function boundedCache<V extends object | boolean>(capacity: number): BoundedCache<V> {
-  const half = Math.ceil(capacity / 2);
-  let young = new Map<string, V>();
-  let old = new Map<string, V>();
-  return {
-    getOrMake: (key, make) => {
-      const kept = young.get(key);
-      if (kept !== undefined) return kept;
-      const value = old.get(key) ?? make();
-      if (young.size >= half) {
-        old = young;
-        young = new Map();
-      }
-      young.set(key, value);
-      return value;
-    },
-  };
 }

@@ -1,7 +1,8 @@
 /** The signed event: the one thing that devices exchange. */
 import { ProtocolError } from "../../dsl/errors.ts";
+import { boundedCache } from "../bounded-cache.ts";
 import { equalBytes, labelled, sha256Hex } from "../crypto/hash.ts";
-import { boundedCache, signatures } from "../crypto/signature.ts";
+import { signatures } from "../crypto/signature.ts";
 import type { SignatureKeyPair } from "../crypto/signature.ts";
 import { type CborFault, type CborLimits, encode, readCbor, withEncoding } from "../value/cbor.ts";
 import type { CborValue } from "../value/cbor.ts";

@@ -1,11 +1,10 @@
-/** Node's file system with its folder lock, which a page never needs. */
+/** Node's file system with its folder lock. */
 import { ProtocolError } from "../../dsl/errors.ts";
 import type { TimeSource } from "../time/time-source.ts";
 import { waitUntil } from "../time/wait-until.ts";
 import { atOnce } from "./files.ts";
 import type { Disk, Files } from "./files.ts";
-import { lockFolder } from "./node/folder-lock.ts";
-import { nodeFileAccess } from "./node/file-access.ts";
+import { lockFolder, nodeFileAccess } from "./node/index.ts";
 
 export const nodeFiles: Files = Object.freeze({ ...nodeFileAccess, lock: lockFolder });
 

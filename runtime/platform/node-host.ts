@@ -1,7 +1,7 @@
-/** Node's modules for code that browsers load but never call. */
+/** Node's modules, for code that cannot work without them. */
+import { ProtocolError } from "../../dsl/errors.ts";
 import { nodeModule } from "./node-module.ts";
 import type { NodeModules } from "./node-module.ts";
-import { noFileSystem } from "./no-file-system.ts";
 
 export const OWNER_ONLY = 0o600;
 
@@ -13,4 +13,12 @@ export function needed<Name extends keyof NodeModules>(name: Name): NodeModules[
 
 export function errorCode(error: unknown): string {
   return error instanceof Error && "code" in error ? String(error.code) : "";
+}
+
+export function noFileSystem(): never {
+  throw new ProtocolError({
+    code: "Storage",
+    what: "this platform has no file system",
+    todo: "In a browser, open the device with `Home`, which uses IndexedDB",
+  });
 }

@@ -3,10 +3,9 @@ import { fileError } from "../../../dsl/file-error.ts";
 import { concatBytes } from "../../../runtime/crypto/hash.ts";
 import { newerFormat } from "../../../runtime/format.ts";
 import { writeWhole } from "../../../runtime/platform/files.ts";
-import { lockFolder } from "../../../runtime/platform/node/folder-lock.ts";
-import { nodeFileAccess as files } from "../../../runtime/platform/node/file-access.ts";
 import { fs, needed } from "../../../runtime/platform/node-host.ts";
 import { encodeRecord, hasNewerRecord, readRecords } from "../../../runtime/ledger/store/record.ts";
+import { lockFolder, nodeFileAccess as files } from "../../../runtime/platform/node/index.ts";
 import { UNUSED_MS, alreadyOpen, damaged } from "./log.ts";
 import type { SessionLog } from "./log.ts";
 

@@ -4,7 +4,7 @@
  * that it was set.
  */
 import type { FileAccess } from "../../../runtime/platform/files.ts";
-import { nodeFileAccess } from "../../../runtime/platform/node/file-access.ts";
+import { nodeFileAccess } from "../../../runtime/platform/node/index.ts";
 import { stored } from "./storage.ts";
 import { refuseNewerFolder } from "../../../runtime/ledger/store/folder-format.ts";
 

@@ -6,13 +6,13 @@
 import { ProtocolError } from "../../../dsl/errors.ts";
 import { toHex, utf8ToBytes } from "../../../runtime/crypto/hash.ts";
 import { openAtRest, sealAtRest } from "../../../runtime/crypto/vault.ts";
+import { nodeFileAccess } from "../../../runtime/platform/node/index.ts";
 import { decode, encode } from "../../../runtime/value/cbor.ts";
 import type { CborValue } from "../../../runtime/value/cbor.ts";
 import { textLogs } from "../../../runtime/event/erasable.ts";
 import type { ErasableSecrets } from "../../../runtime/event/erasable.ts";
 import { TEMPORARY, createWhole, hasFile, writeWhole } from "../../../runtime/platform/files.ts";
 import type { FileAccess } from "../../../runtime/platform/files.ts";
-import { nodeFileAccess } from "../../../runtime/platform/node/file-access.ts";
 import { beginsRecord } from "../../../runtime/ledger/store/record.ts";
 import { openLog, sealLogRecord } from "./sealed-log.ts";
 import { stored } from "./storage.ts";

@@ -1,6 +1,6 @@
 /** Admitted events that live in immutable segments on disk. Only their index is in memory. */
+import { boundedCache } from "../../bounded-cache.ts";
 import { fromHex } from "../../crypto/hash.ts";
-import { boundedCache } from "../../crypto/signature.ts";
 import { EVENT_LIMITS, type SignedEvent, readEvent } from "../../event/envelope.ts";
 import { getOrMake } from "../../get-or-make.ts";
 import type { EventFilter } from "../filter.ts";

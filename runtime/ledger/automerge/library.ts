@@ -1,7 +1,7 @@
 /** Automerge on Node, loaded at first use: no module of the runtime imports it. */
 
 import { ProtocolError } from "../../../dsl/errors.ts";
-import { nodeModule } from "../../platform/node-module.ts";
+import { requireModule } from "../../platform/node/index.ts";
 import { type DecodedChange, valueAt } from "./entries.ts";
 
 /** What is used of `@automerge/automerge`. Its own declarations would burden every user of the runtime. */
@@ -52,10 +52,8 @@ function load(): Library {
   return (loaded = slim.isWasmInitialized() ? slim : required("@automerge/automerge"));
 }
 
-/** The ES module, which applications share. By its name, `require` would find a CommonJS copy with its own WebAssembly. */
 function required(name: string): Library {
-  const path = nodeModule("node:url")?.fileURLToPath(import.meta.resolve(name)) ?? "";
-  const library: unknown = nodeModule("node:module")?.createRequire(path)(path);
+  const library = requireModule(name);
   if (isLibrary(library)) return library;
   throw new TypeError(`${name} is not available`);
 }

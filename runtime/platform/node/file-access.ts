@@ -1,4 +1,4 @@
-/** Node's file operations. A browser can load this module, but its calls throw there. */
+/** Node's file operations. */
 
 import { fileError, makeFolders } from "../../../dsl/file-error.ts";
 import type { FileAccess } from "../files.ts";

@@ -1,8 +1,11 @@
-/** Replaces `node-file-access.ts` in browser bundles (see package.json). */
-import type { FileAccess } from "../files.ts";
-import { noFileSystem } from "../no-file-system.ts";
+/** Replaces `index.ts` in browser bundles (see package.json). */
+import { noFileSystem } from "../node-host.ts";
+import type * as node from "./index.ts";
 
-export const nodeFileAccess: FileAccess = {
+export const opensslEd25519: typeof node.opensslEd25519 = () => undefined;
+export const requireModule: typeof node.requireModule = noFileSystem;
+export const lockFolder: typeof node.lockFolder = noFileSystem;
+export const nodeFileAccess: typeof node.nodeFileAccess = {
   makeFolder: noFileSystem,
   list: noFileSystem,
   read: noFileSystem,

@@ -1,13 +1,21 @@
-/** Ed25519 by Node's OpenSSL, without the checks that `signature.ts` adds. Browser bundles leave it out (see package.json). */
+/** Ed25519 by Node's OpenSSL, without the checks that `signature.ts` adds. */
+import { sha256 } from "@noble/hashes/sha2.js";
+import { hexToBytes, utf8ToBytes } from "@noble/hashes/utils.js";
+import { boundedCache } from "../../bounded-cache.ts";
 import { nodeModule } from "../node-module.ts";
-import { fromHex, labelled } from "../../crypto/hash.ts";
-import type { SignatureScheme, boundedCache } from "../../crypto/signature.ts";
+
+interface Ed25519 {
+  readonly keyPair: (seed: Uint8Array) => { publicKey: Uint8Array; secretKey: Uint8Array };
+  readonly sign: (secretKey: Uint8Array, message: Uint8Array) => Uint8Array;
+  readonly verify: (publicKey: Uint8Array, message: Uint8Array, signature: Uint8Array) => boolean;
+}
 
 /** DER before the 32 bytes of a private key (RFC 8410). */
-const PKCS8_PREFIX = fromHex("302e020100300506032b657004220420");
+const PKCS8_PREFIX = hexToBytes("302e020100300506032b657004220420");
 
 /** Importing a key costs as much as verifying with it. */
 const CACHED_KEYS = 1024;
+const CACHE_LABEL = utf8ToBytes("aura/signature/cache/v1");
 
 /** V8 keeps a small array on its heap, and would allocate a buffer for each one that goes to OpenSSL. */
 const DIGEST = new Uint8Array(new ArrayBuffer(32));
@@ -20,12 +28,12 @@ function via(buffer: Uint8Array, bytes: Uint8Array): Uint8Array {
 }
 
 /** `undefined` where the host has no Node cryptography. Its `verify` throws for a key that is not a point of the curve. */
-export function opensslEd25519(makeCache: typeof boundedCache): SignatureScheme | undefined {
+export function opensslEd25519(): Ed25519 | undefined {
   const crypto = nodeModule("node:crypto");
   if (crypto === undefined) return undefined;
   type KeyObject = ReturnType<typeof crypto.createPublicKey>;
-  const publicKeys = makeCache<KeyObject>(CACHED_KEYS);
-  const privateKeys = makeCache<KeyObject>(CACHED_KEYS);
+  const publicKeys = boundedCache<KeyObject>(CACHED_KEYS);
+  const privateKeys = boundedCache<KeyObject>(CACHED_KEYS);
 
   const publicKeyOf = (bytes: Uint8Array): KeyObject =>
     publicKeys.getOrMake(keyOf(bytes), () =>
@@ -47,7 +55,9 @@ export function opensslEd25519(makeCache: typeof boundedCache): SignatureScheme 
   };
   // Named by a hash: a map key that is a string could not be wiped.
   const privateKeyOf = (seed: Uint8Array): KeyObject =>
-    privateKeys.getOrMake(keyOf(labelled("aura/signature/cache/v1", seed)), () => imported(seed));
+    privateKeys.getOrMake(keyOf(sha256.create().update(CACHE_LABEL).update(seed).digest()), () =>
+      imported(seed),
+    );
 
   return {
     keyPair: (seed) => {

@@ -1,5 +1,5 @@
 /** Observes which facts a user function reads from its context, through any helper. */
-import { boundedCache } from "../../crypto/signature.ts";
+import { boundedCache } from "../../bounded-cache.ts";
 import type { Facts } from "../../interpreter/instruction.ts";
 
 const READ = Symbol("read");

@@ -2,7 +2,7 @@
  * The causal past of events: what their authors had seen. An event can arrive before its parents, and a Byzantine
  * author can name a parent that does not exist.
  */
-import { boundedCache } from "../../crypto/signature.ts";
+import { boundedCache } from "../../bounded-cache.ts";
 import { MAX_PARENTS } from "../../event/envelope.ts";
 import type { SignedEvent } from "../../event/envelope.ts";
 import { getOrMake } from "../../get-or-make.ts";

@@ -1,9 +1,9 @@
 /** The keys of simulated devices. */
 import { accountRoster } from "../../account/authority.ts";
 import type { AccountRoster } from "../../account/authority.ts";
+import { boundedCache } from "../../bounded-cache.ts";
 import { seededEntropy } from "../../crypto/entropy.ts";
 import { concatBytes, labelled } from "../../crypto/hash.ts";
-import { boundedCache } from "../../crypto/signature.ts";
 import { makeVotingSecret, votingKeyOf } from "../../crypto/voting-key.ts";
 import type { VotingSecret } from "../../crypto/voting-key.ts";
 import { deviceOf, drawDeviceSecrets, publicSide } from "../../event/device.ts";

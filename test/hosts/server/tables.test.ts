@@ -10,7 +10,7 @@ import { SqliteFile } from "../../../hosts/database/sqlite-file.ts";
 import { DiskSpace } from "../../../hosts/database/sqlite-space.ts";
 import { virtualClock, wallClock } from "../../../runtime/index.ts";
 import type { TimeSource } from "../../../runtime/index.ts";
-import { lockFolder } from "../../../runtime/platform/node/folder-lock.ts";
+import { lockFolder } from "../../../runtime/platform/node/index.ts";
 import { testWith } from "../../tools.ts";
 import { eventually, temporaryFolder } from "../relay/harness.ts";
 import { Postgres, postgresBin } from "../relay/postgres.ts";

@@ -6,9 +6,9 @@ import { concatBytes, utf8ToBytes } from "@noble/hashes/utils.js";
 import * as fc from "fast-check";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
 
+import { boundedCache } from "../../../runtime/bounded-cache.ts";
 import { fromHex } from "../../../runtime/crypto/hash.ts";
 import {
-  boundedCache,
   checkPublicKey,
   nativeSignatures,
   portableSignatures,

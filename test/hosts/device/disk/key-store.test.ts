@@ -5,7 +5,7 @@ import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
 import { seededEntropy } from "../../../../runtime/crypto/entropy.ts";
 import { KeyStore } from "../../../../hosts/device/index.ts";
 import { drawDeviceSecrets } from "../../../../runtime/index.ts";
-import { nodeFileAccess } from "../../../../runtime/platform/node/file-access.ts";
+import { nodeFileAccess } from "../../../../runtime/platform/node/index.ts";
 import { failure } from "../../../runtime/ledger/fixtures.ts";
 
 let folder = "";

@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { expect, it, onTestFinished } from "vitest";
 import { Home, createAccount, hasAccount } from "../../../../hosts/device/index.ts";
 import type { OpenHomeOptions } from "../../../../hosts/device/index.ts";
-import { lockFolder } from "../../../../runtime/platform/node/folder-lock.ts";
+import { lockFolder } from "../../../../runtime/platform/node/index.ts";
 
 function options(): OpenHomeOptions {
   const folder = mkdtempSync(join(tmpdir(), "opening-"));
