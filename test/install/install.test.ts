@@ -19,7 +19,8 @@ function run(cwd: string, program: string, ...args: readonly string[]) {
   return stdout;
 }
 
-beforeAll(() => void run(".", "npm", "pack", "--pack-destination", scratch), 600_000);
+// It packs the existing build. The installations from git show that the package builds itself.
+beforeAll(() => void run(".", "npm", "pack", "--ignore-scripts", "--pack-destination", scratch));
 afterAll(() => rmSync(scratch, { recursive: true }));
 
 it.each([
