@@ -9,4 +9,4 @@ export type { CountParams, CountedValues } from "./context.ts";
 export * from "./events.ts";
 
 /** The local scripts of counting on, by role. */
-export const countScripts = /* @__PURE__ */ Object.freeze({ counter, voter });
+export const countScripts = Object.freeze({ counter, voter });

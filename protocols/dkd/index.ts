@@ -10,4 +10,4 @@ export type { DeriverOptions } from "./deriver.ts";
 export * from "./events.ts";
 
 /** The local scripts of DKD, by role. */
-export const dkdScripts = /* @__PURE__ */ Object.freeze({ coordinator, participant });
+export const dkdScripts = Object.freeze({ coordinator, participant });

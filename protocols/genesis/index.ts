@@ -7,4 +7,4 @@ export type { GenesisDevice, GenesisParams } from "./context.ts";
 export * from "./events.ts";
 
 /** The local scripts of genesis, by role. */
-export const genesisScripts = /* @__PURE__ */ Object.freeze({ member });
+export const genesisScripts = Object.freeze({ member });

@@ -12,7 +12,7 @@ export type { HeldLock, LockParams, ReturnParams } from "./context.ts";
 export * from "./events.ts";
 
 /** The local scripts of taking the lock, by role. */
-export const takeLockScripts = /* @__PURE__ */ Object.freeze({ holder, voter });
+export const takeLockScripts = Object.freeze({ holder, voter });
 
 /** The local scripts of giving it back, by role. */
-export const giveLockScripts = /* @__PURE__ */ Object.freeze({ holder: giver, voter: listener });
+export const giveLockScripts = Object.freeze({ holder: giver, voter: listener });

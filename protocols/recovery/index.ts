@@ -15,7 +15,9 @@ export type {
   RecoveryRequest,
 } from "./context.ts";
 export * from "./events.ts";
+export { planRecovery } from "./plan.ts";
+export type { RecoveryPlan } from "./plan.ts";
 export { recoveryRequest } from "./request.ts";
 
 /** The local scripts of recovery, by role. */
-export const recoveryScripts = /* @__PURE__ */ Object.freeze({ sponsor, guardian, seeker, owner });
+export const recoveryScripts = Object.freeze({ sponsor, guardian, seeker, owner });

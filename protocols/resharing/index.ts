@@ -20,4 +20,4 @@ export {
 } from "./events.ts";
 
 /** The local scripts of resharing, by role. */
-export const resharingScripts = /* @__PURE__ */ Object.freeze({ proposer, dealer, member });
+export const resharingScripts = Object.freeze({ proposer, dealer, member });

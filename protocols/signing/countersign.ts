@@ -1,11 +1,269 @@
-/** The group signer for an application's own `DeviceAgent`. */
+/**
+ * Events that the account's group signs. Who writes one asks the others in a session of its own; they sign what their
+ * own roles would count, and one content for a place. So no device alone has nonsense signed, or two stories.
+ */
+import type { Awaitable } from "../../dsl/action.ts";
+import { ProtocolError, accepted, rejected } from "../../dsl/index.ts";
+import type { Verdict } from "../../dsl/index.ts";
+import { equalBytes, toHex } from "../../runtime/crypto/hash.ts";
+import { groupEventBytes } from "../../runtime/event/group-signed.ts";
+import type { GroupEvent, GroupSigned } from "../../runtime/event/group-signed.ts";
+import type { Session } from "../../runtime/event/session.ts";
+import { fits } from "../../runtime/schema.ts";
 import type { DeviceAgent } from "../../runtime/session/open/agent.ts";
+import { answerInvitations } from "../../runtime/session/open/answer-invitations.ts";
+import type { SessionRun } from "../../runtime/session/open/session-runner.ts";
+import { DRAFT_PATIENCE } from "../../runtime/session/send/draft-approval.ts";
+import type { DraftVerdict } from "../../runtime/session/send/draft-approval.ts";
 import type { Group } from "../../runtime/session/send/group.ts";
-import { countersigner } from "./countersigner.ts";
-import type { CountersigningOptions } from "./countersigner.ts";
-import { GroupRequests } from "./group-requests.ts";
+import { aboutKey } from "../shared-key.ts";
+import type { KeyShare, PublicPackage } from "../shared-key.ts";
+import { signingPackage } from "./attempt.ts";
+import type { SigningDevice } from "./context.ts";
+import { APPROVED_WITHOUT_SHARE, endorsementBy } from "./endorsement.ts";
+import { askedBefore, eventSigning } from "./event-signing.ts";
+import { finalizeSignature, retrySigning } from "./events.ts";
+import type { FinalizeSignature } from "./events.ts";
+import type { NonceVault } from "./nonce-vault.ts";
+import { attemptsOf, signByOne } from "./sign-threshold.ts";
+
+/** As long as the coordinator waits for commitments. */
+const JUDGE_PATIENCE = 30;
+
+/** No device answers so many at once. */
+const KEPT = 1000;
+
+/** For so many epochs, a device that fell silent is asked only where it takes it. */
+const grudge = 100;
+
+export interface CountersigningOptions {
+  /** This device's share of the account's key `sig`, as it is now. */
+  readonly key: () => Awaitable<KeyShare | undefined>;
+  /** One for as long as the process lives. */
+  readonly nonces: NonceVault;
+  /** What more this device asks before it signs an event that its own roles would count. */
+  readonly approve?: (event: GroupEvent) => Awaitable<Verdict>;
+  /** Hears of what keeps the device from answering the others: a disk that fails, one of another version. */
+  readonly onError: (error: unknown) => void;
+  /** From when it fires, this device answers nobody any more. */
+  readonly signal?: AbortSignal;
+}
 
 /** Makes a device one of those who sign for its account: `new DeviceAgent({ …, group: countersigning({ … }) })`. */
 export function countersigning(options: CountersigningOptions): (agent: DeviceAgent) => Group {
-  return countersigner(options, () => ({ GroupRequests }));
+  return (agent) => {
+    const signer = new Countersigner(agent, options);
+    void signer.serve();
+    return signer;
+  };
+}
+
+class Countersigner implements Group {
+  readonly #agent: DeviceAgent;
+  readonly #options: CountersigningOptions;
+  /** Place → what this device has agreed to sign there, before the ledger shows it. */
+  readonly #agreed = new Map<string, string>();
+  /** Device id → the epoch until which it is not asked. */
+  readonly #silent = new Map<string, number>();
+
+  constructor(agent: DeviceAgent, options: CountersigningOptions) {
+    this.#agent = agent;
+    this.#options = options;
+  }
+
+  /** Answers whoever asks for itself. */
+  serve(): Promise<void> {
+    const { signal, onError } = this.#options;
+    const stopping = signal === undefined ? {} : { signal };
+    return answerInvitations(this.#agent, eventSigning, {
+      answer: async (invitation) => {
+        const { from, session } = invitation;
+        if (from !== session.participants.coordinator) return;
+        const key = await this.#options.key();
+        if (key === undefined) {
+          const leave = (reason: string): void => this.#agent.decline(invitation, reason);
+          this.#judgeWithoutShare(session, from).then(leave).catch(onError);
+          return;
+        }
+        const inputs = this.#inputs(key, () => session);
+        const { result } = this.#agent.join(invitation, { inputs, ...stopping });
+        const forget = (): void => inputs.nonces.forget(session.id);
+        result.then(forget, forget);
+      },
+      onError,
+      signal,
+      isSequential: true,
+    });
+  }
+
+  /** Asks the devices that take part in the session, for they can judge the event. */
+  async sign(
+    event: GroupEvent,
+    session: Session,
+    signal: AbortSignal,
+    judge?: string,
+  ): Promise<GroupSigned> {
+    const key = await this.#options.key();
+    signal.throwIfAborted();
+    if (key === undefined || !isKeyOf(session, key.publicPackage)) {
+      throw refused("this device has no share of the key that the session names", event);
+    }
+    const shared = key.publicPackage;
+    const players = new Set(Object.values(session.participants).flat());
+    const signers = shared.members.filter((member) => players.has(member));
+    if (signers.length < shared.threshold) {
+      const few = `${signers.length} of its session, and the key takes ${shared.threshold}`;
+      throw refused(`those who have a share are ${few}`, event);
+    }
+    const { time, ledger, device } = this.#agent;
+    if (shared.threshold === 1) {
+      const group = signByOne(groupEventBytes(event), key, device.random);
+      return { says: event.payload, group };
+    }
+    // A device that runs again may have asked for another content: the others stand by the first.
+    const [first = event] = askedBefore(ledger, event).values();
+    const heard = signers.filter((one) => (this.#silent.get(one) ?? 0) <= time.epoch());
+    const asked = heard.length < shared.threshold ? signers : heard;
+    try {
+      return await this.#ask(first, asked, key, signal, judge);
+    } catch (error) {
+      if (signal.aborted || asked.length === signers.length) throw error;
+      return this.#ask(first, signers, key, signal, judge);
+    }
+  }
+
+  async #ask(
+    { session, step, iteration, type, payload, author: coordinator }: GroupEvent,
+    asked: readonly string[],
+    key: KeyShare,
+    signal: AbortSignal,
+    judge: string | undefined,
+  ): Promise<GroupSigned> {
+    const { publicPackage: shared } = key;
+    const signer = judge === undefined || asked.includes(judge) ? asked : [...asked, judge];
+    const inputs: SigningDevice = this.#inputs(key, () => run.session, judge);
+    const event = { session, step, iteration, type, payload };
+    const params = { ...aboutKey(shared), attempts: attemptsOf(shared, signer), event };
+    const participants = { coordinator, signer };
+    const run = this.#agent.start(eventSigning, { participants, params, inputs });
+    const forget = (): void => inputs.nonces.forget(run.session.id);
+    run.result.then(forget, forget);
+    const cancel = (): void => run.cancel();
+    signal.addEventListener("abort", cancel);
+    try {
+      return { says: payload, group: await this.#signatureOf(run) };
+    } finally {
+      signal.removeEventListener("abort", cancel);
+      this.#remember(run.session.id);
+    }
+  }
+
+  /** The signature as soon as it is there: that the others have heard of it is for their session to wait for. */
+  async #signatureOf(run: SessionRun<FinalizeSignature>): Promise<Uint8Array> {
+    const { ledger, device } = this.#agent;
+    for await (const { kind, step } of run.events()) {
+      if (kind !== "wrote" || step !== "Finalize") continue;
+      const [own] = ledger.events({ session: run.session.id, step, authors: [device.id] });
+      if (fits(finalizeSignature, own?.payload)) return own.payload.signature;
+    }
+    return (await run.result).signature;
+  }
+
+  /** Notes who did not do its part, so that the next event does not wait for it as well. */
+  #remember(session: string): void {
+    const { ledger, time, device } = this.#agent;
+    for (const { payload } of ledger.events({ session, step: "Retry", authors: [device.id] })) {
+      if (!fits(retrySigning, payload)) continue;
+      for (const one of payload.without) this.#silent.set(one, time.epoch() + grudge);
+    }
+  }
+
+  /** The reason with which a device without a share leaves: the signers may wait for its verdict. */
+  async #judgeWithoutShare(signing: Session, author: string): Promise<string> {
+    const { params, account } = signing;
+    const { signal = new AbortController().signal } = this.#options;
+    if (!fits(eventSigning.params, params)) return "it cannot read the event";
+    const verdict = await this.#foresee({ ...params.event, account, author }, signing, signal);
+    return verdict.accepted ? APPROVED_WITHOUT_SHARE : "it does not accept the event";
+  }
+
+  /** @param judge given if this device is the author; other signers find it in their scripts */
+  #inputs(key: KeyShare, signing: () => Session, judge?: string): SigningDevice {
+    return {
+      key,
+      nonces: this.#options.nonces,
+      approve: () => rejected("NoStatements", "this device is asked about events here"),
+      approveEvent: (event, signal) => this.#approve(event, signing(), signal, judge),
+    };
+  }
+
+  async #approve(
+    event: GroupEvent,
+    signing: Session,
+    signal: AbortSignal,
+    judge?: string,
+  ): Promise<Verdict> {
+    const verdict = await this.#foresee(event, signing, signal, judge);
+    if (!verdict.accepted) return verdict;
+    const own = (await this.#options.approve?.(event)) ?? accepted;
+    return own.accepted ? this.#agree(event) : own;
+  }
+
+  /** The verdict of this device's roles, or of the event's judge if they do not receive it. */
+  async #foresee(
+    event: GroupEvent,
+    signing: Session,
+    signal: AbortSignal,
+    ownJudge?: string,
+  ): Promise<Verdict> {
+    const { device, time, ledger } = this.#agent;
+    const late = new AbortController();
+    const cancel = time.at(time.epoch() + DRAFT_PATIENCE, () => late.abort());
+    const verdict: DraftVerdict | undefined =
+      event.author === device.id && ownJudge !== device.id
+        ? accepted
+        : await this.#agent.foresee(event, AbortSignal.any([signal, late.signal]));
+    cancel();
+    if (verdict === undefined) return rejected("NotExpected", "no role of this device expects it");
+    const { judge = ownJudge ?? device.id } = verdict;
+    if (judge === device.id) return verdict;
+    const silent = new AbortController();
+    const stop = time.at(time.epoch() + JUDGE_PATIENCE, () => silent.abort());
+    return endorsementBy(judge, signing, ledger, AbortSignal.any([signal, silent.signal])).finally(
+      stop,
+    );
+  }
+
+  /** One content for a place, whatever its author asks for. */
+  #agree(event: GroupEvent): Verdict {
+    const { ledger, device } = this.#agent;
+    const place = [event.author, event.session, event.step, event.iteration].join(" ");
+    const content = toHex(groupEventBytes(event));
+    // What it wrote in a session that the account has dropped is gone: it may have signed there.
+    const isSigned = (session: string): boolean =>
+      ledger.closed(session) !== undefined ||
+      ledger.events({ session, step: "Commit", authors: [device.id] }).length > 0;
+    const before = [...askedBefore(ledger, event)].find(([session]) => isSigned(session));
+    const agreed =
+      this.#agreed.get(place) ??
+      (before === undefined ? content : toHex(groupEventBytes(before[1])));
+    this.#agreed.set(place, agreed);
+    const [oldest] = this.#agreed.keys();
+    if (oldest !== undefined && this.#agreed.size > KEPT) this.#agreed.delete(oldest);
+    if (agreed === content) return accepted;
+    return rejected("SignedAnother", "this device has signed something else in its place");
+  }
+}
+
+function isKeyOf({ groupKey }: Session, shared: PublicPackage): boolean {
+  return groupKey !== undefined && equalBytes(signingPackage(shared).groupKey, groupKey);
+}
+
+function refused(what: string, { author: device, step }: GroupEvent): ProtocolError {
+  return new ProtocolError({
+    code: "InvalidState",
+    what: `the group cannot be asked to sign: ${what}`,
+    todo: "Start the session with enough devices that hold a share of the account's current key",
+    where: { step, device },
+  });
 }

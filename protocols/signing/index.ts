@@ -2,7 +2,8 @@
 export { signingPackage } from "./attempt.ts";
 export { signing } from "./choreography.ts";
 export type { EventAsked, StatementAsked, SigningDevice, SigningParams } from "./context.ts";
-export type { CountersigningOptions } from "./countersigner.ts";
+export { countersigning } from "./countersign.ts";
+export type { CountersigningOptions } from "./countersign.ts";
 export * from "./events.ts";
 export { NonceVault, memoryMarks } from "./nonce-vault.ts";
 export type { BurnMarks, NonceVaultOptions } from "./nonce-vault.ts";

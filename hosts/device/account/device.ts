@@ -1,8 +1,7 @@
 /** A device of an account. It assembles the operations in `operations/` and delegates to them. */
 import type { Verdict } from "../../../dsl/action.ts";
 import type { ProtocolError } from "../../../dsl/errors.ts";
-import { KeptShares, NonceVault } from "../../../protocols/common.ts";
-import { countersigner } from "../../../protocols/signing/countersigner.ts";
+import { KeptShares, NonceVault, countersigning } from "../../../protocols/index.ts";
 import type {
   Asking,
   CountedValues,
@@ -22,26 +21,25 @@ import type {
 
 import { AccountKeys } from "./keys.ts";
 import type { ApprovalOptions, CallOptions } from "./calls.ts";
-import { respondToCounts } from "./operations/count-member.ts";
-import type { CountOptions, Counters } from "./operations/count.ts";
+import { Counters } from "./operations/count.ts";
+import type { CountOptions } from "./operations/count.ts";
 import { Derivations } from "./operations/derive.ts";
 import type { DeriveOptions } from "./operations/derive.ts";
 import { Encryption } from "./operations/encrypt.ts";
 import type { EncryptionOptions } from "./operations/encrypt.ts";
-import { watchForLinks } from "./operations/link-watch.ts";
-import type { LinkOfferOptions, LinkOffers, Links, OfferedLink } from "./operations/link.ts";
+import { Links } from "./operations/link.ts";
+import type { LinkOfferOptions, LinkOffers, OfferedLink } from "./operations/link.ts";
 import { keyContext } from "./key-change/context.ts";
 import type { KeyContext } from "./key-change/context.ts";
 import { KeyChanges } from "./operations/key-changes.ts";
-import { respondToLocks } from "./locks/member.ts";
+import { Locks } from "./locks/locks.ts";
 import { Recoveries } from "./operations/recover.ts";
-import type { Sponsor } from "./operations/sponsor.ts";
-import { loadInitiator } from "./operations/load-initiator.ts";
+import { Sponsor } from "./operations/sponsor.ts";
 import { Rewrap } from "./operations/rewrap.ts";
 import { Signing } from "./operations/sign.ts";
 import type { SignOptions } from "./operations/sign.ts";
-import { supportRevocations } from "./operations/tickets-member.ts";
-import type { TicketOptions, Tickets } from "./operations/tickets.ts";
+import { Tickets } from "./operations/tickets.ts";
+import type { TicketOptions } from "./operations/tickets.ts";
 import type {
   AccountDeviceOptions,
   OwnLockOptions,
@@ -89,13 +87,16 @@ export class AccountDevice {
   readonly #context: KeyContext;
   readonly #keyChanges: KeyChanges;
   readonly #recoveries: Recoveries;
+  readonly #sponsor: Sponsor;
   readonly #closing = new AbortController();
   readonly #signing: Signing;
   readonly #derivations: Derivations;
   readonly #encryption: Encryption;
-  readonly #linkEncryption: Encryption;
+  readonly #links: Links;
   readonly #rewrap: Rewrap;
-  #counters: Counters | undefined;
+  readonly #locks: Locks;
+  readonly #counters: Counters;
+  readonly #tickets: Tickets;
   #suspension: ProtocolError | undefined;
 
   constructor(options: AccountDeviceOptions) {
@@ -106,10 +107,7 @@ export class AccountDevice {
     const shares = new KeptShares(device.erasable);
     const nonces = new NonceVault({ marks: options.marks, random: device.random });
     const keys = new AccountKeys({ device: device.id, ledger, time, shares, signal });
-    const group = countersigner(
-      { key: () => keys.present("sig"), nonces, onError, signal },
-      loadInitiator,
-    );
+    const group = countersigning({ key: () => keys.present("sig"), nonces, onError, signal });
     const agent = new DeviceAgent({ ...options, off: signal, group, hasBuiltIns: true });
     const approve = (proposal: Proposal, asking: Asking): Promise<boolean | Verdict> =>
       this.#keyChanges.consent.toVote(proposal, asking);
@@ -122,7 +120,8 @@ export class AccountDevice {
     this.keeper = keeper;
     this.shares = shares;
 
-    respondToLocks(context);
+    this.#locks = new Locks(context);
+    this.#locks.respond();
     this.#context = keyContext(context);
     const rewrap = new Rewrap(this.#context);
     contexts.set(this, { ...this.#context, dataKeys: rewrap.keys });
@@ -132,10 +131,12 @@ export class AccountDevice {
     this.#signing = new Signing(context, nonces, new Encryption(context, rewrap, "statement"));
     this.#signing.respond();
     this.#derivations = new Derivations(context);
-    this.#linkEncryption = new Encryption(context, rewrap, "link");
-    watchForLinks(this.#context);
-    respondToCounts(context);
-    supportRevocations(context);
+    this.#links = new Links(this.#context, this.#signing, new Encryption(context, rewrap, "link"));
+    this.#links.respond();
+    this.#counters = new Counters(context);
+    this.#counters.respond();
+    this.#tickets = new Tickets(context);
+    this.#tickets.respond();
 
     if (ledger.state.member(device.id) !== undefined) {
       agent.offerSealingKey().catch((error: unknown) => {
@@ -143,12 +144,13 @@ export class AccountDevice {
       });
     }
     keys.forgetPast(onError);
-    startRetention(context, loadInitiator);
+    startRetention(context);
     startHighMarks(context);
     reconciler.add({ kind: "record", due: () => dueShareReports(this.#context) });
 
-    this.#keyChanges = new KeyChanges(this.#context, rewrap);
+    this.#keyChanges = new KeyChanges(this.#context, rewrap, this.#locks);
     this.#recoveries = new Recoveries(this.#context, this.#keyChanges.resharings, rewrap);
+    this.#sponsor = new Sponsor(this.#context, this.#recoveries);
   }
 
   /** Each key's holders, threshold and guardians, whether the account is recoverable, and what is pending. */
@@ -189,7 +191,7 @@ export class AccountDevice {
    * @param keyset the key's name: `derive` uses `dkd`, and `sign` uses `sig`
    */
   async makeKey(keyset: string, sharing: NewKey): Promise<void> {
-    return (await this.#keyChanges.requests()).makeKey(keyset, sharing);
+    return this.#keyChanges.makeKey(keyset, sharing);
   }
 
   /**
@@ -205,7 +207,7 @@ export class AccountDevice {
     sharing: SlowSharing,
     devices?: readonly string[],
   ): Promise<void> {
-    return (await this.#keyChanges.requests()).replaceKey(keyset, sharing, devices);
+    return this.#keyChanges.replaceKey(keyset, sharing, devices);
   }
 
   /**
@@ -215,7 +217,7 @@ export class AccountDevice {
    * @param devices overrides `sharing.devices`
    */
   async reshare(keyset: string, sharing: SlowSharing, devices?: readonly string[]): Promise<void> {
-    return (await this.#keyChanges.requests()).reshare(keyset, sharing, devices);
+    return this.#keyChanges.reshare(keyset, sharing, devices);
   }
 
   /** Proposes a change of members or keys, and resolves with the new constitution once a quorum has voted for it. */
@@ -230,7 +232,7 @@ export class AccountDevice {
    * @throws ProtocolError `InvalidInput` if a threshold would have to drop below `options.threshold`
    */
   async removeDevice(id: string, options?: readonly string[] | RemovalOptions): Promise<void> {
-    return (await this.#keyChanges.requests()).removeDevice(id, options);
+    return this.#keyChanges.removeDevice(id, options);
   }
 
   /**
@@ -245,7 +247,7 @@ export class AccountDevice {
     guardians: Sharing & KeyChangeOptions,
     devices?: readonly string[],
   ): Promise<void> {
-    return (await this.#keyChanges.requests()).entrust(keyset, guardians, devices);
+    return this.#keyChanges.entrust(keyset, guardians, devices);
   }
 
   /**
@@ -256,9 +258,8 @@ export class AccountDevice {
    * @throws ProtocolError `Aborted` if another device holds the lock or wins it, or too few devices answer
    */
   async lock(operation: string, options: OwnLockOptions = {}): Promise<OwnLock> {
-    const initiator = await loadInitiator();
-    initiator.requireNotReplaced(this.#context, this.#recoveries.outcomes, "take a lock");
-    return initiator.takeLock(this.#context, operation, options);
+    this.#recoveries.outcomes.requireNotReplaced("take a lock");
+    return this.#locks.lock(operation, options);
   }
 
   /**
@@ -283,12 +284,12 @@ export class AccountDevice {
    * @throws ProtocolError `Aborted` if too few guardians approve, or one of the owner's devices vetoes
    */
   async recover(recovery: NewRecovery): Promise<void> {
-    return (await this.#sponsor()).recover(recovery);
+    return this.#sponsor.recover(recovery);
   }
 
   /** As a guardian, withdraws from any recovery that is not committed yet. A sponsor's withdrawal ends it for all. */
   async cancelRecovery(): Promise<void> {
-    return (await this.#sponsor()).cancel();
+    return this.#sponsor.cancel();
   }
 
   /**
@@ -297,7 +298,7 @@ export class AccountDevice {
    * @throws ProtocolError `InvalidState` if it has no usable share, or the other guardians support another recovery
    */
   async requireRecovering(): Promise<void> {
-    await (await this.#sponsor()).requireSponsoring();
+    await this.#sponsor.requireSponsoring();
   }
 
   /**
@@ -335,29 +336,28 @@ export class AccountDevice {
 
   /** Takes the next value of a named counter, or a range of values. A quorum of devices must be online. */
   async count(name: string, options?: CountOptions): Promise<CountedValues> {
-    const initiator = await loadInitiator();
-    initiator.requireNotReplaced(this.#context, this.#recoveries.outcomes, "count");
-    return (this.#counters ??= new initiator.Counters(this.#context)).count(name, options);
+    this.#recoveries.outcomes.requireNotReplaced("count");
+    return this.#counters.count(name, options);
   }
 
   /** Makes a signed, single-use offer to link with another account. Needs the `link` and `sig` keys. */
   async offerLink(options?: LinkOfferOptions): Promise<OfferedLink> {
-    return (await this.#links()).offer(options);
+    return this.#links.offer(options);
   }
 
   /** Computes the secret shared with the other account, and stores it for all devices. Helpers ask `policy.link`. */
   async link(offers: LinkOffers, options?: ApprovalOptions): Promise<Link> {
-    return (await this.#links()).link(offers, options);
+    return this.#links.link(offers, options);
   }
 
   /** The latest link with each other account, whichever device made it. */
   async links(options?: CallOptions): Promise<readonly Link[]> {
-    return (await this.#links()).all(options);
+    return this.#links.all(options);
   }
 
   /** Issues a bearer token that shows this device's presence to any member. It replaces the device's previous one. */
   async issueTicket(options?: TicketOptions): Promise<Uint8Array> {
-    return (await this.#tickets()).issue(options);
+    return this.#tickets.issue(options);
   }
 
   /**
@@ -367,12 +367,12 @@ export class AccountDevice {
    *   removed
    */
   async checkTicket(ticket: Uint8Array, options?: CallOptions): Promise<PresenceTicket> {
-    return (await this.#tickets()).check(ticket, options);
+    return this.#tickets.check(ticket, options);
   }
 
   /** Invalidates all tickets by bumping the session epoch, as a recovery does. A quorum of devices must be online. */
   async revokeTickets(options?: CallOptions): Promise<void> {
-    return (await this.#tickets()).revoke(options);
+    return this.#tickets.revoke(options);
   }
 
   /**
@@ -389,17 +389,5 @@ export class AccountDevice {
   close(): void {
     this.#suspension = undefined;
     this.#closing.abort("the device was closed");
-  }
-
-  async #sponsor(): Promise<Sponsor> {
-    return new (await loadInitiator()).Sponsor(this.#context, this.#recoveries);
-  }
-
-  async #tickets(): Promise<Tickets> {
-    return new (await loadInitiator()).Tickets(this.#context);
-  }
-
-  async #links(): Promise<Links> {
-    return new (await loadInitiator()).Links(this.#context, this.#signing, this.#linkEncryption);
   }
 }

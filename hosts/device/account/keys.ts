@@ -1,6 +1,6 @@
 /** Which keys an account has, and which share of them one of its devices has. */
 import { ProtocolError } from "../../../dsl/index.ts";
-import { groupKeyOf, packageHash } from "../../../protocols/common.ts";
+import { groupKeyOf, packageHash } from "../../../protocols/index.ts";
 import type { AboutKey, KeptShares, KeyShare, PublicPackage } from "../../../protocols/index.ts";
 import { equalBytes } from "../../../runtime/crypto/hash.ts";
 import { show } from "../../../runtime/event/show.ts";
@@ -150,6 +150,12 @@ export class AccountKeys {
   refused(what: string, todo: string): ProtocolError {
     const where = { device: this.#options.device };
     return new ProtocolError({ code: "InvalidState", what, todo, where });
+  }
+
+  /** The error of a key generation that another device completed first. */
+  outdone(keyset: string): ProtocolError {
+    const todo = "Use that key, or call replaceKey if it was stolen too";
+    return this.refused(`another device has made a new ${keyset} key meanwhile`, todo);
   }
 
   /** Where a key was made or shared anew just now, waits until this device hears that the account goes by it. */

@@ -3,7 +3,7 @@
  * Both are read from resharing sessions and recorded in notes, which outlast compaction. No author is trusted: a
  * devices' package is checked by its hash, a guardians' package by its certificate.
  */
-import { packageHash, resharingProtocol } from "../../../protocols/common.ts";
+import { packageHash, resharingProtocol } from "../../../protocols/index.ts";
 import type { PublicPackage, ResharingParams } from "../../../protocols/index.ts";
 import {
   certificateOf,

@@ -2,9 +2,10 @@
 import {
   countProtocol,
   dkdProtocol,
+  linkProtocol,
   signingProtocol,
   takeLockProtocol,
-} from "../../../protocols/common.ts";
+} from "../../../protocols/index.ts";
 import { openedStep } from "../../../runtime/event/record.ts";
 import { proposalEventsIn } from "../../../runtime/membership/proceedings.ts";
 import { notAgreed, stillOpen } from "../../../runtime/membership/proposal-notes.ts";
@@ -12,13 +13,12 @@ import { onlineMembers } from "./context.ts";
 import type { AccountContext } from "./context.ts";
 import type { PendingWork } from "./reconcile.ts";
 import { idsOf } from "./sharing.ts";
-import { LINK } from "./operations/link-watch.ts";
 
 /** The sessions of everyday operations. Key changes and recoveries have entries of their own. */
 const OPERATIONS: ReadonlyMap<string, string> = new Map([
   [dkdProtocol.name, "key derivation"],
   [signingProtocol.name, "signing"],
-  [LINK, "linking"],
+  [linkProtocol.name, "linking"],
   [takeLockProtocol.name, "a lock"],
   [countProtocol.name, "a counter"],
 ]);

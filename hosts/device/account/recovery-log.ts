@@ -1,5 +1,5 @@
 /** What the ledger says about recoveries. Every member reads the same from it, whether or not it took part. */
-import { recoveryProtocol } from "../../../protocols/common.ts";
+import { recoveryProtocol } from "../../../protocols/index.ts";
 import type {
   KeyShare,
   RecoveryParams,

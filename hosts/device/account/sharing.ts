@@ -1,5 +1,6 @@
 /** Rules for who holds a key. */
-import type { Ledger } from "../../../runtime/index.ts";
+import { ProtocolError } from "../../../dsl/index.ts";
+import type { Ledger, Member } from "../../../runtime/index.ts";
 import type { Sharing } from "./options.ts";
 
 export function sharingOf({ members, threshold }: Sharing): Sharing {
@@ -32,4 +33,40 @@ export function idsOf(members: readonly { readonly id: string }[]): readonly str
 
 export function guardiansOf({ state }: Ledger): readonly string[] {
   return idsOf(state.constitution.members.filter(({ kind }) => kind === "guardian"));
+}
+
+/** @throws ProtocolError `InvalidInput` unless members of this kind can share a key like this */
+export function requireSharing(
+  { state }: Ledger,
+  { members, threshold }: Sharing,
+  kind: Member["kind"],
+): void {
+  const eligible = idsOf(state.constitution.members.filter((member) => member.kind === kind));
+  const stranger = members.find((id) => !eligible.includes(id));
+  const choose = `Choose among the account's ${kind}s (${eligible.join(", ") || "none yet"}), or invite one first`;
+  if (stranger !== undefined) throw invalid(`the account has no ${kind} '${stranger}'`, choose);
+  if (members.length === 0) throw invalid("the list of members is empty", choose);
+  if (new Set(members).size < members.length)
+    throw invalid("a member is listed twice", "List each member once");
+  const size = members.length;
+  if (Number.isInteger(threshold) && threshold >= Math.min(2, size) && threshold <= size) return;
+  throw invalid(
+    `a key cannot be shared for ${threshold} of ${size} members`,
+    size > 2
+      ? `Choose a threshold from 2 to ${size}`
+      : `Choose threshold ${size}, or other members`,
+  );
+}
+
+/** @throws ProtocolError `InvalidInput` if untyped code has passed no list of members */
+export function requireMembers(sharing: Partial<Sharing> | undefined): void {
+  if (!Array.isArray(sharing?.members))
+    throw invalid(
+      "the key's members are not given as a list",
+      'Pass { members: ["laptop", "phone"], threshold: 2 }',
+    );
+}
+
+function invalid(what: string, todo: string): ProtocolError {
+  return new ProtocolError({ code: "InvalidInput", what, todo });
 }

@@ -1,4 +1,4 @@
-/** Choosing the voters for a lock, counter or revocation. */
+/** Chooses the voters for a lock, counter or revocation, and finds those that did not vote. */
 import { formatOf, requireFormat } from "../../../runtime/ledger/format-support.ts";
 import type { Call } from "./calls.ts";
 import { onlineMembers } from "./context.ts";
@@ -25,4 +25,26 @@ export async function upgradedVoters(
   if (!(await call.waitFor(() => online().filter(isUpgraded).length >= needed, 10)))
     requireFormat(ledger, online(), 2, feature, { device: device.id });
   return voters.filter(isUpgraded);
+}
+
+/**
+ * The voters of a session that wrote no event of this type in its last round. One that is online and answered an earlier
+ * round may only have been late, and is named only if no other is silent.
+ */
+export function silentVoters(
+  context: AccountContext,
+  session: string,
+  type: string,
+): readonly string[] {
+  const { ledger } = context;
+  const voters = [ledger.state.session(session)?.participants["voter"] ?? []].flat();
+  const events = ledger.events({ session, type });
+  const last = Math.max(...events.map(({ iteration }) => iteration));
+  const silent = voters.filter(
+    (id) => !events.some(({ author, iteration }) => author === id && iteration === last),
+  );
+  const absent = silent.filter(
+    (id) => !onlineMembers(context).includes(id) || events.every(({ author }) => author !== id),
+  );
+  return absent.length > 0 ? absent : silent;
 }

@@ -1,25 +1,5 @@
 /** Code that a page does not need in order to open a device. It is one module because each further one fragments a page's bundle. */
 export { nodeDisk, untilUnlocked } from "../../../runtime/platform/node-files.ts";
-export {
-  Counters,
-  Expiry,
-  GroupRequests,
-  KeyRequests,
-  Links,
-  PlanQuestion,
-  PlanQueue,
-  PlanRunner,
-  SigningCoordinator,
-  Sponsor,
-  Tickets,
-  fetchKey,
-  helpersFor,
-  keysReshared,
-  recoveryFollowedUp,
-  requireNotReplaced,
-  respondToLinks,
-  takeLock,
-} from "../account/operations/initiator.ts";
 export { openDataChannel } from "../network/data-channel.ts";
 export { listenForDevices } from "../network/listen.ts";
 export { dialDevice } from "../network/web-socket.ts";

@@ -6,7 +6,7 @@ import {
   recoveryProtocol,
   resharingProtocol,
   takeLockProtocol,
-} from "../../../../protocols/common.ts";
+} from "../../../../protocols/index.ts";
 import { RequestOperationLock, lockRequest } from "../../../../protocols/locking/events.ts";
 import { MAX_SKEW, isVoid } from "../../../../protocols/locking/rules.ts";
 import { signedForSession } from "../../../../protocols/signing/event-signing.ts";

@@ -1,15 +1,30 @@
 /** Deletes old history once every voting device has chosen a retention. See `runtime/ledger/archive/expiry.ts`. */
+import { present } from "../../../../dsl/present.ts";
+import { toHex } from "../../../../runtime/crypto/hash.ts";
+import { signEvent } from "../../../../runtime/event/envelope.ts";
+import type { EventBody, SignedEvent } from "../../../../runtime/event/envelope.ts";
+import {
+  canExpire,
+  expirable,
+  expiryVote,
+  manifestFor,
+} from "../../../../runtime/ledger/archive/expirable.ts";
+import type { History } from "../../../../runtime/ledger/archive/history.ts";
+import { formatOf } from "../../../../runtime/ledger/format-support.ts";
 import type { Ledger } from "../../../../runtime/ledger/ledger.ts";
+import { recentEvents } from "../../../../runtime/ledger/live.ts";
 import { MemoryLedger } from "../../../../runtime/ledger/memory.ts";
-import { MANIFEST } from "../../../../runtime/ledger/archive/expiry.ts";
+import { MANIFEST, MAX_LEAVES } from "../../../../runtime/ledger/archive/expiry.ts";
 import { noteType } from "../../../../runtime/ledger/notes.ts";
+import { requireAdmitted } from "../../../../runtime/membership/cast-vote.ts";
 import { integer, record } from "../../../../runtime/schema.ts";
 import { epochsOf } from "../../../../runtime/time/durations.ts";
 import { voterIds } from "../calls.ts";
-import { type AccountContext, onClose } from "../context.ts";
-import type * as expire from "./expire.ts";
+import { onClose, onlineMembers, type AccountContext } from "../context.ts";
 import type { DueWork } from "../reconcile.ts";
+import { keptByAccount } from "./keep.ts";
 
+const HOUR = 3600;
 const DAY = 86_400;
 
 /** 0 keeps everything. */
@@ -32,27 +47,22 @@ export function retentionOf({
 }
 
 /** The retention that a device has published. */
-export function choiceOf(ledger: Ledger, id: string): number {
+function choiceOf(ledger: Ledger, id: string): number {
   const own = choices.read(ledger).filter(({ author }) => author === id);
   return own.toSorted((a, b) => b.nonce - a.nonce)[0]?.payload.epochs ?? 0;
 }
 
-export function startRetention(context: AccountContext, load: () => Promise<typeof expire>): void {
+export function startRetention(context: AccountContext): void {
   const { ledger, device, reconciler, signal } = context;
   if (!(ledger instanceof MemoryLedger)) return;
   const epochs = retentionOf(context);
-  let expiry: expire.Expiry | undefined;
+  const expiry = new Expiry(context, ledger.history);
   const choose = async (): Promise<unknown> => choices.write(context, { epochs });
-  // As work of its own, a failed download shows in `pending` and is retried.
-  const prepare = async (): Promise<void> => {
-    expiry = new (await load()).Expiry(context, ledger.history);
-  };
   const due = (): readonly DueWork[] => {
     if (!voterIds(context).includes(device.id)) return [];
     if (choiceOf(ledger, device.id) !== epochs)
       return [{ subject: "choice", waitingFor: [], run: choose }];
-    if (epochs === 0) return [];
-    return expiry?.due() ?? [{ subject: "setup", waitingFor: [], run: prepare }];
+    return epochs === 0 ? [] : expiry.due();
   };
   reconciler.add({ kind: "retention", due });
   onClose(
@@ -61,5 +71,105 @@ export function startRetention(context: AccountContext, load: () => Promise<type
       ({ type, session }) =>
         (type === MANIFEST || session === choices.session) && reconciler.wake(),
     ),
+  );
+}
+
+/** The work of a voting device that has chosen a retention. */
+class Expiry {
+  readonly #context: AccountContext;
+  readonly #history: History;
+  #nextProposal = 0;
+  #cancelTimer = (): void => undefined;
+
+  constructor(context: AccountContext, history: History) {
+    this.#context = context;
+    this.#history = history;
+    onClose(context.signal, () => this.#cancelTimer());
+  }
+
+  due(): readonly DueWork[] {
+    const { ledger, device, time } = this.#context;
+    const { members, quorum } = ledger.state.constitution;
+    const ids = voterIds(this.#context);
+    const waitingFor = members
+      .map(({ id }) => id)
+      .filter((id) => formatOf(ledger, id) < 2 || (ids.includes(id) && choiceOf(ledger, id) === 0));
+    if (waitingFor.length > 0) return [{ subject: "choice", waitingFor }];
+    const before = time.epoch() - Math.max(...ids.map((id) => choiceOf(ledger, id)));
+    const open = this.#history
+      .manifests()
+      .filter(({ author, epoch }) => ids.includes(author) && Math.abs(time.epoch() - epoch) < DAY);
+    if (open.length > 0)
+      return open
+        .filter((manifest) => !this.#hasVotedAt(manifest))
+        .map((manifest) => ({
+          subject: manifest.hash,
+          waitingFor: [],
+          run: () => voteToExpire(this.#context, this.#history, manifest, before),
+        }));
+    const online = onlineMembers(this.#context).filter((id) => ids.includes(id));
+    if (online.length < quorum || online[0] !== device.id || time.epoch() < this.#nextProposal)
+      return [];
+    // The margin lets a voter with a slower clock agree.
+    return [{ subject: "history", waitingFor: [], run: async () => this.#propose(before - HOUR) }];
+  }
+
+  #ownVotes(): readonly SignedEvent[] {
+    const { ledger, device } = this.#context;
+    return recentEvents(ledger, {
+      session: ledger.account,
+      step: "CommitSnapshot",
+      authors: [device.id],
+    });
+  }
+
+  #hasVotedAt({ iteration }: SignedEvent): boolean {
+    return this.#ownVotes().some((vote) => vote.iteration === iteration);
+  }
+
+  #propose(before: number): void {
+    const { ledger, time, reconciler } = this.#context;
+    const events = expirable(this.#history, before, keptByAccount(ledger, time.epoch()));
+    // A backlog is worked off at once.
+    this.#nextProposal = time.epoch() + (events.length > MAX_LEAVES / 2 ? 1 : DAY);
+    this.#cancelTimer();
+    this.#cancelTimer = time.at(this.#nextProposal, () => reconciler.wake());
+    if (events.length > 0) writeManifest(this.#context, before, events);
+  }
+}
+
+function writeManifest(
+  { ledger, device, time }: AccountContext,
+  before: number,
+  events: readonly SignedEvent[],
+): void {
+  const body: EventBody = {
+    version: 1,
+    account: ledger.account,
+    session: toHex(device.random(32)),
+    step: MANIFEST,
+    iteration: before,
+    author: device.id,
+    nonce: 0,
+    ...present({ previous: ledger.ends(device.id)[0] }),
+    parents: [],
+    epoch: time.epoch(),
+    type: MANIFEST,
+    payload: manifestFor(events),
+    authorization: { kind: "device" },
+  };
+  requireAdmitted(ledger, signEvent(body, device.signing.secretKey, device.signing));
+}
+
+async function voteToExpire(
+  { ledger, time, keeper }: AccountContext,
+  history: History,
+  manifest: SignedEvent,
+  before: number,
+): Promise<void> {
+  await keeper.vote(() =>
+    canExpire(history, manifest, before, keptByAccount(ledger, time.epoch()))
+      ? { type: "CommitSnapshot", payload: expiryVote(manifest) }
+      : undefined,
   );
 }

@@ -1,10 +1,9 @@
 /** Asks this device's user about a plan once, and applies the answer to the sessions and votes that carry it out. */
 import { accepted, rejected } from "../../../../dsl/index.ts";
 import type { Verdict } from "../../../../dsl/index.ts";
-import { groupKeyOf } from "../../../../protocols/common.ts";
+import { groupKeyOf } from "../../../../protocols/index.ts";
 import type { Asking, Resharing } from "../../../../protocols/index.ts";
 import type { KeyPlan } from "../../../../protocols/key-change/context.ts";
-import { amended } from "../../../../runtime/account/amendment.ts";
 import { isOutdated } from "../../../../protocols/key-change/checks.ts";
 import { show } from "../../../../runtime/event/show.ts";
 import type { GroupKey, Proposal } from "../../../../runtime/index.ts";
@@ -16,20 +15,18 @@ import type { DueWork } from "../reconcile.ts";
 import { guardiansOf, idsOf, isSameSet, isSameSharing, sharingOf } from "../sharing.ts";
 import { ROUND_TRIP, generatesKey } from "./context.ts";
 import type { KeyContext, Plan } from "./context.ts";
-import type { PlanQuestion } from "./plan-question.ts";
-import { answersTo, reply } from "./quorums.ts";
+import { NO, PlanQuestion, previewOf } from "./plan-question.ts";
+import { answersTo, ownAnswer, reply } from "./quorums.ts";
 import type { Answer } from "./quorums.ts";
 import { dueSharing } from "./targets.ts";
 
-export const NO: Answer = { deals: false, votes: false };
-
 export class Consent {
   readonly #context: KeyContext;
-  readonly #loadQuestion: () => Promise<PlanQuestion>;
+  readonly #question: PlanQuestion;
 
-  constructor(context: KeyContext, loadQuestion: () => Promise<PlanQuestion>) {
+  constructor(context: KeyContext) {
     this.#context = context;
-    this.#loadQuestion = loadQuestion;
+    this.#question = new PlanQuestion(context);
     context.reconciler.add({ kind: "consent", due: () => this.#dueAnswers() });
   }
 
@@ -217,10 +214,8 @@ export class Consent {
     const { ledger, plans, time, signal, device, onError } = this.#context;
     if (!answersTo(this.#context, plan).has(device.id)) reply(this.#context, plan);
     const isLate = (): boolean => !plans.isOpen(plan, time.epoch());
-    // A failed download is no answer: the reconciler reports it and tries again.
-    const question = await this.#loadQuestion();
     const answer = await askWhileWanted({ ledger, signal, isLate }, (asking) =>
-      question.ask(plan, asking),
+      this.#question.ask(plan, asking),
     ).catch((error: unknown) => {
       if (signal.aborted || isLate()) return undefined;
       onError(error);
@@ -228,29 +223,4 @@ export class Consent {
     });
     if (answer !== undefined && !signal.aborted) reply(this.#context, plan, answer);
   }
-}
-
-export function ownAnswer(context: KeyContext, plan: Plan): Answer | undefined {
-  return answersTo(context, plan).get(context.device.id);
-}
-
-/** The proposal that would follow. Its package hashes are the current ones, since no share has moved yet. */
-export function previewOf(
-  context: KeyContext,
-  from: string,
-  { keys: planned, remove }: Pick<KeyPlan, "keys" | "remove">,
-): Proposal {
-  const { ledger } = context;
-  const keys = planned.map(({ keyset, threshold }) => {
-    const named = context.keys.require(keyset);
-    return { ...named, threshold, token: named.token + 1 };
-  });
-  const next = amended(ledger.state.constitution, { keys, remove }, (id) => ledger.ends(id));
-  return {
-    from,
-    next,
-    added: [],
-    removed: next.former.filter(({ id }) => remove.includes(id)),
-    keys,
-  };
 }

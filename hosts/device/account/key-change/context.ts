@@ -1,5 +1,5 @@
 /** What the operations on keys share, beyond the account's context. */
-import { protectedResharingProtocol } from "../../../../protocols/common.ts";
+import { protectedResharingProtocol } from "../../../../protocols/index.ts";
 import type { ProtectedParams } from "../../../../protocols/index.ts";
 import { protectedParams } from "../../../../protocols/resharing/context.ts";
 import { keyPlan } from "../../../../protocols/key-change/context.ts";
@@ -59,4 +59,15 @@ export function isUpgraded({ ledger }: AccountContext, id: string): boolean {
 
 export function generatesKey({ operation }: KeyPlan): boolean {
   return operation === "make" || operation === "replace";
+}
+
+/** Gives the candidates ahead of this device time to do the work, so that one does it and none is indispensable. */
+export async function standBy(
+  { reconciler, time, device }: AccountContext,
+  candidates: readonly string[],
+  isTaken: () => boolean,
+): Promise<void> {
+  await reconciler.until(isTaken, {
+    deadline: time.epoch() + 4 * ROUND_TRIP * candidates.indexOf(device.id),
+  });
 }

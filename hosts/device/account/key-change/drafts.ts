@@ -2,8 +2,7 @@
 import { ProtocolError } from "../../../../dsl/index.ts";
 import type { PlannedKey } from "../../../../protocols/key-change/context.ts";
 import type { NewSharing, Sharing } from "../options.ts";
-import { filledUp, idsOf, sharingOf, withoutFormer } from "../sharing.ts";
-import { requireMembers } from "./valid-sharing.ts";
+import { filledUp, idsOf, requireMembers, sharingOf, withoutFormer } from "../sharing.ts";
 import type { KeyContext } from "./context.ts";
 import { ableHolders, dueSharing, holdersOf, isStranded } from "./targets.ts";
 

@@ -3,17 +3,20 @@ import type { Verdict } from "../../../../dsl/index.ts";
 import { present } from "../../../../dsl/present.ts";
 import type { Asking } from "../../../../protocols/index.ts";
 import type { KeyPlan, PlannedKey } from "../../../../protocols/key-change/context.ts";
+import { amended } from "../../../../runtime/account/amendment.ts";
 import { equalBytes } from "../../../../runtime/crypto/hash.ts";
+import type { Proposal } from "../../../../runtime/index.ts";
 import type { KeyChange } from "../options.ts";
 import type { GuardianPackage } from "../packages.ts";
 import { askPolicy } from "../policy.ts";
 import { isSameSharing, sharingOf, withoutFormer } from "../sharing.ts";
-import { NO, ownAnswer, previewOf } from "./consent.ts";
 import { generatesKey } from "./context.ts";
 import type { KeyContext, Plan } from "./context.ts";
+import { ownAnswer } from "./quorums.ts";
 import type { Answer } from "./quorums.ts";
 import { holdersOf, sourceOf } from "./targets.ts";
 
+export const NO: Answer = { deals: false, votes: false };
 const YES: Answer = { deals: true, votes: true };
 
 function answerTo(verdict: Verdict, ifAccepted: Answer): Answer {
@@ -158,4 +161,25 @@ export class PlanQuestion {
     });
     return { operation, proposer, keys: described, remove };
   }
+}
+
+/** The proposal that would follow. Its package hashes are the current ones, since no share has moved yet. */
+export function previewOf(
+  context: KeyContext,
+  from: string,
+  { keys: planned, remove }: Pick<KeyPlan, "keys" | "remove">,
+): Proposal {
+  const { ledger } = context;
+  const keys = planned.map(({ keyset, threshold }) => {
+    const named = context.keys.require(keyset);
+    return { ...named, threshold, token: named.token + 1 };
+  });
+  const next = amended(ledger.state.constitution, { keys, remove }, (id) => ledger.ends(id));
+  return {
+    from,
+    next,
+    added: [],
+    removed: next.former.filter(({ id }) => remove.includes(id)),
+    keys,
+  };
 }

@@ -7,15 +7,31 @@ import { isHeld } from "../../../../runtime/account/locks.ts";
 import { because } from "../../../../runtime/membership/proposal-notes.ts";
 import { requirePace } from "../../../../runtime/session/open/arguments.ts";
 import { onlineMembers } from "../context.ts";
-import { idsOf } from "../sharing.ts";
-import { requireSharing } from "./valid-sharing.ts";
+import type { KeyChangeOptions } from "../options.ts";
+import { idsOf, requireSharing } from "../sharing.ts";
 import { isOutdated } from "../../../../protocols/key-change/checks.ts";
 import { ROUND_TRIP, WEEK, generatesKey, isUpgraded } from "./context.ts";
 import type { KeyContext, Plan } from "./context.ts";
 import { answersTo, blockers, quorumsOf, refusersOf, remainingKeys } from "./quorums.ts";
 import { describePlan, planBlockers, readiness } from "./progress.ts";
-import type { Draft, Execution, Proposing } from "./proposer.ts";
-import { outdone } from "./outdone.ts";
+import type { Test } from "./quorums.ts";
+
+export type Draft = Pick<KeyPlan, "operation" | "keys" | "remove">;
+
+export interface Proposing extends Pick<KeyChangeOptions, "signal" | "pace"> {
+  readonly devices?: readonly string[] | undefined;
+  readonly automatic?: boolean;
+  /** A device that leaves is otherwise asked only if the online devices that stay are too few. */
+  readonly asksLeaver?: boolean;
+}
+
+/** One attempt to carry a plan out. */
+export interface Execution {
+  readonly plan: Plan;
+  /** Whether a device has consented and is online. */
+  readonly isReady: Test;
+  readonly signal: AbortSignal;
+}
 
 const ATTEMPTS = 4;
 /** A peer that failed for one of these may succeed in the next attempt. */
@@ -245,7 +261,7 @@ export class PlanRunner {
     for (const key of remainingKeys(this.#context, plan)) {
       requireSharing(ledger, key, plan.operation === "entrust" ? "guardian" : "device");
       if (!isOutdated(plan, key, keys.named(key.keyset))) continue;
-      if (generatesKey(plan)) throw outdone(keys, key.keyset);
+      if (generatesKey(plan)) throw keys.outdone(key.keyset);
       throw keys.refused(
         `the ${key.keyset} key has changed meanwhile`,
         "Check status(), and try again if the change is still wanted",

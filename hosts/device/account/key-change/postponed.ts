@@ -12,7 +12,7 @@ interface Postponed {
   readonly guardians: readonly string[];
 }
 
-export const notes = noteType(
+const notes = noteType(
   "keys",
   "PostponeGuardians",
   record<Postponed>({ groupKey: bytes({ max: 64 }), guardians: list(deviceId, { max: 64 }) }),
@@ -24,7 +24,18 @@ export function postponedGuardians(context: KeyContext, keyset: string): readonl
   return shared === undefined ? [] : postponedFor(context, shared.groupKey);
 }
 
-export function postponedFor({ ledger }: KeyContext, groupKey: Uint8Array): readonly string[] {
+export function postpone(context: KeyContext, keyset: string, guardians: readonly string[]): void {
+  const { groupKey } = context.keys.require(keyset);
+  const known = postponedFor(context, groupKey);
+  if (guardians.some((id) => !known.includes(id))) notes.write(context, { groupKey, guardians });
+}
+
+export function endPostponement(context: KeyContext, keyset: string): void {
+  const { groupKey } = context.keys.require(keyset);
+  if (postponedFor(context, groupKey).length > 0) notes.write(context, { groupKey, guardians: [] });
+}
+
+function postponedFor({ ledger }: KeyContext, groupKey: Uint8Array): readonly string[] {
   const devices = idsOf(devicesEver(ledger));
   const lists = notes
     .read(ledger)

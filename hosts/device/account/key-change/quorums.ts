@@ -131,3 +131,7 @@ export function refusersOf(context: KeyContext, plan: Plan): readonly string[] {
     asked.includes(id) && (duty === "receives" || answers.get(id)?.[duty] !== false);
   return blockers(quorumsOf(context, plan.params), mayConsent).filter((id) => asked.includes(id));
 }
+
+export function ownAnswer(context: KeyContext, plan: Plan): Answer | undefined {
+  return answersTo(context, plan).get(context.device.id);
+}

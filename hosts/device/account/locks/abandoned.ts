@@ -2,7 +2,7 @@
  * Gives back the lock tokens that a device has asked for and has no use for. A voter that has voted for a token votes for
  * no other until it is given back: else one kill or cancellation would lock everybody out for a whole lease.
  */
-import { lockParams, takeLockProtocol } from "../../../../protocols/common.ts";
+import { lockParams, takeLockProtocol } from "../../../../protocols/index.ts";
 import { RequestOperationLock, lockRequest } from "../../../../protocols/locking/events.ts";
 import { grantAt, isVoid } from "../../../../protocols/locking/rules.ts";
 import { isOver } from "../../../../runtime/account/sessions.ts";

@@ -1,13 +1,15 @@
-/** Taking operation locks. */
+/** Takes operation locks, and votes on them. */
 import { ProtocolError } from "../../../../dsl/index.ts";
 import { byMajority, byQuorum } from "../../../../protocols/ballot/shown-vote.ts";
-import { takeLockProtocol } from "../../../../protocols/common.ts";
+import { takeLockProtocol } from "../../../../protocols/index.ts";
 import type { LockParams } from "../../../../protocols/index.ts";
 import { MOST_LEASE } from "../../../../protocols/locking/context.ts";
 import { epochsOf } from "../../../../runtime/time/durations.ts";
 import { Call, devicesIn, voterIds } from "../calls.ts";
+import { respondTo } from "../context.ts";
 import type { AccountContext } from "../context.ts";
 import { findOnline } from "../helpers.ts";
+import { AbandonedLocks } from "./abandoned.ts";
 import { OwnLocks } from "./held.ts";
 import { lockRefusal } from "./refusal.ts";
 import type { OwnLock, OwnLockOptions } from "../options.ts";
@@ -25,26 +27,25 @@ export function lockTerms(
   return { lease, quorum: ledger.state.constitution.quorum, tries: 3 };
 }
 
-/** By the device's keeper. One serves all of its calls, because it subscribes to the ledger. */
-const instances = new WeakMap<object, Locks>();
-
-export function takeLock(
-  context: AccountContext,
-  operation: string,
-  options: OwnLockOptions,
-): Promise<OwnLock> {
-  const locks = instances.get(context.keeper) ?? new Locks(context);
-  instances.set(context.keeper, locks);
-  return locks.lock(operation, options);
-}
-
-class Locks {
+export class Locks {
   readonly #context: AccountContext;
   readonly #held: OwnLocks;
 
   constructor(context: AccountContext) {
     this.#context = context;
     this.#held = new OwnLocks(context);
+  }
+
+  /** Votes on other devices' locks, and releases those that an earlier run of this device left behind. */
+  respond(): void {
+    const context = this.#context;
+    const { agent, keeper, device, signal, onError } = context;
+    respondTo(context, takeLockProtocol, async (invitation) => {
+      const isOwn = invitation.session.participants.holder === device.id;
+      if (isOwn) agent.decline(invitation, "the caller is gone");
+      else agent.join(invitation, { inputs: { keeper } });
+    });
+    new AbandonedLocks(keeper, device.id).watch(signal, onError);
   }
 
   async lock(operation: string, options: OwnLockOptions): Promise<OwnLock> {

@@ -1,6 +1,6 @@
 /** Finds out from the ledger why a lock was not granted. */
 import type { ProtocolError } from "../../../../dsl/index.ts";
-import { ShowGrant } from "../../../../protocols/common.ts";
+import { ShowGrant } from "../../../../protocols/index.ts";
 import type { LockParams } from "../../../../protocols/index.ts";
 import { grantsBy, isVoid, latestGrant } from "../../../../protocols/locking/rules.ts";
 import type { Grant } from "../../../../protocols/locking/rules.ts";
@@ -8,7 +8,7 @@ import type { Call } from "../calls.ts";
 import { voterIds } from "../calls.ts";
 import type { AccountContext } from "../context.ts";
 import { unanswered } from "../helpers.ts";
-import { silentVoters } from "../silent-voters.ts";
+import { silentVoters } from "../voting.ts";
 
 /** Smaller differences between event times may be network delay. */
 const NOTABLE_SKEW = 10;

@@ -1,14 +1,21 @@
 /** The work after a recovery's constitution is adopted: fetching the other entrusted keys, and ending old tickets. */
+import { ProtocolError } from "../../../../dsl/index.ts";
+import { aboutKey, resharingProtocol } from "../../../../protocols/index.ts";
+import { publicPackageOf } from "../../../../protocols/shared-key.ts";
 import { equalBytes } from "../../../../runtime/crypto/hash.ts";
-import { isUpgraded } from "../key-change/context.ts";
+import { requireFormat } from "../../../../runtime/ledger/format-support.ts";
+import { ROUND_TRIP, WEEK, isUpgraded } from "../key-change/context.ts";
 import type { KeyContext } from "../key-change/context.ts";
 import { isStranded } from "../key-change/targets.ts";
-import { loadInitiator } from "./load-initiator.ts";
+import type { Sharing } from "../options.ts";
+import type { GuardianPackage } from "../packages.ts";
 import type { Resharings } from "./reshare.ts";
 import type { Rewrap } from "./rewrap.ts";
-import type { DueWork } from "../reconcile.ts";
+import type { DueWork, PendingWork } from "../reconcile.ts";
 import { authorsOf } from "../session-log.ts";
 import { idsOf } from "../sharing.ts";
+
+const KINDS: ReadonlySet<string> = new Set(["restore", "reshare", "session-epoch"]);
 
 export class RecoveryCompletion {
   readonly #context: KeyContext;
@@ -28,8 +35,36 @@ export class RecoveryCompletion {
     const { members } = this.#context.recoveries.latest()?.newDevices ?? {};
     // A format 1 device leaves this work to its application.
     if (members?.every((id) => isUpgraded(this.#context, id)) !== true) return;
-    await (await loadInitiator()).recoveryFollowedUp(this.#context, signal);
+    await this.#followedUp(signal);
     await this.#rewrap.settle();
+  }
+
+  async #followedUp(signal: AbortSignal | undefined): Promise<void> {
+    const { reconciler, time, ledger } = this.#context;
+    const pending = async (): Promise<readonly PendingWork[]> =>
+      (await reconciler.pending()).filter(({ kind }) => KINDS.has(kind));
+    const waitingFor = async (): Promise<readonly string[]> => [
+      ...new Set((await pending()).flatMap((work) => work.waitingFor)),
+    ];
+    const isDone = async (): Promise<boolean> => (await pending()).length === 0;
+    if (await reconciler.until(isDone, { deadline: time.epoch() + 4 * ROUND_TRIP, signal })) return;
+    for (const work of await pending()) {
+      if (work.waitingFor.every((id) => !isUpgraded(this.#context, id)))
+        requireFormat(
+          ledger,
+          work.waitingFor,
+          2,
+          "the new device has the account, but completing the recovery",
+        );
+    }
+    if (await reconciler.until(isDone, { deadline: time.epoch() + 2 * WEEK, signal })) return;
+    const missing = await waitingFor();
+    throw new ProtocolError({
+      code: "Timeout",
+      what: `the new device has the account, but the recovery still waits for ${missing.join(", ") || "the account's devices"}`,
+      todo: "Bring them online and it completes by itself. If a device is lost too, recover again and name it",
+      missing,
+    });
   }
 
   async #dueKeys(): Promise<readonly DueWork[]> {
@@ -62,14 +97,7 @@ export class RecoveryCompletion {
         : dealers;
       const run =
         isLeader && areEnough && session === undefined
-          ? async () =>
-              (await loadInitiator()).fetchKey(
-                this.#context,
-                this.#resharings,
-                shared,
-                dealers,
-                newDevices,
-              )
+          ? () => this.#fetchKey(shared, dealers, newDevices)
           : undefined;
       work.push({
         subject: keyset,
@@ -78,6 +106,27 @@ export class RecoveryCompletion {
       });
     }
     return work;
+  }
+
+  /** The new device proposes, so that each guardian has to come online only once. */
+  async #fetchKey(
+    shared: GuardianPackage,
+    dealer: readonly string[],
+    { members, threshold }: Sharing,
+  ): Promise<void> {
+    const { agent, device, time } = this.#context;
+    // A proposer that does not deal reads only the public package.
+    const key = {
+      publicPackage: publicPackageOf(shared, shared.commitments),
+      secret: new Uint8Array(),
+    };
+    await agent.start(resharingProtocol, {
+      participants: { proposer: device.id, dealer, member: members },
+      params: { ...aboutKey(shared), nextThreshold: threshold },
+      expires: time.epoch() + 2 * WEEK,
+      untilExpiry: true,
+      inputs: this.#resharings.inputs(key),
+    }).result;
   }
 
   #dueBump(): readonly DueWork[] {

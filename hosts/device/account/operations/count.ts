@@ -3,17 +3,16 @@ import type { Duration } from "../../../../dsl/duration.ts";
 import { ProtocolError } from "../../../../dsl/index.ts";
 import { present } from "../../../../dsl/present.ts";
 import { floorOf } from "../../../../protocols/ballot/high-marks.ts";
-import { ShowCount, countProtocol } from "../../../../protocols/common.ts";
+import { ShowCount, countProtocol } from "../../../../protocols/index.ts";
 import type { CountParams, CountedValues } from "../../../../protocols/index.ts";
 import { labelled, toHex } from "../../../../runtime/crypto/hash.ts";
 import { epochsOf } from "../../../../runtime/time/durations.ts";
 import { Call, voterIds } from "../calls.ts";
 import type { CallOptions } from "../calls.ts";
+import { respondTo } from "../context.ts";
 import type { AccountContext } from "../context.ts";
 import { unanswered } from "../helpers.ts";
-import { silentVoters } from "../silent-voters.ts";
-import { upgradedVoters } from "../voting.ts";
-import { PREFIX } from "./count-member.ts";
+import { silentVoters, upgradedVoters } from "../voting.ts";
 
 /** Options of `Home.count`. */
 export interface CountOptions extends CallOptions {
@@ -26,6 +25,8 @@ export interface CountOptions extends CallOptions {
   readonly lifetime?: number | Duration;
 }
 
+/** Marks the counters of this operation. An application that starts `countProtocol` itself also answers it itself. */
+const PREFIX = "61757261636e7472";
 const MAX_LIFETIME = 2 ** 20;
 
 export class Counters {
@@ -35,6 +36,18 @@ export class Counters {
 
   constructor(context: AccountContext) {
     this.#context = context;
+  }
+
+  /** Votes on the values that other devices take. */
+  respond(): void {
+    const context = this.#context;
+    const { agent, keeper, device } = context;
+    respondTo(context, countProtocol, async (invitation) => {
+      const { params, participants } = invitation.session;
+      if (!params.relationship.startsWith(PREFIX)) return;
+      if (participants.counter === device.id) agent.decline(invitation, "the caller is gone");
+      else agent.join(invitation, { inputs: { keeper } });
+    });
   }
 
   async count(name: string, options: CountOptions = {}): Promise<CountedValues> {

@@ -1,16 +1,16 @@
 /** Deterministic key derivation. */
 import { accepted } from "../../../../dsl/action.ts";
 import { present } from "../../../../dsl/present.ts";
-import { Deriver } from "../../../../protocols/common.ts";
+import { Deriver } from "../../../../protocols/index.ts";
 import type { DerivedKey, DkdRequest, KeyShare } from "../../../../protocols/index.ts";
 import { memorySecrets } from "../../../../runtime/event/erasable.ts";
 import { DeviceAgent, MemoryLedger } from "../../../../runtime/index.ts";
 import { Call, devicesIn, isDeviceList } from "../calls.ts";
 import type { ApprovalOptions, DeviceChoice } from "../calls.ts";
 import type { AccountContext } from "../context.ts";
+import { helpersFor } from "../helpers.ts";
 import { askPolicy } from "../policy.ts";
 import { contextFor, ownShare } from "../share-holders.ts";
-import { loadInitiator } from "./load-initiator.ts";
 
 /** Options of `Home.derive`. */
 export interface DeriveOptions extends ApprovalOptions, DeviceChoice {
@@ -49,7 +49,8 @@ export class Derivations {
       );
     return call.retryIfStale(async () => {
       if (devices !== undefined) await context.keys.requireFor("dkd", devices);
-      const helpers = devices ?? (await chooseDevices(context, call, pace));
+      const helpers =
+        devices ?? (await helpersFor(context, call, await ownShare(context, call, "dkd"), pace));
       const session = { signal: call.signal, ...present({ pace }) };
       return context === this.#context
         ? this.#deriver.derive(request, helpers, session)
@@ -72,15 +73,4 @@ export class Derivations {
       .derive(request, [device.id], { signal })
       .finally(() => done.abort());
   }
-}
-
-/** A page needs no download for a key that it can use alone. */
-async function chooseDevices(
-  context: AccountContext,
-  call: Call,
-  pace: number | undefined,
-): Promise<readonly string[]> {
-  const share = await ownShare(context, call, "dkd");
-  if (share.publicPackage.threshold === 1) return [context.device.id];
-  return (await loadInitiator()).helpersFor(context, call, share, pace);
 }

@@ -1,12 +1,12 @@
 /** Proposes resharings among devices, with or without the removal of members. */
 import { present } from "../../../../dsl/present.ts";
-import { aboutKey, protectedResharingProtocol } from "../../../../protocols/common.ts";
+import { aboutKey, protectedResharingProtocol } from "../../../../protocols/index.ts";
 import type { KeyShare, ProtectedParams } from "../../../../protocols/index.ts";
 import { MOST_LEASE } from "../../../../protocols/locking/context.ts";
 import { mayReadComputed } from "../../../../runtime/ledger/format-support.ts";
 import { ROUND_TRIP, isUpgraded } from "../key-change/context.ts";
 import type { KeyContext } from "../key-change/context.ts";
-import type { Execution } from "../key-change/proposer.ts";
+import type { Execution } from "../key-change/plan-runner.ts";
 import { remainingKeys } from "../key-change/quorums.ts";
 import type { Test } from "../key-change/quorums.ts";
 import { isStranded } from "../key-change/targets.ts";

@@ -1,14 +1,20 @@
-/** Finds the keys whose guardians need fresh shares, because keys or guardians have changed. */
+/** Plans the shares of guardians: on request, and whenever keys or guardians have changed. */
+import { ProtocolError } from "../../../../dsl/index.ts";
 import type { PlannedKey } from "../../../../protocols/key-change/context.ts";
+import { equalBytes } from "../../../../runtime/crypto/hash.ts";
+import { membersOf } from "../../../../runtime/event/session.ts";
 import { show } from "../../../../runtime/event/show.ts";
 import { onlineMembers } from "../context.ts";
 import { isOutdated } from "../../../../protocols/key-change/checks.ts";
-import { generatesKey, isUpgraded } from "../key-change/context.ts";
+import { ROUND_TRIP, generatesKey, isUpgraded, standBy } from "../key-change/context.ts";
 import type { KeyContext } from "../key-change/context.ts";
+import type { Draft } from "../key-change/plan-runner.ts";
+import type { Proposer } from "../key-change/proposer.ts";
 import { answersTo, blockers, refusersOf } from "../key-change/quorums.ts";
 import { dueSharing, isStranded, sourceOf } from "../key-change/targets.ts";
 import type { Sharing } from "../options.ts";
 import type { DueWork } from "../reconcile.ts";
+import { authorsOf } from "../session-log.ts";
 import {
   filledUp,
   guardiansOf,
@@ -17,20 +23,88 @@ import {
   sharingOf,
   withoutFormer,
 } from "../sharing.ts";
-import type { KeyRequests } from "./key-requests.ts";
-import { postponedGuardians } from "../key-change/postponed.ts";
+import { sourceShare } from "./device-dealing.ts";
+import { postpone, postponedGuardians } from "../key-change/postponed.ts";
 
 export class Entrusting {
   readonly #context: KeyContext;
-  readonly #requests: () => Promise<KeyRequests>;
+  readonly #proposer: Proposer;
 
-  constructor(context: KeyContext, requests: () => Promise<KeyRequests>) {
+  constructor(context: KeyContext, proposer: Proposer) {
     this.#context = context;
-    this.#requests = requests;
-    context.reconciler.add({ kind: "guardians", due: () => this.due() });
+    this.#proposer = proposer;
+    context.reconciler.add({ kind: "guardians", due: () => this.#due() });
   }
 
-  planned(keyset: string, guardians: Sharing): PlannedKey {
+  async draft(keysets: readonly string[], guardians: Sharing): Promise<Draft> {
+    if (keysets.length === 0)
+      throw new ProtocolError({
+        code: "InvalidInput",
+        what: "there is no key to entrust",
+        todo: "Name a key that makeKey has generated",
+      });
+    for (const keyset of keysets) await sourceShare(this.#context, keyset);
+    return {
+      operation: "entrust",
+      keys: [...new Set(keysets)].map((keyset) => this.#planned(keyset, guardians)),
+      remove: [],
+    };
+  }
+
+  /** Gives a refresh whose participants are all online the time to finish. */
+  async settle(): Promise<void> {
+    const { reconciler, time } = this.#context;
+    const isSettled = (): boolean => this.#due().every(({ waitingFor }) => waitingFor.length > 0);
+    await reconciler.until(isSettled, { deadline: time.epoch() + ROUND_TRIP });
+  }
+
+  async #refresh(keyset: string, leaders: readonly string[]): Promise<void> {
+    await standBy(
+      this.#context,
+      leaders,
+      () => this.#isUnderWay(keyset) || this.#target(keyset) === undefined,
+    );
+    let receivers: readonly string[] = [];
+    const draft = async (): Promise<Draft | undefined> => {
+      const target = this.#isUnderWay(keyset) ? undefined : this.#target(keyset);
+      if (target === undefined) return undefined;
+      const first = this.#firstReceivers(keyset, target);
+      receivers = first.members;
+      const absent = target.members.filter((id) => !receivers.includes(id));
+      postpone(this.#context, keyset, absent);
+      return this.draft([keyset], first);
+    };
+    await this.#proposer.propose(draft, { automatic: true }).catch((error: unknown) => {
+      // The removal of a receiver only changes the target.
+      if (receivers.every((id) => guardiansOf(this.#context.ledger).includes(id))) throw error;
+    });
+  }
+
+  /** A dealing needs all its receivers. A key that no guardian has yet goes to those who answer, if they are enough. */
+  #firstReceivers(keyset: string, target: Sharing): Sharing {
+    const { packages, keys, ledger } = this.#context;
+    const current = packages.ofGuardians(keyset);
+    if (current !== undefined && packages.isOfCurrentKey(current)) return target;
+    const { packageHash } = keys.require(keyset);
+    const last = packages.resharings
+      .all()
+      .filter(
+        ({ params, participants }) =>
+          equalBytes(params.packageHash, packageHash) &&
+          membersOf(participants, "member").some((id) => target.members.includes(id)),
+      )
+      .toSorted((a, b) => (b.expires ?? 0) - (a.expires ?? 0))[0];
+    const answering = new Set([
+      ...onlineMembers(this.#context),
+      ...(last === undefined ? [] : authorsOf(ledger, last, "member", "Join")),
+    ]);
+    const first = { ...target, members: target.members.filter((id) => answering.has(id)) };
+    const isPossible =
+      first.members.length >= first.threshold && !this.#wasRefused(this.#planned(keyset, first));
+    return isPossible ? first : target;
+  }
+
+  #planned(keyset: string, guardians: Sharing): PlannedKey {
     const { keys, packages } = this.#context;
     const { groupKey, packageHash, threshold } = keys.require(keyset);
     const before = {
@@ -41,10 +115,10 @@ export class Entrusting {
     return { keyset, ...sharingOf(guardians), before };
   }
 
-  due(): readonly DueWork[] {
+  #due(): readonly DueWork[] {
     const { ledger, device } = this.#context;
     return ledger.state.constitution.keys.flatMap(({ keyset }) => {
-      const target = this.target(keyset);
+      const target = this.#target(keyset);
       const source = target && sourceOf(this.#context, keyset);
       if (target === undefined || source === undefined) return [];
       const online = onlineMembers(this.#context);
@@ -57,7 +131,7 @@ export class Entrusting {
         (id) => online.includes(id) && isUpgraded(this.#context, id),
       );
       const canRun =
-        !this.isUnderWay(keyset) &&
+        !this.#isUnderWay(keyset) &&
         dealers.length === 0 &&
         dueSharing(this.#context, keyset) === undefined &&
         // A format 1 guardian does not wait for the others.
@@ -66,14 +140,12 @@ export class Entrusting {
       return {
         subject: keyset,
         waitingFor: [...dealers, ...offline],
-        run: canRun
-          ? async () => (await this.#requests()).guardianPlans.refresh(keyset, leaders)
-          : undefined,
+        run: canRun ? () => this.#refresh(keyset, leaders) : undefined,
       };
     });
   }
 
-  isUnderWay(keyset: string): boolean {
+  #isUnderWay(keyset: string): boolean {
     const { plans, time } = this.#context;
     return plans
       .open(time.epoch())
@@ -84,7 +156,7 @@ export class Entrusting {
   }
 
   /** The guardians who should get fresh shares of the key, if any. The threshold never changes. */
-  target(keyset: string): Sharing | undefined {
+  #target(keyset: string): Sharing | undefined {
     const { packages, ledger } = this.#context;
     const current = packages.ofGuardians(keyset);
     const intended = current ?? this.#inherited(keyset);
@@ -104,7 +176,7 @@ export class Entrusting {
       (target) =>
         target.members.length >= threshold &&
         !(isIntact && isSameSharing(target, current)) &&
-        !this.wasRefused(this.planned(keyset, target)),
+        !this.#wasRefused(this.#planned(keyset, target)),
     );
   }
 
@@ -119,7 +191,7 @@ export class Entrusting {
   }
 
   /** The reconciler does not ask again after a no. */
-  wasRefused(key: PlannedKey): boolean {
+  #wasRefused(key: PlannedKey): boolean {
     return this.#context.plans
       .all()
       .some(

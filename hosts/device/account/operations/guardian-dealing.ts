@@ -1,6 +1,6 @@
 /** Carries out a plan that gives guardians their shares. */
 import { ProtocolError } from "../../../../dsl/index.ts";
-import { aboutKey, resharingProtocol } from "../../../../protocols/common.ts";
+import { aboutKey, resharingProtocol } from "../../../../protocols/index.ts";
 import type { ResharingParams } from "../../../../protocols/index.ts";
 import type { PlannedKey } from "../../../../protocols/key-change/context.ts";
 import { equalBytes } from "../../../../runtime/crypto/hash.ts";
@@ -9,14 +9,14 @@ import { show } from "../../../../runtime/event/show.ts";
 import { isOutdated } from "../../../../protocols/key-change/checks.ts";
 import { WEEK } from "../key-change/context.ts";
 import type { KeyContext, Plan } from "../key-change/context.ts";
-import type { Execution } from "../key-change/proposer.ts";
+import type { Execution } from "../key-change/plan-runner.ts";
 import { remainingKeys } from "../key-change/quorums.ts";
 import { authorsOf } from "../session-log.ts";
 import type { LoggedSession } from "../session-log.ts";
 import { isSameSet } from "../sharing.ts";
 import { sourceShare } from "./device-dealing.ts";
 import type { Resharings } from "./reshare.ts";
-import { endPostponement } from "../key-change/postpone.ts";
+import { endPostponement } from "../key-change/postponed.ts";
 import { readAbort } from "../../../../runtime/session/finish/abort-record.ts";
 
 export class GuardianDealing {

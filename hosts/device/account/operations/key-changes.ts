@@ -1,49 +1,163 @@
-/** Connects the operations on keys, which answer other devices and do follow-up work from the start. */
+/** The calls that change keys. Each drafts a plan for the proposer. */
+import { ProtocolError } from "../../../../dsl/index.ts";
+import { amended } from "../../../../runtime/account/amendment.ts";
+import { devicesIn, isDeviceList } from "../calls.ts";
+import { generatesKey } from "../key-change/context.ts";
+import { keysWithout, nextSharing, plannedKey, recordOwnPackages } from "../key-change/drafts.ts";
+import type { Locks } from "../locks/locks.ts";
+import { afterChoosing, beforeForcing } from "../lowered-threshold.ts";
+import type {
+  KeyChangeOptions,
+  NewKey,
+  NewSharing,
+  RemovalOptions,
+  Sharing,
+  SlowSharing,
+} from "../options.ts";
+import { idsOf, requireMembers } from "../sharing.ts";
+import { DeviceDealing, sourceShare } from "./device-dealing.ts";
 import { Entrusting } from "./entrust.ts";
+import { GuardianDealing } from "./guardian-dealing.ts";
 import { Removals } from "./remove.ts";
 import { Resharings } from "./reshare.ts";
 import type { Rewrap } from "./rewrap.ts";
 import { Consent } from "../key-change/consent.ts";
 import type { KeyContext } from "../key-change/context.ts";
-import type { PlanRunner } from "../key-change/plan-runner.ts";
-import type { PlanQueue } from "../key-change/plan-queue.ts";
-import { resumePlans } from "../key-change/proposer.ts";
-import { loadInitiator } from "./load-initiator.ts";
-import type { KeyRequests } from "./key-requests.ts";
-import { respondToKeyGeneration } from "./keygen-member.ts";
+import type { Draft, Execution } from "../key-change/plan-runner.ts";
+import { Proposer } from "../key-change/proposer.ts";
+import { KeyGeneration } from "./keygen.ts";
 
 export class KeyChanges {
   readonly consent: Consent;
   readonly resharings: Resharings;
   readonly removals: Removals;
-  readonly entrusting: Entrusting;
   readonly #context: KeyContext;
   readonly #rewrap: Rewrap;
-  #queue: PlanQueue | undefined;
+  readonly #generation: KeyGeneration;
+  readonly #guardianDealing: GuardianDealing;
+  readonly #deviceDealing: DeviceDealing;
+  readonly #proposer: Proposer;
+  readonly #entrusting: Entrusting;
 
-  constructor(context: KeyContext, rewrap: Rewrap) {
+  constructor(context: KeyContext, rewrap: Rewrap, locks: Locks) {
     this.#context = context;
     this.#rewrap = rewrap;
-    this.consent = new Consent(
-      context,
-      async () => new (await loadInitiator()).PlanQuestion(context),
-    );
+    this.consent = new Consent(context);
     this.resharings = new Resharings(context, this.consent);
-    respondToKeyGeneration(context, this.consent);
-    resumePlans(context, () => this.#runner());
-    this.removals = new Removals(context, () => this.requests());
-    this.entrusting = new Entrusting(context, () => this.requests());
+    this.#guardianDealing = new GuardianDealing(context, this.resharings);
+    this.#deviceDealing = new DeviceDealing(context, this.resharings);
+    this.#generation = new KeyGeneration(context, locks);
+    this.#generation.respond(this.consent);
+    this.#proposer = new Proposer(context, (execution) => this.#execute(execution));
+    this.#proposer.start();
+    this.removals = new Removals(context, this.#proposer, this.#deviceDealing);
+    this.#entrusting = new Entrusting(context, this.#proposer);
   }
 
-  async requests(): Promise<KeyRequests> {
-    const initiator = await loadInitiator();
-    this.#queue ??= new initiator.PlanQueue(this.#context, () => this.#runner());
-    return new initiator.KeyRequests(this.#context, this, this.#queue, this.#rewrap);
+  async makeKey(keyset: string, key: NewKey): Promise<void> {
+    requireMembers(key);
+    return this.#propose(async () => this.#generation.draftNew(keyset, key), key);
   }
 
-  async #runner(): Promise<PlanRunner> {
-    const initiator = await loadInitiator();
-    const requests = await this.requests();
-    return new initiator.PlanRunner(this.#context, (execution) => requests.execute(execution));
+  replaceKey(keyset: string, sharing: SlowSharing, devices?: readonly string[]): Promise<void> {
+    const draft = (): Promise<Draft> => this.#generation.draftReplacement(keyset, sharing);
+    return this.#propose(draft, sharing, chosenIn(keyset, sharing), devices);
   }
+
+  reshare(keyset: string, sharing: SlowSharing, devices?: readonly string[]): Promise<void> {
+    const draft = (): Promise<Draft> => this.#draftResharing(keyset, sharing);
+    return this.#propose(draft, sharing, chosenIn(keyset, sharing), devices);
+  }
+
+  removeDevice(id: string, given: readonly string[] | RemovalOptions = {}): Promise<void> {
+    const options: RemovalOptions = isDeviceList(given) ? { devices: given } : given;
+    const isChosen = (): boolean => options.threshold !== undefined;
+    return this.#propose(() => this.#draftRemoval(id, options.threshold), options, isChosen);
+  }
+
+  async entrust(
+    keysets: string | readonly string[],
+    guardians: Sharing & KeyChangeOptions,
+    devices?: readonly string[],
+  ): Promise<void> {
+    requireMembers(guardians);
+    return this.#propose(
+      () => this.#entrusting.draft([keysets].flat(), guardians),
+      guardians,
+      undefined,
+      devices,
+    );
+  }
+
+  /**
+   * @param isChosen whether the caller has set the key's threshold, so that a lower one is not a forced drop
+   * @param listed the `devices` option as a positional argument, which takes precedence
+   */
+  async #propose(
+    draft: () => Promise<Draft | undefined>,
+    given: KeyChangeOptions,
+    isChosen: (keyset: string) => boolean = () => false,
+    listed?: readonly string[],
+  ): Promise<void> {
+    const { signal, pace = 1 } = given;
+    const options = { signal, pace, devices: listed ?? devicesIn(given) };
+    const { ledger, device } = this.#context;
+    let changed: Draft["keys"] = [];
+    await this.#proposer.propose(async () => {
+      await recordOwnPackages(this.#context);
+      const drafted = await draft();
+      if (drafted === undefined) return undefined;
+      // Throws for a removal that the account could not adopt.
+      amended(ledger.state.constitution, { remove: drafted.remove }, () => []);
+      changed = ["make", "entrust"].includes(drafted.operation) ? [] : drafted.keys;
+      for (const { keyset, threshold } of changed)
+        if (!isChosen(keyset)) beforeForcing(this.#context, keyset, threshold);
+      return {
+        ...drafted,
+        remove: drafted.remove.filter((id) => ledger.state.member(id) !== undefined),
+      };
+    }, options);
+    if (ledger.state.member(device.id) === undefined) return;
+    for (const { keyset } of changed) if (isChosen(keyset)) afterChoosing(this.#context, keyset);
+    await this.#entrusting.settle();
+    await this.#rewrap.settle();
+  }
+
+  /** Carries a plan out, once the proposer has consent. */
+  #execute(execution: Execution): Promise<void> {
+    const { params } = execution.plan;
+    if (generatesKey(params)) return this.#generation.execute(execution);
+    return (params.operation === "entrust" ? this.#guardianDealing : this.#deviceDealing).execute(
+      execution,
+    );
+  }
+
+  async #draftResharing(keyset: string, wanted: NewSharing): Promise<Draft> {
+    const { remove = [], threshold: lowest } = wanted;
+    await sourceShare(this.#context, keyset);
+    const key = plannedKey(this.#context, keyset, nextSharing(this.#context, keyset, wanted));
+    const others = await keysWithout(this.#context, remove, { except: keyset, lowest });
+    return { operation: "reshare", keys: [...others, key], remove };
+  }
+
+  /** @param lowest the lowest threshold that the caller accepts */
+  async #draftRemoval(id: string, lowest?: number): Promise<Draft | undefined> {
+    const { former, voters } = this.#context.ledger.state.constitution;
+    if (idsOf(former).includes(id)) return undefined;
+    if (voters.every((voter) => voter.id === id))
+      throw new ProtocolError({
+        code: "InvalidInput",
+        what: `${id} is the account's only device`,
+        todo: "Add another device first",
+      });
+    return {
+      operation: "remove",
+      keys: await keysWithout(this.#context, [id], { lowest }),
+      remove: [id],
+    };
+  }
+}
+
+function chosenIn(keyset: string, { threshold }: SlowSharing): (other: string) => boolean {
+  return (other) => other === keyset && threshold !== undefined;
 }

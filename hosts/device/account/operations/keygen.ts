@@ -1,32 +1,59 @@
-/** Leads a distributed key generation: a new key, or one that replaces another. */
+/** Distributed key generation: a new key, or one that replaces another. */
 import { ProtocolError } from "../../../../dsl/index.ts";
 import { present } from "../../../../dsl/present.ts";
-import { genesisProtocol, groupKeyOf, packageHash } from "../../../../protocols/common.ts";
-import type { PublicPackage } from "../../../../protocols/index.ts";
+import { genesisProtocol, groupKeyOf, packageHash } from "../../../../protocols/index.ts";
+import type { GenesisDevice, PublicPackage } from "../../../../protocols/index.ts";
 import type { PlannedKey } from "../../../../protocols/key-change/context.ts";
 import { abortedStep, completedStep, openedStep } from "../../../../runtime/event/record.ts";
 import { show } from "../../../../runtime/event/show.ts";
 import type { SignedEvent } from "../../../../runtime/index.ts";
 import { isOutdated } from "../../../../protocols/key-change/checks.ts";
-import { takeLock } from "../locks/locks.ts";
+import { askWhileWanted } from "../asking.ts";
+import { respondTo } from "../context.ts";
+import type { Consent } from "../key-change/consent.ts";
+import type { Draft, Execution } from "../key-change/plan-runner.ts";
 import type { KeyContext } from "../key-change/context.ts";
 import { keysWithout, nextSharing, plannedKey } from "../key-change/drafts.ts";
-import type { Draft, Execution } from "../key-change/proposer.ts";
 import { holdersOf } from "../key-change/targets.ts";
+import type { Locks } from "../locks/locks.ts";
 import type { NewKey, NewSharing, Sharing } from "../options.ts";
+import { abortedBy } from "../session-log.ts";
 import { idsOf, isSameSharing, sharingOf, withoutFormer } from "../sharing.ts";
 import { recentSessions } from "../../../../runtime/ledger/live.ts";
-import { genesisInputs } from "./keygen-member.ts";
 import { postponedGuardians } from "../key-change/postponed.ts";
-import { outdone } from "../key-change/outdone.ts";
 
 const MOST_KEYS = 16;
 
 export class KeyGeneration {
   readonly #context: KeyContext;
+  readonly #locks: Locks;
 
-  constructor(context: KeyContext) {
+  constructor(context: KeyContext, locks: Locks) {
     this.#context = context;
+    this.#locks = locks;
+  }
+
+  /** Takes part in each key generation that this device has proposed or consents to. */
+  respond(consent: Consent): void {
+    const context = this.#context;
+    const { agent, ledger, signal, device } = context;
+    respondTo(context, genesisProtocol, async (invitation) => {
+      const { from: proposer, session } = invitation;
+
+      const request = { ...session.params, members: session.participants.member, proposer };
+      const isLate = (): boolean => abortedBy(ledger, session, "member").includes(proposer);
+      const isApproved =
+        proposer === device.id ||
+        ledger.events({ session: session.id, step: "Commit", authors: [device.id] }).length > 0 ||
+        (
+          await askWhileWanted({ ledger, signal, isLate }, (asking) =>
+            consent.toGenerate(request, asking),
+          )
+        )?.accepted;
+      if (signal.aborted) return;
+      if (isApproved === true) agent.join(invitation, { inputs: genesisInputs(context) });
+      else agent.decline(invitation, "this device does not approve of the key");
+    });
   }
 
   draftNew(keyset: string, { entrust = true, ...sharing }: NewKey): Draft {
@@ -85,11 +112,11 @@ export class KeyGeneration {
     const voters = idsOf(ledger.state.constitution.voters).filter((id) => isReady(id, "votes"));
     const lock =
       params.operation === "replace"
-        ? await takeLock(this.#context, "resharing", { devices: voters, signal })
+        ? await this.#locks.lock("resharing", { devices: voters, signal })
         : undefined;
     try {
       for (const key of params.keys) {
-        if (isOutdated(params, key, keys.named(key.keyset))) throw outdone(keys, key.keyset);
+        if (isOutdated(params, key, keys.named(key.keyset))) throw keys.outdone(key.keyset);
         const made =
           (await this.#resumed(key, execution)) ?? (await this.#generate(key, execution));
         this.#context.packages.record(made);
@@ -148,7 +175,7 @@ export class KeyGeneration {
       signal,
     }).result;
     const made = confirmed && (await shares.of(confirmed.payload.packageHash));
-    if (made === undefined) throw outdone(keys, keyset);
+    if (made === undefined) throw keys.outdone(keyset);
 
     return made.publicPackage;
   }
@@ -172,4 +199,8 @@ export class KeyGeneration {
       todo: "List it in members, or call this on one of the members",
     });
   }
+}
+
+function genesisInputs({ ledger, shares }: KeyContext): GenesisDevice {
+  return { account: ledger.account, save: (share) => shares.save(share) };
 }

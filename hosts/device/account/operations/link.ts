@@ -21,15 +21,15 @@ import { bytes, fits, record, text } from "../../../../runtime/schema.ts";
 import { deadlineOf } from "../../../../runtime/time/durations.ts";
 import { Call, unixClock, voterIds } from "../calls.ts";
 import type { ApprovalOptions, CallOptions } from "../calls.ts";
-import { readOnly } from "../context.ts";
+import { readOnly, respondTo } from "../context.ts";
 import type { KeyContext } from "../key-change/context.ts";
+import { askPolicy } from "../policy.ts";
 import { secretNotes, writeRecord } from "../secret-records.ts";
 import type { SecretRecords } from "../secret-records.ts";
 import { helpersFor } from "../helpers.ts";
 import { ownShare } from "../share-holders.ts";
 import { formatOf, requireFormat } from "../../../../runtime/ledger/format-support.ts";
 import type { Encryption } from "./encrypt.ts";
-import { now } from "./link-member.ts";
 import type { Signing } from "./sign.ts";
 
 /** Options of `Home.offerLink`. */
@@ -61,6 +61,8 @@ const storedLink = record<Link>({
   expected: bytes(16),
 });
 
+const now = (): number => unixClock().epoch();
+
 export class Links {
   readonly #context: KeyContext;
   readonly #signing: Signing;
@@ -70,6 +72,28 @@ export class Links {
     this.#context = context;
     this.#signing = signing;
     this.#encryption = encryption;
+  }
+
+  /** Takes part in the links that other devices of the account coordinate. */
+  respond(): void {
+    const context = this.#context;
+    const { agent, keys, policy, device, signal } = context;
+    const approve: LinkDevice["approve"] = (...asked) => askPolicy(policy, "link", ...asked);
+    respondTo(context, linkProtocol, async (invitation) => {
+      const {
+        params,
+        participants: { coordinator },
+      } = invitation.session;
+      // An application that starts `linkProtocol` itself also answers it itself.
+      if (!("managed" in params)) return;
+      if (coordinator === device.id) return agent.decline(invitation, "the caller is gone");
+      if (!voterIds(context).includes(coordinator))
+        return agent.decline(invitation, "only the account's devices can link it");
+      const key = await keys.shareOf(params);
+      if (signal.aborted) return;
+      if (key === undefined) agent.decline(invitation, "this device has no share of the key");
+      else agent.join(invitation, { inputs: { key, now, approve } });
+    });
   }
 
   async offer({ until: given = "1d", ...options }: LinkOfferOptions = {}): Promise<OfferedLink> {

@@ -8,15 +8,21 @@ import {
   recoveringRoster,
   recoveryProtocol,
   recoveryRequest,
-} from "../../../../protocols/common.ts";
+} from "../../../../protocols/index.ts";
 import type { KeyShare, RecoveryDevice } from "../../../../protocols/index.ts";
+import { abortReasons } from "../../../../protocols/recovery/account.ts";
 import { membersOf } from "../../../../runtime/event/session.ts";
 import { votingKeyMade } from "../../../../runtime/index.ts";
-import type { Invitation } from "../../../../runtime/index.ts";
+import type { Invitation, SessionRun } from "../../../../runtime/index.ts";
+import { lossReports } from "../../../../runtime/membership/loss.ts";
+import { because } from "../../../../runtime/membership/proposal-notes.ts";
+import { readAbort } from "../../../../runtime/session/finish/abort-record.ts";
+import { cancelRun } from "../../../../runtime/session/run/cancel.ts";
 import { askWhileWanted } from "../asking.ts";
 import { CATCH_UP } from "../key-change/context.ts";
 import { respondTo } from "../context.ts";
 import type { KeyContext } from "../key-change/context.ts";
+import { PACKAGES_SESSION } from "../packages.ts";
 import { cooldownOf, recoveryPolicyNote } from "../policy.ts";
 import { RecoveryCompletion } from "./complete-recovery.ts";
 import type { Attempt } from "../recovery-log.ts";
@@ -26,7 +32,6 @@ import { abortedBy, authorsOf } from "../session-log.ts";
 import { guardiansOf, idsOf } from "../sharing.ts";
 import type { Resharings } from "./reshare.ts";
 import type { Rewrap } from "./rewrap.ts";
-import { loadInitiator } from "./load-initiator.ts";
 import { SponsorAdmission } from "../recovery/admission.ts";
 import { SUPERSEDED, isSuperseded } from "../recovery/superseded.ts";
 
@@ -80,7 +85,7 @@ export class Recoveries {
     return membersOf(attempt.participants, "guardian").filter((id) => !left.includes(id));
   }
 
-  isSuperseded(attempt: Attempt): boolean {
+  #isSuperseded(attempt: Attempt): boolean {
     const { ledger, recoveries, packages } = this.#context;
     if (packages.isReplaced(attempt.params.packageHash)) return true;
     const base = recoveries.baseOf(attempt);
@@ -88,7 +93,7 @@ export class Recoveries {
   }
 
   /** Only an approved attempt counts as vetoed, because that is what raises the terms of the next one. */
-  isVetoed(attempt: Attempt): boolean {
+  #isVetoed(attempt: Attempt): boolean {
     const { ledger } = this.#context;
     const { vetoes, threshold } = attempt.params;
     return (
@@ -110,6 +115,55 @@ export class Recoveries {
     };
   }
 
+  /**
+   * Ends a session that cannot succeed, instead of waiting for it to expire.
+   *
+   * @returns a signal that fires when this device's part has ended
+   */
+  supervise(run: SessionRun<unknown>, attempt: Attempt): AbortSignal {
+    const { reconciler, ledger, device, recoveries } = this.#context;
+    const ended = new AbortController();
+    const stops = [attempt.id, ledger.account, lossReports.session, PACKAGES_SESSION].map(
+      (session) =>
+        ledger.subscribe(
+          ({ author }) => author !== device.id && void Promise.resolve().then(check),
+          {
+            session,
+          },
+        ),
+    );
+    const check = (): void => {
+      if (recoveries.isCommitted(attempt)) return;
+      const able = new Set([...this.remainingGuardians(attempt), ...recoveries.dealersOf(attempt)]);
+      const role = able.size < attempt.params.threshold ? "guardian" : "seeker";
+      const refusers = abortedBy(ledger, attempt, role);
+      if (
+        this.#isVetoed(attempt) &&
+        recoveries.dealersOf(attempt).length < attempt.params.threshold
+      )
+        cancelRun(
+          run,
+          "Vetoed",
+          `the user of ${abortedBy(ledger, attempt, "owner").join(", ")} does not want it${because(abortReasons(ledger, attempt, "owner")[0])}`,
+        );
+      else if (refusers.length > 0)
+        cancelRun(
+          run,
+          "Declined",
+          `${refusers.join(", ")} refused the recovery or left it (${JSON.stringify(readAbort(abortReasons(ledger, attempt, role)[0] ?? "").sentence)})`,
+        );
+      else if (this.#isSuperseded(attempt)) cancelRun(run, "Conflict", SUPERSEDED);
+    };
+    const end = (): void => {
+      for (const stop of stops) stop();
+      ended.abort();
+      reconciler.wake();
+    };
+    run.result.then(end, end);
+    check();
+    return ended.signal;
+  }
+
   /** A guardian that was offline while its cooldown ran out may not have heard a veto yet. */
   async #mayDeal(session: string): Promise<Verdict> {
     const { reconciler, recoveries, ledger, device } = this.#context;
@@ -122,9 +176,9 @@ export class Recoveries {
     if ((approval?.epoch ?? 0) < this.#startedAt)
       await reconciler.until(() => false, { deadline: this.#startedAt + CATCH_UP });
     const attempt = recoveries.sessions.get(session);
-    if (attempt !== undefined && this.isSuperseded(attempt))
+    if (attempt !== undefined && this.#isSuperseded(attempt))
       return rejected("AccountChanged", SUPERSEDED);
-    return attempt === undefined || this.isVetoed(attempt)
+    return attempt === undefined || this.#isVetoed(attempt)
       ? rejected("Vetoed", "the owner has vetoed the recovery")
       : accepted;
   }
@@ -145,13 +199,12 @@ export class Recoveries {
       else if (roles.includes("guardian") && !(await this.#admit(invitation, attempt))) return;
     }
     const inputs = await this.inputs(await shares.of(session.params.packageHash), () => session.id);
-    const isSponsoring = attempt.leader === device.id && !recoveries.isCommitted(attempt);
-    const initiator = isSponsoring ? await loadInitiator() : undefined;
     if (signal.aborted) return;
     const run = agent.join(invitation, { inputs, untilExpiry: true });
     const wake = (): void => reconciler.wake();
-    if (initiator === undefined) run.result.then(wake, wake);
-    else new initiator.Sponsor(this.#context, this).supervise(run, attempt);
+    if (attempt.leader === device.id && !recoveries.isCommitted(attempt))
+      this.supervise(run, attempt);
+    else run.result.then(wake, wake);
     if (roles.includes("guardian") || recoveries.isCommitted(attempt)) return;
     const isSurvivor =
       roles.includes("owner") && session.params.remove.every((one) => one.device !== device.id);

@@ -1,32 +1,42 @@
-/** Removing a member, and resharing the keys that a removal or a recovery has left behind. */
+/** Reshares the keys that a removal or a recovery has left behind. */
+import { ProtocolError } from "../../../../dsl/index.ts";
 import { onlineMembers } from "../context.ts";
-import { isUpgraded } from "../key-change/context.ts";
+import { WEEK, isUpgraded, standBy } from "../key-change/context.ts";
 import type { KeyContext } from "../key-change/context.ts";
+import type { Proposer } from "../key-change/proposer.ts";
 import { blockers } from "../key-change/quorums.ts";
 import type { Quorum } from "../key-change/quorums.ts";
 import { dueSharing, isStranded, sourceOf } from "../key-change/targets.ts";
+import { beforeForcing } from "../lowered-threshold.ts";
 import type { DueWork } from "../reconcile.ts";
 import { idsOf } from "../sharing.ts";
-import type { KeyRequests } from "./key-requests.ts";
-import { loadInitiator } from "./load-initiator.ts";
+import type { DeviceDealing } from "./device-dealing.ts";
 
 export class Removals {
   readonly #context: KeyContext;
-  readonly #requests: () => Promise<KeyRequests>;
+  readonly #proposer: Proposer;
+  readonly #dealing: DeviceDealing;
 
-  constructor(context: KeyContext, requests: () => Promise<KeyRequests>) {
+  constructor(context: KeyContext, proposer: Proposer, dealing: DeviceDealing) {
     this.#context = context;
-    this.#requests = requests;
+    this.#proposer = proposer;
+    this.#dealing = dealing;
     context.reconciler.add({ kind: "reshare", due: () => this.#due() });
   }
 
   /** Waits until no former member holds a share of a usable key. */
   async reshared(signal?: AbortSignal): Promise<void> {
-    const due = (): Promise<readonly DueWork[]> => this.#due();
-    const isDone = async (): Promise<boolean> => (await due()).length === 0;
-    // With nothing to wait for, a page needs no download.
-    if (await this.#context.reconciler.until(isDone, { deadline: 0, signal })) return;
-    await (await loadInitiator()).keysReshared(this.#context, due, signal);
+    const { reconciler, time } = this.#context;
+    const isDone = async (): Promise<boolean> => (await this.#due()).length === 0;
+    if (await reconciler.until(isDone, { deadline: time.epoch() + WEEK, signal })) return;
+    const due = await this.#due();
+    const missing = [...new Set(due.flatMap(({ waitingFor }) => waitingFor))];
+    throw new ProtocolError({
+      code: "Timeout",
+      what: `these keys are not reshared yet: ${due.map(({ subject }) => subject).join(", ")}`,
+      todo: `Bring ${missing.join(", ") || "their holders"} online; resharing then continues by itself`,
+      missing,
+    });
   }
 
   async #due(): Promise<readonly DueWork[]> {
@@ -57,10 +67,22 @@ export class Removals {
       work.push({
         subject: keyset,
         waitingFor,
-        run: canRun ? async () => (await this.#requests()).reshareDue(keyset, leaders) : undefined,
+        run: canRun ? () => this.#reshare(keyset, leaders) : undefined,
       });
     }
     return work;
+  }
+
+  /** Reshares the key, unless an earlier leader does. */
+  async #reshare(keyset: string, leaders: readonly string[]): Promise<void> {
+    await standBy(this.#context, leaders, () => dueSharing(this.#context, keyset) === undefined);
+    return this.#proposer.inTurn(async () => {
+      const target = dueSharing(this.#context, keyset);
+      const online = onlineMembers(this.#context);
+      if (target === undefined) return;
+      beforeForcing(this.#context, keyset, target.threshold);
+      await this.#dealing.run(keyset, target, { isReady: (id) => online.includes(id) });
+    });
   }
 
   async #hasShare(keyset: string): Promise<boolean> {

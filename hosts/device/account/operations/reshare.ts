@@ -2,7 +2,7 @@
 import { accepted, rejected } from "../../../../dsl/index.ts";
 import type { Verdict } from "../../../../dsl/index.ts";
 import { present } from "../../../../dsl/present.ts";
-import { protectedResharingProtocol, resharingProtocol } from "../../../../protocols/common.ts";
+import { protectedResharingProtocol, resharingProtocol } from "../../../../protocols/index.ts";
 import type {
   Asking,
   KeyShare,

@@ -1,4 +1,4 @@
-/** A guardian's calls that start, supervise and withdraw a recovery. */
+/** A guardian's calls that start and withdraw a recovery. */
 import { ProtocolError } from "../../../../dsl/index.ts";
 import { present } from "../../../../dsl/present.ts";
 import { planRecovery, recoveryProtocol } from "../../../../protocols/index.ts";
@@ -7,20 +7,12 @@ import { amended } from "../../../../runtime/account/amendment.ts";
 import { votedConstitutions } from "../../../../runtime/membership/voted.ts";
 import { changedBack } from "../../../../runtime/index.ts";
 import type { AccountRoster, SessionRun } from "../../../../runtime/index.ts";
-import { WEEK } from "../key-change/context.ts";
+import { CATCH_UP, WEEK } from "../key-change/context.ts";
 import type { KeyContext } from "../key-change/context.ts";
 import type { NewRecovery } from "../options.ts";
 import type { Attempt } from "../recovery-log.ts";
 import { guardiansOf, idsOf, withoutFormer } from "../sharing.ts";
-import { abortReasons, hasApproved } from "../../../../protocols/recovery/account.ts";
-import { CATCH_UP } from "../key-change/context.ts";
-import { PACKAGES_SESSION } from "../packages.ts";
-import { readAbort } from "../../../../runtime/session/finish/abort-record.ts";
-import { cancelRun } from "../../../../runtime/session/run/cancel.ts";
-import { lossReports } from "../../../../runtime/membership/loss.ts";
-import { because } from "../../../../runtime/membership/proposal-notes.ts";
-import { SUPERSEDED } from "../recovery/superseded.ts";
-import { abortedBy } from "../session-log.ts";
+import { hasApproved } from "../../../../protocols/recovery/account.ts";
 import type { Recoveries } from "./recover.ts";
 
 export class Sponsor {
@@ -119,7 +111,7 @@ export class Sponsor {
     const [run, attempt] = await this.#start(recovery).finally(() =>
       this.#recoveries.admission.end(),
     );
-    const ended = this.supervise(run, attempt);
+    const ended = this.#recoveries.supervise(run, attempt);
     try {
       await reconciler.until(() => ended.aborted || recoveries.isCommitted(attempt));
       await this.#recoveries.outcomes.follow(attempt);
@@ -151,58 +143,6 @@ export class Sponsor {
     await reconciler.until(isClear, { deadline: time.epoch() + CATCH_UP });
     for (const attempt of recoveries.sessions.all())
       await this.#recoveries.outcomes.follow(attempt);
-  }
-
-  /**
-   * Ends a session that cannot succeed, instead of waiting for it to expire.
-   *
-   * @returns a signal that fires when this device's part has ended
-   */
-  supervise(run: SessionRun<unknown>, attempt: Attempt): AbortSignal {
-    const { reconciler, ledger, device, recoveries } = this.#context;
-    const ended = new AbortController();
-    const stops = [attempt.id, ledger.account, lossReports.session, PACKAGES_SESSION].map(
-      (session) =>
-        ledger.subscribe(
-          ({ author }) => author !== device.id && void Promise.resolve().then(check),
-          {
-            session,
-          },
-        ),
-    );
-    const check = (): void => {
-      if (recoveries.isCommitted(attempt)) return;
-      const able = new Set([
-        ...this.#recoveries.remainingGuardians(attempt),
-        ...recoveries.dealersOf(attempt),
-      ]);
-      const role = able.size < attempt.params.threshold ? "guardian" : "seeker";
-      const refusers = abortedBy(ledger, attempt, role);
-      if (
-        this.#recoveries.isVetoed(attempt) &&
-        recoveries.dealersOf(attempt).length < attempt.params.threshold
-      )
-        cancelRun(
-          run,
-          "Vetoed",
-          `the user of ${abortedBy(ledger, attempt, "owner").join(", ")} does not want it${because(abortReasons(ledger, attempt, "owner")[0])}`,
-        );
-      else if (refusers.length > 0)
-        cancelRun(
-          run,
-          "Declined",
-          `${refusers.join(", ")} refused the recovery or left it (${JSON.stringify(readAbort(abortReasons(ledger, attempt, role)[0] ?? "").sentence)})`,
-        );
-      else if (this.#recoveries.isSuperseded(attempt)) cancelRun(run, "Conflict", SUPERSEDED);
-    };
-    const end = (): void => {
-      for (const stop of stops) stop();
-      ended.abort();
-      reconciler.wake();
-    };
-    run.result.then(end, end);
-    check();
-    return ended.signal;
   }
 
   /** The previous roster, if the latest change did nothing but admit devices without a vote, and nobody voted for it. */

@@ -10,7 +10,6 @@ import type { CallOptions } from "../calls.ts";
 import type { AccountContext } from "../context.ts";
 import { unanswered } from "../helpers.ts";
 import { upgradedVoters } from "../voting.ts";
-import { missingVotes, voteToRevoke } from "./tickets-member.ts";
 
 /** Options of `Home.issueTicket`. */
 export interface TicketOptions extends CallOptions {
@@ -27,6 +26,23 @@ export class Tickets {
 
   constructor(context: AccountContext) {
     this.#context = context;
+  }
+
+  /** Supports another device's revocation. That needs no consent, since a device can always issue a new ticket. */
+  respond(): void {
+    const context = this.#context;
+    const { reconciler, ledger, device } = context;
+    reconciler.add({
+      kind: "revoke-tickets",
+      due: () => {
+        const to = ledger.state.sessionEpoch + 1;
+        const request = { session: ledger.account, step: "BumpSessionEpoch", iteration: to };
+        if (ledger.events(request).length === 0) return [];
+        const waitingFor = missingVotes(context, to);
+        const run = waitingFor.includes(device.id) ? () => voteToRevoke(context, to) : undefined;
+        return [{ subject: `session epoch ${to}`, waitingFor, run }];
+      },
+    });
   }
 
   async issue(options: TicketOptions = {}): Promise<Uint8Array> {
@@ -104,4 +120,19 @@ export class Tickets {
 /** Bound to the issuer, so that another device cannot claim the ticket by copying its digest. */
 function digestOf(device: string, ticket: Uint8Array): Uint8Array {
   return labelled("aura/presence-ticket/v1", device, ticket);
+}
+
+function voteToRevoke({ keeper }: AccountContext, to: number): Promise<unknown> {
+  return keeper.vote(() => ({ type: "BumpSessionEpoch", payload: { to } }));
+}
+
+/** Votes count only under one constitution, so they are cast again after it changes. */
+function missingVotes({ ledger }: AccountContext, to: number): readonly string[] {
+  const votes = ledger
+    .events({ session: ledger.account, step: "BumpSessionEpoch", iteration: to })
+    .filter(
+      ({ authorization: by }) =>
+        by.kind === "vote" && by.constitution === ledger.state.constitution.hash,
+    );
+  return voterIds({ ledger }).filter((id) => votes.every(({ author }) => author !== id));
 }

@@ -78,6 +78,28 @@ export class RecoveryOutcomes {
     return dealers.length >= shared.threshold;
   }
 
+  /**
+   * A device that a recovery has removed keeps its old constitution, by which it could give out the same values and
+   * tokens as the new devices.
+   */
+  requireNotReplaced(action: string): void {
+    const { recoveries, device } = this.#context;
+    const attempt = recoveries.sessions
+      .all()
+      .find(
+        (one) =>
+          one.params.remove.some((each) => each.device === device.id) && this.isAuthentic(one),
+      );
+    if (attempt === undefined) return;
+    const { add } = recoveries.request(attempt);
+    throw new ProtocolError({
+      code: "InvalidState",
+      what: `this device cannot ${action}, because a recovery to ${add.join(", ")} has removed it`,
+      todo: "Use one of the account's devices, or join again from a new folder under a new name",
+      where: { device: device.id },
+    });
+  }
+
   async #due(stepOf: (attempt: Attempt) => Promise<DueWork["run"]>): Promise<readonly DueWork[]> {
     const work: DueWork[] = [];
     for (const attempt of this.#context.recoveries.sessions.all()) {

@@ -1,6 +1,6 @@
 /** Keeps every data key in escrow, and opens the escrows after a recovery. */
 import type { Awaitable } from "../../../../dsl/action.ts";
-import { packageHash } from "../../../../protocols/common.ts";
+import { packageHash } from "../../../../protocols/index.ts";
 import type { KeyShare } from "../../../../protocols/index.ts";
 import { memberNumber } from "../../../../protocols/shared-key.ts";
 import { equalBytes, labelled, toHex } from "../../../../runtime/crypto/hash.ts";

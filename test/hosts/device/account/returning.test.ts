@@ -3,7 +3,7 @@ import { expect, it } from "vitest";
 import { DAY } from "../world/world.ts";
 import { MAIL, Scene, of } from "./scene.ts";
 import { partsOf } from "../../../../hosts/device/account/device.ts";
-import { postpone } from "../../../../hosts/device/account/key-change/postpone.ts";
+import { postpone } from "../../../../hosts/device/account/key-change/postponed.ts";
 
 const GUARDIANS = ["bob", "cy", "di"];
 const DATA = Uint8Array.of(7);
