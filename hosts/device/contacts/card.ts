@@ -5,8 +5,9 @@ import { labelled, toHex } from "../../../runtime/crypto/hash.ts";
 import { SEALING_KEY_BYTES } from "../../../runtime/crypto/hpke.ts";
 import { signatures } from "../../../runtime/crypto/signature.ts";
 import { DEVICE_ID } from "../../../runtime/event/envelope.ts";
+import { encode } from "../../../runtime/value/cbor.ts";
 import { codesIn, readWords } from "../transport/pasted.ts";
-import { binary, readAs } from "../../wire/encoding.ts";
+import { VERSION, binary, readAs } from "../../wire/encoding.ts";
 
 /** A device of another account, identified by its card. */
 export interface Contact {
@@ -28,7 +29,7 @@ export interface FromContact {
   readonly contacts?: Readonly<Record<string, Contact>>;
 }
 
-export interface CardBody {
+interface CardBody {
   readonly name: string;
   readonly key: Uint8Array;
   readonly sealingKey: Uint8Array;
@@ -38,7 +39,7 @@ export interface CardBody {
 export type Card = Contact & CardBody;
 
 export const CARD_PREFIX = "aura-card:";
-export const CARD_LABEL = "aura/card/v1";
+const CARD_LABEL = "aura/card/v1";
 /** Bounds the work on a message that repeats a card. */
 const MAX_COPIES = 4;
 const INBOX_URL = /^wss?:\/\/[^\s?#@]{1,500}\/inbox-[0-9a-f]{16}(?:-[0-9a-f]{32}){2}$/;
@@ -77,6 +78,14 @@ export function identify(name: string, key: Uint8Array): Pick<Contact, "id" | "f
     id: `${name.slice(0, 15)}-${digits.slice(0, 16)}`,
     fingerprint: digits.replaceAll(/.{4}\B/g, "$& "),
   };
+}
+
+export function signCard(fields: CardBody, secretKey: Uint8Array): string {
+  const body = encode({ version: VERSION, ...fields });
+  const base64 = btoa(
+    String.fromCharCode(...signatures.sign(secretKey, labelled(CARD_LABEL, body)), ...body),
+  );
+  return CARD_PREFIX + base64.replaceAll("+", "-").replaceAll("/", "_").replaceAll("=", "");
 }
 
 /** Reads a card that a device sent or stored. */

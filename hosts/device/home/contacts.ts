@@ -1,7 +1,8 @@
-/** A `Home`'s card, inboxes and sessions with contacts. Loaded on first use. */
+/** A `Home`'s card, inboxes and sessions with contacts. */
 import * as v from "valibot";
 import { ProtocolError } from "../../../dsl/errors.ts";
-import type { Protocol } from "../../../dsl/protocol.ts";
+import type { PromptsIn, ValuesIn } from "../../../dsl/prompt.ts";
+import type { GivenParams, Protocol } from "../../../dsl/protocol.ts";
 import type { Participants } from "../../../dsl/role.ts";
 import { toHex } from "../../../runtime/crypto/hash.ts";
 import { sealingKeyOf } from "../../../runtime/crypto/hpke.ts";
@@ -12,11 +13,14 @@ import type {
   Joining,
   Ledger,
   PromptingRun,
+  Starting,
 } from "../../../runtime/index.ts";
 import type { Effects } from "../../../runtime/session/journal/effects.ts";
 import { reportOrphan } from "../../../runtime/session/journal/orphan.ts";
 import { requireRoles } from "../../../runtime/session/open/arguments.ts";
+import { fieldOf, requireActions } from "../../../runtime/session/open/passed-actions.ts";
 import { Notifier } from "../../../runtime/time/notifier.ts";
+import { openWithContacts, pendingRun } from "../contacts/opening.ts";
 import type { OpenDevice } from "./lifecycle.ts";
 import { relayAccess } from "./platform.ts";
 import type { Starts } from "./starts.ts";
@@ -26,7 +30,7 @@ import { VERSION } from "../../wire/encoding.ts";
 import { withSealingSecret } from "../../../runtime/session/parties/sealing.ts";
 import { requireAccountless } from "../../../runtime/session/parties/requirements.ts";
 import { answerInvitations } from "../../../runtime/session/open/answer-invitations.ts";
-import { signCard } from "../contacts/sign-card.ts";
+import { signCard } from "../contacts/card.ts";
 import type { FromContact } from "../contacts/card.ts";
 import { inSeconds } from "../../wire/seconds.ts";
 import { LIMITS } from "../contacts/context.ts";
@@ -58,16 +62,14 @@ export class Contacts {
   readonly #inboxes = new Map<string, InboxReader>();
   readonly #backlogs = new Set<RelayBacklog>();
   readonly #reads = new Notifier();
-  #relays: readonly string[];
+  #isActive = false;
+  #relays: readonly string[] = [];
   #sealingKey: Promise<Uint8Array> | undefined;
 
   constructor(open: OpenDevice, starts: Starts) {
     const { device, options, storage } = open;
-    const { disk, store } = storage;
+    const { disk } = storage;
     const sealingSecret = partySecret(device, "sealing");
-    const record = store.has(INBOXES_RECORD) ? store.load(INBOXES_RECORD) : { relays: [] };
-    refuseNewer("the list of inboxes", record, VERSION);
-    this.#relays = v.parse(inboxesShape, record).relays;
     [this.#open, this.#starts] = [open, starts];
     this.#inboxId = toHex(partySecret(device, "inbox").subarray(0, 16));
     const access = relayAccess(options, disk);
@@ -95,26 +97,27 @@ export class Contacts {
       onOrphan: options.onOrphan ?? ((orphan) => void reportOrphan(orphan, options)),
       onError: options.onError,
     };
-    const onInvitation = (session: OpenSession): void =>
-      this.#listeners.forEach((listener) => listener(session));
     this.#sessions = new Sessions({
       ...this.#context,
       sealingSecret,
       newer: new KeptMessages(disk.files, `${options.folder}/parties/newer`),
       requests: new KeptMessages(disk.files, `${options.folder}/parties/requests`),
       onRefusal: options.onRefusal,
-      onInvitation,
+      onInvitation: (session) => this.#offer(session),
     });
-    this.#sessions.load(open.wasRestored);
-    open.watch(() => this.#follow());
-    this.#follow();
   }
 
   get effects(): readonly Effects[] {
     return [...this.#sessions.effects];
   }
 
+  /** Reopens the inboxes and sessions, if the device has ever given out a card. */
+  resume(): void {
+    if (this.#open.storage.store.has(INBOXES_RECORD)) this.#activate();
+  }
+
   async card(): Promise<string> {
+    this.#activate();
     const { device, storage, relay } = this.#open;
     const { publicKey: key, secretKey } = this.#context.device.signing;
     if (relay?.client.logs?.() === undefined)
@@ -138,13 +141,31 @@ export class Contacts {
     );
   }
 
-  start<Params, Who extends Participants, Inputs, Result, Actions = unknown>(
+  start<Params, Who extends Participants, Inputs, Result, Input, Actions>(
+    protocol: Protocol<Params, Who, Inputs, Result, Input, Actions>,
+    starting: Starting<GivenParams<Params, Input>, Who, Inputs, Result, Actions>,
+  ): PromptingRun<Result, PromptsIn<Actions>, ValuesIn<Actions>> {
+    const opening = openWithContacts(protocol, starting, this.#open.device, this.#open.time);
+    requireActions(
+      protocol,
+      opening.session.participants,
+      this.#open.device.id,
+      fieldOf(starting, "actions"),
+    );
+    return pendingRun<Result, Actions>(opening.session, async (cancelled, progress) => {
+      const signal = AbortSignal.any([cancelled, starting.signal ?? cancelled]);
+      const joining = { ...starting, signal, progress };
+      return this.#start<Params, Who, Inputs, Result, Actions>(protocol, opening, joining);
+    });
+  }
+
+  #start<Params, Who extends Participants, Inputs, Result, Actions = unknown>(
     protocol: Protocol<Params, Who, Inputs, Result, unknown, Actions>,
     opening: Opening,
     joining: Joining<Inputs, Result, unknown, Actions>,
   ): Promise<PromptingRun<Result>>;
   // The opening was made from typed params and participants.
-  async start(
+  async #start(
     protocol: Protocol<unknown, Participants, unknown, unknown>,
     { session, others }: Opening,
     joining: Joining<unknown, unknown>,
@@ -217,11 +238,28 @@ export class Contacts {
   }
 
   ledgerOf(session: string): Ledger | undefined {
-    return this.#sessions.find(tagOf(session))?.party.ledger;
+    return this.#isActive ? this.#sessions.find(tagOf(session))?.party.ledger : undefined;
   }
 
-  async close(): Promise<void> {
-    await Promise.all([this.#stopReading(), this.#sessions.close()]);
+  /** Until this is called, no inbox is read and nothing is written to the folder. */
+  #activate(): void {
+    const open = this.#open;
+    open.requireOpen();
+    if (this.#isActive) return;
+    const { store } = open.storage;
+    const record = store.has(INBOXES_RECORD) ? store.load(INBOXES_RECORD) : { relays: [] };
+    refuseNewer("the list of inboxes", record, VERSION);
+    this.#relays = v.parse(inboxesShape, record).relays;
+    this.#sessions.load(open.wasRestored);
+    this.#isActive = true;
+    open.onClose(() => this.#close());
+    open.watch(() => this.#follow());
+    this.#follow();
+    for (const session of this.#sessions.open.values()) this.#offer(session);
+  }
+
+  #offer(session: OpenSession): void {
+    for (const listener of this.#listeners) listener(session);
   }
 
   /** A restored copy must not take messages away from the live device, or sign a step twice. */
@@ -256,6 +294,10 @@ export class Contacts {
         for (const session of this.#sessions.open.values()) session.resynchronise();
       },
     });
+  }
+
+  async #close(): Promise<void> {
+    await Promise.all([this.#stopReading(), this.#sessions.close()]);
   }
 
   async #stopReading(): Promise<void> {

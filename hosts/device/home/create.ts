@@ -1,7 +1,7 @@
 /** Sets up a device's folder, by creating an account or joining one. */
 import { ProtocolError } from "../../../dsl/errors.ts";
 import { DEVICE_ID } from "../../../runtime/event/envelope.ts";
-import { accountRoster, makeMember } from "../../../runtime/index.ts";
+import { accountRoster, keyFingerprint, makeMember, publicSide } from "../../../runtime/index.ts";
 import type { Device, TimeSource } from "../../../runtime/index.ts";
 import type { Disk, DiskAccess } from "../../../runtime/platform/files.ts";
 import { refuseMissingRecords } from "../disk/damage.ts";
@@ -10,13 +10,14 @@ import type { KeyStore } from "../disk/key-store.ts";
 import { enableLedgerEncryption } from "../disk/ledger-keys.ts";
 import { stored } from "../disk/storage.ts";
 import { isPassphraseProtected } from "../disk/vault-key.ts";
+import { readInvitationCode } from "../network/invitation-code.ts";
+import { join } from "../network/invitation.ts";
 import { readAddress } from "../transport/pasted.ts";
 import { ROOM_KEY_BYTES } from "../transport/place.ts";
-import { keepsAccount, requireEmpty, saveAccount, storeOf } from "./folder.ts";
+import { keepsAccount, readAccount, requireEmpty, saveAccount, storeOf } from "./folder.ts";
 import type { HomeFolder } from "./folder.ts";
-import { loadOnDemand } from "./load.ts";
 import { defaultTime } from "./options.ts";
-import { isBrowser, platformOf } from "./platform.ts";
+import { isBrowser, platformOf, relayAccess } from "./platform.ts";
 import { stampFolder } from "./stamp.ts";
 import { takeTurn } from "./turns.ts";
 import type { Patience } from "./turns.ts";
@@ -67,9 +68,9 @@ export async function joinAccount(
   time: TimeSource = defaultTime(),
 ): Promise<void> {
   requireName(id);
-  const join = async (): Promise<void> => (await loadOnDemand()).joinWithCode(home, id, code, time);
+  const work = (): Promise<void> => joinWithCode(home, id, code, time);
   // A process can use the folder during a join, which may take minutes.
-  return isBrowser() ? inTurn(home, {}, join) : join();
+  return isBrowser() ? inTurn(home, {}, work) : work();
 }
 
 /** Whether the folder has a device to open. It also answers while the device is open. */
@@ -89,6 +90,40 @@ export function needsPassphrase(home: HomeFolder): Promise<boolean> {
   );
 }
 
+async function joinWithCode(
+  home: JoiningFolder,
+  id: string,
+  code: string,
+  time: TimeSource,
+): Promise<void> {
+  readInvitationCode(code);
+  await withDisk(home, async (disk, store) => {
+    const recovering = unfinishedRecovery(home, id, store);
+    if (recovering === undefined) requireEmpty(store, home);
+    else disk.files.makeFolder(`${home.folder}/ledger`);
+    const unlock = recovering === undefined ? undefined : disk.files.lock(`${home.folder}/ledger`);
+    try {
+      const device = await newDevice(home, id, disk, store);
+      home.onFingerprint?.(keyFingerprint(publicSide(device)));
+      const joined = await join(code, device, time, relayAccess(home, disk), home.signal);
+      if (joined.roster.account !== recovering) requireEmpty(store, home);
+      saveAccount(store, id, joined);
+      stampFolder(home, disk.files);
+    } finally {
+      unlock?.();
+    }
+  });
+}
+
+/** The id of the account that this device joined for a recovery that has not given it a vote. */
+function unfinishedRecovery(home: HomeFolder, id: string, store: KeyStore): string | undefined {
+  if (!keepsAccount(store)) return undefined;
+  const saved = readAccount(store, home.folder);
+  const member = saved.roster.constitution.members.find((one) => one.id === id);
+  const isMember = member?.kind === "guardian" || member?.votingKey !== undefined;
+  return saved.id === id && !isMember ? saved.roster.account : undefined;
+}
+
 function reading<T>(
   home: HomeFolder,
   use: (disk: Disk, store: KeyStore) => Promise<T>,
@@ -101,7 +136,7 @@ async function inTurn<T>(home: HomeFolder, patience: Patience, work: () => Promi
   return work().finally(turn.end);
 }
 
-export async function withDisk<T>(
+async function withDisk<T>(
   home: HomeFolder,
   use: (disk: Disk, store: KeyStore) => Promise<T>,
   access: DiskAccess = {},
@@ -115,7 +150,7 @@ export async function withDisk<T>(
   }
 }
 
-export async function newDevice(
+async function newDevice(
   home: HomeFolder,
   id: string,
   disk: Disk,

@@ -16,7 +16,7 @@ import type { PromptingRun } from "../../../runtime/session/open/session-runner.
 import { askWhileWanted } from "../account/asking.ts";
 import type { OpenDevice } from "./lifecycle.ts";
 import type { FromContact } from "../contacts/card.ts";
-import type { LazyContacts } from "./lazy-contacts.ts";
+import type { Contacts } from "./contacts.ts";
 import { playersOf } from "./players.ts";
 import type { Player, Players } from "./players.ts";
 import type { Starts } from "./starts.ts";
@@ -50,11 +50,11 @@ export type Handler<Params, Who extends Participants, Inputs, Result, Actions = 
 
 export class Handlers {
   readonly #open: OpenDevice;
-  readonly #contacts: LazyContacts;
+  readonly #contacts: Contacts;
   readonly #starts: Starts;
   readonly #handled = new Set<string>();
 
-  constructor(open: OpenDevice, contacts: LazyContacts, starts: Starts) {
+  constructor(open: OpenDevice, contacts: Contacts, starts: Starts) {
     this.#starts = starts;
     this.#contacts = contacts;
     this.#open = open;
@@ -92,10 +92,8 @@ export class Handlers {
     const unwatch = open.watch(attach);
     attach();
     const removed = new AbortController();
-    this.#contacts.whenLoaded((contacts) =>
-      contacts.listen(protocol, removed.signal, (agent, invitation, signal, onJoined) =>
-        this.#answer(agent, invitation, handler, signal, onJoined),
-      ),
+    this.#contacts.listen(protocol, removed.signal, (agent, invitation, signal, onJoined) =>
+      this.#answer(agent, invitation, handler, signal, onJoined),
     );
     return () => {
       if (!listening.signal.aborted) this.#handled.delete(name);

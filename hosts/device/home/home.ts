@@ -40,11 +40,12 @@ import { closeTimeoutMs, drainEffects } from "./drain.ts";
 import { requireAdoptable, watchForks } from "./forks.ts";
 import { Handlers } from "./handlers.ts";
 import type { Handler } from "./handlers.ts";
-import type { DeviceInvitations, DeviceRecovery, InviteOptions } from "./invitations.ts";
+import { DeviceInvitations } from "./invitations.ts";
+import type { DeviceRecovery, InviteOptions } from "./invitations.ts";
 import { OpenDevice, openDevices } from "./lifecycle.ts";
 import { Losses } from "./lost.ts";
 import type { LostOptions } from "./lost.ts";
-import { loadOnDemand } from "./load.ts";
+import { moveRelay } from "./move-relay.ts";
 import { defaultTime } from "./options.ts";
 import type { OpenHomeOptions } from "./options.ts";
 import { closeAll } from "./parts.ts";
@@ -55,7 +56,7 @@ import { requireWanted, takeTurn } from "./turns.ts";
 import type { Turn } from "./turns.ts";
 import type { HomeChange, HomeStatus } from "./status.ts";
 import { hasContacts } from "../contacts/opening.ts";
-import { LazyContacts } from "./lazy-contacts.ts";
+import { Contacts } from "./contacts.ts";
 import { loadSuite } from "../../../runtime/crypto/hpke-load.ts";
 import { beforeAdopting } from "../account/recovery-set/lost-history.ts";
 import { watchMembership } from "./left-behind.ts";
@@ -67,9 +68,9 @@ import { watchMembership } from "./left-behind.ts";
 export class Home {
   readonly #open: OpenDevice;
   readonly #starts: Starts;
-  readonly #contacts: LazyContacts;
+  readonly #contacts: Contacts;
   readonly #handlers: Handlers;
-  #invitations: DeviceInvitations | undefined;
+  readonly #invitations: DeviceInvitations;
   readonly #losses: Losses;
   readonly #status: StatusStore;
   readonly #turn: Turn;
@@ -79,8 +80,9 @@ export class Home {
     this.#turn = turn;
     this.#open = open;
     this.#starts = new Starts(open);
-    this.#contacts = new LazyContacts(open, this.#starts);
+    this.#contacts = new Contacts(open, this.#starts);
     this.#handlers = new Handlers(open, this.#contacts, this.#starts);
+    this.#invitations = new DeviceInvitations(open);
     this.#losses = new Losses(open);
     this.#status = new StatusStore(open, this.#losses);
     watchForks(open);
@@ -110,7 +112,7 @@ export class Home {
       const open = await openWhenFree(options, () => onAsked());
       turn.setInUse(false);
       const opened = (home = new Home(open, turn));
-      await opened.#contacts.resume().catch(options.onError);
+      open.reporting(() => opened.#contacts.resume());
       await open.ready().then(() => open.untilPublished(), options.onError);
       await opened.#status.refresh().catch(() => undefined);
       requireWanted(signal);
@@ -172,7 +174,7 @@ export class Home {
    * @throws ProtocolError `InvalidState` if the account has no relay
    */
   async card(): Promise<string> {
-    return (await this.#contacts.load()).card();
+    return this.#contacts.card();
   }
 
   /**
@@ -223,7 +225,7 @@ export class Home {
     kind: Member["kind"] = "device",
     options: InviteOptions = {},
   ): Promise<DeviceInvitation> {
-    return (await this.#loadInvitations()).invite(kind, options);
+    return this.#invitations.invite(kind, options);
   }
 
   /**
@@ -234,8 +236,7 @@ export class Home {
    * left with too few shares: both take a recovery
    */
   async lost(id: string, options: LostOptions = {}): Promise<void> {
-    const { LossReporter } = await loadOnDemand();
-    return this.#open.mayComplete(new LossReporter(this.#open, this.#losses).remove(id, options));
+    return this.#open.mayComplete(this.#losses.remove(id, options));
   }
 
   /**
@@ -245,7 +246,7 @@ export class Home {
    * @throws ProtocolError `InvalidState` if this device was not entrusted with a share
    */
   async recover(lost?: readonly string[], options: InviteOptions = {}): Promise<DeviceRecovery> {
-    return (await this.#loadInvitations()).recover(lost, options);
+    return this.#invitations.recover(lost, options);
   }
 
   /** On a guardian: withdraws from any recovery that is not committed. The sponsor's withdrawal ends it for all. */
@@ -365,7 +366,7 @@ export class Home {
 
   /** The signed record of a session, which anyone can verify with `checkReceipt`. */
   receipt(session: string): Receipt {
-    return makeReceipt(this.#contacts.loaded?.ledgerOf(session) ?? this.#open.ledger, session);
+    return makeReceipt(this.#contacts.ledgerOf(session) ?? this.#open.ledger, session);
   }
 
   /** Sets or changes the passphrase, or removes it for `null`. Existing backups keep the one they had. */
@@ -383,7 +384,6 @@ export class Home {
    * @throws ProtocolError `Outdated` if a member has not been upgraded, `InvalidState` or `Timeout` if a relay is unreachable
    */
   async moveRelay(url: string, options: { readonly signal?: AbortSignal } = {}): Promise<void> {
-    const { moveRelay } = await loadOnDemand();
     return this.#open.mayComplete(moveRelay(this.#open, url, options.signal));
   }
 
@@ -395,12 +395,12 @@ export class Home {
     if (this.#closing !== undefined) return this.#closing;
     const open = this.#open;
     const ms = closeTimeoutMs(open.options);
-    const effects = () => [this.account.agent.effects, ...(this.#contacts.loaded?.effects ?? [])];
+    const effects = () => [this.account.agent.effects, ...this.#contacts.effects];
     // Set first, because a handler's signal can call `close` again.
     this.#closing = closeAll([
       () => drainEffects(effects, ms, [open.time, open.clock]),
       () => this.#starts.retry(),
-      async () => this.#invitations?.close(),
+      () => this.#invitations.close(),
       () => open.close(),
       this.#turn.end,
     ]);
@@ -414,11 +414,6 @@ export class Home {
     call: (account: AccountDevice) => Promise<T>,
   ): Promise<T> {
     return this.#open.mayComplete(call(await ready));
-  }
-
-  async #loadInvitations(): Promise<DeviceInvitations> {
-    const code = await loadOnDemand();
-    return (this.#invitations ??= new code.DeviceInvitations(this.#open));
   }
 }
 

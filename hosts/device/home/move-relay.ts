@@ -9,7 +9,6 @@ import { readAddress } from "../transport/pasted.ts";
 import type { OpenDevice } from "./lifecycle.ts";
 import { relayAccess } from "./platform.ts";
 import { moveNotes } from "../account/recovery-set/recovery-set.ts";
-import { announceMove } from "../network/channel/announce-move.ts";
 
 /** Epochs that each step may take. */
 const STEP_WAIT = 60;
@@ -83,7 +82,7 @@ class RelayMove {
     const relay = this.#relay;
     const [from, room] = [relay.place().url, relay.room];
     const { moves } = room;
-    const { arrival, departure } = announceMove(moves, from, url, this.#open.time.epoch());
+    const { arrival, departure } = moves.announce(from, url, this.#open.time.epoch());
     await this.#store(url, moves.channel, arrival, "new");
     if (url !== from) {
       // An announcement that is not confirmed may still take effect.

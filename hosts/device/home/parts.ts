@@ -11,7 +11,10 @@ import { keptDevice } from "../disk/kept-device.ts";
 import type { KeyStore } from "../disk/key-store.ts";
 import { positionStore } from "../disk/positions.ts";
 import { mayHaveStarted } from "../disk/storage.ts";
+import { openDataChannel } from "../network/data-channel.ts";
 import type { Signals } from "../network/data-channel.ts";
+import { listenForDevices } from "../network/listen.ts";
+import { dialDevice } from "../network/web-socket.ts";
 import { readAddress } from "../transport/pasted.ts";
 import { ROOM_KEY_BYTES } from "../transport/place.ts";
 import { DeviceNetwork } from "../network/network.ts";
@@ -40,8 +43,6 @@ import { mailboxPosition } from "../disk/mailbox-position.ts";
 import { setPosition } from "../network/channel/stored-set.ts";
 import type { RecoveryContents } from "../network/channel/stored-sets.ts";
 import { bytes, record } from "../../../runtime/schema.ts";
-import { loadOnDemand } from "./load.ts";
-import { loadNodeParts } from "./node-parts.ts";
 
 /** In the order in which they are called: the part that opened last comes first. */
 export type Closers = (() => unknown)[];
@@ -132,15 +133,12 @@ export async function openNetwork(
   closers: Closers,
 ): Promise<DeviceNetwork> {
   const direct = (channel: Channel): void => network.add(channel, "direct");
-  const listening =
-    options.listen && (await (await loadNodeParts()).listenForDevices(options.listen, direct));
+  const listening = options.listen && (await listenForDevices(options.listen, direct));
   const findLine =
     "RTCPeerConnection" in globalThis
-      ? async (signals: Signals, calls: boolean) =>
-          (await loadOnDemand()).openDataChannel(signals, calls, options)
+      ? (signals: Signals, calls: boolean) => openDataChannel(signals, calls, options)
       : undefined;
-  const dial = async (address: string) => (await loadNodeParts()).dialDevice(address);
-  const transports = { ...present({ address: listening?.address, findLine }), dial };
+  const transports = { ...present({ address: listening?.address, findLine }), dial: dialDevice };
   const network = new DeviceNetwork({ ...options, ...transports, device, ledger, afterWriting });
   closers.unshift(
     () => network.close(),

@@ -1,13 +1,13 @@
 /** A device's disk, randomness and relay connection. The simulator replaces them. */
 import type { RandomBytes } from "../../../dsl/action.ts";
 import { systemEntropy } from "../../../runtime/crypto/system-entropy.ts";
+import { nodeDisk, untilUnlocked } from "../../../runtime/platform/node-files.ts";
 import { nodeModule } from "../../../runtime/platform/node-module.ts";
 import type { Disk, DiskAccess } from "../../../runtime/platform/files.ts";
 import { openTab } from "../../../runtime/platform/tab-files.ts";
 import type { TimeSource } from "../../../runtime/time/time-source.ts";
 import { wallClock } from "../../../runtime/time/wall-clock.ts";
 import type { RelayAccess } from "../transport/place.ts";
-import { loadNodeParts } from "./node-parts.ts";
 
 export interface Platform extends Pick<RelayAccess, "connect"> {
   readonly openDisk: typeof openDisk;
@@ -55,7 +55,6 @@ async function openDisk(
   access: DiskAccess,
 ): Promise<Disk> {
   if (isBrowser()) return openTab(folder, onError, access);
-  const { nodeDisk, untilUnlocked } = await loadNodeParts();
   const disk = nodeDisk(folder);
   if (access.ifOpen !== undefined)
     await untilUnlocked(`${folder}/ledger`, wallClock({ epochMs: 1 }), access.signal);

@@ -10,7 +10,6 @@ import { requireAddress } from "../transport/place.ts";
 import type { RelayAccess } from "../transport/place.ts";
 import type { RelayClient } from "../../wire/relay-client.ts";
 import { SwitchingClient } from "../transport/switching-client.ts";
-import { loadAutomergeClient } from "../compat/load-automerge-client.ts";
 
 export interface ConnectOptions extends RelayAccess {
   /** Told when the relay is unreachable or refuses messages. The client keeps trying. */
@@ -28,7 +27,7 @@ export async function connectClient(
   requireAddress(url, options);
   if (connect !== undefined) return connect(url);
   const automerge = async (): Promise<RelayClient> =>
-    (await loadAutomergeClient()).connectAutomerge(url, options, onError);
+    (await import("../compat/automerge-client.ts")).connectAutomerge(url, options, onError);
   if (relayAdapter !== undefined) return automerge();
   const clock = wallClock({ epochMs: 1 });
   const listeners = new Set<() => void>();

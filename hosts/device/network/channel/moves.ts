@@ -12,7 +12,7 @@ import { bytes, fits, integer, oneOf, record, text } from "../../../../runtime/s
 import type { RelayClient } from "../../../wire/relay-client.ts";
 import type { Room } from "./relay-channel.ts";
 
-export interface Move {
+interface Move {
   readonly version: 2;
   readonly author: string;
   /** The old relay gets a `departure`. The new one gets an `arrival`, which overrides an earlier move away from it. */
@@ -45,13 +45,13 @@ interface MovesOptions {
 export class Moves {
   readonly channel: string;
   readonly close: () => void;
-  readonly options: MovesOptions;
+  readonly #options: MovesOptions;
   readonly #moves: Move[] = [];
   readonly #isSigned = new Map<Move, boolean>();
 
   constructor(options: MovesOptions, onChange: () => void) {
     const { relay, room } = options;
-    this.options = options;
+    this.#options = options;
     this.channel = room.document("moves");
     this.close = relay.log(this.channel).read((messages) => {
       for (const opened of messages.flatMap((sealed) => room.open(sealed) ?? [])) {
@@ -64,7 +64,7 @@ export class Moves {
 
   /** Where a device that reached this relay at `url` should go. */
   destination(url: string): string | undefined {
-    const moves = this.valid();
+    const moves = this.#valid();
     const [last] = moves;
     if (last === undefined || last.to === url) return undefined;
     const has = (wanted: Move["kind"]): boolean =>
@@ -76,27 +76,46 @@ export class Moves {
     return has("departure") && applies ? last.to : undefined;
   }
 
+  /** The encrypted messages for the two relays. */
+  announce(from: string, to: string, epoch: number): Readonly<Record<Move["kind"], Uint8Array>> {
+    const { device, room } = this.#options;
+    const serial = Math.max(epoch, (this.#valid()[0]?.serial ?? 0) + 1);
+    const seal = (kind: Move["kind"]): Uint8Array => {
+      const move = {
+        version: 2,
+        author: device.id,
+        kind,
+        serial,
+        from: hashUrl(from),
+        to,
+      } as const;
+      const signature = signatures.sign(device.signing.secretKey, this.#signed(move));
+      return room.seal(encode({ ...move, signature }));
+    };
+    return { departure: seal("departure"), arrival: seal("arrival") };
+  }
+
   /** The latest first. */
-  valid(): readonly Move[] {
-    const { voters } = this.options.ledger.state.constitution;
+  #valid(): readonly Move[] {
+    const { voters } = this.#options.ledger.state.constitution;
     return this.#moves
       .filter((move) => {
         const key = voters.find(({ id }) => id === move.author)?.signingKey;
         return (
           key !== undefined &&
           getOrMake(this.#isSigned, move, () =>
-            signatures.verify(key, this.signed(move), move.signature),
+            signatures.verify(key, this.#signed(move), move.signature),
           )
         );
       })
       .toSorted((a, b) => b.serial - a.serial || (a.to < b.to ? -1 : 1));
   }
 
-  signed({ author, kind, serial, from, to }: Omit<Move, "signature">): Uint8Array {
+  #signed({ author, kind, serial, from, to }: Omit<Move, "signature">): Uint8Array {
     return labelled("aura/relay-move/v1", this.channel, encode({ author, kind, serial, from, to }));
   }
 }
 
-export function hashUrl(url: string): string {
+function hashUrl(url: string): string {
   return toHex(labelled("aura/relay-url/v1", url));
 }

@@ -2,8 +2,7 @@
 import { assert, describe, expect, it, vi } from "vitest";
 import { refusalChannel } from "../../../../hosts/wire/inbox-address.ts";
 import { relayCannotStore } from "../../../../hosts/device/transport/relay-errors.ts";
-import { parseCard } from "../../../../hosts/device/contacts/card.ts";
-import { signCard } from "../../../../hosts/device/contacts/sign-card.ts";
+import { parseCard, signCard } from "../../../../hosts/device/contacts/card.ts";
 import { ContactOutbox } from "../../../../hosts/device/contacts/contact-outbox.ts";
 import { InboxConnections } from "../../../../hosts/device/contacts/inbox-connections.ts";
 import { InboxReader } from "../../../../hosts/device/contacts/inbox.ts";

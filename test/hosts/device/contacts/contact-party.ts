@@ -1,6 +1,5 @@
 /** A party below `Home`: its sessions on a simulated disk, and the messages that another party could send it. */
-import { parseCard } from "../../../../hosts/device/contacts/card.ts";
-import { signCard } from "../../../../hosts/device/contacts/sign-card.ts";
+import { parseCard, signCard } from "../../../../hosts/device/contacts/card.ts";
 import { LIMITS } from "../../../../hosts/device/contacts/context.ts";
 import type { ContactsContext } from "../../../../hosts/device/contacts/context.ts";
 import { SessionFiles } from "../../../../hosts/device/contacts/files.ts";

@@ -1,11 +1,15 @@
 /** Receipts that one party makes alone, by declaring the other a family. */
 import { expect, it } from "vitest";
-import { parseCard } from "../../../../hosts/device/contacts/card.ts";
-import { signCard } from "../../../../hosts/device/contacts/sign-card.ts";
+import { parseCard, signCard } from "../../../../hosts/device/contacts/card.ts";
 import { checkPartyReceipt } from "../../../../hosts/device/contacts/receipt.ts";
 import { SEALING_KEY_BYTES } from "../../../../runtime/crypto/hpke.ts";
-import { SessionCompleted, SessionOpened } from "../../../../runtime/event/record.ts";
-import { abortedStep, completedStep, openedStep } from "../../../../runtime/event/record.ts";
+import {
+  SessionCompleted,
+  SessionOpened,
+  abortedStep,
+  completedStep,
+  openedStep,
+} from "../../../../runtime/event/record.ts";
 import { checkReceipt } from "../../../../runtime/index.ts";
 import type { Participants } from "../../../../runtime/index.ts";
 import { rosterOf } from "../../../../runtime/session/parties/roster.ts";

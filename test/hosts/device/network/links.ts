@@ -5,7 +5,6 @@ import type { Socket } from "node:net";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { onTestFinished, vi } from "vitest";
 import { WebSocket } from "ws";
-import { loadOnDemand } from "../../../../hosts/device/home/load.ts";
 import { PLATFORM, platformOf } from "../../../../hosts/device/home/platform.ts";
 import { Home, createAccount, joinAccount } from "../../../../hosts/device/index.ts";
 import { permanentLogs } from "../../../../hosts/device/network/connect.ts";
@@ -15,9 +14,6 @@ import { SwitchingClient } from "../../../../hosts/device/transport/switching-cl
 import { systemEntropy, virtualClock } from "../../../../runtime/index.ts";
 import type { Member } from "../../../../runtime/index.ts";
 import { clientOf, relayWith, temporaryFolder } from "../../relay/harness.ts";
-
-// An import takes real time, in which the virtual clock would run on.
-await loadOnDemand();
 
 /** A TCP proxy on the loopback interface. */
 export class Link {

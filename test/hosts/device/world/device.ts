@@ -1,5 +1,4 @@
 /** One simulated machine with its disk, clock, network and user. */
-import { loadOnDemand } from "../../../../hosts/device/home/load.ts";
 import { PLATFORM } from "../../../../hosts/device/home/platform.ts";
 import type { Platform } from "../../../../hosts/device/home/platform.ts";
 import type {
@@ -17,9 +16,6 @@ import { atOnce } from "../../../../runtime/platform/files.ts";
 import type { WorldClock } from "./clock.ts";
 import { DeviceDisk } from "./disk.ts";
 import type { MemoryRelay } from "./relay.ts";
-
-// An import takes real time, in which the virtual clock would run on.
-await loadOnDemand();
 
 /** The user's answers. A question without one is approved. */
 type Answers = Partial<Omit<Policy, "recovery"> & { recovery: RecoveryPolicy["isWanted"] }>;
