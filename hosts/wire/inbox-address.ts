@@ -22,6 +22,10 @@ export function inboxUrl(relayUrl: string, id: string): string {
   );
 }
 
+export function relayOf(inbox: string): string {
+  return inbox.slice(0, inbox.lastIndexOf("/"));
+}
+
 export function inboxChannel(id: string): string {
   return `inbox-${id}`;
 }

@@ -7,6 +7,7 @@ import type { TimeSource } from "../../../runtime/time/time-source.ts";
 import { wallClock } from "../../../runtime/time/wall-clock.ts";
 import { waitUntil } from "../../../runtime/time/wait-until.ts";
 import type { AccountContext } from "./context.ts";
+import type { DeviceChoice } from "./options.ts";
 import { isSameSet } from "./sharing.ts";
 
 /** Options of a call that can be cancelled. */
@@ -179,14 +180,6 @@ export class Call {
 
 export function voterIds({ ledger }: Pick<AccountContext, "ledger">): readonly string[] {
   return ledger.state.constitution.voters.map(({ id }) => id);
-}
-
-/** Selects the devices that a call asks. */
-export interface DeviceChoice {
-  /** Ids of the devices to ask. */
-  readonly devices?: readonly string[] | undefined;
-  /** @deprecated Use `devices`. */
-  readonly present?: readonly string[];
 }
 
 /** Some calls take a list of devices in place of their options. */

@@ -14,7 +14,6 @@ import type {
   StatementAsked,
 } from "../../../protocols/index.ts";
 import type { AccountRoster, AgentOptions, Proposal } from "../../../runtime/index.ts";
-import type { DeviceChoice } from "./calls.ts";
 
 /** The proposed holders and threshold of a key, as passed to `policy.reshare`. */
 export interface KeySharing extends Resharing {
@@ -87,6 +86,14 @@ export interface AccountDeviceOptions extends Omit<AgentOptions, "group"> {
   readonly onError: (error: unknown) => void;
   /** Called when a recovery changes the membership without a vote. Reopen the device's ledger with this roster. */
   readonly onRoster?: (roster: AccountRoster) => void;
+}
+
+/** Selects the devices that a call asks. */
+export interface DeviceChoice {
+  /** Ids of the devices to ask. */
+  readonly devices?: readonly string[] | undefined;
+  /** @deprecated Use `devices`. */
+  readonly present?: readonly string[];
 }
 
 /** The holders of a threshold key. */

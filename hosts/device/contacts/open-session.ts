@@ -7,13 +7,14 @@ import { DeviceAgent } from "../../../runtime/session/open/agent.ts";
 import { eraseRole } from "../../../runtime/session/journal/erase.ts";
 import { hasEnded } from "../../../runtime/session/journal/secret.ts";
 import { drive } from "../../../runtime/task.ts";
+import { relayOf } from "../../wire/inbox-address.ts";
 import type { Card } from "./card.ts";
 import { PATIENCE_SECONDS } from "./context.ts";
 import type { ContactsContext } from "./context.ts";
 import { ContactOutbox } from "./contact-outbox.ts";
 import type { EventRequest } from "./messages.ts";
 import { aborts, unbrokenCount } from "./repetition.ts";
-import { lastDue, relayOf } from "./routing.ts";
+import { lastDue } from "./routing.ts";
 import type { StoredPartyLedger } from "./stored-party-ledger.ts";
 
 export class OpenSession {

@@ -4,9 +4,9 @@
  */
 import { getOrMake } from "../../../runtime/get-or-make.ts";
 import type { TimeSource } from "../../../runtime/time/time-source.ts";
+import { relayOf } from "../../wire/inbox-address.ts";
 import { patientPause } from "./inbox-connections.ts";
 import type { InboxConnections, InboxUser } from "./inbox-connections.ts";
-import { relayOf } from "./routing.ts";
 
 interface WatchOptions {
   readonly connections: InboxConnections;

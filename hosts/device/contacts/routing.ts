@@ -2,6 +2,7 @@
 import type { SignedEvent } from "../../../runtime/event/envelope.ts";
 import { recordStep } from "../../../runtime/event/record.ts";
 import { abortCauseOf } from "../../../runtime/session/finish/abort-record.ts";
+import { relayOf } from "../../wire/inbox-address.ts";
 import type { Card } from "./card.ts";
 import type { StoredPartyLedger } from "./stored-party-ledger.ts";
 
@@ -28,10 +29,6 @@ export function lastDue(
 function receivesDecline(to: Card, own: Card, starter: Card): boolean {
   if (own.inbox.startsWith("wss:") && !to.inbox.startsWith("wss:")) return false;
   return [own, starter].some(({ inbox }) => relayOf(inbox) === relayOf(to.inbox));
-}
-
-export function relayOf(inbox: string): string {
-  return inbox.slice(0, inbox.lastIndexOf("/"));
 }
 
 /** A cancellation looks the same. Timeouts and rejections come only from a party that has joined. */

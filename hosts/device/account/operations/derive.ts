@@ -6,9 +6,10 @@ import type { DerivedKey, DkdRequest, KeyShare } from "../../../../protocols/ind
 import { memorySecrets } from "../../../../runtime/event/erasable.ts";
 import { DeviceAgent, MemoryLedger } from "../../../../runtime/index.ts";
 import { Call, devicesIn, isDeviceList } from "../calls.ts";
-import type { ApprovalOptions, DeviceChoice } from "../calls.ts";
+import type { ApprovalOptions } from "../calls.ts";
 import type { AccountContext } from "../context.ts";
 import { helpersFor } from "../helpers.ts";
+import type { DeviceChoice } from "../options.ts";
 import { askPolicy } from "../policy.ts";
 import { contextFor, ownShare } from "../share-holders.ts";
 
