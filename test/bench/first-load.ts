@@ -9,6 +9,8 @@ export interface FirstLoad {
   readonly gzipped: number;
   /** Minified bytes by source file, relative to `root`. */
   readonly sources: ReadonlyMap<string, number>;
+  /** The modules that it imports dynamically, sorted. */
+  readonly onDemand: readonly string[];
 }
 
 /** @param options name the entry point: `stdin`, or `entryPoints: { stdin: path }` */
@@ -27,18 +29,27 @@ export async function firstLoad(root: string, options: BuildOptions): Promise<Fi
   });
   const chunks = new Set(["stdin.js"]);
   const sources = new Map<string, number>();
+  const onDemand = new Set<string>();
   let gzipped = 0;
   for (const chunk of chunks) {
     const { imports = [], inputs = {} } = metafile.outputs[chunk] ?? {};
-    for (const { path, kind, external } of imports)
-      if (kind === "import-statement" && external !== true) chunks.add(path);
+    for (const { path, kind, external } of imports) {
+      if (external === true) continue;
+      if (kind === "import-statement") chunks.add(path);
+      else onDemand.add(metafile.outputs[path]?.entryPoint ?? path);
+    }
     for (const [file, { bytesInOutput }] of Object.entries(inputs))
       if (bytesInOutput > 0) sources.set(file, bytesInOutput);
     const output = outputFiles.find(({ path }) => path === join(root, chunk));
     if (output === undefined) throw new Error(`the bundle has no ${chunk}`);
     gzipped += gzipSync(output.contents).length;
   }
-  return { gzipped, sources };
+  return { gzipped, sources, onDemand: [...onDemand].toSorted() };
+}
+
+/** All of `aura-choreography/agent`, in a built checkout. */
+export function devicePage(root: string): Promise<FirstLoad> {
+  return firstLoad(root, { entryPoints: { stdin: "dist/hosts/device/index.js" } });
 }
 
 const CHECKOUT_CLIENT = `

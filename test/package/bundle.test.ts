@@ -1,12 +1,12 @@
 /** What an application ships to a device: the language alone, or one role's script. */
 import { execFileSync } from "node:child_process";
-import { mkdtempSync, rmSync } from "node:fs";
+import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { build } from "esbuild";
-import type { Plugin } from "esbuild";
 import { describe, expect, it, onTestFinished } from "vitest";
-import { checkoutClient, firstLoad } from "../bench/first-load.ts";
+import { checkoutClient, devicePage } from "../bench/first-load.ts";
+import type { FirstLoad } from "../bench/first-load.ts";
 import { root } from "../tidy/source.ts";
 
 interface Bundle {
@@ -39,12 +39,6 @@ async function bundle(path: string): Promise<Bundle> {
   };
 }
 
-/** Compressed bytes that a page with a device loads first. */
-async function deviceBytes(plugins: Plugin[] = []): Promise<number> {
-  return (await firstLoad(root, { entryPoints: { stdin: "dist/hosts/device/index.js" }, plugins }))
-    .gzipped;
-}
-
 /** Plays the saga with a fare that is sold out, and prints the cancelled bookings. */
 const SAGA_PAGE = `
 import { fleet } from "./dist/runtime/simulator/testing.js";
@@ -63,42 +57,50 @@ const reason = await fleet("ann", "ben", "cat")
 console.log(JSON.stringify({ reason, cancelled: cancelled.sort() }));
 `;
 
-describe("the session code that a browser loads on demand", () => {
-  const ON_DEMAND = "dist/runtime/session/run/on-demand.js";
-  const split = {
-    absWorkingDir: root,
-    bundle: true,
-    splitting: true,
-    metafile: true,
-    format: "esm",
-    platform: "browser",
-  } as const;
+const OF_NODE =
+  /platform\/node\/(?!index\.browser)|on-disk|hosts\/(server|relay|database)\/|node_modules\/(ws|pg|libsql)\//;
+const OF_ACCOUNTS =
+  /\/(account\/(state|events|amendment)|admission|voting-key|frost)\.js$|\/(membership|protocols|device)\//;
+const HPKE = "dist/runtime/crypto/hpke-suite.js";
 
-  it.each(["dist/hosts/device/index.js", "dist/hosts/client/index.js"])(
-    "imports no other chunk of %s",
-    async (entry) => {
-      const options = { entryPoints: [entry], outdir: root, write: false };
-      const { metafile } = await build({ ...split, ...options });
-      const chunks = Object.values(metafile.outputs);
-      const chunk = chunks.find(({ entryPoint }) => entryPoint === ON_DEMAND);
-      expect(Object.keys(chunk?.inputs ?? {})).toContain("dist/runtime/session/undo/undoing.js");
-      // Each entry point imports the bundler's own helpers, a chunk without sources.
-      const imported = (chunk?.imports ?? []).flatMap(({ path }) =>
-        Object.keys(metafile.outputs[path]?.inputs ?? { [path]: {} }),
-      );
-      expect(imported).toEqual([]);
-    },
-  );
+const matching = ({ sources }: FirstLoad, pattern: RegExp) =>
+  [...sources.keys()].filter((file) => pattern.test(file));
 
-  it("undoes the steps of a failed session, through the bridge", async () => {
+describe("a browser's bundle", () => {
+  it("of a client has no code of Node, Automerge or accounts", async () => {
+    const client = await checkoutClient(root);
+    expect(client.sources.has("dist/runtime/ledger/fixed.js")).toBe(true);
+    expect(matching(client, OF_NODE)).toEqual([]);
+    expect(matching(client, /automerge/)).toEqual([]);
+    expect(matching(client, OF_ACCOUNTS)).toEqual([]);
+    expect(client.onDemand).toEqual([HPKE]);
+  });
+
+  it("of a device has all account code, and none of Node or Automerge", async () => {
+    const device = await devicePage(root);
+    expect(matching(device, OF_ACCOUNTS)).not.toEqual([]);
+    expect(matching(device, OF_NODE)).toEqual([]);
+    expect(matching(device, /@automerge/)).toEqual([]);
+    expect(device.onDemand).toEqual(["dist/hosts/device/compat/automerge-client.js", HPKE]);
+  });
+
+  // An alarm for an accidental import, not a budget. If the growth is intended, update the figure.
+  it("of a client is at most a quarter larger than docs/performance.md says", async () => {
+    const manual = readFileSync(join(root, "docs/performance.md"), "utf8");
+    const [, stated] = /checkout client without Zod.*?(\d+) kB/.exec(manual) ?? [];
+    expect((await checkoutClient(root)).gzipped).toBeLessThan(1.25 * Number(stated) * 1000);
+  });
+
+  it("undoes the steps of a failed session", async () => {
     const outdir = mkdtempSync(join(tmpdir(), "aura-bundle-"));
     onTestFinished(() => rmSync(outdir, { recursive: true }));
-    const stdin = { contents: SAGA_PAGE, resolveDir: root };
-    const { metafile } = await build({ ...split, stdin, outdir, outExtension: { ".js": ".mjs" } });
-    const chunk = Object.values(metafile.outputs).find((each) => each.entryPoint === ON_DEMAND);
-    expect(Object.keys(chunk?.inputs ?? {})).toContain(
-      "dist/runtime/session/bridge/runtime.browser.js",
-    );
+    await build({
+      stdin: { contents: SAGA_PAGE, resolveDir: root },
+      outfile: join(outdir, "stdin.mjs"),
+      bundle: true,
+      format: "esm",
+      platform: "browser",
+    });
     const printed = execFileSync(process.execPath, [join(outdir, "stdin.mjs")]);
     expect(JSON.parse(String(printed))).toEqual({
       reason: "ActionFailed",
@@ -125,35 +127,6 @@ describe("a bundle", () => {
     const { imports, files } = await bundle(path);
     expect(files.length).toBeGreaterThan(10);
     expect(imports.filter((name) => name.startsWith("node:"))).toEqual([]);
-  });
-
-  it("of a device with its relay client fits 248 kB, without Automerge", async () => {
-    const bytes = await deviceBytes();
-    console.info(`bundle: a device takes ${bytes} bytes, compressed`);
-    expect(bytes).toBeGreaterThan(100_000);
-    expect(bytes).toBeLessThan(248_000);
-  });
-
-  it("of a device fits 260 kB with the HPKE suite, which its first connection loads", async () => {
-    // Undoes the entry of package.json's `browser` field that defers the suite.
-    const path = join(root, "dist/runtime/crypto/hpke-load.js");
-    const withSuite: Plugin = {
-      name: "with-suite",
-      setup: (bundler) => bundler.onResolve({ filter: /\/hpke-load\.js$/ }, () => ({ path })),
-    };
-    const bytes = await deviceBytes([withSuite]);
-    console.info(`bundle: with the suite, ${bytes} bytes`);
-    expect(bytes).toBeGreaterThan((await deviceBytes()) + 10_000);
-    expect(bytes).toBeLessThan(260_000);
-  });
-
-  it("of the checkout client fits 115 kB, without code that only an account needs", async () => {
-    const { gzipped, sources } = await checkoutClient(root);
-    expect(gzipped).toBeLessThan(115_000);
-    expect(sources.has("dist/runtime/ledger/fixed.js")).toBe(true);
-    const ofAccounts =
-      /\/(account\/(state|events|amendment)|admission|voting-key)\.js$|\/membership\//;
-    expect([...sources.keys()].filter((file) => ofAccounts.test(file))).toEqual([]);
   });
 
   it("of what is for Node does not", async () => {

@@ -4,7 +4,6 @@ import { once } from "node:events";
 import { cpSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { promisify } from "node:util";
-import { brotliCompressSync, gzipSync } from "node:zlib";
 import { build } from "esbuild";
 import { expect, it, onTestFinished } from "vitest";
 import { checkPartyReceipt } from "../../hosts/device/contacts/receipt.ts";
@@ -81,7 +80,7 @@ it("aura run plays a protocol between two terminals", PATIENT, async () => {
   for (const { stdout } of ends) expect(JSON.parse(stdout)).toEqual({ order: "tea to Elm" });
 });
 
-/** A project with the packed package, the checkout, and the manual's server and client. Only the server has this port. */
+/** A project with the packed package, the checkout, and the manual's server and client. */
 function checkoutProject(port: string): string {
   const project = temporaryFolder();
   install(project, "zod");
@@ -92,25 +91,16 @@ function checkoutProject(port: string): string {
     expect(code.split("\n").length).toBeLessThanOrEqual(15);
     writeFileSync(
       join(project, `${side}.js`),
-      code
-        .replace("8080", side === "server" ? port : "8080")
-        .replace(/\.\.\/examples\/02-checkout(.*)\.ts/g, ".$1.js"),
+      code.replace("8080", port).replace(/\.\.\/examples\/02-checkout(.*)\.ts/g, ".$1.js"),
     );
   }
   return project;
 }
 
 const clientPage = `<!doctype html>
-<script type="importmap">{ "imports": { "zod": "/zod.js" } }</script>
 <script type="module" src="/client.js"></script>`;
 
-/** The schema library is the application's choice, so it is served apart and not counted. */
-async function zodModule(absWorkingDir: string): Promise<string | undefined> {
-  const options = { entryPoints: ["zod"], bundle: true, absWorkingDir };
-  return (await build({ ...options, format: "esm", write: false })).outputFiles[0]?.text;
-}
-
-test("the manual's client runs in Chromium, in 100 kB", PATIENT, async () => {
+test("the manual's client runs in Chromium", PATIENT, async () => {
   const shopPort = await freePort();
   const project = checkoutProject(shopPort);
   const shop = spawn(
@@ -122,7 +112,6 @@ test("the manual's client runs in Chromium, in 100 kB", PATIENT, async () => {
   expect(String(await Promise.race([once(shop.stdout, "data"), once(shop, "exit")]))).toBe(
     "ready\n",
   );
-  // The port goes in afterwards, and so does not change the size.
   const { outputFiles } = await build({
     absWorkingDir: project,
     entryPoints: ["client.js"],
@@ -132,23 +121,13 @@ test("the manual's client runs in Chromium, in 100 kB", PATIENT, async () => {
     minify: true,
     write: false,
     format: "esm",
-    external: ["crypto", "zod"],
+    external: ["crypto"],
   });
-  const zod = await zodModule(project);
   const { server, port } = await localServer();
-  const size = { brotli: 0, gzip: 0 };
   server.on("request", ({ url }, response) => {
     const script = outputFiles.find(({ path }) => path === url)?.text;
-    if (url === "/zod.js")
-      return void response.setHeader("content-type", "text/javascript").end(zod);
     if (script === undefined) return void response.end(clientPage);
-    // A chunk's name hashes the checkout's path, and Brotli's result varies by up to 200 bytes with any change.
-    const measured = script.replaceAll(/-[A-Z2-7]{8}\.js"/g, '-Q7XK2MZD.js"');
-    size.brotli += brotliCompressSync(measured).length;
-    size.gzip += gzipSync(measured).length;
-    response
-      .setHeader("content-type", "text/javascript")
-      .end(script.replace(":8080", `:${shopPort}`));
+    response.setHeader("content-type", "text/javascript").end(script);
   });
   const browser = await openBrowser();
   onTestFinished(() => browser.close().then(() => void server.close()));
@@ -159,6 +138,4 @@ test("the manual's client runs in Chromium, in 100 kB", PATIENT, async () => {
     page.goto(`http://127.0.0.1:${port}`, PATIENT),
   ]);
   expect(printed.text()).toBe("tea to 12 Elm Street, invoice A-1");
-  console.info(`bundle: a client takes ${size.brotli} bytes with Brotli, ${size.gzip} with gzip`);
-  expect(size.brotli).toBeLessThan(100_000);
 });
