@@ -2,21 +2,29 @@
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { Repo } from "@automerge/automerge-repo";
+import { WebSocketServerAdapter } from "@automerge/automerge-repo-network-websocket";
+import WebSocket from "isomorphic-ws";
 import type { Browser, Page } from "playwright-core";
 import { afterAll, beforeAll, expect, onTestFinished } from "vitest";
 import { Home, createAccount, joinAccount } from "../../hosts/device/index.ts";
 import { startRelay } from "../../hosts/relay/server.ts";
 import type { RelayServer } from "../../hosts/relay/server.ts";
+import { serve as serveRole } from "../../hosts/server/index.ts";
 import { wallClock } from "../../runtime/index.ts";
 import { browserTest as it, openBrowser } from "../browser.ts";
+import { form } from "../contracts/people/generated/form.protocol.ts";
 import { payment } from "../fixtures/protocols/payment/generated/payment.protocol.ts";
+import { localServer } from "../hosts/server/http.ts";
+import { stalled } from "../hosts/server/shop.ts";
 import { serve } from "../site.ts";
 import type { Site } from "../site.ts";
 
-const NOT_LOADED =
-  "InvalidState: the code for this operation could not be loaded. Reload the page while it is online, and serve every chunk of its bundle";
-/** A module of each of the two chunks. */
-const [ACCOUNT_CODE, SESSION_CODE] = ["account/locks/locks.js", "run/group-write.js"];
+const notDownloaded = (purpose: string) =>
+  expect.stringMatching(`^InvalidState: the code for ${purpose} could not be downloaded`);
+/** A text that only this chunk has. */
+const HPKE = "// dist/runtime/crypto/hpke-suite.js";
+const EVERY_CHUNK = "";
 
 const time = wallClock({ epochMs: 500 });
 const root = mkdtempSync(join(tmpdir(), "downloads-"));
@@ -51,7 +59,7 @@ async function account(id: string): Promise<Home> {
   return open(id);
 }
 
-/** A tab. `restart` reloads it and opens its device, while the chunk with the given code cannot be downloaded. */
+/** A tab. `block` makes the chunks with a text unavailable. `restart` reloads it, opens its device and blocks all chunks. */
 async function openTab(id: string) {
   const page: Page = await browser.newPage();
   onTestFinished(() => page.close());
@@ -62,12 +70,14 @@ async function openTab(id: string) {
     await (isMissing ? route.abort() : route.fulfill({ response }));
   });
   await page.goto(site.url);
-  const restart = async (without?: string): Promise<void> => {
-    missing = without;
+  const block = (text: string | undefined): void => void (missing = text);
+  const restart = async (): Promise<void> => {
+    block(undefined);
     await page.reload();
     await page.evaluate((name) => device.open(name), id);
+    block(EVERY_CHUNK);
   };
-  return { page, restart, errors: () => page.evaluate(() => device.errors) };
+  return { page, block, restart, errors: () => page.evaluate(() => device.errors) };
 }
 
 async function invitedTab(inviter: Home, id: string, kind?: "guardian") {
@@ -77,48 +87,92 @@ async function invitedTab(inviter: Home, id: string, kind?: "guardian") {
   return tab;
 }
 
-it("lock fails without its chunk, and works after a reload", async () => {
-  const { page, restart, errors } = await openTab("tab");
-  const lock = () =>
-    page.evaluate(() => device.home.lock("backup").then(({ token }) => token, device.describe));
-  await page.evaluate((url) => device.create("tab", url), relay.url);
-  await restart(ACCOUNT_CODE);
-  expect(await lock()).toBe(NOT_LOADED);
-  await restart();
-  expect([await lock(), await errors()]).toEqual([1, []]);
-});
-
-it("the answer to a key change waits for its chunk, and a group-signed step needs both", async () => {
-  const laptop = await account("laptop");
-  const { page, restart, errors } = await invitedTab(laptop, "tab");
-  await restart(ACCOUNT_CODE);
-  const made = laptop.makeKey("sig", { members: ["laptop", "tab"], threshold: 2 });
-  await expect.poll(errors).toContain(NOT_LOADED);
-  await restart();
-  await made;
-  await expect.poll(() => page.evaluate(() => device.home.constitution.keys.length)).toBe(1);
-
-  laptop.handle(payment, () => ({
-    inputs: { limit: 10 },
-    onRun: ({ result }) => void result.catch(() => undefined),
-  }));
-  for (const [without, expected, status] of [
-    [SESSION_CODE, NOT_LOADED, "Aborted"],
-    [ACCOUNT_CODE, NOT_LOADED, "Aborted"],
-    [undefined, { bill: "tea", amount: 3 }, "Completed"],
-  ] as const) {
-    await restart(without);
-    const { session, end } = await page.evaluate(() => device.pay("laptop"));
-    expect(end).toEqual(expected);
-    await expect
-      .poll(() => laptop.account.agent.ledger.state.session(session)?.status)
-      .toBe(status);
+it("a device joins and opens once the download of HPKE succeeds", async () => {
+  const { code } = await (await account("desk")).invite();
+  const { page, block } = await openTab("tab");
+  for (const call of [
+    () => page.evaluate((given) => device.join("tab", given).catch(device.describe), code),
+    () => page.evaluate(() => device.open("tab").catch(device.describe)),
+  ]) {
+    await page.reload();
+    block(HPKE);
+    expect(await call()).toEqual(notDownloaded("encryption"));
+    block(undefined);
+    expect(await call()).toBeUndefined();
   }
 });
 
-it("a sponsor starts and resumes a recovery only with its chunk", async () => {
+it("a client keeps its stored session through a failed download, and needs none for its receipt", async () => {
+  const { server, port } = await localServer();
+  const thanks = stalled<string>();
+  const service = serveRole(form, {
+    server,
+    role: "desk",
+    authenticate: () => true,
+    actions: { desk: { Thanks: thanks.run } },
+  });
+  onTestFinished(() => service.close().then(() => void server.close()));
+  const { page, block } = await openTab("tab");
+  const url = `ws://127.0.0.1:${port}`;
+  await page.evaluate((given) => void device.visit(given), url);
+  await expect.poll(() => thanks.calls).toBe(1);
+  await page.reload();
+  block(HPKE);
+  const visit = () => page.evaluate((given) => device.visit(given).catch(device.describe), url);
+  expect(await visit()).toEqual(notDownloaded("encryption"));
+  block(undefined);
+  const connected = page.waitForEvent("websocket");
+  const resumed = visit();
+  await connected;
+  block(EVERY_CHUNK);
+  thanks.resolve("welcome");
+  expect(await resumed).toEqual({ result: "welcome", receiptOf: "form" });
+  expect(thanks.calls).toBe(1);
+});
+
+it.each([
+  ["client", "// dist/hosts/device/compat/automerge-client.js"],
+  ["WebAssembly", "var automergeWasmBase64"],
+])(
+  "a device reaches a sync server once the download of Automerge's %s succeeds",
+  async (_, chunk) => {
+    const { server, port } = await localServer();
+    const sockets = new WebSocket.Server({ server });
+    const repo = new Repo({ network: [new WebSocketServerAdapter(sockets)] });
+    onTestFinished(() => void server.close());
+    const { page, block, errors } = await openTab("tab");
+    await page.evaluate((url) => device.create("tab", url), `ws://127.0.0.1:${port}`);
+    block(chunk);
+    await page.evaluate(() => device.open("tab"));
+    await expect.poll(errors).toContainEqual(notDownloaded("Automerge"));
+    // The attempts must not keep a device from closing.
+    await page.evaluate(() => device.home.close().then(() => device.open("tab")));
+    await expect.poll(errors).toEqual([notDownloaded("Automerge"), notDownloaded("Automerge")]);
+    await expect.poll(() => repo.peers).toEqual([]);
+    block(undefined);
+    await expect.poll(() => repo.peers).toHaveLength(1);
+  },
+);
+
+it("an open tab answers a key change, locks and signs as a group without any download", async () => {
+  const laptop = await account("laptop");
+  const { page, restart, errors } = await invitedTab(laptop, "tab");
+  await restart();
+  await laptop.makeKey("sig", { members: ["laptop", "tab"], threshold: 2 });
+  await expect.poll(() => page.evaluate(() => device.home.constitution.keys.length)).toBe(1);
+  expect(await page.evaluate(async () => (await device.home.lock("backup")).token)).toBe(1);
+  laptop.handle(payment, () => ({ inputs: { limit: 10 } }));
+  const { session, end } = await page.evaluate(() => device.pay("laptop"));
+  expect(end).toEqual({ bill: "tea", amount: 3 });
+  await expect
+    .poll(() => laptop.account.agent.ledger.state.session(session)?.status)
+    .toBe("Completed");
+  expect(await errors()).toEqual([]);
+});
+
+it("an open tab starts and resumes a recovery without any download", async () => {
   const phone = await account("phone");
-  const { page, restart, errors } = await invitedTab(phone, "bob", "guardian");
+  const { page, restart } = await invitedTab(phone, "bob", "guardian");
   await restart();
   await phone.makeKey("dkd", { members: ["phone"], threshold: 1 });
   await phone.entrust("dkd", { members: ["bob"], threshold: 1 });
@@ -128,14 +182,10 @@ it("a sponsor starts and resumes a recovery only with its chunk", async () => {
 
   const recover = () =>
     page.evaluate(() => device.home.recover().then(({ code }) => code, device.describe));
-  await restart(ACCOUNT_CODE);
-  expect(await recover()).toBe(NOT_LOADED);
   await restart();
   await joinAccount({ folder: `${root}/new` }, "new", await recover(), time);
   const replacement = await open("new");
   await expect.poll(async () => (await replacement.status()).recoveries).toHaveLength(1);
-  await restart(ACCOUNT_CODE);
-  await expect.poll(errors).toContain(NOT_LOADED);
   await restart();
   const voters = () => replacement.constitution.voters.map(({ id }) => id);
   await expect.poll(voters, { timeout: 60_000 }).toEqual(["new"]);

@@ -8,7 +8,6 @@ import { present } from "../../../dsl/present.ts";
 import { openedStep, recordStep } from "../../../runtime/event/record.ts";
 import { FORMAT_SESSION } from "../../../runtime/ledger/format-support.ts";
 import type { Ledger, TimeSource } from "../../../runtime/index.ts";
-import { NotLoaded } from "../../../runtime/platform/download.ts";
 import { Notifier } from "../../../runtime/time/notifier.ts";
 import { waitUntil } from "../../../runtime/time/wait-until.ts";
 
@@ -210,7 +209,7 @@ export class Reconciler {
       attempts.error = error instanceof Error ? error.message : String(error);
       // A refusal or a timeout is ordinary and shows in `pending`.
       const isOrdinary = error instanceof ProtocolError && error.code !== "Storage";
-      if (!isOrdinary || error instanceof NotLoaded) this.#report(error);
+      if (!isOrdinary) this.#report(error);
     }
     const delay = Math.min(FIRST_RETRY * 4 ** attempts.count++, LONGEST_RETRY);
     attempts.retryAt = this.#options.time.epoch() + delay;

@@ -1,5 +1,6 @@
 /** Sets up a device's folder, by creating an account or joining one. */
 import { ProtocolError } from "../../../dsl/errors.ts";
+import { loadSuite } from "../../../runtime/crypto/hpke-load.ts";
 import { DEVICE_ID } from "../../../runtime/event/envelope.ts";
 import { accountRoster, keyFingerprint, makeMember, publicSide } from "../../../runtime/index.ts";
 import type { Device, TimeSource } from "../../../runtime/index.ts";
@@ -68,7 +69,11 @@ export async function joinAccount(
   time: TimeSource = defaultTime(),
 ): Promise<void> {
   requireName(id);
-  const work = (): Promise<void> => joinWithCode(home, id, code, time);
+  const work = async (): Promise<void> => {
+    // A failed download must not look like a failed handshake, or use up the code.
+    await loadSuite();
+    await joinWithCode(home, id, code, time);
+  };
   // A process can use the folder during a join, which may take minutes.
   return isBrowser() ? inTurn(home, {}, work) : work();
 }

@@ -2,7 +2,9 @@
 import { ProtocolError } from "../../../dsl/errors.ts";
 import { equalBytes } from "../../../runtime/crypto/hash.ts";
 import { systemEntropy } from "../../../runtime/crypto/system-entropy.ts";
+import { downloaded } from "../../../runtime/platform/download.ts";
 import type { TimeSource } from "../../../runtime/time/time-source.ts";
+import { waitUntil } from "../../../runtime/time/wait-until.ts";
 import { wallClock } from "../../../runtime/time/wall-clock.ts";
 import { WebSocketLogClient } from "../transport/log-connection.ts";
 import type { LogClient, NegotiatedClient } from "../../wire/log-client.ts";
@@ -17,6 +19,7 @@ export interface ConnectOptions extends RelayAccess {
 }
 
 const QUOTA_RETRY_MS = 30_000;
+const DOWNLOAD_RETRY_MS = 5000;
 
 /** Does not wait for the connection. */
 export async function connectClient(
@@ -26,15 +29,14 @@ export async function connectClient(
   const { connect, relayAdapter, afterWriting, onError } = options;
   requireAddress(url, options);
   if (connect !== undefined) return connect(url);
-  const automerge = async (): Promise<RelayClient> =>
-    (await import("../compat/automerge-client.ts")).connectAutomerge(url, options, onError);
-  if (relayAdapter !== undefined) return automerge();
+  if (relayAdapter !== undefined) return automergeClient(url, options);
   const clock = wallClock({ epochMs: 1 });
   const listeners = new Set<() => void>();
+  const closing = new AbortController();
   let fallback: Promise<void> | undefined;
   const onAutomerge = (): void => {
-    fallback = automerge()
-      .then((transport) => client.switchTo(transport))
+    fallback = retryAutomerge(url, options, clock, closing.signal)
+      .then((transport) => transport && client.switchTo(transport))
       .catch(onError);
     void logs.close();
     for (const listener of listeners) listener();
@@ -59,11 +61,36 @@ export async function connectClient(
     log: (id) => client.log(id),
     topic: (id, listener) => client.topic(id, listener),
     close: async () => {
+      closing.abort();
       await transport.close();
       await fallback;
       await client.close();
     },
   };
+}
+
+async function automergeClient(url: string, options: ConnectOptions): Promise<RelayClient> {
+  const code = await downloaded("Automerge", import("../compat/automerge-client.ts"));
+  return code.connectAutomerge(url, options, options.onError);
+}
+
+/** Tries until the client's code has arrived or the signal fires. As with an outage, only the first failure is reported. */
+async function retryAutomerge(
+  url: string,
+  options: ConnectOptions,
+  time: TimeSource,
+  signal: AbortSignal,
+): Promise<RelayClient | undefined> {
+  for (let attempt = 0; !signal.aborted; attempt += 1) {
+    try {
+      return await automergeClient(url, options);
+    } catch (error) {
+      if (attempt === 0) options.onError(error);
+    }
+    const deadline = { time, epoch: time.epoch() + DOWNLOAD_RETRY_MS };
+    await waitUntil(() => false, { watch: () => () => undefined, deadline, signal });
+  }
+  return undefined;
 }
 
 /** Logs that the relay keeps for good. If it loses messages that this client has written or read, they are appended again. */

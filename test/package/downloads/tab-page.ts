@@ -1,8 +1,10 @@
-/** A device in a tab, for the tests of code that it downloads at first use. */
+/** A device and a client in a tab, for the tests of code that it downloads at first use. */
+import { connect } from "../../../hosts/client/index.ts";
 import { Home, createAccount, joinAccount } from "../../../hosts/device/index.ts";
 import type { OpenHomeOptions } from "../../../hosts/device/index.ts";
 import { ProtocolError } from "../../../dsl/index.ts";
 import { wallClock } from "../../../runtime/index.ts";
+import { form } from "../../contracts/people/generated/form.protocol.ts";
 import { payment } from "../../fixtures/protocols/payment/generated/payment.protocol.ts";
 
 const time = wallClock({ epochMs: 500 });
@@ -43,6 +45,16 @@ class Page {
       inputs: { limit: 10 },
     });
     return { session: session.id, end: await result.catch(this.describe) };
+  }
+
+  async visit(url: string): Promise<unknown> {
+    const visitor = {
+      Draft: () => ({ note: "" }),
+      Name: () => ({ name: "Ann", tags: [], euros: 1 }),
+      Secret: () => "4242",
+    };
+    const run = connect(form, { url, role: "visitor", folder: "forms", actions: { visitor } });
+    return { result: await run.result, receiptOf: (await run.receipt()).protocol };
   }
 
   describe = (error: unknown): string =>
