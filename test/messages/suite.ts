@@ -102,14 +102,16 @@ export function testMessages(version: Version): void {
     expect(found.filter(({ text }) => text.includes("Chain<"))).toEqual([]);
   });
 
-  test("word for word", () => {
-    const said = found.map(({ program, text }) => `${program}.ts:${text}`).join("\n");
-    const golden = `${folder}/expected/${version}.txt`;
-    if (process.env["UPDATE_GOLDENS"] === "1" || !existsSync(golden)) {
-      expect(process.env["CI"], "a golden is missing: run with UPDATE_GOLDENS=1").toBeUndefined();
-      mkdirSync(`${folder}/expected`, { recursive: true });
-      writeFileSync(golden, `${said}\n`);
-    }
-    expect(`${said}\n`).toBe(readFileSync(golden, "utf8"));
-  });
+  test("word for word", () => expectGolden(version, found));
+}
+
+function expectGolden(version: Version, found: readonly Complaint[]): void {
+  const said = found.map(({ program, text }) => `${program}.ts:${text}`).join("\n");
+  const golden = `${folder}/expected/${version}.txt`;
+  if (process.env["UPDATE_GOLDENS"] === "1" || !existsSync(golden)) {
+    expect(process.env["CI"], "a golden is missing: run with UPDATE_GOLDENS=1").toBeUndefined();
+    mkdirSync(`${folder}/expected`, { recursive: true });
+    writeFileSync(golden, `${said}\n`);
+  }
+  expect(`${said}\n`).toBe(readFileSync(golden, "utf8"));
 }
