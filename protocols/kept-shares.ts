@@ -44,7 +44,7 @@ export class KeptShares {
   /**
    * Keeps a share that a session has made: pass it as the session's `save`.
    *
-   * @throws ProtocolError `Storage` where there is no room for more: those that are kept stay
+   * @throws ProtocolError `Storage` where there is no space for more: those that are kept stay
    */
   save(share: KeyShare): Promise<void> {
     return this.#inTurn(async () => {

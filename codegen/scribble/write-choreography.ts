@@ -200,8 +200,8 @@ function bodyOf(steps: readonly GlobalStep<SourceCode>[], indent: string, used: 
   if (first !== undefined && others.length === 0) {
     // Every other call has options of a line each.
     const flat = first.verb === "again" ? ` b.${writeCall(first, "")}` : "\n";
-    const room = maxLineLength - indent.length - used;
-    if (!flat.includes("\n") && flat.length <= room) return flat;
+    const space = maxLineLength - indent.length - used;
+    if (!flat.includes("\n") && flat.length <= space) return flat;
     return `\n${inner}b.${writeCall(first, inner)}`;
   }
   return ["", `${inner}b`, ...writeCalls(steps, `${inner}  `)].join("\n");

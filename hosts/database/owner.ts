@@ -9,8 +9,8 @@ export interface DatabaseOwner {
   readonly store: string;
   /** What to call PostgreSQL's server, so that it is not taken for the program. */
   readonly postgres: string;
-  /** Another way to make room on a full disk, as in "or delete the messages". */
-  readonly makeRoom: string;
+  /** Another way to make space on a full disk, as in "or delete the messages". */
+  readonly freeSpace: string;
   readonly closed: Fault;
   /** How long to wait for another process to leave a SQLite folder. */
   readonly lockWaitMs: number;
@@ -21,7 +21,7 @@ export const RELAY: DatabaseOwner = {
   program: "relay",
   store: "database",
   postgres: "server",
-  makeRoom: "delete an account's messages with `aura relay revoke NAME --purge`",
+  freeSpace: "delete an account's messages with `aura relay revoke NAME --purge`",
   closed: { what: "the relay has been closed", todo: "Start it again" },
   // A relay that is stopping gives its connections two seconds to close.
   lockWaitMs: 2500,

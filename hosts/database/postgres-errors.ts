@@ -17,7 +17,7 @@ function reach({ postgres }: DatabaseOwner): string {
 
 /** By SQLSTATE, or by Node's error code. */
 function adviceFor(owner: DatabaseOwner): readonly Advice[] {
-  const { program, postgres, makeRoom } = owner;
+  const { program, postgres, freeSpace } = owner;
   return [
     [/^28P01$/, `Check the URL's user name and password. ${ENCODE}`],
     [
@@ -30,7 +30,7 @@ function adviceFor(owner: DatabaseOwner): readonly Advice[] {
       "Grant the user CONNECT on the database, CREATE on its schema, and access to the aura_* tables",
     ],
     [/^42P01$/, `Finish restoring the database, or restart the ${program} to create empty tables`],
-    [/^53100$/, `Free space on the database server, or ${makeRoom}`],
+    [/^53100$/, `Free space on the database server, or ${freeSpace}`],
     [/^53300$/, `Raise the ${postgres}'s connection limit: a ${program} process uses up to seven`],
     [
       /^(?:57014|55P03|40P01)$/,

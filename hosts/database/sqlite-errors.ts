@@ -6,8 +6,8 @@ import { errorCode } from "../../runtime/platform/node-host.ts";
 import { unusable } from "./owner.ts";
 import type { DatabaseOwner } from "./owner.ts";
 
-export function noRoomToGrow({ makeRoom }: DatabaseOwner): Fault {
-  return { what: "the disk is full", todo: `Free space on that disk, or ${makeRoom}` };
+export function noSpaceToGrow({ freeSpace }: DatabaseOwner): Fault {
+  return { what: "the disk is full", todo: `Free space on that disk, or ${freeSpace}` };
 }
 
 export function replaced({ program }: DatabaseOwner): Fault {
@@ -40,7 +40,7 @@ const FAULTS: ReadonlyMap<number, Fault> = new Map([
       todo: "Check the disk, its free space and this user's disk quota",
     },
   ],
-  [FULL, noRoomToWrite(0)],
+  [FULL, noSpaceToWrite(0)],
 ]);
 const DAMAGE: ReadonlyMap<number, string> = new Map([
   [CORRUPT, "it is damaged"],
@@ -48,7 +48,7 @@ const DAMAGE: ReadonlyMap<number, string> = new Map([
 ]);
 
 /** A checkpoint may need as much space again as the log has. */
-export function noRoomToWrite(logBytes: number): Fault {
+export function noSpaceToWrite(logBytes: number): Fault {
   return {
     what: "the disk is full",
     todo: `Free ${Math.ceil(logBytes / 1e6) + 4} MB on that disk, and end any long read of the database by another program`,
@@ -59,7 +59,7 @@ export function isBusy(error: unknown): boolean {
   return resultCode(error) === BUSY;
 }
 
-/** SQLite reports an exceeded quota, and no room for its index file, as I/O errors. */
+/** SQLite reports an exceeded quota, and no space for its index file, as I/O errors. */
 export function mayLackSpace(error: unknown): boolean {
   return (
     [FULL, IOERR].includes(resultCode(error)) || ["ENOSPC", "EDQUOT"].includes(errorCode(error))

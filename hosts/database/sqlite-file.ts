@@ -25,8 +25,8 @@ import type { DatabaseOwner } from "./owner.ts";
 import {
   isBusy,
   mayLackSpace,
-  noRoomToGrow,
-  noRoomToWrite,
+  noSpaceToGrow,
+  noSpaceToWrite,
   replaced,
   sqliteError,
 } from "./sqlite-errors.ts";
@@ -109,7 +109,7 @@ export class SqliteFile {
     return this.#inTurn(false, () => {
       const result = this.#transaction(WRITE, () => {
         if (!this.#space.canStore(bytes, () => this.#usage()))
-          throw unusable(this.#owner, this.#path, noRoomToGrow(this.#owner));
+          throw unusable(this.#owner, this.#path, noSpaceToGrow(this.#owner));
         return work();
       });
       // The reserve must cover a checkpoint, should another program fill the disk.
@@ -201,7 +201,7 @@ export class SqliteFile {
         if (mayLackSpace(error)) {
           if (mayUseReserve && this.#space.releaseReserve()) continue;
           if (this.#space.freeBytes < RESERVE_FILE_BYTES)
-            throw unusable(this.#owner, this.#path, noRoomToWrite(this.#space.logBytes));
+            throw unusable(this.#owner, this.#path, noSpaceToWrite(this.#space.logBytes));
         }
         if (!isBusy(error) || this.#clock.epoch() >= deadline)
           throw sqliteError(this.#owner, this.#path, error);

@@ -41,8 +41,8 @@ export class DiskSpace {
 
   /** How many rows one transaction can delete without filling the disk with its log. */
   get batchSize(): number {
-    const room = this.freeBytes + this.logBytes + sizeOf(this.#reserve);
-    return Math.max(MIN_BATCH, Math.min(MAX_BATCH, Math.floor(room / LOGGED_BYTES)));
+    const space = this.freeBytes + this.logBytes + sizeOf(this.#reserve);
+    return Math.max(MIN_BATCH, Math.min(MAX_BATCH, Math.floor(space / LOGGED_BYTES)));
   }
 
   get logBytes(): number {

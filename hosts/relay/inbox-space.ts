@@ -1,4 +1,4 @@
-/** Decides whether an inbox has room for a guest's message, and leaves a notice for its owner if not. */
+/** Decides whether an inbox has space for a guest's message, and leaves a notice for its owner if not. */
 import * as v from "valibot";
 import { utf8ToBytes } from "../../runtime/crypto/hash.ts";
 import { ROW_BYTES } from "../database/connection.ts";
@@ -30,7 +30,7 @@ const LET_EXPIRE = "UPDATE aura_messages SET lifetime = 'retention' WHERE digest
 const verdicts = v.array(v.object({ verdict: v.picklist(["fits", ...INBOX_LIMITS]) }));
 
 /** The limit that the message would exceed, if any. */
-export async function roomFor(
+export async function spaceFor(
   database: Database,
   { account, channel, body, digest }: NewMessage,
   tokenHash: string,

@@ -5,7 +5,7 @@ import { CLOSE, LOG_VERSION, encodeFrame, readClientFrame } from "../wire/log-fr
 import type { Outcome } from "../wire/log-frames.ts";
 import { INBOX_PATH, inboxChannel, inboxPath } from "../wire/inbox-address.ts";
 import type { Connection, Session } from "./connection.ts";
-import { noteRefusal, roomFor } from "./inbox-space.ts";
+import { noteRefusal, spaceFor } from "./inbox-space.ts";
 import type { Logs, RelayContext } from "./logs.ts";
 import { newMessage } from "./store/messages.ts";
 
@@ -82,13 +82,13 @@ export class Inboxes {
     const message = newMessage(account, channel, body, "until-truncated");
     const append = async (): Promise<Outcome> => {
       if (!connection.isOpen) return "unavailable";
-      const room = await roomFor(database, message, tokenHash).catch(report);
-      if (room === "revoked") connection.close(CLOSE.revoked, "its token was revoked");
-      if (room === undefined || room === "revoked") return "unavailable";
-      const outcome = room === "fits" ? await logs.append(message) : "quota";
-      if (room !== "fits") metrics.appends.inc({ status: "quota" });
+      const space = await spaceFor(database, message, tokenHash).catch(report);
+      if (space === "revoked") connection.close(CLOSE.revoked, "its token was revoked");
+      if (space === undefined || space === "revoked") return "unavailable";
+      const outcome = space === "fits" ? await logs.append(message) : "quota";
+      if (space !== "fits") metrics.appends.inc({ status: "quota" });
       if (outcome === "quota")
-        await noteRefusal(this.#context, message, room === "fits" ? "quota" : room).catch(report);
+        await noteRefusal(this.#context, message, space === "fits" ? "quota" : space).catch(report);
       return outcome;
     };
     const turn = this.#appending.get(account)?.then(append) ?? append();

@@ -36,7 +36,7 @@ export function merged(own: MemberKeys | undefined, given: MemberKeys): MemberKe
   const [present = given.present] = rivals
     .map((each) => each.present)
     .toSorted((a, b) => (hexName(a) < hexName(b) ? -1 : 1));
-  // Who hands out more than there is room for pushes nothing out that this device has.
+  // Who hands out more than there is space for pushes nothing out that this device has.
   const keys = [own?.present ?? [], given.present, own?.earlier ?? [], given.earlier].flat();
   const all = new Map(keys.map((key) => [hexName(key), key]));
   all.delete(hexName(present));

@@ -11,7 +11,7 @@ export interface SuccessorPayload {
 
 /** The most former members that an event lists. */
 export const MAX_LISTED_FORMER = 256;
-/** Leaves room for the longest voting-key path. */
+/** Leaves space for the longest voting-key path. */
 const MAX_BYTES = 48 * 1024;
 
 const successors = new WeakMap<SuccessorPayload, Constitution>();

@@ -24,7 +24,7 @@ export const toHex: (bytes: Uint8Array) => string = bytesToHex;
 
 export const concatBytes: (...parts: Uint8Array[]) => Uint8Array = nobleConcat;
 
-/** The same of a list, however long: a call has no room for 130,000 arguments. */
+/** The same of a list, however long: a call has no space for 130,000 arguments. */
 export function joinBytes(parts: readonly Uint8Array[]): Uint8Array {
   const bytes = new Uint8Array(parts.reduce((sum, { length }) => sum + length, 0));
   let at = 0;

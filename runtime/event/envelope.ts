@@ -235,7 +235,7 @@ export const DEVICE_ID = /^[a-z0-9][a-z0-9-]{0,31}$/;
 export const SESSION_ID = /^[0-9a-f]{1,64}$/;
 export const EVENT_HASH = /^[0-9a-f]{64}$/;
 const NAME = /^[A-Za-z][A-Za-z0-9_.#-]{0,63}$/;
-/** A segment has room for a label and, where each of a family has its own slot, a device id. */
+/** A segment has space for a label and, where each of a family has its own slot, a device id. */
 const PATH = /^[A-Za-z][A-Za-z0-9_.#-]{0,127}(?:\/[A-Za-z][A-Za-z0-9_.#-]{0,127}){0,15}$/;
 
 const MAX_TEXTS = 4096;

@@ -125,7 +125,7 @@ function successorFault(fact: AccountFact | undefined, on: Constitution): Refusa
   return fault === undefined ? undefined : { reason: "BadPayload", detail: fault };
 }
 
-/** Most events that wait; the oldest make room. */
+/** Most events that wait; the oldest make space. */
 const MAX_WAITING = 1 << 16;
 const MAX_BYTES = 16 * 1024 * 1024;
 
@@ -135,7 +135,7 @@ export class Waiting {
   readonly #evicted: (candidate: Candidate) => void;
   #bytes = 0;
 
-  /** @param evicted is told of those that had to make room */
+  /** @param evicted is told of those that had to make space */
   constructor(evicted: (candidate: Candidate) => void) {
     this.#evicted = evicted;
   }
@@ -161,7 +161,7 @@ export class Waiting {
   }
 
   /**
-   * Makes room. Only after what came last is stored: if that fails, events that it sent here to wait
+   * Makes space. Only after what came last is stored: if that fails, events that it sent here to wait
    * go back.
    */
   trim(): void {

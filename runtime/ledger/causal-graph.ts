@@ -39,7 +39,7 @@ export class CausalGraph {
     node.event = event;
     for (const hash of event.parents) {
       const parent = this.#nodeOf(hash);
-      // Most have one child, and a list that is pushed into makes room for 17.
+      // Most have one child, and a list that is pushed into makes space for 17.
       if (parent.children.length === 0) parent.children = [node];
       else parent.children.push(node);
       this.#heads.delete(hash);

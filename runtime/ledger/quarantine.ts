@@ -46,7 +46,7 @@ export interface Quarantined {
 const MAX_ENTRIES = 256;
 const MAX_KEPT_BYTES = 64 * 1024;
 
-/** The latest refusals; the oldest make room, so that a flood costs bounded memory. */
+/** The latest refusals; the oldest make space, so that a flood costs bounded memory. */
 export class Quarantine {
   readonly #entries: Quarantined[] = [];
 

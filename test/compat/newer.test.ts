@@ -5,7 +5,7 @@ import { describe, expect, it } from "vitest";
 import { BurnFolder, Home, KeyStore, keptDevice } from "../../hosts/device/index.ts";
 import { Mailbox } from "../../hosts/device/network/channel/mailbox.ts";
 import { Meeting } from "../../hosts/device/network/channel/meeting.ts";
-import { Room } from "../../hosts/device/network/channel/relay-channel.ts";
+import { RelayChannel } from "../../hosts/device/network/channel/relay-channel.ts";
 import { startRelay } from "../../hosts/relay/server.ts";
 import { accepted } from "../../dsl/index.ts";
 import { KeptShares, readOffer } from "../../protocols/index.ts";
@@ -170,11 +170,11 @@ describe("messages", () => {
   });
 
   it("are reported once by the mailbox and once by the meeting", () => {
-    const [server, room] = [new MemoryRelay(), new Room(random(32), random)];
+    const [server, relayChannel] = [new MemoryRelay(), new RelayChannel(random(32), random)];
     const errors: unknown[] = [];
     const common = {
       relay: server.connect(() => true),
-      room,
+      relayChannel,
       time: virtualClock(),
       onError: (error: unknown) => errors.push(error),
     };
@@ -183,12 +183,12 @@ describe("messages", () => {
       new Meeting({ ...common, random, found: noRelay }),
     ];
     const peer = server.connect(() => true);
-    const topic = peer.topic(room.document("meeting"), {
+    const topic = peer.topic(relayChannel.document("meeting"), {
       onMessage: () => undefined,
       onConnect: () => undefined,
     });
-    for (const sealed of [room.seal(message), room.seal(message)]) {
-      peer.log(room.document("letters 0")).append(sealed);
+    for (const sealed of [relayChannel.seal(message), relayChannel.seal(message)]) {
+      peer.log(relayChannel.document("letters 0")).append(sealed);
       topic.publish(sealed);
     }
     server.deliver();

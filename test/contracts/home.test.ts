@@ -69,7 +69,7 @@ it("declines a role that the handler has no actions for, even one that needs non
   });
 });
 
-it("aborts and undoes once there is room, when a joined role fails on a full disk", async () => {
+it("aborts and undoes once there is space, when a joined role fails on a full disk", async () => {
   const world = new World();
   await world.account(["laptop", "phone"]);
   const refunds: unknown[] = [];

@@ -55,7 +55,7 @@ it("shares that two sessions save at once are both there", async () => {
   }
 });
 
-it("what there is no room for takes none of the others with it", async () => {
+it("what there is no space for takes none of the others with it", async () => {
   const kept = new KeptShares(memorySecrets());
   await kept.save(old);
   const keyset = "k".repeat(1 << 20);

@@ -45,7 +45,7 @@ export class DocumentLogs {
   /** Whether the device has read the account's own messages, and so knows of every removal that the relay does. */
   get knowsMembers(): boolean {
     const { relay } = this.#open;
-    return relay?.isBehind() === false && relay.room.board.aheadOfDevice().length === 0;
+    return relay?.isBehind() === false && relay.accountChannel.board.aheadOfDevice().length === 0;
   }
 
   /**

@@ -169,7 +169,7 @@ export class Uploader {
   }
 
   /**
-   * Over the quota, there is no room to post a replacement first. The logs are deleted all the same if all documents are
+   * Over the quota, there is no space to post a replacement first. The logs are deleted all the same if all documents are
    * sure to fit in their place, and either one message restores what they held or the application has removed documents.
    */
   async #evict(): Promise<boolean> {
@@ -191,7 +191,7 @@ export class Uploader {
   #isKeyEscrowed(): boolean {
     const { open, logs } = this.#options;
     const isNeeded = logs.old.some(({ bytes }) => bytes > 0);
-    return !isNeeded || open.relay?.room.storedSets.isComplete === true;
+    return !isNeeded || open.relay?.accountChannel.storedSets.isComplete === true;
   }
 
   #detached(): readonly DocumentPart[] {

@@ -4,7 +4,7 @@ import { recordStep } from "../../../runtime/event/record.ts";
 import { firstBatch } from "../../wire/ledger.ts";
 import type { Dropped } from "../../wire/ledger.ts";
 
-/** Events are merged only up to this size: an inbox that has room for each may have none for their sum. */
+/** Events are merged only up to this size: an inbox that has space for each may have none for their sum. */
 const SMALL_BYTES = 4096;
 
 /** The next message's events, and how many of `unsent` it covers. An abort travels ahead, so that the receiver acts on nothing. */

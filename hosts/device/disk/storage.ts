@@ -19,7 +19,7 @@ export function stored<T>(what: string, use: () => T): T {
 
 const [PROBE, PROBE_BYTES] = ["space.tmp", 4096];
 
-/** Throws the platform's error unless the folder has room for a new file. A short append can succeed on a full disk. */
+/** Throws the platform's error unless the folder has space for a new file. A short append can succeed on a full disk. */
 export function requireSpace(files: Files, folder: string): void {
   const path = `${folder}/${PROBE}`;
   if (files.list(folder).includes(PROBE)) files.remove(path);

@@ -14,7 +14,7 @@ import { isPassphraseProtected } from "../disk/vault-key.ts";
 import { readInvitationCode } from "../network/invitation-code.ts";
 import { join } from "../network/invitation.ts";
 import { readAddress } from "../transport/pasted.ts";
-import { ROOM_KEY_BYTES } from "../transport/place.ts";
+import { CHANNEL_KEY_BYTES } from "../transport/place.ts";
 import { keepsAccount, readAccount, requireEmpty, saveAccount, storeOf } from "./folder.ts";
 import type { HomeFolder } from "./folder.ts";
 import { defaultTime } from "./options.ts";
@@ -39,7 +39,7 @@ export async function createAccount(home: HomeFolder, id: string, relay?: string
       const device = await newDevice(home, id, disk, store);
       const roster = accountRoster([await makeMember(device, 0)]);
       const place =
-        url === undefined ? undefined : { url, roomKey: device.random(ROOM_KEY_BYTES), left: 0 };
+        url === undefined ? undefined : { url, roomKey: device.random(CHANNEL_KEY_BYTES), left: 0 };
       saveAccount(store, id, { roster, place });
       stampFolder(home, disk.files);
     }),

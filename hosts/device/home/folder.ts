@@ -7,7 +7,7 @@ import type { Files } from "../../../runtime/platform/files.ts";
 import { bytes, fits, integer, optional, record, text } from "../../../runtime/schema.ts";
 import { refuseMissingRecords } from "../disk/damage.ts";
 import { KeyStore } from "../disk/key-store.ts";
-import { roomFields } from "../transport/place.ts";
+import { channelSecretFields } from "../transport/place.ts";
 import type { AccountPlace } from "../network/relay.ts";
 import { platformOf } from "./platform.ts";
 import type { PlatformOptions } from "./platform.ts";
@@ -45,7 +45,7 @@ const stored = record<StoredAccount>({
   version: optional(integer()),
   id: text(),
   roster: bytes(),
-  place: optional(record<AccountPlace>({ url: text(), ...roomFields })),
+  place: optional(record<AccountPlace>({ url: text(), ...channelSecretFields })),
 });
 const NAME = "account";
 

@@ -14,7 +14,7 @@ const GRACE = 10;
 
 /** The voters that have announced a removal that nothing in this device's ledger accounts for. */
 export function devicesAhead(open: OpenDevice): readonly string[] {
-  const ahead = open.relay?.room.board.aheadOfDevice() ?? [];
+  const ahead = open.relay?.accountChannel.board.aheadOfDevice() ?? [];
   return ahead.length > 0 && isUnexplained(open) ? ahead : [];
 }
 
@@ -35,8 +35,8 @@ export function pendingMembership(open: OpenDevice): readonly PendingWork[] {
 
 /** A later move of the relay is announced under the key that this device lacks. */
 function pendingKey(open: OpenDevice): readonly PendingWork[] {
-  const room = open.relay?.room;
-  if (room?.board.awaitsKey(room.kept) !== true) return [];
+  const accountChannel = open.relay?.accountChannel;
+  if (accountChannel?.board.awaitsKey(accountChannel.kept) !== true) return [];
   const waitingFor = voterIds(open).filter((id) => id !== open.device.id);
   const error = "If the account has moved, pass the new URL as `relay` to Home.open";
   return [{ kind: "channel-key", subject: "relay", waitingFor, error }];
@@ -65,10 +65,12 @@ export function watchMembership(open: OpenDevice): void {
 }
 
 function errorOf(open: OpenDevice): ProtocolError | undefined {
-  const [ahead, room] = [devicesAhead(open), open.relay?.room];
+  const ahead = devicesAhead(open);
+  const accountChannel = open.relay?.accountChannel;
   // No device answers a request for a channel key that has been rotated again.
-  const isCutOff = room?.state === "locked-out" || !reachesVoter(open);
-  const isBehind = isCutOff && room?.board.hasLaterNotice() === true && isUnexplained(open);
+  const isCutOff = accountChannel?.state === "locked-out" || !reachesVoter(open);
+  const isBehind =
+    isCutOff && accountChannel?.board.hasLaterNotice() === true && isUnexplained(open);
   return ahead.length > 0 || isBehind ? leftBehind(open, ahead) : undefined;
 }
 

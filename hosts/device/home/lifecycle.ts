@@ -217,7 +217,7 @@ export class OpenDevice {
 
   /** After a restore: waits briefly until the relay has what the device wrote when it caught up. */
   async untilPublished(): Promise<void> {
-    const { storedSets } = this.relay?.room ?? {};
+    const { storedSets } = this.relay?.accountChannel ?? {};
     if (!this.wasRestored || storedSets === undefined) return;
     await this.until(() => storedSets.isComplete, CONNECT_WAIT);
   }

@@ -80,8 +80,9 @@ class RelayMove {
 
   async to(url: string): Promise<void> {
     const relay = this.#relay;
-    const [from, room] = [relay.place().url, relay.room];
-    const { moves } = room;
+    const from = relay.place().url;
+    const { accountChannel } = relay;
+    const { moves } = accountChannel;
     const { arrival, departure } = moves.announce(from, url, this.#open.time.epoch());
     await this.#store(url, moves.channel, arrival, "new");
     if (url !== from) {
@@ -90,15 +91,16 @@ class RelayMove {
         if (!this.#open.isClosed) moveNotes.write(this.#open, { epoch: this.#open.time.epoch() });
       });
       // Nobody will refill the old mailbox. This comes second so that it cannot use up the announcement's quota.
-      room.board.postMembership();
+      accountChannel.board.postMembership();
     }
     await this.#wait(
-      () => relay.place().url === url && this.#hasRead() && relay.room.storedSets.isComplete,
+      () =>
+        relay.place().url === url && this.#hasRead() && relay.accountChannel.storedSets.isComplete,
       "the move was announced, but the new relay stopped answering or another change came first",
       "Call moveRelay again",
     );
     let isRetired = false;
-    relay.room.mailboxes.retireAutomerge().then(
+    relay.accountChannel.mailboxes.retireAutomerge().then(
       () => (isRetired = true),
       () => undefined,
     );
@@ -110,7 +112,7 @@ class RelayMove {
   }
 
   #hasRead(): boolean {
-    return !["disconnected", "loading"].includes(this.#relay.room.state);
+    return !["disconnected", "loading"].includes(this.#relay.accountChannel.state);
   }
 
   /** Reads the message back on a second connection, because an Automerge sync server acknowledges nothing. */

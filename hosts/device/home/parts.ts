@@ -16,7 +16,7 @@ import type { Signals } from "../network/data-channel.ts";
 import { listenForDevices } from "../network/listen.ts";
 import { dialDevice } from "../network/web-socket.ts";
 import { readAddress } from "../transport/pasted.ts";
-import { ROOM_KEY_BYTES } from "../transport/place.ts";
+import { CHANNEL_KEY_BYTES } from "../transport/place.ts";
 import { DeviceNetwork } from "../network/network.ts";
 import { connectRelay } from "../network/relay.ts";
 import type { RelayConnection } from "../network/relay.ts";
@@ -108,7 +108,7 @@ export async function openStorage(
     account = { ...account, ...change };
   };
   if (url !== undefined && url !== account.place?.url)
-    save({ place: { ...(account.place ?? { roomKey: random(ROOM_KEY_BYTES), left: 0 }), url } });
+    save({ place: { ...(account.place ?? { roomKey: random(CHANNEL_KEY_BYTES), left: 0 }), url } });
   const setPassphrase = (passphrase: string | null): void => {
     if ((passphrase ?? "") !== "") enableLedgerEncryption(store);
     retireLedgerKeys(store);

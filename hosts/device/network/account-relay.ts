@@ -3,11 +3,11 @@ import type { NegotiatedClient } from "../../wire/log-client.ts";
 import type { BacklogSource } from "./backlog.ts";
 import { connectClient } from "./connect.ts";
 import type { AccountPlace, RelayAccess } from "../transport/place.ts";
-import { AccountRoom } from "./channel/account-channel.ts";
-import type { AccountRoomOptions, ChannelState } from "./channel/account-channel.ts";
+import { AccountChannel } from "./channel/account-channel.ts";
+import type { AccountChannelOptions, ChannelState } from "./channel/account-channel.ts";
 
 export interface RelayOptions
-  extends RelayAccess, Omit<AccountRoomOptions, "relay" | "kept" | "keep" | "onRefresh"> {
+  extends RelayAccess, Omit<AccountChannelOptions, "relay" | "kept" | "keep" | "onRefresh"> {
   /** Saves a new URL or channel key. */
   readonly keep: (place: AccountPlace) => void;
 }
@@ -23,7 +23,7 @@ const FOLLOW_AFTER = 3;
 export class RelayConnection implements BacklogSource {
   /** Both are replaced by a move. */
   client: NegotiatedClient;
-  room: AccountRoom;
+  accountChannel: AccountChannel;
   readonly #options: RelayOptions;
   #url: string;
   /** The device stays at the old relay until this one answers. */
@@ -38,14 +38,14 @@ export class RelayConnection implements BacklogSource {
     this.client = client;
     this.#options = options;
     this.#url = place.url;
-    this.room = this.#enter(place);
+    this.accountChannel = this.#enter(place);
   }
 
-  readonly place = (): AccountPlace => ({ url: this.#url, ...this.room.kept });
+  readonly place = (): AccountPlace => ({ url: this.#url, ...this.accountChannel.kept });
 
   state(): ChannelState {
-    return this.room.state === "disconnected" || this.#destination() === undefined
-      ? this.room.state
+    return this.accountChannel.state === "disconnected" || this.#destination() === undefined
+      ? this.accountChannel.state
       : "loading";
   }
 
@@ -54,7 +54,7 @@ export class RelayConnection implements BacklogSource {
   }
 
   isBehind(): boolean {
-    return this.room.isBehind() || this.#destination() !== undefined;
+    return this.accountChannel.isBehind() || this.#destination() !== undefined;
   }
 
   isCongested(): boolean {
@@ -62,7 +62,7 @@ export class RelayConnection implements BacklogSource {
   }
 
   check(): void {
-    this.room.mailboxes.check();
+    this.accountChannel.mailboxes.check();
   }
 
   revive(): void {
@@ -82,20 +82,20 @@ export class RelayConnection implements BacklogSource {
 
   /** Checks for a key rotation, and for changes of the recovery set, after the roster changed without an event. */
   refresh(): void {
-    this.room.refresh();
-    this.room.storedSets.refresh();
+    this.accountChannel.refresh();
+    this.accountChannel.storedSets.refresh();
   }
 
   readonly leave = async (): Promise<void> => {
     this.#isClosed = true;
     this.#cancelTimer?.();
-    this.room.close();
+    this.accountChannel.close();
     await this.#following;
     await Promise.all([this.client.close(), this.#next?.client.close()]);
   };
 
-  #enter({ url, ...kept }: AccountPlace): AccountRoom {
-    return new AccountRoom({
+  #enter({ url, ...kept }: AccountPlace): AccountChannel {
+    return new AccountChannel({
       ...this.#options,
       relay: this.client,
       kept,
@@ -105,7 +105,7 @@ export class RelayConnection implements BacklogSource {
   }
 
   #destination(): string | undefined {
-    return this.#isClosed ? undefined : this.room.moves.destination(this.#url);
+    return this.#isClosed ? undefined : this.accountChannel.moves.destination(this.#url);
   }
 
   #schedule(epochs: number): void {
@@ -128,12 +128,12 @@ export class RelayConnection implements BacklogSource {
         url === undefined ? undefined : { url, client: await connectClient(url, this.#options) };
       return next?.client.close();
     }
-    if (!next.client.isConnected() || this.room.state === "loading") return;
+    if (!next.client.isConnected() || this.accountChannel.state === "loading") return;
     const [place, old] = [{ ...this.place(), url }, this.client];
     this.#options.keep(place);
-    this.room.close();
+    this.accountChannel.close();
     [this.#url, this.client, this.#next] = [url, next.client, undefined];
-    this.room = this.#enter(place);
+    this.accountChannel = this.#enter(place);
     await this.#closeIfUnused(old);
   }
 

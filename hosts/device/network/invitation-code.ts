@@ -4,12 +4,12 @@ import { encode, readCbor } from "../../../runtime/value/cbor.ts";
 import { refuseNewerMessage } from "../../../runtime/value/newer-message.ts";
 import { bytes, fits, record, text } from "../../../runtime/schema.ts";
 import { WRAPPING, codesIn, readWords } from "../transport/pasted.ts";
-import { MAX_URL_LENGTH, ROOM_KEY_BYTES } from "../transport/place.ts";
+import { MAX_URL_LENGTH, CHANNEL_KEY_BYTES } from "../transport/place.ts";
 import type { RelayPlace } from "../transport/place.ts";
 
 const relayPlace = record<RelayPlace>({
   url: text({ max: MAX_URL_LENGTH }),
-  roomKey: bytes(ROOM_KEY_BYTES),
+  roomKey: bytes(CHANNEL_KEY_BYTES),
 });
 
 /** Unpadded base64url. */

@@ -6,7 +6,7 @@ import { Meeting } from "./channel/meeting.ts";
 import type { MeetingOptions } from "./channel/meeting.ts";
 import type { RelayPlace } from "../transport/place.ts";
 import type { RelayClient } from "../../wire/relay-client.ts";
-import { Room } from "./channel/relay-channel.ts";
+import { RelayChannel } from "./channel/relay-channel.ts";
 
 /**
  * Connects two devices that have no account together yet: the one invites the other.
@@ -15,7 +15,7 @@ import { Room } from "./channel/relay-channel.ts";
  */
 export async function meetAtRelay(
   { url, roomKey }: RelayPlace,
-  options: Omit<MeetingOptions, "relay" | "room"> &
+  options: Omit<MeetingOptions, "relay" | "relayChannel"> &
     ConnectOptions & {
       readonly onClosed?: (reason: string) => void;
       readonly lent?: LentClient | undefined;
@@ -23,11 +23,11 @@ export async function meetAtRelay(
 ): Promise<() => Promise<void>> {
   const { lent, onClosed } = options;
   const relay = lent?.client ?? (await connectClient(url, options));
-  const room = new Room(roomKey, options.random);
-  const meeting = new Meeting({ ...options, relay, room });
+  const relayChannel = new RelayChannel(roomKey, options.random);
+  const meeting = new Meeting({ ...options, relay, relayChannel });
   if (onClosed !== undefined)
-    relay.log(room.document("closed")).read((messages) => {
-      for (const reason of messages.flatMap((sealed) => room.open(sealed) ?? []))
+    relay.log(relayChannel.document("closed")).read((messages) => {
+      for (const reason of messages.flatMap((sealed) => relayChannel.open(sealed) ?? []))
         onClosed(new TextDecoder().decode(reason));
     });
   return () => {
@@ -37,10 +37,10 @@ export async function meetAtRelay(
 }
 
 /** Leaves a message for the `onClosed` of devices that come to the meeting later. */
-export function markClosed(relay: RelayClient, room: Room, reason: string): void {
+export function markClosed(relay: RelayClient, relayChannel: RelayChannel, reason: string): void {
   const [log, sealed] = [
-    relay.log(room.document("closed")),
-    room.seal(new TextEncoder().encode(reason)),
+    relay.log(relayChannel.document("closed")),
+    relayChannel.seal(new TextEncoder().encode(reason)),
   ];
   log.append(sealed);
   log.flush(sealed);

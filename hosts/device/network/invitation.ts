@@ -20,10 +20,10 @@ import type { Channel } from "../../../runtime/ledger/sync/channel.ts";
 import { Inbox } from "../../../runtime/ledger/sync/inbox.ts";
 import { markClosed, meetAtRelay } from "./invitation-meeting.ts";
 import { invitationCode, readInvitationCode } from "./invitation-code.ts";
-import { ROOM_KEY_BYTES, roomFields } from "../transport/place.ts";
-import type { RelayAccess, RoomSecret } from "../transport/place.ts";
+import { CHANNEL_KEY_BYTES, channelSecretFields } from "../transport/place.ts";
+import type { RelayAccess, ChannelSecret } from "../transport/place.ts";
 import type { AccountPlace, RelayConnection } from "./relay.ts";
-import { Room } from "./channel/relay-channel.ts";
+import { RelayChannel } from "./channel/relay-channel.ts";
 import { peerText } from "../../../runtime/event/peer-text.ts";
 import { refuseNewerMessage } from "../../../runtime/value/newer-message.ts";
 
@@ -48,8 +48,8 @@ interface Request {
 
 /** What it is told once the account has decided. */
 interface Answer {
-  /** The account with the new device, and the room where it meets. */
-  readonly joined?: (RoomSecret & { readonly roster: Uint8Array }) | undefined;
+  /** The account with the new device, and the relay channel where it meets. */
+  readonly joined?: (ChannelSecret & { readonly roster: Uint8Array }) | undefined;
   /** Why it does not have it. */
   readonly refusal?: string | undefined;
 }
@@ -73,14 +73,14 @@ const request = record<Request>({
     signingKey: bytes(32),
     votingKey: record<Card["votingKey"]>({ root: bytes(32), from: integer({ min: 0 }) }),
   }),
-  secret: bytes(ROOM_KEY_BYTES),
+  secret: bytes(CHANNEL_KEY_BYTES),
   signature: bytes(64),
 });
 const answer = record<Answer>({
   joined: optional(
-    record<RoomSecret & { readonly roster: Uint8Array }>({
+    record<ChannelSecret & { readonly roster: Uint8Array }>({
       roster: bytes({ max: MAX_ROSTER_BYTES }),
-      ...roomFields,
+      ...channelSecretFields,
     }),
   ),
   refusal: optional(text()),
@@ -167,7 +167,7 @@ export async function invite(inviting: Inviting): Promise<DeviceInvitation> {
     if (admitted === undefined) reject(closing.signal.reason);
     markClosed(
       relay.client,
-      new Room(meeting.roomKey, random),
+      new RelayChannel(meeting.roomKey, random),
       admitted === undefined ? reason : "used",
     );
     await leave();
@@ -205,7 +205,7 @@ function requireFreeName(
 }
 
 /** Checked before admission: a member that never receives the roster would block the quorum. */
-function requireRoom(roster: AccountRoster): void {
+function requireCapacity(roster: AccountRoster): void {
   // Admission can add the current constitution to the earlier ones, and one member.
   const grown = encodeRoster({ ...roster, earlier: [...roster.earlier, roster.constitution] });
   if (grown.length + 512 <= MAX_ROSTER_BYTES) return;
@@ -232,7 +232,7 @@ async function receive(channel: Channel, receiving: Receiving): Promise<string> 
   if (!signatures.verify(card.signingKey, signed(key, { card, secret }), signature))
     throw refused(`${card.id} sent an invalid signature for its keys`);
   const say = (message: Answer): void => {
-    const answered = new Room(secret, device.random).seal(encode(message));
+    const answered = new RelayChannel(secret, device.random).seal(encode(message));
     channel.send(answered);
     // Whoever asks again has not heard it.
     channel.onMessage(() => channel.send(answered));
@@ -240,7 +240,7 @@ async function receive(channel: Channel, receiving: Receiving): Promise<string> 
   const gone = new AbortController();
   channel.onClose(() => gone.abort());
   try {
-    requireRoom(roster());
+    requireCapacity(roster());
     await take(card, gone);
   } catch (error) {
     say({
@@ -248,8 +248,8 @@ async function receive(channel: Channel, receiving: Receiving): Promise<string> 
     });
     throw error;
   }
-  const { url: _, ...room } = relay.place();
-  say({ joined: { roster: encodeRoster(roster()), ...room } });
+  const { url: _, ...channelSecret } = relay.place();
+  say({ joined: { roster: encodeRoster(roster()), ...channelSecret } });
   return card.id;
 }
 
@@ -354,21 +354,21 @@ async function ask({ first, ...end }: Spoken & End, name: Uint8Array, device: De
   if (!equalBytes(nameOf(key), name)) throw refused("the inviter's key does not match the code");
   const { random, signing } = device;
   const { id, signingKey, votingKey } = await memberAgain(device, height);
-  const asked = { card: { id, signingKey, votingKey }, secret: random(ROOM_KEY_BYTES) };
+  const asked = { card: { id, signingKey, votingKey }, secret: random(CHANNEL_KEY_BYTES) };
   const signature = signatures.sign(signing.secretKey, signed(key, asked));
   const plaintext = encode({ ...asked, signature });
   const letter = { recipient: key, info: INFO, aad: key, plaintext, entropy: random(64) };
   const sealed = await seal(letter);
-  const room = new Room(asked.secret, random);
+  const relayChannel = new RelayChannel(asked.secret, random);
   let opened: Uint8Array | undefined;
   // The other end may have said its first word again meanwhile.
-  while (opened === undefined) opened = room.open(await answerTo(sealed, end));
+  while (opened === undefined) opened = relayChannel.open(await answerTo(sealed, end));
   const { joined, refusal = "it gave no reason" } = read(opened, answer);
   if (joined === undefined) throw refused(refusal);
   return joined;
 }
 
-/** What a code says of the key of its invitation, and the secret of the room where the two meet. */
+/** What a code says of the key of its invitation, and the secret of the relay channel where the two meet. */
 function nameOf(key: Uint8Array): Uint8Array {
   return labelled(`${INFO} key`, key);
 }

@@ -50,7 +50,7 @@ const PROOF_WITHIN = 10;
 const COMPARE_EVERY = 10;
 /** The pause between two announcements of the address doubles from the first number of epochs to the second. */
 const [ANNOUNCE_AFTER, ANNOUNCE_EVERY] = [10, 3600];
-/** Of each way to one device; the oldest makes room. */
+/** Of each way to one device; the oldest makes space. */
 const MOST_LINES = 4;
 /** A flushed message comes on each line, with a random tag that tells its copies from other messages. */
 const [TAG_BYTES, MOST_TAGS] = [8, 65_536];

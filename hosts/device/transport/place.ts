@@ -21,30 +21,30 @@ export interface RelayAccess {
 export interface RelayPlace {
   /** Of the relay: it begins with `ws:` or `wss:`, unless the devices have a `relayAdapter`. */
   readonly url: string;
-  /** Secret bytes that those who meet there have, and nobody else. */
+  /** Secret bytes that those who meet there have, and nobody else. Invitation codes fix the field's name. */
   readonly roomKey: Uint8Array;
 }
 
-export const ROOM_KEY_BYTES = 32;
+export const CHANNEL_KEY_BYTES = 32;
 /** An invitation has the address, and is to be short enough to copy. */
 export const MAX_URL_LENGTH = 500;
 
 /** Where an account meets at its relay. */
-export interface RoomSecret {
-  /** 32 secret bytes that all members of the account have, and nobody else. */
+export interface ChannelSecret {
+  /** 32 secret bytes that all members of the account have, and nobody else. Stored and sent under this name. */
   readonly roomKey: Uint8Array;
   /** How many had left the account when it came here. Those who have left since know the secret. */
   readonly left: number;
-  /** The secret of the account's notices. Absent in its first room: it is a hash of that one's. */
+  /** The secret of the account's notices. Absent in its first relay channel: it is a hash of that one's. */
   readonly boardKey?: Uint8Array | undefined;
 }
 
-export type AccountPlace = RelayPlace & RoomSecret;
+export type AccountPlace = RelayPlace & ChannelSecret;
 
-export const roomFields = {
-  roomKey: bytes(ROOM_KEY_BYTES),
+export const channelSecretFields = {
+  roomKey: bytes(CHANNEL_KEY_BYTES),
   left: integer({ min: 0 }),
-  boardKey: optional(bytes(ROOM_KEY_BYTES)),
+  boardKey: optional(bytes(CHANNEL_KEY_BYTES)),
 };
 
 /** @throws ProtocolError `InvalidInput` for an address that the device could not connect to */

@@ -11,7 +11,7 @@ import { writeSetting } from "./settings.ts";
 /** More messages than an account stores between two checks of the credentials. */
 export const CHANGE_STEP = 1_000_000;
 const STAMPS_PER_MS = 100;
-/** A cursor has room for 15 digits. */
+/** A cursor has space for 15 digits. */
 const MAX_STAMP = 9e14;
 
 const count = v.pipe(v.union([v.number(), v.string()]), v.transform(Number));

@@ -57,7 +57,7 @@ export async function openSqlite(
   const path = targetOf(name);
   const file = await openFile(path, clock, use)
     .catch((error: unknown) => {
-      // Without room for SQLite's index file, a command can still have the database to itself.
+      // Without space for SQLite's index file, a command can still have the database to itself.
       if (use === "manage" && new DiskSpace(path).freeBytes < INDEX_FILE_BYTES)
         return openFile(path, clock, "exclusive");
       throw error;

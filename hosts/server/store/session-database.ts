@@ -11,7 +11,7 @@ export const SERVER: DatabaseOwner = {
   program: "server",
   store: "session store",
   postgres: "database server",
-  makeRoom: "shorten the retention option of serve",
+  freeSpace: "shorten the retention option of serve",
   closed: { what: "it has been closed", todo: "Call serve again" },
   // In a deploy, the new process may start while the old one is still closing.
   lockWaitMs: 15_000,

@@ -54,7 +54,7 @@ export interface OpenLedger {
   readonly flush: () => void;
   /**
    * Drops the events of sessions that the account's snapshots have closed, see `Ledger.compact`. The disk
-   * has the room back when the folder is opened the next time.
+   * has the space back when the folder is opened the next time.
    *
    * @returns hex ids of the sessions that were closed now
    */

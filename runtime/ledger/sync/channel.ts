@@ -31,7 +31,7 @@ export function inProcessChannel(options: InProcessOptions = {}): readonly [Chan
   };
   const end = (own: Inbox, other: Inbox): Channel => {
     const queue: Uint8Array[] = [];
-    // One at a time: a burst of messages leaves room for others.
+    // One at a time: a burst of messages leaves time for others.
     let isWaiting = false;
     const deliverNext = (): void => {
       isWaiting = queue.length > 1;

@@ -42,7 +42,7 @@ export class Inbox {
     this.#waiting = undefined;
     if (waiting !== undefined) return waiting(message);
     if (this.#handlers.length > 0) for (const { handle } of this.#handlers) handle(message);
-    else if (this.#hasRoom()) this.#kept.push(message);
+    else if (this.#hasCapacity()) this.#kept.push(message);
   }
 
   /** @throws ProtocolError `Aborted` where it is closed, and nothing is left that came before */
@@ -70,7 +70,7 @@ export class Inbox {
     return () => void (this.#handlers = this.#handlers.filter((each) => each !== entry));
   }
 
-  #hasRoom(): boolean {
+  #hasCapacity(): boolean {
     const bytes = this.#kept.reduce((sum, { length }) => sum + length, 0);
     return this.#kept.length < CAPACITY && bytes < CAPACITY_BYTES;
   }

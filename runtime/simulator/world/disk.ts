@@ -54,7 +54,7 @@ export class SimulatedDisk implements Files {
     this.plan = { at: this.calls, kind: "power" };
   }
 
-  /** Comes back after the power went, or pulls the plug. Whoever turns it on again has made room. */
+  /** Comes back after the power went, or pulls the plug. Whoever turns it on again has made space. */
   reboot(): void {
     const pending = [...new Set([...this.#names.keys(), ...this.#syncedNames.keys()])];
     const names = new Map<string, Node>();

@@ -9,8 +9,8 @@ import type { SimulatedDisk } from "./disk.ts";
 
 /**
  * Nothing is undone before the roles' ends are stored. So a role that has aborted on a full disk records that once there
- * is room, undoes its steps and ends with its first error. A role that was only finishing resumes. Either ends with its
- * error at once if there is no room within `maxDoubt` epochs.
+ * is space, undoes its steps and ends with its first error. A role that was only finishing resumes. Either ends with its
+ * error at once if there is no space within `maxDoubt` epochs.
  */
 export function* outlastingFullDisk<Result>(
   disk: SimulatedDisk,
@@ -34,7 +34,7 @@ export function* outlastingFullDisk<Result>(
       if (disk.refusals === refusals || (isRecorded && error.code !== "Storage"))
         throw isAboutUndo(error) ? error : (failure ?? error);
       if (seen.abort) failure ??= error;
-      if (!(yield* awaitRoom(disk, options, error.where.step ?? ""))) throw failure ?? error;
+      if (!(yield* awaitSpace(disk, options, error.where.step ?? ""))) throw failure ?? error;
       if (failure !== undefined) writeLateAbort(options, script, failure);
     }
   }
@@ -46,7 +46,7 @@ function isAboutUndo({ reason }: ProtocolError): boolean {
 }
 
 /** Returns false if the disk is still full after `maxDoubt` epochs. */
-function* awaitRoom(
+function* awaitSpace(
   disk: SimulatedDisk,
   { time, maxDoubt = 0 }: RoleOptions,
   step: string,

@@ -21,7 +21,7 @@ export interface NetworkOptions {
 export interface NetworkStats {
   readonly sent: number;
   readonly delivered: number;
-  /** Lost by chance, for lack of room, or to a partition. */
+  /** Lost by chance, for lack of space, or to a partition. */
   readonly lost: number;
   readonly duplicated: number;
   readonly bytes: number;

@@ -3,7 +3,7 @@ import { adder } from "../../fixtures/protocols/adder/generated/adder.protocol.t
 import { localAgents } from "../../../runtime/index.ts";
 import { cpuMs } from "./devices.ts";
 
-/** The same scripts, with room for any loop here and for a busy machine. */
+/** The same scripts, with limits high enough for any loop here and for a busy machine. */
 function unbounded<Value>(value: Value): Value {
   if (Array.isArray(value)) return value.map(unbounded) as Value;
   if (typeof value !== "object" || value === null) return value;

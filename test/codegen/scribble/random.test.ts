@@ -42,7 +42,7 @@ function itemsOf(steps: readonly GlobalStep<SourceCode>[]): Items {
   });
 }
 
-/** Choices within choices, until lines have no room. */
+/** Choices within choices, until lines have no space. */
 const deepProtocol = `global protocol Deep(role A, role B) { ${[1, 2, 3, 4, 5].reduceRight(
   (inner, level) =>
     `choice at A { accepted${level}InThisTurn(Int) from A to B; b${level}() from B to A; ${inner} }

@@ -3,7 +3,7 @@ import { expect, it } from "vitest";
 import { MemoryRelay } from "./world/relay.ts";
 import { AccountDevice } from "../../../hosts/device/index.ts";
 import { Mailbox } from "../../../hosts/device/network/channel/mailbox.ts";
-import { Room } from "../../../hosts/device/network/channel/relay-channel.ts";
+import { RelayChannel } from "../../../hosts/device/network/channel/relay-channel.ts";
 import { accepted } from "../../../dsl/index.ts";
 import { approvals } from "../../fixtures/protocols/approvals/generated/approvals.protocol.ts";
 import { memoryMarks } from "../../../protocols/index.ts";
@@ -25,7 +25,7 @@ const HOUR = 3600;
 const names = ["alice", "bob", "carol"];
 const time = virtualClock();
 const relay = new MemoryRelay().connect(() => true);
-const room = new Room(new Uint8Array(32).fill(5), seededEntropy("room"));
+const relayChannel = new RelayChannel(new Uint8Array(32).fill(5), seededEntropy("channel"));
 const devices = names.map((name) => {
   const random = seededEntropy("apart", name);
   return deviceOf(name, drawDeviceSecrets(random), undefined, random);
@@ -58,7 +58,7 @@ function switchOn(device: Device): On {
     return device.erasable.save(name, secret);
   };
   const erase = (name: string) => (isOn ? device.erasable.erase(name) : undefined);
-  const mailbox = new Mailbox({ relay, room, ledger, device: device.id, time });
+  const mailbox = new Mailbox({ relay, relayChannel, ledger, device: device.id, time });
   const account = new AccountDevice({
     device: { ...device, erasable: { ...device.erasable, save, erase } },
     ledger,

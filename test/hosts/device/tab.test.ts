@@ -136,7 +136,7 @@ it("a tab that cannot write any more says so to its holder, and nothing to anybo
   expect([heard, learnt]).toEqual([["hello"], []]);
 });
 
-/** Leaves no room for anything in the browser. */
+/** Leaves no space for anything in the browser. */
 async function fillBrowser(): Promise<void> {
   const opening = indexedDB.open("filling", 1);
   opening.addEventListener("upgradeneeded", () => opening.result.createObjectStore("all"));

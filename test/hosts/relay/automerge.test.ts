@@ -21,7 +21,7 @@ import {
   about,
   changeOf,
   joined,
-  room,
+  relayChannel,
   syncOf,
   until,
   visit,
@@ -144,7 +144,7 @@ it("disconnects a client that opens thousands of documents", async () => {
       cbor.encode({
         type: "ephemeral",
         ...about,
-        documentId: room.document(`${count}`),
+        documentId: relayChannel.document(`${count}`),
         data,
         count,
       }),

@@ -99,7 +99,7 @@ describe("the file shrinks", () => {
 
 describe("on a full disk", () => {
   for (const bytes of [10, 30_000, 1_000_000])
-    testWith(mount)(`a purge makes room after messages of ${bytes} bytes`, async () => {
+    testWith(mount)(`a purge makes space after messages of ${bytes} bytes`, async () => {
       const { folder } = smallDisk(10);
       const { issue, url } = await relayWith({ folder });
       await issue("big");

@@ -8,7 +8,7 @@ import { World } from "../device/world/world.ts";
 const NAMES = ["agency", "hotel", "guest"] as const;
 
 describe.each(KINDS)("a joined role that fails on a full disk (%s)", (kind) => {
-  it("aborts once there is room, so that all steps are undone", async () => {
+  it("aborts once there is space, so that all steps are undone", async () => {
     const [world, booked] = [new World(), new Set<string>()];
     const participants = { agency: "agency", hotel: "hotel", guest: "guest" };
     if (kind === "account") await world.account(NAMES);

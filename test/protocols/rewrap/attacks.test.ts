@@ -132,7 +132,7 @@ it("nobody takes the key of a guardian, who could read what is wrapped under it"
   expect(await Promise.all(rings.map((ring) => ring.keys()))).toEqual([undefined, undefined]);
 });
 
-it("who hands out more keys than there is room for takes nothing from anybody", async () => {
+it("who hands out more keys than there is space for takes nothing from anybody", async () => {
   const ring = new Keyring(memorySecrets());
   const random = seededEntropy("many keys");
   const secret = random(32);

@@ -38,7 +38,7 @@ async function alone(before: { save: () => void; load: () => void }) {
   return { device, ledger, time, keeper, errors };
 }
 
-test("a vote that could not be kept is cast once there is room again", async () => {
+test("a vote that could not be kept is cast once there is space again", async () => {
   let isFull = true;
   const save = (): void => {
     if (isFull) throw new Error("ENOSPC");

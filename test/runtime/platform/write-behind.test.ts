@@ -15,7 +15,7 @@ class SlowDisk {
 
   async write(changes: readonly number[]): Promise<void> {
     await new Promise<void>((resolve) => (this.#goOn = resolve));
-    if (changes.includes(this.#failsAt)) throw new Error("no room");
+    if (changes.includes(this.#failsAt)) throw new Error("no space");
     this.written.push(...changes);
   }
 

@@ -179,7 +179,7 @@ describe("a slot of its own", () => {
     expect(error.blamed).toMatchObject([{ device: "alice", reason: "Equivocation" }]);
   });
 
-  it("has room for the longest label and the longest device id", () => {
+  it("has space for the longest label and the longest device id", () => {
     const step = `${"L".repeat(64)}.${"d".repeat(32)}`;
     const event = write(stage.ledger("alice"), stage.device("alice"), session, step, Said, {
       text: "x",

@@ -33,7 +33,7 @@ interface Entry {
   epoch: number;
 }
 
-/** Leaves room in an event for its envelope. */
+/** Leaves space in an event for its envelope. */
 const COPY_BYTES = 48 * 1024;
 
 /** The account has moved to another relay. A guardian that acknowledges this has heard of the move. */

@@ -1,5 +1,5 @@
 /**
- * The room in which an account meets at a relay. Whoever leaves the account knows its secret: so those who stay move to
+ * The relay channel in which an account meets. Whoever leaves the account knows its secret: so those who stay move to
  * another one. A device that was off finds the notice of that on the account's board, and follows.
  */
 import type { Device } from "../../../../runtime/event/device.ts";
@@ -14,17 +14,17 @@ import { Mailboxes } from "./mailboxes.ts";
 import { Moves } from "./moves.ts";
 import { supportsFormat } from "../../../../runtime/ledger/format-support.ts";
 import { Meeting } from "./meeting.ts";
-import type { RoomSecret } from "../../transport/place.ts";
+import type { ChannelSecret } from "../../transport/place.ts";
 import type { NegotiatedClient } from "../../../wire/log-client.ts";
 import { encode } from "../../../../runtime/value/cbor.ts";
 import { batches } from "../../../../runtime/ledger/sync/batches.ts";
 import { MAX_BATCH_BYTES, MAX_BATCH_EVENTS } from "./event-batch.ts";
 import { removalProof } from "./removal-proof.ts";
-import { Room } from "./relay-channel.ts";
+import { RelayChannel } from "./relay-channel.ts";
 import { StoredSets } from "./stored-sets.ts";
 import type { RecoveryContents } from "./stored-sets.ts";
 
-export interface AccountRoomOptions {
+export interface AccountChannelOptions {
   readonly relay: NegotiatedClient;
   readonly positions?: PositionStore;
   readonly lastNotice?: PositionStore<{ readonly encoded: Uint8Array }>;
@@ -40,9 +40,9 @@ export interface AccountRoomOptions {
   readonly device: Device;
   readonly ledger: MemoryLedger;
   readonly time: TimeSource;
-  readonly kept: RoomSecret;
+  readonly kept: ChannelSecret;
   /** Keeps where the account meets from now on. */
-  readonly keep: (room: RoomSecret) => void;
+  readonly keep: (secret: ChannelSecret) => void;
   readonly found: (channel: WatchedChannel) => void;
   readonly onError: (error: unknown) => void;
   /** A device that is catching up after a restore asks for the channel key and does not rotate it. */
@@ -63,7 +63,7 @@ export type ChannelState =
 
 /**
  * After a departure, the first device that is on waits so long, in epochs, and each after it a little longer. The letters
- * from which those who are off learn of the departure are in the old room by then.
+ * from which those who are off learn of the departure are in the old relay channel by then.
  */
 const MOVES_AFTER = 10;
 const NEXT_AFTER = 3;
@@ -79,19 +79,19 @@ interface Parts {
   readonly mailboxes: Mailboxes;
 }
 
-export class AccountRoom {
+export class AccountChannel {
   readonly board: Board;
   readonly storedSets: StoredSets;
-  readonly #options: AccountRoomOptions;
+  readonly #options: AccountChannelOptions;
   readonly #unsubscribe: () => void;
   readonly #inTurn = oneByOne();
-  #kept: RoomSecret;
+  #kept: ChannelSecret;
   #parts: Parts;
   #timer: { readonly epoch: number; readonly cancel: () => void } | undefined;
   #pendingRefreshes = 0;
   #isClosed = false;
 
-  constructor(options: AccountRoomOptions) {
+  constructor(options: AccountChannelOptions) {
     this.#options = options;
     this.#kept = options.kept;
     this.board = new Board(options, options.kept, () => this.refresh());
@@ -99,7 +99,7 @@ export class AccountRoom {
     const isSuperseded = (): boolean =>
       this.board.hasMovedFrom(this.#kept) || this.board.aheadOfDevice().length > 0;
     const stored = { ...options, device: options.device.id, onProgress, isSuperseded };
-    this.storedSets = new StoredSets(stored, this.board.room);
+    this.storedSets = new StoredSets(stored, this.board.relayChannel);
     this.#parts = this.#enter();
     const { ledger } = options;
     this.#unsubscribe = ledger.subscribe(() => this.refresh(), { session: ledger.account });
@@ -107,7 +107,7 @@ export class AccountRoom {
   }
 
   /** Where the account meets now. */
-  get kept(): RoomSecret {
+  get kept(): ChannelSecret {
     return this.#kept;
   }
 
@@ -146,7 +146,7 @@ export class AccountRoom {
 
   #enter(): Parts {
     const { device } = this.#options;
-    const room = new Room(this.#kept.roomKey, device.random);
+    const relayChannel = new RelayChannel(this.#kept.roomKey, device.random);
     let meeting: Meeting | undefined;
     const onConnect = (): void => {
       this.mailboxes.noteConnection();
@@ -155,14 +155,14 @@ export class AccountRoom {
     this.#options.onConnect?.();
     // Peers that were met earlier would send the events of the mailbox a second time.
     const onLoaded = (): void => {
-      meeting ??= new Meeting({ ...this.#options, room, random: device.random, onConnect });
+      meeting ??= new Meeting({ ...this.#options, relayChannel, random: device.random, onConnect });
       this.#options.onProgress?.();
     };
-    this.storedSets.enter(room);
+    this.storedSets.enter(relayChannel);
     return {
       meeting: { close: () => meeting?.close() },
-      moves: new Moves({ ...this.#options, room }, () => this.refresh()),
-      mailboxes: new Mailboxes({ ...this.#options, room, device: device.id, onLoaded }),
+      moves: new Moves({ ...this.#options, relayChannel }, () => this.refresh()),
+      mailboxes: new Mailboxes({ ...this.#options, relayChannel, device: device.id, onLoaded }),
     };
   }
 
@@ -192,7 +192,7 @@ export class AccountRoom {
     onProgress?.();
   }
 
-  #move(next: RoomSecret): void {
+  #move(next: ChannelSecret): void {
     if (this.#isClosed) return;
     this.#options.keep(next);
     this.#timer?.cancel();
@@ -241,9 +241,9 @@ export class AccountRoom {
     const { relay, ledger, device } = this.#options;
     const isVoter = ledger.state.constitution.voters.some(({ id }) => id === device.id);
     if (this.#isClosed || !isVoter || relay.logs?.() === undefined) return;
-    const room = new Room(this.#kept.roomKey, device.random);
+    const relayChannel = new RelayChannel(this.#kept.roomKey, device.random);
     const events = removalProof(ledger, this.#kept.left).map(({ bytes }) => bytes);
     for (const batch of batches(events, MAX_BATCH_EVENTS, MAX_BATCH_BYTES, ({ length }) => length))
-      relay.log(room.document("events")).append(room.seal(encode(batch)));
+      relay.log(relayChannel.document("events")).append(relayChannel.seal(encode(batch)));
   }
 }

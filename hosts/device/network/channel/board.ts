@@ -1,6 +1,7 @@
 /**
- * The notices of an account: they say in which room it meets. The board never moves, so a member finds it however long it
- * was off. Those who have left can read and write there, too: so beside the notices are the votes that say who they are.
+ * The notices of an account: they say in which relay channel it meets. The board never moves, so a member finds it
+ * however long it was off. Those who have left can read and write there, too: so beside the notices are the votes that
+ * say who they are.
  */
 import { equalBytes, labelled } from "../../../../runtime/crypto/hash.ts";
 import { sealingKeyOf } from "../../../../runtime/crypto/hpke.ts";
@@ -14,10 +15,10 @@ import type { RelayClient, RelayLog } from "../../../wire/relay-client.ts";
 import { makeKeyRequest, readKeyRequest, requesters } from "./key-request.ts";
 import type { KeyRequest } from "./key-request.ts";
 import { commitmentTo, isSignedWith, makeNotice, openNotice, readNotice } from "./notice.ts";
-import type { NoticeReader, RoomNotice } from "./notice.ts";
-import { ROOM_KEY_BYTES } from "../../transport/place.ts";
-import type { RoomSecret } from "../../transport/place.ts";
-import { Room } from "./relay-channel.ts";
+import type { NoticeReader, ChannelNotice } from "./notice.ts";
+import { CHANNEL_KEY_BYTES } from "../../transport/place.ts";
+import type { ChannelSecret } from "../../transport/place.ts";
+import { RelayChannel } from "./relay-channel.ts";
 import { recentEvents } from "../../../../runtime/ledger/live.ts";
 import type { PositionStore } from "../../disk/mailbox-position.ts";
 import { encode } from "../../../../runtime/value/cbor.ts";
@@ -37,16 +38,16 @@ export class Board {
   readonly #reader: NoticeReader & Pick<BoardOptions, "ledger">;
   readonly #key: Uint8Array;
   /** Its key never changes. */
-  readonly room: Room;
+  readonly relayChannel: RelayChannel;
   readonly #log: RelayLog;
   readonly #lastNotice: BoardOptions["lastNotice"];
-  #saved: RoomNotice | undefined;
-  readonly #notices: RoomNotice[] = [];
+  #saved: ChannelNotice | undefined;
+  readonly #notices: ChannelNotice[] = [];
   readonly #requests: KeyRequest[] = [];
   #requested:
     | { readonly left: number; readonly name: string; readonly secret: Uint8Array }
     | undefined;
-  readonly #isSigned = new Map<RoomNotice, boolean>();
+  readonly #isSigned = new Map<ChannelNotice, boolean>();
   /** Hashes of the events that are here. */
   readonly #posted = new Set<string>();
   /** Those that the ledger is given at the next look: its disk may be full. */
@@ -54,16 +55,16 @@ export class Board {
   /** Hears no more notices. */
   readonly close: () => void;
 
-  constructor(options: BoardOptions, secret: RoomSecret, onNotice: () => void) {
+  constructor(options: BoardOptions, secret: ChannelSecret, onNotice: () => void) {
     const { relay, device, ledger } = options;
     this.#lastNotice = options.lastNotice;
     this.#key = secret.boardKey ?? labelled("aura/board/v1", secret.roomKey);
-    this.room = new Room(this.#key, device.random);
-    this.#reader = { device, ledger, room: this.room.document("notices") };
-    this.#log = relay.log(this.#reader.room);
+    this.relayChannel = new RelayChannel(this.#key, device.random);
+    this.#reader = { device, ledger, logId: this.relayChannel.document("notices") };
+    this.#log = relay.log(this.#reader.logId);
     this.close = this.#log.read((letters) => {
       const events: Uint8Array[] = [];
-      for (const opened of letters.flatMap((sealed) => this.room.open(sealed) ?? [])) {
+      for (const opened of letters.flatMap((sealed) => this.relayChannel.open(sealed) ?? [])) {
         const notice = readNotice(opened);
         const request = readKeyRequest(opened);
         if (notice !== undefined) this.#notices.push(notice);
@@ -76,8 +77,11 @@ export class Board {
     });
   }
 
-  /** Where to go from a room; nothing where the notice that holds names that one, or cannot be opened, or there is none. */
-  async direction(from: RoomSecret): Promise<RoomSecret | undefined> {
+  /**
+   * Where to go from a relay channel; nothing where the notice that holds names that one, or cannot be opened, or there
+   * is none.
+   */
+  async direction(from: ChannelSecret): Promise<ChannelSecret | undefined> {
     for (; this.#unstored[0] !== undefined; this.#unstored.shift())
       this.#reader.ledger.receive(this.#unstored[0], []);
     const said = this.#holding(from);
@@ -86,15 +90,15 @@ export class Board {
       this.#save(said);
       return undefined;
     }
-    const roomKey = await openNotice(said, this.#reader, this.#requested);
-    return roomKey && { roomKey, left: said.left, boardKey: this.#key };
+    const key = await openNotice(said, this.#reader, this.#requested);
+    return key && { roomKey: key, left: said.left, boardKey: this.#key };
   }
 
   /** Whether the account, of which this device is still a member, uses another channel key. */
-  hasMovedFrom(room: RoomSecret): boolean {
+  hasMovedFrom(kept: ChannelSecret): boolean {
     const { ledger, device } = this.#reader;
-    const said = this.#holding(room);
-    return said !== undefined && !isOf(said, room) && ledger.state.member(device.id) !== undefined;
+    const said = this.#holding(kept);
+    return said !== undefined && !isOf(said, kept) && ledger.state.member(device.id) !== undefined;
   }
 
   /** The voters that have announced a rotation for a removal that this device has not adopted. */
@@ -111,28 +115,30 @@ export class Board {
   }
 
   /** Whether this device has asked for the current channel key, and still lacks it. */
-  awaitsKey(room: RoomSecret): boolean {
-    return this.#requested !== undefined && this.hasMovedFrom(room);
+  awaitsKey(kept: ChannelSecret): boolean {
+    return this.#requested !== undefined && this.hasMovedFrom(kept);
   }
 
   /** Asks the other devices for the current channel key, if this is not it. */
-  async requestKey(room: RoomSecret): Promise<void> {
+  async requestKey(kept: ChannelSecret): Promise<void> {
     const { ledger, device } = this.#reader;
     const left = ledger.state.constitution.former.length;
-    if (!this.hasMovedFrom(room) || this.#requested?.left === left) return;
+    if (!this.hasMovedFrom(kept) || this.#requested?.left === left) return;
     const secret = device.random(32);
     const key = await sealingKeyOf(secret);
     this.#requested = { left, secret, name: nameOfKey(key) };
-    this.#log.append(this.room.seal(makeKeyRequest(this.#reader, this.#requests.length, key)));
+    this.#log.append(
+      this.relayChannel.seal(makeKeyRequest(this.#reader, this.#requests.length, key)),
+    );
   }
 
-  /** Whether nobody who has left knows the room, and the board leads all to it who have posted their key. */
-  isSettled(room: RoomSecret): boolean {
+  /** Whether nobody who has left knows the relay channel, and the board leads all to it who have posted their key. */
+  isSettled(kept: ChannelSecret): boolean {
     const { ledger } = this.#reader;
     const { members, former } = ledger.state.constitution;
     if (former.length === 0) return true;
-    const said = this.#holding(room);
-    if (said?.left !== former.length || !isOf(said, room)) return false;
+    const said = this.#holding(kept);
+    if (said?.left !== former.length || !isOf(said, kept)) return false;
     return (
       this.#answersAll(said) &&
       members
@@ -142,23 +148,23 @@ export class Board {
   }
 
   /**
-   * Posts this device's sealing key. One that has a vote writes a notice, too: of the room that it is in, or of a new one
-   * where somebody who has left knows that.
+   * Posts this device's sealing key. One that has a vote writes a notice, too: of the relay channel that it is in, or
+   * of a new one where somebody who has left knows that.
    */
-  async write(room: RoomSecret): Promise<void> {
+  async write(kept: ChannelSecret): Promise<void> {
     const { ledger, device } = this.#reader;
     this.#post(this.#lastOffer(device.id));
     this.postMembership();
     const { voters, former } = ledger.state.constitution;
-    if (!voters.some(({ id }) => id === device.id)) return this.#repeatNotice(room);
-    const roomKey = room.left === former.length ? room.roomKey : device.random(ROOM_KEY_BYTES);
+    if (!voters.some(({ id }) => id === device.id)) return this.#repeatNotice(kept);
+    const key = kept.left === former.length ? kept.roomKey : device.random(CHANNEL_KEY_BYTES);
     const notice = await makeNotice(
       this.#reader,
       this.#notices.length,
-      roomKey,
+      key,
       requesters(this.#reader, this.#requests),
     );
-    this.#log.append(this.room.seal(notice));
+    this.#log.append(this.relayChannel.seal(notice));
   }
 
   /** Lets a member that was offline past the relay's retention learn who may sign announcements. */
@@ -168,25 +174,25 @@ export class Board {
   }
 
   /** Whether this device has the current channel key, and the board does not announce it. */
-  lacksNotice(room: RoomSecret): boolean {
+  lacksNotice(kept: ChannelSecret): boolean {
     const { former } = this.#reader.ledger.state.constitution;
-    return room.left === former.length && this.#holding(room) === undefined;
+    return kept.left === former.length && this.#holding(kept) === undefined;
   }
 
   /** Whether the channel key has been rotated, this device has the new one, and a member waits for it. */
-  owesKey(room: RoomSecret): boolean {
+  owesKey(kept: ChannelSecret): boolean {
     const { former } = this.#reader.ledger.state.constitution;
-    const said = this.#holding(room);
-    return said?.left === former.length && isOf(said, room) && !this.#answersAll(said);
+    const said = this.#holding(kept);
+    return said?.left === former.length && isOf(said, kept) && !this.#answersAll(said);
   }
 
-  #answersAll({ boxes }: RoomNotice): boolean {
+  #answersAll({ boxes }: ChannelNotice): boolean {
     return requesters(this.#reader, this.#requests).every(({ name }) =>
       boxes.some(({ key }) => key === name),
     );
   }
 
-  #save(said: RoomNotice): void {
+  #save(said: ChannelNotice): void {
     if (said === this.#saved) return;
     const encoded = encode(said);
     if (!equalBytes(encoded, this.#lastNotice?.load()?.encoded ?? new Uint8Array()))
@@ -195,19 +201,19 @@ export class Board {
   }
 
   /** Only a voter can sign an announcement. If the relay has lost it, the others post the one that they have. */
-  #repeatNotice(room: RoomSecret): void {
+  #repeatNotice(kept: ChannelSecret): void {
     const encoded = this.#lastNotice?.load()?.encoded;
     const said = encoded && readNotice(encoded);
     if (encoded === undefined || said === undefined || said.serial > MAX_REPEATS) return;
-    if (!isOf(said, room) || this.#holding(room) !== undefined) return;
+    if (!isOf(said, kept) || this.#holding(kept) !== undefined) return;
     // An announcement counts only on a board that has more of them than its serial.
     for (let count = this.#notices.length; count <= said.serial; count += 1)
-      this.#log.append(this.room.seal(encoded));
+      this.#log.append(this.relayChannel.seal(encoded));
   }
 
   #post(events: readonly SignedEvent[]): void {
     for (const { hash, bytes } of events)
-      if (!this.#posted.has(hash)) this.#log.append(this.room.seal(bytes));
+      if (!this.#posted.has(hash)) this.#log.append(this.relayChannel.seal(bytes));
   }
 
   #lastOffer(id: string): readonly SignedEvent[] {
@@ -220,7 +226,7 @@ export class Board {
   }
 
   /** The latest of the latest departure that this device has heard of: all members see the same one there. */
-  #holding(from: RoomSecret): RoomNotice | undefined {
+  #holding(from: ChannelSecret): ChannelNotice | undefined {
     const gone = this.#reader.ledger.state.constitution.former.length;
     return this.#notices
       .filter(({ left }) => left === gone || (from.left < left && left < gone))
@@ -231,7 +237,7 @@ export class Board {
   }
 
   /** Of a device with a vote: else whoever asks for a recovery could lead the guardians away from those who can veto it. */
-  #isGood(said: RoomNotice): boolean {
+  #isGood(said: ChannelNotice): boolean {
     const author = this.#reader.ledger.state.constitution.voters.find(({ id }) => id === said.from);
     // No notice could come after one with the highest of all numbers.
     if (author === undefined || said.serial >= this.#notices.length) return false;
@@ -241,6 +247,6 @@ export class Board {
   }
 }
 
-function isOf({ left, commitment }: RoomNotice, room: RoomSecret): boolean {
-  return left === room.left && commitment === commitmentTo(room.roomKey);
+function isOf({ left, commitment }: ChannelNotice, kept: ChannelSecret): boolean {
+  return left === kept.left && commitment === commitmentTo(kept.roomKey);
 }

@@ -31,7 +31,7 @@ const schema = record<KeyRequest>({
 });
 
 export function makeKeyRequest(
-  { device, ledger, room }: NoticeReader,
+  { device, ledger, logId }: NoticeReader,
   serial: number,
   key: Uint8Array,
 ): Uint8Array {
@@ -39,7 +39,7 @@ export function makeKeyRequest(
   const request = { version: 2, from: device.id, left, serial, key } as const;
   return encode({
     ...request,
-    signature: signatures.sign(device.signing.secretKey, signed(room, request)),
+    signature: signatures.sign(device.signing.secretKey, signed(logId, request)),
   });
 }
 
@@ -50,7 +50,7 @@ export function readKeyRequest(encoded: Uint8Array): KeyRequest | undefined {
 
 /** The latest valid request of each current member. */
 export function requesters(
-  { ledger, room }: NoticeReader,
+  { ledger, logId }: NoticeReader,
   requests: readonly KeyRequest[],
 ): readonly Recipient[] {
   const { members, former } = ledger.state.constitution;
@@ -58,14 +58,14 @@ export function requesters(
     const latest = requests
       .filter(({ from, left }) => from === id && left === former.length)
       .toSorted((a, b) => b.serial - a.serial || (nameOfKey(a.key) < nameOfKey(b.key) ? -1 : 1))
-      .find((request) => signatures.verify(signingKey, signed(room, request), request.signature));
+      .find((request) => signatures.verify(signingKey, signed(logId, request), request.signature));
     return latest === undefined ? [] : { to: id, key: latest.key, name: nameOfKey(latest.key) };
   });
 }
 
 function signed(
-  room: string,
+  logId: string,
   { from, left, serial, key }: Omit<KeyRequest, "signature">,
 ): Uint8Array {
-  return labelled("aura/key-request/v1", room, encode({ from, left, serial, key }));
+  return labelled("aura/key-request/v1", logId, encode({ from, left, serial, key }));
 }

@@ -18,10 +18,10 @@ import { readBatch } from "./event-batch.ts";
 import { MAX_UNPOSTED, positionOf, unpostedSince } from "../../disk/mailbox-position.ts";
 import type { PositionStore } from "../../disk/mailbox-position.ts";
 import { MailboxOutbox } from "./mailbox-outbox.ts";
-import type { Room } from "./relay-channel.ts";
+import type { RelayChannel } from "./relay-channel.ts";
 
 export interface LogMailboxOptions {
-  readonly room: Room;
+  readonly relayChannel: RelayChannel;
   readonly ledger: MemoryLedger;
   /** Device id. */
   readonly device: string;
@@ -64,15 +64,15 @@ export class LogMailbox {
   #isClosed = false;
 
   constructor(logs: LogClient, options: LogMailboxOptions) {
-    const { room, ledger, device, positions, onError } = options;
+    const { relayChannel, ledger, device, positions, onError } = options;
     this.#logs = logs;
     this.#options = options;
-    this.#channel = room.document("events");
-    this.#request = utf8ToBytes(room.document("refill"));
+    this.#channel = relayChannel.document("events");
+    this.#request = utf8ToBytes(relayChannel.document("refill"));
     this.#reportNewer = newerReporter("a message stored at the relay", onError);
     this.#outbox = new MailboxOutbox({
       ...options,
-      append: (batch) => logs.append(this.#channel, room.seal(batch)),
+      append: (batch) => logs.append(this.#channel, relayChannel.seal(batch)),
     });
     const position = positions?.load();
     const unposted = position && unpostedSince(ledger, position);
@@ -214,7 +214,7 @@ export class LogMailbox {
       this.#expectAll();
       return [];
     }
-    const opened = this.#options.room.open(message);
+    const opened = this.#options.relayChannel.open(message);
     const events = readBatch(opened);
     if (events === undefined) this.#reportNewer(opened);
     return events ?? [];

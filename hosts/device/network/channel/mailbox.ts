@@ -12,12 +12,12 @@ import type { MemoryLedger } from "../../../../runtime/ledger/memory.ts";
 import { MAX_BATCH_BYTES, MAX_BATCH_EVENTS, readBatch } from "./event-batch.ts";
 import type { TimeSource } from "../../../../runtime/time/time-source.ts";
 import type { RelayClient, RelayLog } from "../../../wire/relay-client.ts";
-import type { Room } from "./relay-channel.ts";
+import type { RelayChannel } from "./relay-channel.ts";
 import { newerReporter } from "../../../../runtime/value/newer-message.ts";
 
 export interface MailboxOptions {
   readonly relay: RelayClient;
-  readonly room: Room;
+  readonly relayChannel: RelayChannel;
   readonly ledger: MemoryLedger;
   /** Device id. */
   readonly device: string;
@@ -128,8 +128,8 @@ export class Mailbox {
 
   /** Opens the next document, and reads what is in it, now and whenever more comes. */
   #begin(): void {
-    const { relay, room } = this.#options;
-    const document = relay.log(room.document(`letters ${this.#documents.length}`));
+    const { relay, relayChannel } = this.#options;
+    const document = relay.log(relayChannel.document(`letters ${this.#documents.length}`));
     this.#documents.push(document);
     let count = 0;
     document.read((letters) => {
@@ -142,7 +142,7 @@ export class Mailbox {
   }
 
   #read(sealed: Uint8Array): void {
-    const opened = this.#options.room.open(sealed);
+    const opened = this.#options.relayChannel.open(sealed);
     const events = readBatch(opened);
     if (events === undefined) return this.#reportNewer(opened);
     const hashes = events.map(eventHash);
@@ -191,7 +191,7 @@ export class Mailbox {
 
   /** Posts as many of these events as fit one letter; false where there are none. */
   #post(hashes: Iterable<string>): boolean {
-    const { ledger, room } = this.#options;
+    const { ledger, relayChannel } = this.#options;
     const events: Uint8Array[] = [];
     let size = 0;
     for (const hash of hashes) {
@@ -203,7 +203,7 @@ export class Mailbox {
     }
     const current = this.#documents.at(-1);
     if (events.length === 0 || current === undefined) return false;
-    const sealed = room.seal(encode(events));
+    const sealed = relayChannel.seal(encode(events));
     current.append(sealed);
     this.#sendLast = () => current.flush(sealed);
     return true;

@@ -21,10 +21,10 @@ export class Mailboxes {
   #automerge: Mailbox | undefined;
 
   constructor(options: MailboxesOptions) {
-    const { relay, room } = options;
+    const { relay, relayChannel } = options;
     const logs = relay.logs?.();
     this.#options = options;
-    this.#marker = automergeMarker(room.document("letters 0"));
+    this.#marker = automergeMarker(relayChannel.document("letters 0"));
     this.#stops = [
       logs?.read(this.#marker, "", ({ cursor }) => {
         this.#markerCursor = cursor;

@@ -14,12 +14,12 @@ import { Inbox } from "../../../../runtime/ledger/sync/inbox.ts";
 import type { TimeSource } from "../../../../runtime/time/time-source.ts";
 import type { Presence, WatchedChannel } from "../line.ts";
 import type { Notices, RelayClient, RelayTopic } from "../../../wire/relay-client.ts";
-import type { Room } from "./relay-channel.ts";
+import type { RelayChannel } from "./relay-channel.ts";
 import { newerReporter } from "../../../../runtime/value/newer-message.ts";
 
 export interface MeetingOptions {
   readonly relay: RelayClient;
-  readonly room: Room;
+  readonly relayChannel: RelayChannel;
   readonly time: TimeSource;
   /** Told of the first message in a newer format. */
   readonly onError?: (error: unknown) => void;
@@ -36,7 +36,7 @@ const EVERY = 5;
 const GONE_AFTER = 6;
 /** Epochs after which a device that is reported silent counts as absent. Its channel stays, as it may only be delayed. */
 const GRACE = 4;
-/** Nobody who has got hold of the room's secret is to fill this device's memory. */
+/** Nobody who has got hold of the relay channel's secret is to fill this device's memory. */
 const MOST = 128;
 /** Channels to one peer between two announcements. Crossing open and close messages would otherwise echo for ever. */
 const MOST_ATTEMPTS = 2;
@@ -94,7 +94,7 @@ export class Meeting {
   constructor(options: MeetingOptions) {
     this.#options = options;
     this.#own = options.random(NAME_BYTES);
-    this.#topic = options.relay.topic(options.room.document("meeting"), {
+    this.#topic = options.relay.topic(options.relayChannel.document("meeting"), {
       address: toHex(this.#own),
       onMessage: this.#hear,
       onConnect: this.#arrive,
@@ -169,7 +169,7 @@ export class Meeting {
   }
 
   #seal(said: Omit<Call, "from">): Uint8Array {
-    return this.#options.room.seal(encode({ from: this.#own, ...said }));
+    return this.#options.relayChannel.seal(encode({ from: this.#own, ...said }));
   }
 
   #say(said: Omit<Call, "from">): void {
@@ -179,7 +179,7 @@ export class Meeting {
 
   readonly #hear = (sealed: Uint8Array): void => {
     if (sealed.length === 0) return this.#callRoll();
-    const opened = this.#options.room.open(sealed);
+    const opened = this.#options.relayChannel.open(sealed);
     const reading = opened && readCbor(opened, LIMITS);
     if (reading?.ok !== true || !fits(call, reading.value)) return this.#reportNewer(opened);
     const { from, to, message, isOver, lost } = reading.value;

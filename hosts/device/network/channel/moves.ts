@@ -10,7 +10,7 @@ import { getOrMake } from "../../../../runtime/get-or-make.ts";
 import type { Ledger } from "../../../../runtime/ledger/ledger.ts";
 import { bytes, fits, integer, oneOf, record, text } from "../../../../runtime/schema.ts";
 import type { RelayClient } from "../../../wire/relay-client.ts";
-import type { Room } from "./relay-channel.ts";
+import type { RelayChannel } from "./relay-channel.ts";
 
 interface Move {
   readonly version: 2;
@@ -37,7 +37,7 @@ const schema = record<Move>({
 
 interface MovesOptions {
   readonly relay: RelayClient;
-  readonly room: Room;
+  readonly relayChannel: RelayChannel;
   readonly device: Device;
   readonly ledger: Ledger;
 }
@@ -50,11 +50,11 @@ export class Moves {
   readonly #isSigned = new Map<Move, boolean>();
 
   constructor(options: MovesOptions, onChange: () => void) {
-    const { relay, room } = options;
+    const { relay, relayChannel } = options;
     this.#options = options;
-    this.channel = room.document("moves");
+    this.channel = relayChannel.document("moves");
     this.close = relay.log(this.channel).read((messages) => {
-      for (const opened of messages.flatMap((sealed) => room.open(sealed) ?? [])) {
+      for (const opened of messages.flatMap((sealed) => relayChannel.open(sealed) ?? [])) {
         const reading = readCbor(opened, { maxBytes: 4096, maxDepth: 1 });
         if (reading.ok && fits(schema, reading.value)) this.#moves.push(reading.value);
       }
@@ -78,7 +78,7 @@ export class Moves {
 
   /** The encrypted messages for the two relays. */
   announce(from: string, to: string, epoch: number): Readonly<Record<Move["kind"], Uint8Array>> {
-    const { device, room } = this.#options;
+    const { device, relayChannel } = this.#options;
     const serial = Math.max(epoch, (this.#valid()[0]?.serial ?? 0) + 1);
     const seal = (kind: Move["kind"]): Uint8Array => {
       const move = {
@@ -90,7 +90,7 @@ export class Moves {
         to,
       } as const;
       const signature = signatures.sign(device.signing.secretKey, this.#signed(move));
-      return room.seal(encode({ ...move, signature }));
+      return relayChannel.seal(encode({ ...move, signature }));
     };
     return { departure: seal("departure"), arrival: seal("arrival") };
   }

@@ -1,7 +1,7 @@
 /**
- * Says to an account's members where they meet from now on, since one that knows the secret of the room before has left
- * the account. The new secret is sealed to each that is to have it: to the key that it has offered last, whose secret a
- * device keeps however long it is off.
+ * Says to an account's members where they meet from now on, since one that knows the secret of the relay channel before
+ * has left the account. The new secret is sealed to each that is to have it: to the key that it has offered last, whose
+ * secret a device keeps however long it is off.
  */
 import { ProtocolError } from "../../../../dsl/errors.ts";
 import { hkdf } from "../../../../runtime/crypto/kdf.ts";
@@ -14,7 +14,7 @@ import { secretOfKey } from "../../../../runtime/event/sealed.ts";
 import type { Ledger } from "../../../../runtime/ledger/ledger.ts";
 import { bytes, fits, integer, list, record, text } from "../../../../runtime/schema.ts";
 import { offeredBy } from "../../../../runtime/session/sealing/offers.ts";
-import { ROOM_KEY_BYTES } from "../../transport/place.ts";
+import { CHANNEL_KEY_BYTES } from "../../transport/place.ts";
 
 interface Box {
   /** Device id, and the name of the sealing key that it has offered. */
@@ -30,12 +30,12 @@ interface Said {
   readonly left: number;
   /** How many notices its author had seen: of two, the later one holds. */
   readonly serial: number;
-  /** Hash of the secret: no notice sends members to different rooms. */
+  /** Hash of the secret: no notice sends members to different relay channels. */
   readonly commitment: string;
   readonly boxes: readonly Box[];
 }
 
-export interface RoomNotice extends Said {
+export interface ChannelNotice extends Said {
   readonly signature: Uint8Array;
 }
 
@@ -44,7 +44,7 @@ const MAX_BOXES = 64;
 /** Names the sealing key that every backup of a device can derive. */
 const OWN = "identity";
 const LIMITS = { maxBytes: 1 << 17, maxDepth: 4 };
-const notice = record<RoomNotice>({
+const notice = record<ChannelNotice>({
   from: text({ max: 64 }),
   left: integer({ min: 1 }),
   serial: integer({ min: 0 }),
@@ -56,11 +56,11 @@ const notice = record<RoomNotice>({
   signature: bytes(64),
 });
 
-/** Whose notices they are, and in which room: the id of a document there names it. */
+/** Whose notices they are, and in which relay channel: the id of a document there names it. */
 export interface NoticeReader {
   readonly device: Device;
   readonly ledger: Ledger;
-  readonly room: string;
+  readonly logId: string;
 }
 
 /** A device id, with a sealing key and that key's name. */
@@ -70,9 +70,9 @@ export interface Recipient {
   readonly name: string;
 }
 
-/** A notice of a room's secret, to all members of the account that can be sealed to. */
+/** A notice of a relay channel's secret, to all members of the account that can be sealed to. */
 export async function makeNotice(
-  { device, ledger, room }: NoticeReader,
+  { device, ledger, logId }: NoticeReader,
   serial: number,
   plaintext: Uint8Array,
   requesters: readonly Recipient[] = [],
@@ -92,34 +92,34 @@ export async function makeNotice(
       ? [{ to: from, key: await sealingKeyOf(ownSecret(device)), name: OWN }]
       : [];
   for (const { to, key, name } of [...offers, ...requesters, ...own].slice(0, MAX_BOXES)) {
-    const aad = aadOf(room, about, to);
+    const aad = aadOf(logId, about, to);
     const letter = { recipient: key, info: INFO, aad, plaintext, entropy: random(64) };
     // Whoever offers a malformed key is told nothing, and holds nobody up.
     const sealed = (await seal(letter).catch(refusal)) ?? new Uint8Array();
     boxes.push({ to, key: name, sealed });
   }
   const said = { ...about, boxes };
-  const signature = signatures.sign(device.signing.secretKey, spoken(ledger, room, said));
+  const signature = signatures.sign(device.signing.secretKey, spoken(ledger, logId, said));
   return encode({ ...said, signature });
 }
 
-export function readNotice(encoded: Uint8Array): RoomNotice | undefined {
+export function readNotice(encoded: Uint8Array): ChannelNotice | undefined {
   const reading = readCbor(encoded, LIMITS);
   return reading.ok && fits(notice, reading.value) ? reading.value : undefined;
 }
 
 export function isSignedWith(
   key: Uint8Array,
-  said: RoomNotice,
-  { ledger, room }: NoticeReader,
+  said: ChannelNotice,
+  { ledger, logId }: NoticeReader,
 ): boolean {
-  return signatures.verify(key, spoken(ledger, room, said), said.signature);
+  return signatures.verify(key, spoken(ledger, logId, said), said.signature);
 }
 
 /** The new secret; nothing where it was not sealed to this device, or to a key that it has used up. */
 export async function openNotice(
-  said: RoomNotice,
-  { device, room }: NoticeReader,
+  said: ChannelNotice,
+  { device, logId }: NoticeReader,
   requested?: { readonly name: string; readonly secret: Uint8Array },
 ): Promise<Uint8Array | undefined> {
   const boxes = said.boxes.filter(({ to }) => to === device.id);
@@ -129,9 +129,9 @@ export async function openNotice(
   const box = boxes.find(({ key }) => key === known?.name) ?? boxes[0];
   const secret = known?.secret ?? (box && (await device.erasable.load(secretOfKey(box.key))));
   if (box === undefined || secret === undefined) return undefined;
-  const aad = aadOf(room, said, device.id);
+  const aad = aadOf(logId, said, device.id);
   const opened = await open(secret, { info: INFO, aad, sealed: box.sealed }).catch(refusal);
-  const isRight = opened?.length === ROOM_KEY_BYTES && commitmentTo(opened) === said.commitment;
+  const isRight = opened?.length === CHANNEL_KEY_BYTES && commitmentTo(opened) === said.commitment;
   return isRight ? opened : undefined;
 }
 
@@ -139,8 +139,8 @@ function ownSecret({ signing, id }: Device): Uint8Array {
   return hkdf(signing.secretKey, "aura/notice-key/v1", id, 32);
 }
 
-export function commitmentTo(roomKey: Uint8Array): string {
-  return toHex(labelled(`${INFO} commitment`, roomKey));
+export function commitmentTo(channelKey: Uint8Array): string {
+  return toHex(labelled(`${INFO} commitment`, channelKey));
 }
 
 function refusal(error: unknown): undefined {
@@ -150,15 +150,15 @@ function refusal(error: unknown): undefined {
 
 type About = Omit<Said, "boxes">;
 
-function aadOf(room: string, { from, left, serial }: About, to: string): Uint8Array {
-  return lengthPrefixed(room, from, String(left), String(serial), to);
+function aadOf(logId: string, { from, left, serial }: About, to: string): Uint8Array {
+  return lengthPrefixed(logId, from, String(left), String(serial), to);
 }
 
 function spoken(
   { account }: Ledger,
-  room: string,
+  logId: string,
   { from, left, serial, commitment, boxes }: Said,
 ) {
   const plain = boxes.map(({ to, key, sealed }) => ({ to, key, sealed }));
-  return labelled(INFO, account, room, encode({ from, left, serial, commitment, boxes: plain }));
+  return labelled(INFO, account, logId, encode({ from, left, serial, commitment, boxes: plain }));
 }

@@ -1,5 +1,5 @@
 /**
- * A room at a relay: the secret of those who meet there gives its documents their names, and hides what is in them. The
+ * A relay channel: the secret of those who meet there gives its documents their names, and hides what is in them. The
  * relay sees how much is said, and when; it can read and forge nothing.
  */
 import { xchacha20poly1305 } from "@noble/ciphers/chacha.js";
@@ -8,25 +8,26 @@ import { ProtocolError } from "../../../../dsl/errors.ts";
 import { concatBytes } from "../../../../runtime/crypto/hash.ts";
 import { hkdf } from "../../../../runtime/crypto/kdf.ts";
 import type { RandomBytes } from "../../../../dsl/action.ts";
-import { ROOM_KEY_BYTES } from "../../transport/place.ts";
+import { CHANNEL_KEY_BYTES } from "../../transport/place.ts";
 
 const NONCE_BYTES = 24;
 
-export class Room {
+export class RelayChannel {
   readonly #key: Uint8Array;
   readonly #messageKey: Uint8Array;
   readonly #random: RandomBytes;
 
   /** @throws ProtocolError `InvalidInput` for a secret of another length */
   constructor(key: Uint8Array, random: RandomBytes) {
-    if (key.length !== ROOM_KEY_BYTES) {
+    if (key.length !== CHANNEL_KEY_BYTES) {
       throw new ProtocolError({
         code: "InvalidInput",
         what: `the relay channel's key has ${key.length} bytes`,
-        todo: `Use the same ${ROOM_KEY_BYTES} random bytes on every device of the account`,
+        todo: `Use the same ${CHANNEL_KEY_BYTES} random bytes on every device of the account`,
       });
     }
     this.#key = key;
+    // The labels say "room" because released devices derive the same keys and ids.
     this.#messageKey = hkdf(key, "", "aura/room/messages/v1", 32);
     this.#random = random;
   }

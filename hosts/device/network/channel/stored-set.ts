@@ -17,7 +17,7 @@ import type { LogClient, LogPage } from "../../../wire/log-client.ts";
 import { MAX_BATCH_EVENTS, readBatch } from "./event-batch.ts";
 import type { PositionStore } from "../../disk/mailbox-position.ts";
 import { BATCH_BYTES, RETRY_AFTER } from "./mailbox-outbox.ts";
-import type { Room } from "./relay-channel.ts";
+import type { RelayChannel } from "./relay-channel.ts";
 
 /** Where a device stopped reading, so that a restart downloads only what is new. */
 export interface SetPosition {
@@ -48,7 +48,7 @@ export interface SetContents {
 }
 
 export interface StoredSetOptions {
-  readonly room: Room;
+  readonly relayChannel: RelayChannel;
   readonly ledger: MemoryLedger;
   /** Device id. */
   readonly device: string;
@@ -91,9 +91,9 @@ export class StoredSet {
   #isClosed = false;
 
   constructor(logs: LogClient, contents: SetContents, options: StoredSetOptions) {
-    const { room, ledger, onError } = options;
+    const { relayChannel, ledger, onError } = options;
     [this.#logs, this.#contents, this.#options] = [logs, contents, options];
-    this.#channel = room.document(contents.name);
+    this.#channel = relayChannel.document(contents.name);
     this.#reportNewer = newerReporter("the recovery set at the relay", onError);
     const saved = contents.position?.load();
     const position = saved?.channel === this.#channel ? saved : undefined;
@@ -149,11 +149,11 @@ export class StoredSet {
   }
 
   #receive({ messages, cursor, isGap, isCurrent }: LogPage): void {
-    const { ledger, room, onProgress } = this.#options;
+    const { ledger, relayChannel, onProgress } = this.#options;
     const members = ledger.state.constitution.members.map(({ id }) => id);
     if (isGap) this.#forget();
     this.#hasLost ||= isGap;
-    for (const opened of messages.map((message) => room.open(message))) {
+    for (const opened of messages.map((message) => relayChannel.open(message))) {
       const events = readBatch(opened);
       if (events === undefined) this.#reportNewer(opened);
       // An empty batch begins a replacement.
@@ -252,7 +252,7 @@ export class StoredSet {
   #send(batch: readonly Uint8Array[]): Promise<void> {
     return this.#logs.append(
       this.#channel,
-      this.#options.room.seal(encode(batch)),
+      this.#options.relayChannel.seal(encode(batch)),
       this.#contents.isPermanent ? "permanent" : "until-truncated",
     );
   }

@@ -3,7 +3,7 @@
  * the current channel key. The other records are under the channel key, which no removed device has.
  */
 import type { NegotiatedClient } from "../../../wire/log-client.ts";
-import type { Room } from "./relay-channel.ts";
+import type { RelayChannel } from "./relay-channel.ts";
 import { StoredSet } from "./stored-set.ts";
 import type { SetContents, StoredSetOptions } from "./stored-set.ts";
 
@@ -12,7 +12,7 @@ export interface RecoveryContents {
   readonly records: SetContents;
 }
 
-interface StoredSetsOptions extends Omit<StoredSetOptions, "room"> {
+interface StoredSetsOptions extends Omit<StoredSetOptions, "relayChannel"> {
   readonly relay: NegotiatedClient;
   readonly recoverySet?: RecoveryContents;
 }
@@ -26,7 +26,7 @@ export class StoredSets {
   /** The records under earlier channel keys. */
   readonly #superseded: StoredSet[] = [];
 
-  constructor(options: StoredSetsOptions, board: Room) {
+  constructor(options: StoredSetsOptions, board: RelayChannel) {
     this.#options = options;
     this.#membership = this.#open("membership", board);
     this.#stopWatching = options.relay.onFallback?.(() => this.close());
@@ -41,10 +41,10 @@ export class StoredSets {
   }
 
   /** Moves the records to the channel of this key. */
-  enter(room: Room): void {
+  enter(relayChannel: RelayChannel): void {
     this.#records?.close();
     if (this.#records !== undefined) this.#superseded.push(this.#records);
-    this.#records = this.#open("records", room);
+    this.#records = this.#open("records", relayChannel);
   }
 
   refresh(): void {
@@ -65,14 +65,16 @@ export class StoredSets {
     return [this.#membership ?? [], this.#records ?? []].flat();
   }
 
-  #open(part: keyof RecoveryContents, room: Room): StoredSet | undefined {
+  #open(part: keyof RecoveryContents, relayChannel: RelayChannel): StoredSet | undefined {
     const [logs, contents] = [this.#options.relay.logs?.(), this.#options.recoverySet?.[part]];
     const onProgress = (): void => {
       this.#discardSuperseded();
       this.#options.onProgress();
     };
     return (
-      logs && contents && new StoredSet(logs, contents, { ...this.#options, room, onProgress })
+      logs &&
+      contents &&
+      new StoredSet(logs, contents, { ...this.#options, relayChannel, onProgress })
     );
   }
 

@@ -87,7 +87,7 @@ describe("the relay", () => {
 });
 
 describe("over the quota", () => {
-  it("the application is told once, and its changes arrive after a restart when there is room", async () => {
+  it("the application is told once, and its changes arrive after a restart when there is space", async () => {
     const { world, laptop, phone } = await pair();
     const url = await laptop.create({ a: 1 });
     world.relay.quota = 600_000;
@@ -125,7 +125,7 @@ describe("over the quota", () => {
     expect(phone.network.status().urls).toEqual(urls.toSorted());
   });
 
-  it("removing the document that does not fit makes room for the others", async () => {
+  it("removing the document that does not fit makes space for the others", async () => {
     const { world, laptop, phone } = await pair();
     const url = await laptop.create({ a: 1, old: noise(600_000, 2) });
     world.relay.quota = world.relay.storedBytes() + 2 * 263_000;
@@ -160,7 +160,7 @@ describe("after remove, over the quota", () => {
     return tablet.network.status().urls;
   }
 
-  it("there is room, also if another device removed the documents", async () => {
+  it("there is space, also if another device removed the documents", async () => {
     const { world, laptop, phone, removed, kept } = await full();
     for (const url of removed) phone.network.remove(url);
     await world.until(() => laptop.network.status().unsent === 0, 120);

@@ -427,7 +427,7 @@ describe("an outbox", () => {
     expect(sent(party)).toHaveLength(1);
   });
 
-  it("reports a full inbox once, and delivers when it has room", async () => {
+  it("reports a full inbox once, and delivers when it has space", async () => {
     const party = new ContactParty(ann);
     const client = party.relay.connect(() => true, "ws://shop.invalid");
     const logs = client.logs?.();

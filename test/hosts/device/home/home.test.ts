@@ -75,7 +75,7 @@ it("two of three go on without a device that is lost, on their holder's word", a
   await expect(phone.adopt(foreign)).rejects.toThrow(/belongs to another account/);
   for (const home of [laptop, phone]) await home.adopt(roster);
   await expect(phone.adopt(old)).rejects.toThrow(/undoes a removal/);
-  // They leave the room that the lost device knows.
+  // They leave the relay channel that the lost device knows.
   const leftBy = (id: string) =>
     readAccount(storeOf({ folder: `${root}/${id}` }, nodeFiles), id).place?.left;
   await expect.poll(() => ["laptop", "phone"].map(leftBy)).toEqual([1, 1]);

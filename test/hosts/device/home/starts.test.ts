@@ -55,7 +55,7 @@ describe.each(KINDS)("a start (%s)", (kind) => {
     },
   );
 
-  it("on a disk with no room for a new file reaches no peer", async () => {
+  it("on a disk with no space for a new file reaches no peer", async () => {
     const shop = await Shop.create(kind);
     const { world } = shop;
     await world.home("customer").card();
@@ -72,7 +72,7 @@ describe.each(KINDS)("a start (%s)", (kind) => {
     expect(offers).toEqual([]);
   });
 
-  it("whose cancellation cannot be stored says so, and is aborted when the disk has room", async () => {
+  it("whose cancellation cannot be stored says so, and is aborted when the disk has space", async () => {
     const shop = await Shop.create(kind);
     const { world } = shop;
     shop.holdOrders();

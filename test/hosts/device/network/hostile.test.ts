@@ -209,7 +209,7 @@ it("a device hears nonsense, and the others are with it", { timeout: patience },
   expect(refusals.length).toBeGreaterThan(0);
 });
 
-it("strangers who take all places and say nothing are put out, and make room for the others", async () => {
+it("strangers who take all places and say nothing are put out, and make space for the others", async () => {
   const { address, meet } = await listeningTo(300);
   const silent = Array.from({ length: 300 }, () => new WebSocket(address));
   for (const each of silent) each.on("error", () => undefined);

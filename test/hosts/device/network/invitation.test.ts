@@ -19,7 +19,7 @@ import { invitationCode } from "../../../../hosts/device/network/invitation-code
 import { meetAtRelay } from "../../../../hosts/device/network/invitation-meeting.ts";
 import type { RelayPlace } from "../../../../hosts/device/transport/place.ts";
 import { startRelay } from "../../../../hosts/relay/server.ts";
-import { Room } from "../../../../hosts/device/network/channel/relay-channel.ts";
+import { RelayChannel } from "../../../../hosts/device/network/channel/relay-channel.ts";
 import { accepted } from "../../../../dsl/index.ts";
 import { seededEntropy } from "../../../../runtime/crypto/entropy.ts";
 import { toHex, utf8ToBytes } from "../../../../runtime/crypto/hash.ts";
@@ -72,11 +72,11 @@ function placeOf(code: string): RelayPlace {
   throw new Error("the test does not know this code");
 }
 
-/** The secret of the account's room, as a device has it. */
+/** The secret of the account's relay channel, as a device has it. */
 function secretIn(id: string): Uint8Array {
   const kept = storeOf(id).load("account");
-  const room = record({ url: text(), roomKey: bytes(32), left: integer() });
-  if (fits(record({ version: integer(), id: text(), roster: bytes(), place: room }), kept))
+  const accountPlace = record({ url: text(), roomKey: bytes(32), left: integer() });
+  if (fits(record({ version: integer(), id: text(), roster: bytes(), place: accountPlace }), kept))
     return kept.place.roomKey;
   throw new Error("the test does not know what a device keeps");
 }
@@ -88,15 +88,15 @@ function storeOf(id: string): KeyStore {
 it("whoever sees the code and records all that is said does not learn the account's secret", async () => {
   const { code, joined, withdraw } = await laptop.invite();
   const { url, roomKey } = placeOf(code);
-  const room = new Room(roomKey, random);
+  const relayChannel = new RelayChannel(roomKey, random);
   const repo = new Repo({ network: [new WebSocketClientAdapter(url, 1000)] });
   onTestFinished(() => repo.shutdown());
   const heard: string[] = [];
   const empty = documentOf([{ bytes: utf8ToBytes("aura/meeting/v1") }]);
   repo
-    .import<unknown>(empty, { docId: documentId(room.document("meeting")) })
+    .import<unknown>(empty, { docId: documentId(relayChannel.document("meeting")) })
     .on("ephemeral-message", ({ message }) => {
-      const opened = message instanceof Uint8Array ? room.open(message) : undefined;
+      const opened = message instanceof Uint8Array ? relayChannel.open(message) : undefined;
       if (opened !== undefined) heard.push(toHex(opened));
     });
   await vi.waitFor(() => expect(heard).not.toEqual([]), 10_000);

@@ -75,8 +75,8 @@ it("fills the Automerge mailbox for a peer that needs it, until it is retired", 
   const [alice, bob] = await exchange(url, { relayAdapter });
   await bob.relay.leave();
   await eventually(async () => (await get("/metrics")).text()).toContain('"automerge"} 0');
-  await alice.relay.room.mailboxes.retireAutomerge();
+  await alice.relay.accountChannel.mailboxes.retireAutomerge();
   const { relay } = await arrive("bob", url);
   await eventually(() => relay.state()).toBe("loaded");
-  expect(relay.room.mailboxes.usesAutomerge).toBe(false);
+  expect(relay.accountChannel.mailboxes.usesAutomerge).toBe(false);
 });

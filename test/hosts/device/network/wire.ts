@@ -6,18 +6,18 @@ import { expect, onTestFinished } from "vitest";
 import { WebSocket } from "ws";
 import { automergeClient, documentId } from "../../../../hosts/device/compat/automerge-client.ts";
 import { RelaySocket } from "../../../../hosts/device/compat/relay-socket.ts";
-import { Room } from "../../../../hosts/device/network/channel/relay-channel.ts";
+import { RelayChannel } from "../../../../hosts/device/network/channel/relay-channel.ts";
 import { seededEntropy } from "../../../../runtime/crypto/entropy.ts";
 import { utf8ToBytes } from "../../../../runtime/crypto/hash.ts";
 import { documentOf } from "../../../../runtime/ledger/sync/document.ts";
 
-export const room = new Room(new Uint8Array(32), seededEntropy("wire"));
+export const relayChannel = new RelayChannel(new Uint8Array(32), seededEntropy("wire"));
 export const about = {
   senderId: "mallory",
   targetId: "relay",
-  documentId: documentId(room.document("one")),
+  documentId: documentId(relayChannel.document("one")),
 };
-export const OTHER_DOCUMENT = documentId(room.document("other"));
+export const OTHER_DOCUMENT = documentId(relayChannel.document("other"));
 
 /** Deep arrays, arrays that claim to be long, and a big number, which takes quadratic time to decode. */
 export const CBOR_BOMBS = [

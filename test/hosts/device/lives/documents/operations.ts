@@ -40,7 +40,7 @@ async function editOffline(life: Life): Promise<void> {
   await life.world.pass(40);
 }
 
-/** The application is told. Then there is room again, or the device crashes first. */
+/** The application is told. Then there is space again, or the device crashes first. */
 async function editOnFullDisk(life: Life, id: string): Promise<void> {
   const [{ world }, device] = [life, life.world.device(id)];
   life.note(`${id}: the disk is full`);

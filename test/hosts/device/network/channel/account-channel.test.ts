@@ -28,8 +28,8 @@ import {
 import { idleClock } from "../../../../idle-clock.ts";
 
 const time = idleClock(50);
-const random = seededEntropy("rooms");
-const root = mkdtempSync(pathOf(tmpdir(), "rooms-"));
+const random = seededEntropy("channels");
+const root = mkdtempSync(pathOf(tmpdir(), "channels-"));
 const errors: unknown[] = [];
 const onError = (error: unknown): void => void errors.push(error);
 const closers: (() => unknown)[] = [];
@@ -108,7 +108,7 @@ it("who has left hears no more, and who was off for long finds the others' lette
   await laptop.close();
   await phone.close();
 
-  // It knows what it knew: with that, it reads in the old room.
+  // It knows what it knew: with that, it reads in the old relay channel.
   const { ledger } = old.account.agent;
   const reading = new MemoryLedger(ledger.state.roster);
   const device = keptDevice(storeOf("old"), "old");

@@ -8,21 +8,21 @@ import {
   openNotice,
   readNotice,
 } from "../../../../../hosts/device/network/channel/notice.ts";
-import { Room } from "../../../../../hosts/device/network/channel/relay-channel.ts";
+import { RelayChannel } from "../../../../../hosts/device/network/channel/relay-channel.ts";
 import { MemoryLedger } from "../../../../../runtime/index.ts";
 import { found } from "../../../../runtime/stage.ts";
-import { accountOf, firstRoom } from "./departures.ts";
+import { accountOf, firstSecret } from "./departures.ts";
 
-const room = { ...firstRoom, boardKey: new Uint8Array(32).fill(6) };
+const kept = { ...firstSecret, boardKey: new Uint8Array(32).fill(6) };
 
 /** Carol leaves the account. */
 async function departure() {
   const { ledger, device, offers, copy, remove } = await accountOf();
   const [relay, unaware] = [automergeClient(new Repo()), copy()];
   const boardOf = (id: string, of = ledger): Board =>
-    new Board({ relay, device: device(id), ledger: of }, room, () => undefined);
-  const board = new Room(room.boardKey, device("carol").random);
-  const as = (id: string) => ({ device: device(id), ledger, room: board.document("notices") });
+    new Board({ relay, device: device(id), ledger: of }, kept, () => undefined);
+  const board = new RelayChannel(kept.boardKey, device("carol").random);
+  const as = (id: string) => ({ device: device(id), ledger, logId: board.document("notices") });
   /** A notice, whether the device is to write one or not. */
   const forces = async (id: string, serial = 0) => {
     const notice = await makeNotice(as(id), serial, device(id).random(32));
@@ -36,22 +36,22 @@ async function departure() {
 it("of two that were written at once, all follow the same one", async () => {
   const { boardOf } = await departure();
   const [alice, bob] = [boardOf("alice"), boardOf("bob")];
-  await Promise.all([alice.write(room), bob.write(room)]);
-  const direction = await alice.direction(room);
+  await Promise.all([alice.write(kept), bob.write(kept)]);
+  const direction = await alice.direction(kept);
   expect(direction).toMatchObject({ left: 1 });
-  expect(await bob.direction(room)).toEqual(direction);
+  expect(await bob.direction(kept)).toEqual(direction);
   expect(await bob.direction(found(direction))).toBeUndefined();
 });
 
 it("whoever was told nothing writes another one, and all follow that", async () => {
   const { boardOf, offers } = await departure();
   const [alice, dave] = [boardOf("alice"), boardOf("dave")];
-  await alice.write(room);
-  const first = await alice.direction(room);
-  expect(await dave.direction(room)).toBeUndefined();
+  await alice.write(kept);
+  const first = await alice.direction(kept);
+  expect(await dave.direction(kept)).toBeUndefined();
   await offers("dave");
-  await dave.write(room);
-  const second = await dave.direction(room);
+  await dave.write(kept);
+  const second = await dave.direction(kept);
   expect(second).toBeDefined();
   expect(await alice.direction(found(first))).toEqual(second);
 });
@@ -60,19 +60,19 @@ it("nobody follows who has left, and who has left is told nothing", async () => 
   const { boardOf, unaware, forces } = await departure();
   const [alice, carol] = [boardOf("alice"), boardOf("carol")];
   await forces("carol");
-  expect(await alice.direction(room)).toBeUndefined();
+  expect(await alice.direction(kept)).toBeUndefined();
   await forces("alice");
-  expect(await alice.direction(room)).toBeDefined();
-  expect(await carol.direction(room)).toBeUndefined();
+  expect(await alice.direction(kept)).toBeDefined();
+  expect(await carol.direction(kept)).toBeUndefined();
   // Bob has not heard that carol has left, and has no reason to go anywhere.
-  expect(await boardOf("bob", unaware).direction(room)).toBeUndefined();
+  expect(await boardOf("bob", unaware).direction(kept)).toBeUndefined();
 });
 
 it("nobody follows who has no vote, a number that none could come after, or another secret than the notice names", async () => {
   const { boardOf, forces, as } = await departure();
   const notice = await forces("frank");
   await forces("erin", Number.MAX_SAFE_INTEGER);
-  expect(await boardOf("alice").direction(room)).toBeUndefined();
+  expect(await boardOf("alice").direction(kept)).toBeUndefined();
   expect(await openNotice(notice, as("alice"))).toBeDefined();
   expect(await openNotice({ ...notice, commitment: "00" }, as("alice"))).toBeUndefined();
 });
@@ -84,26 +84,26 @@ it("votes that come while the disk is full are stored at the next look", async (
     if (isFull) throw new Error("ENOSPC");
   });
   for (const { bytes } of unaware.events({ session: unaware.account })) ledger.restore(bytes);
-  await boardOf("alice").write(room);
+  await boardOf("alice").write(kept);
   const bob = boardOf("bob", ledger);
-  await expect(bob.direction(room)).rejects.toMatchObject({ code: "Storage" });
+  await expect(bob.direction(kept)).rejects.toMatchObject({ code: "Storage" });
   isFull = false;
-  expect(await bob.direction(room)).toMatchObject({ left: 1 });
+  expect(await bob.direction(kept)).toMatchObject({ left: 1 });
 });
 
 it("a key request is owed a quick answer only when no rotation is pending", async () => {
   const { boardOf, remove } = await departure();
   const [alice, dave] = [boardOf("alice"), boardOf("dave")];
-  await alice.write(room);
-  const rotated = found(await alice.direction(room));
+  await alice.write(kept);
+  const rotated = found(await alice.direction(kept));
   expect(alice.owesKey(rotated)).toBe(false);
-  await dave.requestKey(room);
+  await dave.requestKey(kept);
   expect(alice.owesKey(rotated)).toBe(true);
   // With any other key than the announced one, a device would rotate instead of answering.
-  expect(alice.owesKey(room)).toBe(false);
-  expect(alice.owesKey({ ...rotated, roomKey: room.roomKey })).toBe(false);
+  expect(alice.owesKey(kept)).toBe(false);
+  expect(alice.owesKey({ ...rotated, roomKey: kept.roomKey })).toBe(false);
   remove("erin");
-  await dave.requestKey(room);
+  await dave.requestKey(kept);
   expect(alice.owesKey(rotated)).toBe(false);
-  expect(alice.owesKey(room)).toBe(false);
+  expect(alice.owesKey(kept)).toBe(false);
 });

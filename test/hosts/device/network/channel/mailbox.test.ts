@@ -4,7 +4,7 @@ import { Repo } from "@automerge/automerge-repo";
 import { expect, it } from "vitest";
 import { automergeClient } from "../../../../../hosts/device/compat/automerge-client.ts";
 import { Mailbox } from "../../../../../hosts/device/network/channel/mailbox.ts";
-import { Room } from "../../../../../hosts/device/network/channel/relay-channel.ts";
+import { RelayChannel } from "../../../../../hosts/device/network/channel/relay-channel.ts";
 import { seededEntropy } from "../../../../../runtime/crypto/entropy.ts";
 import {
   MemoryLedger,
@@ -22,7 +22,7 @@ const random = seededEntropy("mailbox");
 const alice = deviceOf("alice", drawDeviceSecrets(random), undefined, random);
 const roster = accountRoster([publicSide(alice)]);
 const time = virtualClock();
-const room = new Room(random(32), random);
+const relayChannel = new RelayChannel(random(32), random);
 
 /** Mailboxes that share a Repo behave as if a relay connected them. */
 const connected = (repo: Repo) => ({ ...automergeClient(repo), isConnected: () => true });
@@ -30,7 +30,13 @@ const connected = (repo: Repo) => ({ ...automergeClient(repo), isConnected: () =
 it("goes on in the next document where one is full, and in the dark whoever has another secret finds none", () => {
   const repo = new Repo();
   const ledger = new MemoryLedger(roster);
-  const mailbox = new Mailbox({ relay: connected(repo), room, ledger, device: "alice", time });
+  const mailbox = new Mailbox({
+    relay: connected(repo),
+    relayChannel,
+    ledger,
+    device: "alice",
+    time,
+  });
   for (let serial = 0; serial < 300; serial += 1) {
     const offer = { serial, key: random(1216) };
     ledger.append(factEvent(ledger, alice, "OfferSealingKey", offer, serial).bytes);
@@ -40,14 +46,14 @@ it("goes on in the next document where one is full, and in the dark whoever has 
   expect(Object.keys(repo.handles)).toHaveLength(3);
 
   const later = new MemoryLedger(roster);
-  new Mailbox({ relay: connected(repo), room, ledger: later, device: "bob", time }).close();
+  new Mailbox({ relay: connected(repo), relayChannel, ledger: later, device: "bob", time }).close();
   expect(later.shared().below("")).toEqual(ledger.shared().below(""));
 
   const elsewhere = new MemoryLedger(roster);
-  const other = new Room(random(32), random);
+  const other = new RelayChannel(random(32), random);
   new Mailbox({
     relay: connected(repo),
-    room: other,
+    relayChannel: other,
     ledger: elsewhere,
     device: "eve",
     time,
@@ -58,7 +64,13 @@ it("goes on in the next document where one is full, and in the dark whoever has 
 it("whatever is done to a document, its letters are read, and more are left in it", () => {
   const repo = new Repo();
   const ledger = new MemoryLedger(roster);
-  const mailbox = new Mailbox({ relay: connected(repo), room, ledger, device: "alice", time });
+  const mailbox = new Mailbox({
+    relay: connected(repo),
+    relayChannel,
+    ledger,
+    device: "alice",
+    time,
+  });
   const write = (serial: number): void => {
     const offer = { serial, key: random(1216) };
     ledger.append(factEvent(ledger, alice, "OfferSealingKey", offer, serial).bytes);
@@ -84,7 +96,7 @@ it("whatever is done to a document, its letters are read, and more are left in i
   write(2);
   mailbox.close();
   const later = new MemoryLedger(roster);
-  new Mailbox({ relay: connected(repo), room, ledger: later, device: "bob", time }).close();
+  new Mailbox({ relay: connected(repo), relayChannel, ledger: later, device: "bob", time }).close();
   expect(later.size).toBe(3);
   expect(later.quarantined()).toEqual([]);
 });
@@ -97,8 +109,8 @@ function withOneEvent(): MemoryLedger {
   return ledger;
 }
 
-it("a letter that comes while the disk is full is stored when there is room", () => {
-  const common = { relay: connected(new Repo()), room, time };
+it("a letter that comes while the disk is full is stored when there is space", () => {
+  const common = { relay: connected(new Repo()), relayChannel, time };
   let isFull = true;
   const ledger = new MemoryLedger(roster, () => {
     if (isFull) throw new Error("ENOSPC");
@@ -118,7 +130,7 @@ it("a device that starts without its relay does not post all that it has once mo
   const repo = new Repo({ network: [absent] });
   const mailbox = new Mailbox({
     relay: automergeClient(repo),
-    room,
+    relayChannel,
     ledger: withOneEvent(),
     device: "alice",
     time,

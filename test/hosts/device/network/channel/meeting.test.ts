@@ -1,6 +1,6 @@
 import { expect, it } from "vitest";
 import { Meeting } from "../../../../../hosts/device/network/channel/meeting.ts";
-import { Room } from "../../../../../hosts/device/network/channel/relay-channel.ts";
+import { RelayChannel } from "../../../../../hosts/device/network/channel/relay-channel.ts";
 import { seededEntropy } from "../../../../../runtime/crypto/entropy.ts";
 import { virtualClock } from "../../../../../runtime/index.ts";
 import type { TimeSource } from "../../../../../runtime/index.ts";
@@ -12,13 +12,13 @@ it("keeps the channel to a hidden tab, whose timers fire once a minute", () => {
     epoch: () => clock.epoch(),
     at: (epoch, task) => clock.at(Math.ceil(epoch / 60) * 60, task),
   };
-  const room = new Room(random(32), random);
+  const relayChannel = new RelayChannel(random(32), random);
   let channels = 0;
   const meetings = [clock, hidden].map(
     (time) =>
       new Meeting({
         relay: relay.connect(() => true),
-        room,
+        relayChannel,
         time,
         random,
         found: () => (channels += 1),

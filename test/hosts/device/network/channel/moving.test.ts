@@ -1,12 +1,15 @@
-/** Whoever stays in an account finds the others' room, whatever those do who have left. No network, and a virtual clock. */
+/**
+ * Whoever stays in an account finds the others' relay channel, whatever those do who have left. No network, and a
+ * virtual clock.
+ */
 import { Repo } from "@automerge/automerge-repo";
 import { afterEach, expect, it, vi } from "vitest";
 import { automergeClient } from "../../../../../hosts/device/compat/automerge-client.ts";
-import { AccountRoom } from "../../../../../hosts/device/network/channel/account-channel.ts";
-import type { RoomSecret } from "../../../../../hosts/device/transport/place.ts";
+import { AccountChannel } from "../../../../../hosts/device/network/channel/account-channel.ts";
+import type { ChannelSecret } from "../../../../../hosts/device/transport/place.ts";
 import { Board } from "../../../../../hosts/device/network/channel/board.ts";
 import { factEvent } from "../../../../../runtime/index.ts";
-import { accountOf, firstRoom } from "./departures.ts";
+import { accountOf, firstSecret } from "./departures.ts";
 
 /** Devices that share it are as if a relay had brought them all of each other's documents. */
 class Relay extends Repo {
@@ -15,9 +18,9 @@ class Relay extends Repo {
   }
 }
 
-const rooms: AccountRoom[] = [];
+const accountChannels: AccountChannel[] = [];
 afterEach(() => {
-  for (const room of rooms.splice(0)) room.close();
+  for (const accountChannel of accountChannels.splice(0)) accountChannel.close();
 });
 
 async function scene() {
@@ -25,10 +28,10 @@ async function scene() {
   const { time, device, copy } = account;
   const relay = new Relay();
   const errors: unknown[] = [];
-  const enter = (id: string, ledger = copy(), kept: RoomSecret = firstRoom, repo = relay) => {
+  const enter = (id: string, ledger = copy(), kept: ChannelSecret = firstSecret, repo = relay) => {
     const onError = (error: unknown): void => void errors.push(error);
     const ears = { keep: () => undefined, found: () => undefined, onError };
-    const room = new AccountRoom({
+    const accountChannel = new AccountChannel({
       relay: automergeClient(repo),
       device: device(id),
       ledger,
@@ -36,11 +39,11 @@ async function scene() {
       kept,
       ...ears,
     });
-    rooms.push(room);
-    return room;
+    accountChannels.push(accountChannel);
+    return accountChannel;
   };
-  /** Time passes until all are in one room, which none of so many that have left knows. */
-  const meet = (left: number, one: AccountRoom, ...others: readonly AccountRoom[]) =>
+  /** Time passes until all are in one relay channel, which none of so many that have left knows. */
+  const meet = (left: number, one: AccountChannel, ...others: readonly AccountChannel[]) =>
     vi.waitFor(
       () => {
         time.advance(1);
@@ -72,8 +75,8 @@ it("a device that has left leads nobody away who was off at the time", async () 
   const stolen = { relay: automergeClient(relay), device: device("erin"), ledger: copy() };
   remove("erin");
   await meet(2, alice);
-  const board = new Board(stolen, firstRoom, () => undefined);
-  await board.write(firstRoom);
+  const board = new Board(stolen, firstSecret, () => undefined);
+  await board.write(firstSecret);
   board.close();
   await meet(2, alice, enter("bob", off));
 });
@@ -86,7 +89,7 @@ it("a device that was off follows, though the relay has lost all that it had", a
   await meet(1, alice);
   alice.close();
   const empty = new Relay();
-  await meet(1, enter("alice", copy(), alice.kept, empty), enter("bob", off, firstRoom, empty));
+  await meet(1, enter("alice", copy(), alice.kept, empty), enter("bob", off, firstSecret, empty));
 });
 
 it("a member that offers a malformed key does not keep the others from moving", async () => {
