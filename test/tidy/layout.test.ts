@@ -26,6 +26,8 @@ it.each([
       "runtime/session/send/2.ts > runtime/session/send/1.ts",
     ],
   ],
+  ["two files of a host", 2, ["hosts/a/1.ts > hosts/a/2.ts", "hosts/a/2.ts > hosts/a/1.ts"]],
+  ["two files elsewhere", 0, ["r/a/1.ts > r/a/2.ts", "r/a/2.ts > r/a/1.ts"]],
   ["a diamond", 0, ["r/a/1.ts > r/b/1.ts", "r/a/1.ts > r/c/1.ts", "r/b/1.ts > r/c/1.ts"]],
   ["a folder between two files", 0, ["r/1.ts > r/a/1.ts", "r/a/1.ts > r/2.ts"]],
 ])("counts the imports on a cycle in %s", (_, count, arrows) => {

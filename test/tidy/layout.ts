@@ -56,7 +56,8 @@ function siblings(from: string, to: string) {
 
 /**
  * Imports on a cycle through a folder, types counted. A folder counts with everything below it, so two folders form a
- * cycle even if no two of their files do. Cycles among the files of one folder count only in `runtime/session`.
+ * cycle even if no two of their files do. Cycles among the files of one folder count only in `hosts` and
+ * `runtime/session`.
  */
 export function folderCycles(sources: readonly Source[]): readonly Finding[] {
   const edges = sources
@@ -71,7 +72,11 @@ export function folderCycles(sources: readonly Source[]): readonly Finding[] {
   };
   return edges
     .filter(
-      ({ from, to }) => from.startsWith(SESSION) || !from.endsWith(".ts") || !to.endsWith(".ts"),
+      ({ from, to }) =>
+        from.startsWith("hosts/") ||
+        from.startsWith(SESSION) ||
+        !from.endsWith(".ts") ||
+        !to.endsWith(".ts"),
     )
     .filter(({ from, to }) => leadsTo(to, from))
     .map(({ source, node, from, to }) =>
