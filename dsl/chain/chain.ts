@@ -86,6 +86,7 @@ export type ExpectedLabel<Expected extends string, L> = Expected | (L & null);
 
 // The parameters are `in out` because no chain is assignable to another, which the compiler would otherwise work out
 // by comparing all verbs.
+// The options that a message needs depend on the expected step, so a wrong label is reported before a missing option.
 /** A choreography under construction. Each verb adds the next step of the session type. */
 export interface Chain<
   in out H extends HeadType,
@@ -117,7 +118,9 @@ export interface Chain<
   >(
     label: Rest["needs"] | (Given & "payload") extends H["supplies"][Given]
       ? Rest["told"] | (L & null)
-      : Lacking<"broadcast">,
+      : L extends Rest["label"]
+        ? Lacking<"broadcast">
+        : Rest["told"],
     options: WithOptions<Given> & BroadcastOptions<H, Rest, Facts, By, E, S, Pins> & H["span"],
   ): L extends Rest["told"]
     ? "only" extends Given
@@ -159,7 +162,9 @@ export interface Chain<
   >(
     label: Rest["needs"] | "to" | (Given & "payload") extends H["supplies"][Given]
       ? Rest["sent"] | (L & null)
-      : Lacking<"send">,
+      : L extends Rest["label"]
+        ? Lacking<"send">
+        : Rest["sent"],
     options: WithOptions<Given> &
       EventOptions<
         H,
@@ -215,7 +220,9 @@ export interface Chain<
   >(
     label: Rest["counted"] | (Given & "payload") extends H["supplies"][Given]
       ? Rest["star"] | (L & null)
-      : Lacking<"collect">,
+      : L extends Rest["label"]
+        ? Lacking<"collect">
+        : Rest["star"],
     options: WithOptions<Given> & CollectOptions<H, Rest, Facts, By, E, S, Count> & H["span"],
   ): L extends Rest["star"]
     ? Chain<
@@ -247,7 +254,9 @@ export interface Chain<
   >(
     label: Rest["counted"] | "to" | (Given & "payload") extends H["supplies"][Given]
       ? Rest["dealt"] | (L & null)
-      : Lacking<"distribute">,
+      : L extends Rest["label"]
+        ? Lacking<"distribute">
+        : Rest["dealt"],
     options: WithOptions<Given> &
       EventOptions<H, Rest, Facts, By, To, E, S, Addressee, Given> &
       DistributeOptions<To, Count> &

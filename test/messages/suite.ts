@@ -69,10 +69,13 @@ export function testMessages(version: Version): void {
     },
   );
 
-  test("one step out of order gives one message", () => {
+  test("one step out of order gives one message, which blames no option", () => {
     const order = mutants.filter(({ name }) => /^(swap|without|twice)-/.test(name));
     expect(order.length).toBe(35);
-    for (const { name } of order) expect(about(name), name).toHaveLength(1);
+    for (const { name } of order) {
+      expect(about(name), name).toHaveLength(1);
+      expect(about(name)[0]?.text, name).not.toContain("an option is missing");
+    }
   });
 
   test.each(programs.map(({ name, lines }) => [name, lines] as const))(
