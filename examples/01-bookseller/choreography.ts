@@ -1,6 +1,6 @@
 /** A contract: who sends what, in which order. It holds no role's code, so both sides can import it. */
 import { choreography, one } from "aura-choreography";
-import { z } from "zod";
+import * as z from "zod";
 
 export const bookseller = choreography("bookseller", {
   roles: { buyer: one, seller: one },

@@ -1,6 +1,6 @@
 /** A checkout between a customer's browser and a shop's server. */
 import { choreography, one, type } from "aura-choreography";
-import { z } from "zod";
+import * as z from "zod";
 
 export const checkout = choreography("checkout", {
   roles: { customer: one, shop: one },

@@ -1,6 +1,6 @@
 /** A sale between strangers. If the buyer complains, an arbiter decides who gets the deposit. */
 import { choreography, everyone, one } from "aura-choreography";
-import { z } from "zod";
+import * as z from "zod";
 
 export const escrow = choreography("escrow", {
   roles: { buyer: one, seller: one, arbiter: one },

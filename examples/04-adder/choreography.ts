@@ -1,6 +1,6 @@
 /** A loop. Each iteration's values end with it, except those named in `last`, which the next one can read. */
 import { choreography, one, type } from "aura-choreography";
-import { z } from "zod";
+import * as z from "zod";
 
 export const adder = choreography("adder", {
   roles: { client: one, server: one },

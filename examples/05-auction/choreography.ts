@@ -1,6 +1,6 @@
 /** An auction with open bids. `many` makes a role a family, and `*` marks a step of all its members. */
 import { choreography, everyone, many, one } from "aura-choreography";
-import { z } from "zod";
+import * as z from "zod";
 
 export const auction = choreography("auction", {
   roles: { seller: one, bidder: many },

@@ -1,6 +1,6 @@
 /** A payment needs two approvals. A "no" is an honest answer: it does not count, and nobody is blamed for it. */
 import { accepted, choreography, many, one, uncounted } from "aura-choreography";
-import { z } from "zod";
+import * as z from "zod";
 
 export const approvals = choreography("approvals", {
   roles: { clerk: one, approver: many },

@@ -3,7 +3,7 @@
  * do without: a missing vote leads to a rollback instead of an error.
  */
 import { choreography, many, one } from "aura-choreography";
-import { z } from "zod";
+import * as z from "zod";
 
 export const twoPhaseCommit = choreography("two-phase-commit", {
   roles: { coordinator: one, participant: many },

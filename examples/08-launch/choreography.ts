@@ -1,6 +1,6 @@
 /** A launch needs money first. `call` runs another protocol as one step, with its roles mapped to these. */
 import { choreography, many, one } from "aura-choreography";
-import { z } from "zod";
+import * as z from "zod";
 import { release } from "./release/choreography.ts";
 
 export const launch = choreography("launch", {

@@ -2,7 +2,7 @@
 import { arbiter } from "./escrow.arbiter.ts";
 import { buyer } from "./escrow.buyer.ts";
 import { seller } from "./escrow.seller.ts";
-import { z } from "zod";
+import * as z from "zod";
 import type { ProtocolOf } from "aura-choreography/dsl";
 import type { escrow as EscrowChoreography } from "../choreography.ts";
 

@@ -11,7 +11,7 @@ interface ScriptOfToday extends ScriptOf<typeof adder, "client"> {}
 export const client = {
   protocol: "adder",
   role: "client",
-  digest: "49c9b8b439e394ba65b807183608aedfe323cf2feff2a0e635cca4b0f97cceee",
+  digest: "17c8d0b042cd10d115570da088a7d4bed7aa7f5681564257fc994a19487620ca",
   format: 2,
   abort: stepEvents.abort,
   steps: [

@@ -11,7 +11,7 @@ interface ScriptOfToday extends ScriptOf<typeof auction, "bidder"> {}
 export const bidder = {
   protocol: "auction",
   role: "bidder",
-  digest: "765e51fa087f3f073ea36c1096d76f38c669fc546c9ca365726f10a66ed33576",
+  digest: "ab693482e79ed6e4bc9a669f073fb4bd119c131d76289d7a212511378eb728c9",
   format: 2,
   abort: stepEvents.abort,
   steps: [

@@ -11,7 +11,7 @@ interface ScriptOfToday extends ScriptOf<typeof launch, "sponsor"> {}
 export const sponsor = {
   protocol: "launch",
   role: "sponsor",
-  digest: "9fe7d38d5ce54139c358123a6bbe320f24996348a610cd01610e4fd1d1d2f3b0",
+  digest: "b5cf99408d264d45d041ed2341def813a82c92f3d96da403b5d2a6f16b08d5d2",
   format: 2,
   abort: stepEvents.abort,
   steps: [

@@ -1,6 +1,6 @@
 /** Money is released if two keepers allow it within a day. Otherwise its owner decides. */
 import { accepted, choreography, everyone, many, one, uncounted } from "aura-choreography";
-import { z } from "zod";
+import * as z from "zod";
 
 export const release = choreography("release", {
   roles: { clerk: one, keeper: many, owner: one },

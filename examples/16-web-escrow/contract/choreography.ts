@@ -1,6 +1,6 @@
 /** A sale between two people. The agent holds the buyer's money until the parcel is accepted or returned. */
 import { choreography, one } from "aura-choreography";
-import { z } from "zod";
+import * as z from "zod";
 
 export const escrow = choreography("escrow", {
   roles: { buyer: one, seller: one, agent: one },

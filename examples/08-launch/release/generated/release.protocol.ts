@@ -2,7 +2,7 @@
 import { clerk } from "./release.clerk.ts";
 import { keeper } from "./release.keeper.ts";
 import { owner } from "./release.owner.ts";
-import { z } from "zod";
+import * as z from "zod";
 import type { ProtocolOf } from "aura-choreography/dsl";
 import type { release as ReleaseChoreography } from "../choreography.ts";
 

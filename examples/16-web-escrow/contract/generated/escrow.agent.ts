@@ -11,7 +11,7 @@ interface ScriptOfToday extends ScriptOf<typeof escrow, "agent"> {}
 export const agent = {
   protocol: "escrow",
   role: "agent",
-  digest: "e64a8601f044d4cf4c7b6bdd97c6fffb48c4d112b1bbf9525485580a37908f53",
+  digest: "3c762b004c17874f551a40038b32ab5c922913f5bc21b59a11755cd6fab1269f",
   format: 2,
   abort: stepEvents.abort,
   steps: [
