@@ -1,4 +1,4 @@
-/** The wall time of `npm start` after the build, beside that of the built checkout that `BENCH_RELEASE` names. */
+/** The wall time of the account's story, the last program of `npm start`, beside that of the built checkout that `BENCH_RELEASE` names. */
 import { execFileSync } from "node:child_process";
 import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -9,9 +9,9 @@ import { row } from "./timing.ts";
 export function benchStart(print: (line: string) => void): void {
   const release = releaseFolder(print);
   const baseline = release === undefined ? undefined : startMs(release);
-  if (baseline !== undefined) print(row("npm start, BENCH_RELEASE", baseline, baseline));
+  if (baseline !== undefined) print(row("account demo, BENCH_RELEASE", baseline, baseline));
   const ours = startMs(ownFolder);
-  print(row("npm start, this checkout", ours, baseline ?? ours));
+  print(row("account demo, this checkout", ours, baseline ?? ours));
 }
 
 function startMs(checkout: string): number {

@@ -35,7 +35,7 @@ function keysIn(out: string): readonly (readonly [string, string])[] {
   );
 }
 
-describe("npm start", () => {
+describe("npm run derive", () => {
   test("derives one key on every device, the same in every run, another for another context", async () => {
     const first = await derive(["--context", "mail@example.org"]);
     const again = await derive(["--context", "mail@example.org"]);
