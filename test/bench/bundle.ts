@@ -1,4 +1,4 @@
-/** The checkout client's first load, beside that of Socket.IO's client, which is installed into a temporary folder. */
+/** The first load of the README's client and of the checkout client, beside that of Socket.IO's client, which is installed into a temporary folder. */
 import { execSync } from "node:child_process";
 import { mkdtempSync, realpathSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -6,6 +6,7 @@ import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { checkoutClient, firstLoad } from "./first-load.ts";
 import type { FirstLoad } from "./first-load.ts";
+import { readmeBlock, readmeClient } from "./readme.ts";
 
 const PEER = "socket.io-client@4.8.4";
 const PEER_CLIENT = `
@@ -26,15 +27,19 @@ const parts: readonly (readonly [name: string, files: RegExp])[] = [
 ];
 
 export async function benchBundle(print: (line: string) => void): Promise<void> {
-  const own = await checkoutClient(fileURLToPath(new URL("../../..", import.meta.url)));
+  const root = fileURLToPath(new URL("../../..", import.meta.url));
+  const own = await checkoutClient(root);
   const peer = await peerClient();
   const row = (name: string, bytes: number): string =>
     `  ${name.padEnd(28)} ${(bytes / 1000).toFixed(1).padStart(6)} kB`;
   print("First load, minified and gzipped");
   print(row(PEER, peer.gzipped));
-  print(
-    `${row("checkout client, without Zod", own.gzipped)} ${(own.gzipped / peer.gzipped).toFixed(1).padStart(6)} x`,
-  );
+  const compared = (name: string, { gzipped }: FirstLoad): string =>
+    `${row(name, gzipped)} ${(gzipped / peer.gzipped).toFixed(1).padStart(6)} x`;
+  const namedImport = readmeBlock(root, "ts").replace("* as z", "{ z }");
+  print(compared("README's client, with Zod", await readmeClient(root)));
+  print(compared("the same with import { z }", await readmeClient(root, namedImport)));
+  print(compared("checkout client, without Zod", own));
   print("Parts of the checkout client, minified");
   const sizes = new Map(parts.map(([name]) => [name, 0]));
   for (const [file, bytes] of own.sources) {
