@@ -21,12 +21,21 @@ function namesIn(path: string): readonly string[] {
 }
 
 const current = new Set(namesIn("api-report.txt"));
-const goneSince = (file: string): readonly string[] =>
-  namesIn(`released/${file}`).filter((name) => !current.has(name));
+const goneSince = (file: string, names: ReadonlySet<string> = current): readonly string[] =>
+  namesIn(`released/${file}`).filter((name) => !names.has(name));
 const releases = readdirSync(new URL("released", import.meta.url));
 
 it.each(releases.filter((file) => file !== "format-0.txt"))("keeps everything in %s", (file) => {
   expect(goneSince(file)).toEqual([]);
+});
+
+it.each([
+  ["./server: value serve", "0.2.0-16e47223.txt", "format-1.txt"],
+  [".: value ask", "0.2.0-2e2f6e88.txt", "0.2.0-16e47223.txt"],
+])("notices the removal of %s, which is new in %s", (name, release, previous) => {
+  const remaining = new Set([...current].filter((each) => each !== name));
+  expect(goneSince(release, remaining)).toEqual([name]);
+  expect(goneSince(previous, remaining)).toEqual([]);
 });
 
 it("lists exactly the missing format 0 names in docs/upgrading.md, each with a replacement", () => {
