@@ -8,7 +8,13 @@ import { anyTypes, lameTests, notesToSelf, silencedChecks, spreadLiterals } from
 import { castsOf } from "./tidy/casts.ts";
 import { abortsWithoutReason, branchesOnText } from "./tidy/errors.ts";
 import { importsOf, reachUpwards, wrongImports } from "./tidy/imports.ts";
-import { folderCycles, formatRulesInStages, sharedClassNames, wrongStages } from "./tidy/layout.ts";
+import {
+  folderCycles,
+  formatRulesInStages,
+  mixedHosts,
+  sharedClassNames,
+  wrongStages,
+} from "./tidy/layout.ts";
 import { longFunctions } from "./tidy/size.ts";
 import * as tree from "./tidy/source.ts";
 
@@ -66,6 +72,10 @@ describe("folders", () => {
 
   it("import each other in no cycle", () => {
     expectNone(folderCycles(written.filter(({ path }) => !reachUpwards.has(path))));
+  });
+
+  it("keep the hosts apart", () => {
+    expectNone(written.flatMap(mixedHosts));
   });
 
   it("give each class a name of its own", () => {

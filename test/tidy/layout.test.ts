@@ -1,6 +1,12 @@
 /** The checks of the layout find each bad example and leave the good ones alone. */
 import { expect, it } from "vitest";
-import { folderCycles, formatRulesInStages, sharedClassNames, wrongStages } from "./layout.ts";
+import {
+  folderCycles,
+  formatRulesInStages,
+  mixedHosts,
+  sharedClassNames,
+  wrongStages,
+} from "./layout.ts";
 import { parseSources } from "./source.ts";
 
 /** Sources from `file > file` imports. */
@@ -56,6 +62,15 @@ it.each([
 ])("counts the format rules in %s", (text, count) => {
   const sources = parseSources(new Map([["runtime/session/send/a.ts", text]]));
   expect(sources.flatMap(formatRulesInStages)).toHaveLength(count);
+});
+
+it.each([
+  ["hosts/server/a.ts > hosts/relay/store/b.ts", 1],
+  ["hosts/wire/a.ts > hosts/client/b.ts", 1],
+  ["hosts/server/store/a.ts > hosts/database/b.ts", 0],
+  ["hosts/client/a.ts > runtime/task.ts", 0],
+])("counts the imports between hosts in %s", (arrow, count) => {
+  expect(importing(arrow).flatMap(mixedHosts)).toHaveLength(count);
 });
 
 it("finds both classes that share a name", () => {

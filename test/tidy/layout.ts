@@ -89,6 +89,28 @@ export function folderCycles(sources: readonly Source[]): readonly Finding[] {
     );
 }
 
+/** The other folders of `hosts` that each may import. */
+const hostImports: Readonly<Record<string, readonly string[]>> = {
+  automerge: ["device", "wire"],
+  client: ["wire"],
+  device: ["wire"],
+  relay: ["database", "wire"],
+  server: ["database", "wire"],
+};
+
+/** Imports of one host's code by another. */
+export function mixedHosts(source: Source): readonly Finding[] {
+  const hostOf = (path: string) => /^hosts\/(\w+)\//.exec(path)?.[1];
+  const own = hostOf(source.path);
+  if (own === undefined) return [];
+  const allowed = new Set([own, ...(hostImports[own] ?? [])]);
+  return edgesOf(source)
+    .filter(({ target }) => !allowed.has(hostOf(target) ?? own))
+    .map(({ node, target }) =>
+      findingAt(source, node, `it imports ${target}`, "Move shared code to wire/ or database/"),
+    );
+}
+
 /** Files outside a stage, imports against the order of the stages, and imports of the facade. */
 export function wrongStages(source: Source): readonly Finding[] {
   if (!source.path.startsWith(SESSION)) return [];
