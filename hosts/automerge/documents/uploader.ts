@@ -213,7 +213,7 @@ function overQuota(open: OpenDevice, cause: ProtocolError): ProtocolError {
     code: "Storage",
     reason: "LimitExceeded",
     what: "documents are not syncing: the account is over its quota at the relay",
-    todo: "Ask the relay's operator to raise the quota, or remove documents. This device keeps the changes and sends them when there is room",
+    todo: "Ask the relay's operator to raise the quota, or remove documents. This device keeps the changes and sends them when there is space",
     where: { device: open.device.id },
     cause,
   });
