@@ -39,9 +39,18 @@ describe("the built package", () => {
     expect(statSync(join(root, "dist"), { throwIfNoEntry: false }), "npm run build").toBeDefined();
   });
 
-  it.each(publishedFolders)("exports %s as its sources do", async (folder) => {
-    const sources: object = await import(`../../${folder}/index.ts`);
-    expect(exportsOf(folder)).toEqual(Object.keys(sources).toSorted());
+  it.each([
+    ["dsl", "dsl"],
+    ["codegen", "codegen"],
+    ["runtime", "runtime"],
+    ["protocols", "protocols"],
+    ["agent", "hosts/device"],
+    ["server", "hosts/server"],
+    ["client", "hosts/client"],
+    ["relay", "hosts/relay"],
+  ])("exports %s as its sources do", async (entry, folder) => {
+    const sources: object = await import(join(root, folder, "index.ts"));
+    expect(exportsOf(entry)).toEqual(Object.keys(sources).toSorted());
   });
 
   it("is declared without the declarations of a library", () => {
