@@ -20,7 +20,7 @@ import { stalled } from "../hosts/server/shop.ts";
 import { serve } from "../site.ts";
 import type { Site } from "../site.ts";
 
-const notDownloaded = (purpose: string) =>
+const notDownloaded = (purpose: string): unknown =>
   expect.stringMatching(`^InvalidState: the code for ${purpose} could not be downloaded`);
 /** A text that only this chunk has. */
 const HPKE = "// dist/runtime/crypto/hpke-suite.js";
