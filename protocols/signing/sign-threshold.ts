@@ -60,6 +60,21 @@ export function attemptsOf({ threshold }: PublicPackage, signers: readonly strin
   return Math.max(1, signers.length - threshold + 1);
 }
 
+/** Verifying the shares of this many signers takes about half of the time that the step `Share` allows. */
+const SIGNERS_AT_PACE_1 = 16;
+
+/**
+ * The pace of a new signing session. The library reads all commitments again for each share that it verifies, so the
+ * work grows with the square of the threshold. An honest share must not time out behind the others.
+ */
+export function paceOf(
+  { threshold }: Pick<PublicPackage, "threshold">,
+  asked?: number,
+): number | undefined {
+  if (threshold <= SIGNERS_AT_PACE_1) return asked;
+  return Math.max(asked ?? 1, Math.ceil((threshold / SIGNERS_AT_PACE_1) ** 2));
+}
+
 /**
  * Plays this device's part in a signing session, on its ledger, and wipes its nonces however that ends.
  *

@@ -17,6 +17,7 @@ import type {
 } from "../../../../protocols/index.ts";
 import { maskSignature } from "../../../../protocols/signing/sealed-statement.ts";
 import type { UnsealedStatement } from "../../../../protocols/signing/sealed-statement.ts";
+import { paceOf } from "../../../../protocols/signing/sign-threshold.ts";
 import { EVENT_LIMITS } from "../../../../runtime/event/envelope.ts";
 import type { SessionRun } from "../../../../runtime/index.ts";
 import { requireParams } from "../../../../runtime/session/open/arguments.ts";
@@ -152,7 +153,7 @@ export class Signing {
       params: { ...params, ...sealed },
       inputs,
       signal: call.signal,
-      ...present({ pace }),
+      ...present({ pace: paceOf(publicPackage, pace) }),
     });
     forgetNonces(this.#nonces, run);
     return maskSignature({ session: run.session.id, device: inputs }, (await run.result).signature);
