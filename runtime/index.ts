@@ -76,8 +76,7 @@ export type {
 export type { DeviceMember } from "./event/device.ts";
 export { accountSays } from "./membership/account-says.ts";
 export { changedBack, changedByHand, codeOf, keyFingerprint } from "./membership/by-hand.ts";
-export { encodeRoster } from "./account/roster-encoding.ts";
-export { readRoster } from "./account/roster-encoding.ts";
+export { encodeRoster, readRoster } from "./account/roster-encoding.ts";
 export type { Motion } from "./membership/cast-vote.ts";
 export { AccountKeeper } from "./membership/keeper.ts";
 export type { KeeperOptions } from "./membership/keeper.ts";

@@ -26,7 +26,7 @@ import { askedBefore, eventSigning } from "./event-signing.ts";
 import { finalizeSignature, retrySigning } from "./events.ts";
 import type { FinalizeSignature } from "./events.ts";
 import type { NonceVault } from "./nonce-vault.ts";
-import { attemptsOf, paceOf, signByOne } from "./sign-threshold.ts";
+import { attemptsOf, forgetNonces, paceOf, signByOne } from "./sign-threshold.ts";
 
 /** As long as the coordinator waits for commitments. */
 const JUDGE_PATIENCE = 30;
@@ -87,9 +87,7 @@ class Countersigner implements Group {
           return;
         }
         const inputs = this.#inputs(key, () => session);
-        const { result } = this.#agent.join(invitation, { inputs, ...stopping });
-        const forget = (): void => inputs.nonces.forget(session.id);
-        result.then(forget, forget);
+        forgetNonces(inputs.nonces, this.#agent.join(invitation, { inputs, ...stopping }));
       },
       onError,
       signal,
@@ -148,8 +146,7 @@ class Countersigner implements Group {
     const participants = { coordinator, signer };
     const timing = present({ pace: paceOf(shared) });
     const run = this.#agent.start(eventSigning, { participants, params, inputs, ...timing });
-    const forget = (): void => inputs.nonces.forget(run.session.id);
-    run.result.then(forget, forget);
+    forgetNonces(inputs.nonces, run);
     const cancel = (): void => run.cancel();
     signal.addEventListener("abort", cancel);
     try {

@@ -6,12 +6,14 @@ import type { DeviceAgent } from "../../runtime/session/open/agent.ts";
 import type { AccountRoster } from "../../runtime/account/authority.ts";
 import { openSession } from "../../runtime/origin/new-session.ts";
 import type { Session } from "../../runtime/event/session.ts";
+import type { SessionRun } from "../../runtime/session/open/session-runner.ts";
 import { aboutKey } from "../shared-key.ts";
 import type { KeyShare, PublicPackage } from "../shared-key.ts";
 import type { SigningDevice, SigningParams } from "./context.ts";
 import { coordinator } from "./generated/signing.coordinator.ts";
 import { signer } from "./generated/signing.signer.ts";
 import { signingPackage } from "./attempt.ts";
+import type { NonceVault } from "./nonce-vault.ts";
 import type { Statement } from "./statement.ts";
 
 /** The local scripts of signing, by role. */
@@ -102,4 +104,10 @@ export async function signThreshold(
     todo: "Name it among the signers, or as the coordinator",
     where: { device: agent.device.id },
   });
+}
+
+/** Wipes a session's nonces however it ends. */
+export function forgetNonces(nonces: NonceVault, { session, result }: SessionRun<unknown>): void {
+  const forget = (): void => nonces.forget(session.id);
+  result.then(forget, forget);
 }

@@ -255,12 +255,10 @@ function requireSigners(shared: FrostPublic, commitments: readonly FrostCommitme
 }
 
 function listOf(commitments: readonly FrostCommitment[]): NonceCommitments[] {
-  return commitments
-    .toSorted((a, b) => a.identifier - b.identifier)
-    .map(({ identifier, commitment }) => {
-      const [hiding, binding] = halves(commitment);
-      return { identifier: Identifier.fromNumber(identifier), hiding, binding };
-    });
+  return commitments.map(({ identifier, commitment }) => {
+    const [hiding, binding] = halves(commitment);
+    return { identifier: Identifier.fromNumber(identifier), hiding, binding };
+  });
 }
 
 function publicOf({ threshold, size, groupKey, verifyingShares }: FrostPublic): LibraryPublic {

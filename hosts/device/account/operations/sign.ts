@@ -17,9 +17,8 @@ import type {
 } from "../../../../protocols/index.ts";
 import { maskSignature } from "../../../../protocols/signing/sealed-statement.ts";
 import type { UnsealedStatement } from "../../../../protocols/signing/sealed-statement.ts";
-import { paceOf } from "../../../../protocols/signing/sign-threshold.ts";
+import { forgetNonces, paceOf } from "../../../../protocols/signing/sign-threshold.ts";
 import { EVENT_LIMITS } from "../../../../runtime/event/envelope.ts";
-import type { SessionRun } from "../../../../runtime/index.ts";
 import { requireParams } from "../../../../runtime/session/open/arguments.ts";
 import { encode, readCbor } from "../../../../runtime/value/cbor.ts";
 import { bytes, fits, integer, record, text } from "../../../../runtime/schema.ts";
@@ -184,9 +183,4 @@ export class Signing {
       throw error;
     }
   }
-}
-
-function forgetNonces(nonces: NonceVault, { session, result }: SessionRun<unknown>): void {
-  const forget = (): void => nonces.forget(session.id);
-  result.then(forget, forget);
 }
