@@ -1,4 +1,4 @@
-/** Apart from FROST, so that a bundle that only verifies group signatures leaves FROST out. */
+/** Converts a shared ristretto255 key to the Ed25519 key that verifies its signatures. */
 import { ed25519, ristretto255 } from "@noble/curves/ed25519.js";
 import { ProtocolError } from "../../dsl/errors.ts";
 import { boundedCache } from "../bounded-cache.ts";

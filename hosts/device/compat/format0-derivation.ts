@@ -7,6 +7,7 @@ import { ProtocolError } from "../../../dsl/errors.ts";
 import type { DerivedKey } from "../../../protocols/dkd/context.ts";
 import { deriveKey } from "../../../protocols/dkd/prf.ts";
 import { combine } from "../../../protocols/evaluation.ts";
+import { format0AccountId } from "../../../runtime/compat/format0/schema.ts";
 import {
   concatBytes,
   equalBytes,
@@ -19,7 +20,6 @@ import { hashToElement, scalars } from "../../../runtime/crypto/ristretto.ts";
 import { signatures } from "../../../runtime/crypto/signature.ts";
 import { systemEntropy } from "../../../runtime/crypto/system-entropy.ts";
 import { bytes, fits, integer, list, record, text } from "../../../runtime/schema.ts";
-import { format0AccountId } from "../../../runtime/compat/format0/account-id.ts";
 import type { KeyStore } from "../disk/key-store.ts";
 
 /** Identifies a key that was derived with format 0. */

@@ -1,9 +1,20 @@
 /** The records of a format 0 ledger folder. */
 import * as v from "valibot";
+import { labelled, toHex } from "../../crypto/hash.ts";
 import type { SignedEvent } from "../../event/envelope.ts";
-import { readCbor } from "../../value/cbor.ts";
-import { format0AccountId } from "./account-id.ts";
-import type { Format0Device } from "./account-id.ts";
+import { encode, readCbor } from "../../value/cbor.ts";
+
+export interface Format0Device {
+  readonly id: string;
+  readonly signingKey: Uint8Array;
+  readonly sealingKey: Uint8Array;
+}
+
+/** An account's id is the hash of its first devices. */
+export function format0AccountId(devices: readonly Format0Device[]): string {
+  const sorted = devices.toSorted((a, b) => (a.id < b.id ? -1 : 1));
+  return toHex(labelled("aura/account/genesis/v1", encode(sorted)));
+}
 
 export interface Format0Origin {
   readonly account: string;
