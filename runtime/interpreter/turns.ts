@@ -3,7 +3,6 @@ import type { AnyAmount } from "../../dsl/amount.ts";
 import type { Recursion, Script, ScriptNode } from "../../dsl/projection/script.ts";
 import { isStep } from "../../dsl/projection/turns.ts";
 import { getOrMake } from "../get-or-make.ts";
-import { mapped } from "../mapped.ts";
 import { setField } from "../value/plain.ts";
 import { amountsOf } from "./amount.ts";
 import type { AmountFault } from "./amount.ts";
@@ -29,7 +28,7 @@ export function arrivalAt(state: InterpreterState, step: string): Arrival {
   if (loops.length === 0) return { facts, turns: none, latest };
   let known = facts;
   let isNew = false;
-  const now = mapped(loops, ({ recursion, steps, ends, isBeginning }): Turn => {
+  const now = loops.map(({ recursion, steps, ends, isBeginning }): Turn => {
     const before = turns.find(({ loop }) => loop === recursion.label);
     if (isNew || last === undefined || !steps.has(last) || before === undefined)
       return turnOf(recursion, 0, {});

@@ -4,7 +4,6 @@ import type { AccountView } from "../account/state.ts";
 import { EVENT_LIMITS, type SignedEvent, readEvent } from "../event/envelope.ts";
 import type { AccountRoster } from "../account/authority.ts";
 import type { Constitution } from "../account/constitution.ts";
-import { mapped } from "../mapped.ts";
 import type { Fork, Slot } from "./session-index.ts";
 import type { UnclosedSession } from "./closing.ts";
 import type { Admission } from "./admission.ts";
@@ -107,7 +106,7 @@ export class MemoryLedger implements Ledger {
    * @throws ProtocolError `Storage` where they cannot be stored: then nothing has changed
    */
   receive(events: readonly Uint8Array[], sentTo: readonly string[]): void {
-    const admissions = mapped(events, (bytes) => this.index.admit(bytes));
+    const admissions = events.map((bytes) => this.index.admit(bytes));
     for (const each of admissions)
       if (each.status === "admitted") this.guard?.onReceive(each.event);
     this.#settle(admissions, sentTo);
@@ -256,10 +255,7 @@ export class MemoryLedger implements Ledger {
   #settle(admissions: readonly Admission[], sentTo: readonly string[]): void {
     for (const { bytes } of this.#unstored.splice(0)) this.index.admit(bytes);
     const changes = this.index.drain();
-    const events = mapped(
-      changes.filter(({ kind }) => kind !== "retracted"),
-      ({ event }) => event,
-    );
+    const events = changes.filter(({ kind }) => kind !== "retracted").map(({ event }) => event);
     if (events.length > 0) {
       this.#storeOrWithdraw(events, changes, admissions);
       // Before any subscriber can write what follows them.

@@ -14,7 +14,6 @@ import type {
 import { proceed } from "../interpreter/interpreter.ts";
 import { isEntry } from "../interpreter/segment.ts";
 import type { EventsWait } from "../interpreter/wait-rule.ts";
-import { mapped } from "../mapped.ts";
 
 export type LocalState = Single | Forked;
 
@@ -141,7 +140,7 @@ class Search {
         const node = nodeOf(state.frames);
         const branches = node?.instruction === "Branch" ? Object.keys(node.branches) : [undefined];
         const values = instruction.names ?? branches;
-        const ways = mapped(values, (value) => this.#after(here, { kind: "Computed", value }));
+        const ways = values.map((value) => this.#after(here, { kind: "Computed", value }));
         // A collect that is over without it: its author goes on from there.
         const isOptional = instruction.open !== undefined;
         return isOptional ? [...ways, ...this.#answer(here, { kind: "Overtaken" })] : ways;
@@ -201,7 +200,7 @@ class Search {
     const ways = this.#world.passes(offer)
       ? [...new Set(offer.alternatives.map(({ branch }) => branch))]
       : open;
-    return mapped(ways, (branch) => {
+    return ways.map((branch) => {
       const from = open.includes(branch) ? here : barred(here, offer);
       return this.#after(from, { kind: "Chosen", branch });
     });

@@ -13,7 +13,7 @@ export type ScriptsByRole = Readonly<Record<string, Script>>;
 export type WriteStep = Extract<ScriptNode, { readonly instruction: "WriteToLedger" }>;
 
 /** The steps of one role: the nodes that write each. A label can stand in several branches. */
-export interface RoleType {
+interface RoleType {
   readonly role: string;
   readonly script: Script;
   readonly writes: ReadonlyMap<string, readonly WriteStep[]>;

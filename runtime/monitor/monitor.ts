@@ -34,14 +34,13 @@ import { VOTE, votedLabel } from "../event/vote.ts";
 import { usesParams } from "../interpreter/amount.ts";
 import { start } from "../interpreter/interpreter.ts";
 import { enterSegment, entriesOf } from "../interpreter/segment.ts";
-import { mapped } from "../mapped.ts";
 import { isRefused } from "../value/parse.ts";
 import { awaitedIn } from "./awaited.ts";
 import { explain } from "./explain.ts";
 import { continued, localState, reach, written } from "./local-state.ts";
 import type { LocalState, WriteInstruction } from "./local-state.ts";
 import { localTypes } from "./local-types.ts";
-import type { LocalTypes, RoleType, ScriptsByRole, WriteStep } from "./local-types.ts";
+import type { LocalTypes, ScriptsByRole, WriteStep } from "./local-types.ts";
 import { pinBreach } from "./pins.ts";
 import { violation } from "./rules.ts";
 import type { Breach, Conformance } from "./rules.ts";
@@ -161,7 +160,7 @@ export class SessionMonitor {
   /** Each event once, after its parents. */
   #judge(event: SignedEvent): Judged {
     const { author, nonce, parents } = event;
-    const seen = together(mapped(parents, (hash) => this.#judged.get(hash)?.known));
+    const seen = together(parents.map((hash) => this.#judged.get(hash)?.known));
     const own = seen.get(author) ?? unseen;
     const misplaced = misplacement(own, nonce);
     if (misplaced !== undefined) {
@@ -231,8 +230,7 @@ export class SessionMonitor {
     const left = event.type === CONTINUED ? this.#leave(event, before, seen) : undefined;
     if (left !== undefined) return left;
     const label = labelOf(event.step);
-    const writers: RoleType[] = [];
-    for (const type of this.#types.of(event.author)) if (type.writes.has(label)) writers.push(type);
+    const writers = this.#types.of(event.author).filter(({ writes }) => writes.has(label));
     if (writers.length === 0) {
       if (!this.#types.isWhole(event.author)) return before;
       const what = `${event.author} plays no role that writes this step`;
@@ -409,7 +407,7 @@ export class SessionMonitor {
       const what = "it is not for a device that the step is sent to";
       return { code: "WrongReceiver", what };
     }
-    const validity = mapped(meant, (node) => {
+    const validity = meant.map((node) => {
       const type = node.sealedTo === undefined ? node.event : sealedEvent(node.event);
       return readSigned(type, event, groupKey);
     });

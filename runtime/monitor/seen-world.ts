@@ -5,7 +5,6 @@ import type { Session } from "../event/session.ts";
 import { voteStep } from "../event/vote.ts";
 import type { Wanted } from "../interpreter/instruction.ts";
 import { authorsOf, majorityOf, quorumOf, waitStatus } from "../interpreter/wait-rule.ts";
-import { mapped } from "../mapped.ts";
 import type { World } from "./local-state.ts";
 import type { LocalTypes } from "./local-types.ts";
 import { inSlot, slotKey, unseen } from "./seen.ts";
@@ -32,7 +31,7 @@ export function worldOf({ session, seen, author, types }: SeenBy): SeenWorld {
   const slotOf = ({ label, iteration, addressed }: Wanted): string =>
     slotKey(addressed === undefined ? label : addressedStep(label, author), iteration);
   const marks = (wanted: Wanted): readonly Mark[] =>
-    mapped(authorsOf(wanted, participants), (member) => seen.get(member) ?? unseen);
+    authorsOf(wanted, participants).map((member) => seen.get(member) ?? unseen);
   // Any event of a forked device may have been seen.
   const isSeen = ({ point, forked }: Mark, slot: string): boolean =>
     forked || inSlot(point, slot) !== undefined;
@@ -50,10 +49,7 @@ export function worldOf({ session, seen, author, types }: SeenBy): SeenWorld {
     types.roles.some((role) => inSlot(point, slotKey(abortedStep(role), 0)) !== undefined);
   return {
     branches: ({ alternatives }) =>
-      mapped(
-        alternatives.filter(({ wanted }) => countOf(wanted) > 0),
-        ({ branch }) => branch,
-      ),
+      alternatives.filter(({ wanted }) => countOf(wanted) > 0).map(({ branch }) => branch),
     awaited: (wait) => {
       // The author's own verdicts are unknown, so it gets the benefit of the doubt: first that every event it had seen
       // counted, then that every device that is no longer silent declined.

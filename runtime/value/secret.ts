@@ -1,6 +1,5 @@
 /** The box that holds a secret, and the search for boxes in other values. */
 import type { Secret } from "../../dsl/secret.ts";
-import { mapped } from "../mapped.ts";
 
 /** Registered, so that another copy of this package recognises the box. Decoded data has no symbol keys. */
 const MARK = Symbol.for("aura-choreography.secret");
@@ -69,7 +68,7 @@ function fieldsOf(part: unknown): readonly (readonly [unknown, unknown])[] {
   if (typeof part !== "object" || part === null || ArrayBuffer.isView(part)) return [];
   if (part instanceof Map || part instanceof Set || Array.isArray(part))
     return [...[...part].entries()];
-  return mapped(Object.getOwnPropertyNames(part), (key) => [
+  return Object.getOwnPropertyNames(part).map((key) => [
     key,
     Object.getOwnPropertyDescriptor(part, key)?.value,
   ]);

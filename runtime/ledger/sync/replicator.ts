@@ -10,7 +10,6 @@ import type { SignedEvent } from "../../event/envelope.ts";
 import { DEVICE_ID } from "../../event/envelope.ts";
 import { DIGITS } from "../hash-tree.ts";
 import type { MemoryLedger } from "../memory.ts";
-import { mapped } from "../../mapped.ts";
 import type { TimeSource } from "../../time/time-source.ts";
 import type { Channel } from "./channel.ts";
 import {
@@ -296,9 +295,8 @@ function eventFrames(
   sentTo: readonly string[],
 ): readonly Uint8Array[] {
   if (encoded?.events === events && encoded.sentTo === sentTo) return encoded.frames;
-  const all = mapped(events, ({ bytes }) => bytes);
-  const parts = batches(all, MAX_BATCH, MAX_BATCH_BYTES, ({ length }) => length);
-  const frames = mapped(parts, (some) =>
+  const all = events.map(({ bytes }) => bytes);
+  const frames = batches(all, MAX_BATCH, MAX_BATCH_BYTES, ({ length }) => length).map((some) =>
     encodeFrame({ kind: "events", events: some, sentTo: sentTo.slice(0, MAX_SENT_TO) }),
   );
   // A long list is an answer to one peer, and is not to stay in memory.

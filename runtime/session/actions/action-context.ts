@@ -108,9 +108,10 @@ function iterationContext(turns: Knowledge["turns"]): Facts {
   const innermost = turns.at(-1);
   // A role that is not notified of each iteration cannot count them.
   if (innermost?.atMost === undefined) return {};
-  if (turns.every(({ last }) => last === undefined)) return { turn: innermost.turn };
+  const kept = turns.map(({ last }) => last).filter((last) => last !== undefined);
+  if (kept.length === 0) return { turn: innermost.turn };
   // If nested loops keep the same step, the inner loop wins.
-  const all = new Map(turns.flatMap(({ last = {} }) => Object.entries(last)));
+  const all = new Map(kept.flatMap((facts) => Object.entries(facts)));
   const last = Object.fromEntries([...all].filter(([, value]) => value !== undefined));
   return { turn: innermost.turn, last: detached(last) };
 }

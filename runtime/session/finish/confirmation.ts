@@ -85,11 +85,10 @@ export class Confirmation {
   /** The role continues with these agreed events. Peers can object until `deadline`. */
   noteAgreed(events: readonly Contribution<unknown>[], deadline: number): void {
     const { ledger } = this.#env;
-    const agreed: AgreedEvent[] = [];
-    for (const { hash } of events) {
-      const event = ledger.get(hash);
-      if (event !== undefined) agreed.push({ event, deadline });
-    }
+    const agreed = events
+      .map(({ hash }) => ledger.get(hash))
+      .filter((event) => event !== undefined)
+      .map((event) => ({ event, deadline }));
     this.#agreed.push(...agreed);
     this.#isDue ||= this.#peers.some((peer) => this.#sharedWith(peer, agreed).length > 0);
   }

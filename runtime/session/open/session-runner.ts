@@ -183,10 +183,9 @@ export class SessionRunner {
     const roleOptions = own.map((script) => ({ ...common, session, script, scripts, inputs }));
     const endings = await Promise.allSettled(
       roleOptions.map((role) => {
-        const [{ role: name }, { progress }] = [role.script, more];
         const tell = (pause?: Pause): void => {
-          onPause?.(name, pause);
-          progress?.pause(name, pause);
+          onPause?.(role.script.role, pause);
+          more.progress?.pause(role.script.role, pause);
         };
         return drive(roleTask(role), off, tell).finally(tell);
       }),

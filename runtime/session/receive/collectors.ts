@@ -13,7 +13,6 @@ import { membersOf } from "../../event/session.ts";
 import { getOrMake } from "../../get-or-make.ts";
 import { iterationOf } from "../../interpreter/counts.ts";
 import type { Alternative, Wanted } from "../../interpreter/instruction.ts";
-import { mapped } from "../../mapped.ts";
 import { allOf, andThen, settled } from "../../task.ts";
 import type { Task } from "../../task.ts";
 import { awaited } from "../../value/parse.ts";
@@ -126,7 +125,7 @@ export class Collectors {
   /** A wait for one of several branches. */
   ofBranches(alternatives: readonly Alternative[]): BranchCollector {
     const { ledger, past, session } = this.#env;
-    const branches = mapped(alternatives, ({ branch, wanted, later }) => ({
+    const branches = alternatives.map(({ branch, wanted, later }) => ({
       branch,
       wanted,
       later,

@@ -4,7 +4,6 @@ import { UNTIL_CANCELLED } from "../../../dsl/stream.ts";
 import type { Instruction, OpenStep } from "../../interpreter/instruction.ts";
 import { authorsOf, dependsOnTiming, quorumOf } from "../../interpreter/wait-rule.ts";
 import type { EventsWait } from "../../interpreter/wait-rule.ts";
-import { mapped } from "../../mapped.ts";
 import type { Task } from "../../task.ts";
 import { nowOf } from "../../time/time-source.ts";
 import { abortWatch, abortedError, vetoError } from "../../wait/aborts.ts";
@@ -69,9 +68,9 @@ export class StepWaits {
     const { collectors, waitAt } = this.#hooks;
     const collector = collectors.ofBranches(alternatives);
     const { deadline, silent } = this.#limit(
-      `branch ${label} ${mapped(alternatives, ({ wanted }) => wanted.iteration).join()}`,
+      `branch ${label} ${alternatives.map(({ wanted }) => wanted.iteration).join()}`,
       instruction,
-      mapped(alternatives, ({ wanted }) => wanted.label),
+      alternatives.map(({ wanted }) => wanted.label),
       false,
     );
     yield* this.#awaitQuorum(label, {

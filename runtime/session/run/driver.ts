@@ -134,7 +134,6 @@ function* runSteps(base: Stages, first: Step): Task<Step & { readonly instructio
   const stream = hasStream(base.env.script) ? new StreamRun(base) : undefined;
   const isOutermost = (base.env.session.segment ? base.caller : base)?.caller === undefined;
   const { journal } = base.env.secret;
-  const { progress } = base;
   for (let next = first; ;) {
     if (journal.isUnsynced && (stream || !sharesSync(next))) next = yield* syncBefore(base, next);
     const step = stream === undefined ? next : yield* stream.prepare(next);
@@ -147,6 +146,7 @@ function* runSteps(base: Stages, first: Step): Task<Step & { readonly instructio
         ? guarded.result
         : yield* syncAtPause(journal, runRequest(stages, guarded.request, state));
     stages.views.record(step);
+    const { progress } = stages.options;
     const fact = isOutermost ? learnt(step, result) : undefined;
     if (fact && progress)
       journal.whenSynced(() => progress.learn(nodeOf(state.frames)?.label ?? "", fact.value));

@@ -32,7 +32,6 @@ import { mayAct } from "./session-end.ts";
 
 export interface Stages extends Finishing {
   readonly options: DriverOptions;
-  readonly progress: DriverOptions["progress"];
   readonly actions: Actions;
   readonly views: Views;
   readonly waits: StepWaits;
@@ -48,7 +47,7 @@ export interface Stages extends Finishing {
 
 /** @param caller the stages of the calling role, for a nested session */
 export function openStages(options: DriverOptions, secret: RoleSecret, caller?: Stages): Stages {
-  const { observe, drafts, off, progress } = options;
+  const { observe, drafts } = options;
   const env = roleEnv(options, secret, caller?.env);
   const stopped = new AbortController();
   const base = env.session.segment && caller;
@@ -73,16 +72,15 @@ export function openStages(options: DriverOptions, secret: RoleSecret, caller?: 
   });
   const stages: Stages = {
     options,
-    progress,
     env,
     actions: new Actions(env, {
       notices,
       waits,
       sessions: abort.sessions,
-      mayAct: (label, once) => mayAct(stages, label, once, off),
+      mayAct: (label, once) => mayAct(stages, label, once, options.off),
       onAgreed: (call, label, value) => results.note(call, label, value),
       audience: {
-        progress,
+        progress: options.progress,
         epochMs: options.time.epochMs,
         callees: () => stages.callees.map((callee) => callee.env.session.id),
       },
