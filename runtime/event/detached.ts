@@ -51,8 +51,7 @@ class Copying {
     if (prototype !== Object.prototype && prototype !== null) return this.#other(value);
     const copy: Record<string, unknown> = {};
     this.#copies.set(value, copy);
-    for (const name of Object.keys(value)) {
-      const part: unknown = Reflect.get(value, name);
+    for (const [name, part] of Object.entries(value)) {
       // Data of others may have a field of this name, and an assignment would set the prototype.
       if (name !== "__proto__") copy[name] = this.of(part);
       else Object.defineProperty(copy, name, { value: this.of(part), enumerable: true });

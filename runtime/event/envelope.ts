@@ -277,7 +277,7 @@ function eventOf(value: CborValue, hash: string, bytes: Uint8Array): EventReadin
   if (!isSignature(signature)) return refused("signature", "no 64 bytes");
   if (Object.keys(value).length > FIELDS - (previous === undefined ? 1 : 0))
     return refused("event", "unexpected field");
-  const event: { -readonly [Field in keyof SignedEvent]: SignedEvent[Field] } = {
+  const event: SignedEvent = {
     version,
     account,
     session,
@@ -285,7 +285,7 @@ function eventOf(value: CborValue, hash: string, bytes: Uint8Array): EventReadin
     iteration,
     author,
     nonce,
-    previous: previous ?? "",
+    ...(previous !== undefined && { previous }),
     parents,
     epoch,
     type,
@@ -294,10 +294,7 @@ function eventOf(value: CborValue, hash: string, bytes: Uint8Array): EventReadin
     hash,
     bytes,
   };
-  if (previous !== undefined) return { ok: true, event: Object.freeze(event) };
-  // An author's first event. A spread in the literal would slow all the others.
-  const { previous: _, ...first } = event;
-  return { ok: true, event: Object.freeze(first) };
+  return { ok: true, event: Object.freeze(event) };
 }
 
 /** The shared copy of the value, if it is text that matches the pattern. */

@@ -3,7 +3,7 @@ import { allNodes } from "../../dsl/projection/script.ts";
 import type { ScriptBody, ScriptNode } from "../../dsl/projection/script.ts";
 import { isSamePlace, leading, reachable } from "./frames.ts";
 import type { Frames } from "./frames.ts";
-import type { Alternative, InterpreterState, Wanted } from "./instruction.ts";
+import type { InterpreterState } from "./instruction.ts";
 
 type Branch = Extract<ScriptNode, { readonly instruction: "Branch" }>;
 
@@ -40,27 +40,4 @@ export function branchesOf(
 /** Labels of all waits, however deep. */
 function waitsIn(body: ScriptBody): ReadonlySet<string> {
   return new Set(allNodes(body).flatMap((node) => ("within" in node ? [node.label] : [])));
-}
-
-/** A class, because a getter in an object literal costs a microsecond each time the literal is evaluated. */
-export class Offer implements Alternative {
-  /** An own property, so that a copy made by spreading has it. */
-  static readonly #later: PropertyDescriptor = {
-    enumerable: true,
-    get(this: Offer): ReadonlySet<string> {
-      return this.#plan.later();
-    },
-  };
-
-  readonly branch: string;
-  readonly wanted: Wanted;
-  declare readonly later: ReadonlySet<string>;
-  readonly #plan: BranchPlan;
-
-  constructor(plan: BranchPlan, wanted: Wanted) {
-    this.branch = plan.branch;
-    this.wanted = wanted;
-    this.#plan = plan;
-    Object.defineProperty(this, "later", Offer.#later);
-  }
 }

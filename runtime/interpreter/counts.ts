@@ -1,13 +1,12 @@
 /** How often a role has performed each step. */
 import type { ScriptNode } from "../../dsl/projection/script.ts";
-import { withField } from "../value/plain.ts";
 import type { Instruction, Performed } from "./instruction.ts";
 
 type Kind = "write" | "wait" | "call";
 
 /** How often a step has been performed: the iteration that comes next. */
 export function iterationOf(performed: Performed, kind: Kind, label: string): number {
-  return performed[keyOf(kind, label)] ?? 0;
+  return performed[`${kind} ${label}`] ?? 0;
 }
 
 /** How many authors a collect needed when this role last waited for it. */
@@ -30,7 +29,7 @@ export function counted(
     case "AwaitThreshold": {
       const waited = raised(performed, "wait", node.label);
       if (pending?.kind !== "AwaitThreshold") return waited;
-      return withField(waited, `need ${node.label}`, pending.count);
+      return { ...waited, [`need ${node.label}`]: pending.count };
     }
     case "RunSubProtocol":
       return raised(performed, "call", node.label);
@@ -40,24 +39,5 @@ export function counted(
 }
 
 function raised(performed: Performed, kind: Kind, label: string): Performed {
-  return withField(performed, keyOf(kind, label), iterationOf(performed, kind, label) + 1);
-}
-
-const MAX_KEYS = 4096;
-
-/** A string that is built anew must be hashed and interned before each use as a key. */
-const keys: Readonly<Record<Kind, Map<string, string>>> = {
-  write: new Map(),
-  wait: new Map(),
-  call: new Map(),
-};
-
-function keyOf(kind: Kind, label: string): string {
-  const known = keys[kind];
-  const found = known.get(label);
-  if (found !== undefined) return found;
-  if (known.size >= MAX_KEYS) known.clear();
-  const key = `${kind} ${label}`;
-  known.set(label, key);
-  return key;
+  return { ...performed, [`${kind} ${label}`]: iterationOf(performed, kind, label) + 1 };
 }

@@ -12,34 +12,21 @@ export function frameOf(body: ScriptBody): Frames {
 
 /** The current node; `undefined` at the end of the innermost list. */
 export function nodeOf(frames: Frames): ScriptNode | undefined {
-  const top = topOf(frames);
+  const top = frames.at(-1);
   return top?.body[top.index];
 }
 
 /** Past the current node. */
 export function advance(frames: Frames): Frames {
-  const top = topOf(frames);
+  const top = frames.at(-1);
   return top === undefined
     ? frames
-    : stacked(frames, frames.length - 1, frameAt(top.body, top.index + 1, top.loop));
-}
-
-/** A stack is frozen, and V8 runs array methods and spreads on a frozen array many times slower than an index. */
-export function topOf(frames: Frames): StackFrame | undefined {
-  return frames[frames.length - 1];
-}
-
-/** The first `depth` frames, and `top` above them. */
-function stacked(frames: Frames, depth: number, top: StackFrame): Frames {
-  const stack = Array<StackFrame>(depth + 1);
-  for (let at = 0; at < depth; at += 1) stack[at] = frames[at] ?? top;
-  stack[depth] = top;
-  return stack;
+    : frames.with(frames.length - 1, frameAt(top.body, top.index + 1, top.loop));
 }
 
 /** The node after the current one, in the same list. */
 export function nodeAfter(frames: Frames): ScriptNode | undefined {
-  const top = topOf(frames);
+  const top = frames.at(-1);
   return top?.body[top.index + 1];
 }
 
@@ -49,7 +36,7 @@ function frameAt(body: ScriptBody, index: number, loop?: string): StackFrame {
 
 /** Into a list of the current node. */
 export function enter(frames: Frames, body: ScriptBody, loop?: string): Frames {
-  return stacked(frames, frames.length, frameAt(body, 0, loop));
+  return [...frames, frameAt(body, 0, loop)];
 }
 
 /** Out of the innermost list, and past the node that it belongs to. */
@@ -59,10 +46,9 @@ export function leave(frames: Frames): Frames {
 
 /** At the start of a loop again; `undefined` where none of this label is around. */
 export function backTo(frames: Frames, label: string): Frames | undefined {
-  let at = frames.length - 1;
-  while (at >= 0 && frames[at]?.loop !== label) at -= 1;
+  const at = frames.findLastIndex(({ loop }) => loop === label);
   const frame = frames[at];
-  return frame && stacked(frames, at, frameAt(frame.body, 0, label));
+  return frame && [...frames.slice(0, at), frameAt(frame.body, 0, label)];
 }
 
 export function isSamePlace(a: Frames, b: Frames): boolean {

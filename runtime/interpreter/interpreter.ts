@@ -10,7 +10,6 @@ import { present } from "../../dsl/present.ts";
 import type { Script, ScriptNode } from "../../dsl/projection/script.ts";
 import { fromFormat0 } from "../compat/format0/script.ts";
 import { detached } from "../event/detached.ts";
-import { withField } from "../value/plain.ts";
 import { counted, iterationOf } from "./counts.ts";
 import { advance, backTo, enter, frameOf, leave, nodeAfter, nodeOf } from "./frames.ts";
 import type {
@@ -40,23 +39,6 @@ export function start(given: Script, session: ScriptSession): Step {
 /** The next state while it is worked out. `pend` freezes it. */
 type Draft = { -readonly [Field in keyof InterpreterState]: InterpreterState[Field] };
 
-/** Field by field, so that all states have one shape: the monitor and the role each take several steps per message. */
-function draftOf(state: InterpreterState): Draft {
-  return {
-    script: state.script,
-    session: state.session,
-    frames: state.frames,
-    outer: state.outer,
-    facts: state.facts,
-    performed: state.performed,
-    turns: state.turns,
-    latest: state.latest,
-    sent: state.sent,
-    selected: state.selected,
-    pending: state.pending,
-  };
-}
-
 /**
  * Takes the answer to the pending instruction and gives the next one. A failure gives `Abort`.
  *
@@ -64,7 +46,7 @@ function draftOf(state: InterpreterState): Draft {
  *   instruction: a driver's mistake, never a peer's
  */
 export function proceed(state: InterpreterState, result: InstructionResult): Step {
-  return answer(draftOf(state), result);
+  return answer({ ...state }, result);
 }
 
 function answer(state: Draft, result: InstructionResult): Step {
@@ -126,7 +108,7 @@ function pend(state: Draft, instruction: Instruction): Step {
 
 /** Goes to the next node that asks for something, into loops and out of lists that are done. */
 export function arrive(state: InterpreterState): Step {
-  return goOn(draftOf(state));
+  return goOn({ ...state });
 }
 
 function goOn(at: Draft): Step {
@@ -303,7 +285,7 @@ function learn(state: Draft, node: ScriptNode, result: InstructionResult): Draft
   state.facts = Object.freeze(
     fact === undefined
       ? joined.facts
-      : withField(joined.facts, node.label ?? "", detached(fact.value)),
+      : { ...joined.facts, [node.label ?? ""]: detached(fact.value) },
   );
   state.performed = counted(joined.performed, node, pending);
   state.frames = advance(state.frames);

@@ -19,7 +19,7 @@ import type {
   Pinnable,
   Wanted,
 } from "./instruction.ts";
-import { branchesOf, Offer } from "./branches.ts";
+import { branchesOf } from "./branches.ts";
 import { iterationOf, neededBy } from "./counts.ts";
 import { nodeAfter, nodeOf, reachable } from "./frames.ts";
 import type { Frames } from "./frames.ts";
@@ -401,8 +401,7 @@ function offerOf(node: Branch, from: string, state: InterpreterState): Instructi
   const alternatives: Alternative[] = [];
   let within = 0;
   let isDelayed = false;
-  for (const plan of branchesOf(node, state)) {
-    const { branch, heads } = plan;
+  for (const { branch, heads, later } of branchesOf(node, state)) {
     const head = heads.find((each) => each.label === branch);
     const isWait =
       head?.instruction === "AwaitEvent" ||
@@ -415,7 +414,13 @@ function offerOf(node: Branch, from: string, state: InterpreterState): Instructi
     if ("what" in amounts) return failed(state, amounts);
     within = Math.max(within, amounts.within);
     isDelayed ||= first.delay !== undefined;
-    alternatives.push(new Offer(plan, wantedBy(first, state, at)));
+    alternatives.push({
+      branch,
+      wanted: wantedBy(first, state, at),
+      get later() {
+        return later();
+      },
+    });
   }
   if (alternatives.length === 0) return failed(state, noFirstWait("", label));
   const writer = state.selected?.writer;

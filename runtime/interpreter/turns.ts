@@ -82,16 +82,18 @@ function only(facts: Facts, labels: readonly string[]): Facts {
 
 /** A turn of a recursion; `before` is what was known in the one before it. */
 function turnOf({ label, atMost, last, ends }: Recursion, turn: number, before: Facts): Turn {
-  const made: { -readonly [Field in keyof Turn]: Turn[Field] } = { loop: label, turn };
-  if (atMost !== undefined) made.atMost = atMost;
-  if (atMost !== undefined && last) made.last = only(before, last);
-  if (ends.length === 0) made.isOnce = true;
-  return made;
+  return {
+    loop: label,
+    turn,
+    ...(atMost !== undefined && { atMost }),
+    ...(atMost !== undefined && last && { last: only(before, last) }),
+    ...(ends.length === 0 && { isOnce: true }),
+  };
 }
 
 /** Which turn of the innermost recursion this is; 0 outside of recursions, and where the role cannot count. */
 export function turnIn({ turns }: Pick<InterpreterState, "turns">): number {
-  const innermost = turns[turns.length - 1];
+  const innermost = turns.at(-1);
   return innermost?.atMost === undefined ? 0 : innermost.turn;
 }
 

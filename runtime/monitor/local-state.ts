@@ -3,7 +3,7 @@
  * interpreter itself is asked, so that the monitor and the runtime cannot disagree on a script.
  */
 import type { ScriptBody, Stream } from "../../dsl/projection/script.ts";
-import { nodeOf, topOf } from "../interpreter/frames.ts";
+import { nodeOf } from "../interpreter/frames.ts";
 import type {
   Instruction,
   InstructionResult,
@@ -236,8 +236,7 @@ export function written(
     const isOwn = after.kind === "AwaitThreshold" && after.wanted.label === instruction.label;
     all.push(isOwn && next.kind === "single" ? { cameAt: since, ...next } : next);
   }
-  // A copy has no spare capacity, and the monitor keeps one for each event.
-  return all.slice();
+  return all;
 }
 
 function writtenInBlocks(
@@ -306,7 +305,7 @@ class DistinctStates {
 
   /** Whether there was none like it, or a later one. */
   add(here: LocalState): boolean {
-    const frame = topOf(here.step.state.frames);
+    const frame = here.step.state.frames.at(-1);
     const { kind } = here.step.instruction;
     const place = this.#places.find(
       (each) =>

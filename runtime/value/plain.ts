@@ -69,7 +69,7 @@ export function isCopyOf(value: unknown, source: unknown): boolean {
   return (
     isAlike &&
     isContainer(value) &&
-    Object.keys(value).every((key) => isCopyOf(Reflect.get(value, key), partOf(source, key)))
+    Object.entries(value).every(([key, part]) => isCopyOf(part, partOf(source, key)))
   );
 }
 
@@ -93,17 +93,6 @@ export function copyBytes(bytes: Uint8Array): Uint8Array {
 export function setField<Value>(target: Record<string, Value>, key: string, value: Value): void {
   if (key !== "__proto__") target[key] = value;
   else Object.defineProperty(target, key, { ...ordinary, value });
-}
-
-/** A copy with one field added or replaced. Node 20 gives each `{ ...record, [key]: value }` a new hidden class. */
-export function withField<Value>(
-  record: Readonly<Record<string, Value>>,
-  key: string,
-  value: Value,
-): Record<string, Value> {
-  const copy: Record<string, Value> = Object.assign({}, record);
-  setField(copy, key, value);
-  return copy;
 }
 
 const ordinary: PropertyDescriptor = { enumerable: true, writable: true, configurable: true };

@@ -33,8 +33,7 @@ export function toWire(value: unknown, options: WireOptions, path: Path = []): C
     return Array.from(value, (item: unknown, at) => toWire(item, options, [...path, at]));
   if (isPlainObject(value)) {
     const wire: Record<string, CborValue> = {};
-    for (const key of Object.keys(value)) {
-      const field = value[key];
+    for (const [key, field] of Object.entries(value)) {
       if (field === undefined && options.keepUndefined !== true) continue;
       const name = wellFormed(key.startsWith(RESERVED) ? RESERVED + key : key, path);
       setField(wire, name, toWire(field, options, [...path, key]));
@@ -73,12 +72,11 @@ export function fromWire(wire: unknown): unknown {
   if (wire instanceof Uint8Array) return new Uint8Array(wire);
   if (Array.isArray(wire)) return wire.map(fromWire);
   if (!isPlainObject(wire)) return wire;
-  const keys = Object.keys(wire);
+  const entries = Object.entries(wire);
   const value: Record<string, unknown> = {};
-  for (const key of keys) {
-    const field = wire[key];
+  for (const [key, field] of entries) {
     const rest = key.startsWith(RESERVED) ? key.slice(RESERVED.length) : undefined;
-    const read = rest !== undefined && keys.length === 1 ? untagged(rest, field) : undefined;
+    const read = rest !== undefined && entries.length === 1 ? untagged(rest, field) : undefined;
     if (read !== undefined) return read.value;
     setField(value, rest?.startsWith(RESERVED) === true ? rest : key, fromWire(field));
   }

@@ -206,23 +206,14 @@ function* awaitPeers(
   label: string,
   wait: PeerWait,
 ): Task<ProtocolError | undefined> {
-  const { judge, missing, deadline } = wait;
-  const { ledger, time, signals, onWaiting, place, backlog } = role.abort.waitAt(label);
   const end = yield* waitFor({
-    ledger,
-    time,
-    signals,
-    onWaiting,
-    place,
-    backlog,
-    judge,
-    missing,
-    deadline,
+    ...role.abort.waitAt(label),
+    ...wait,
     sessions: withCallees(role).map(({ env }) => env.session.id),
-    check: () => failureOf(role, label) ?? (missing().length === 0 ? "over" : undefined),
+    check: () => failureOf(role, label) ?? (wait.missing().length === 0 ? "over" : undefined),
     atDeadline: () => "over" as const,
     kind: "NewEvents",
-    need: missing().length,
+    need: wait.missing().length,
   });
   return end === "over" ? undefined : end;
 }

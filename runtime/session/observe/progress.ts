@@ -3,7 +3,6 @@ import type { Prompt, Values } from "../../../dsl/prompt.ts";
 import type { Participants } from "../../../dsl/role.ts";
 import type { Pause, WakeCondition } from "../../task.ts";
 import { Notifier } from "../../time/notifier.ts";
-import { withField } from "../../value/plain.ts";
 import type { Notice } from "./notices.ts";
 
 /** The part of a run that `useRun` reads. Each field is replaced when it changes. */
@@ -74,7 +73,7 @@ export class Progress implements RunProgress {
   }
 
   learn(label: string, value: unknown): void {
-    this.values = withField(this.values, label, value);
+    this.values = { ...this.values, [label]: value };
     this.#changes.notify();
   }
 

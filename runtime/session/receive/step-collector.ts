@@ -66,19 +66,16 @@ interface Equivocation {
   isProvable: boolean;
 }
 
-const nobody: ReadonlySet<string> = new Set();
-
 export class StepCollector {
   readonly #options: CollectorOptions;
-  readonly #family: ReadonlySet<string> | undefined;
+  readonly #authors: ReadonlySet<string>;
   /** Events to judge: they have arrived, or their past has. */
   readonly #pending = new Map<string, SignedEvent>();
   /** Each author's first event in causal order, with its verdict. Later ones are ignored. */
   readonly #firsts = new Map<string, Judged>();
-  // A loop has a collector for each iteration, and among honest devices these three are never created.
-  #equivocations: Map<string, Equivocation> | undefined;
-  #faulty: Set<string> | undefined;
-  #uncounted: Set<string> | undefined;
+  readonly #equivocations = new Map<string, Equivocation>();
+  readonly #faulty = new Set<string>();
+  readonly #uncounted = new Set<string>();
   /** Hashes of all events that were ever accepted, or left uncounted without blame. */
   readonly #counted = new Set<string>();
   #count = 0;
@@ -86,7 +83,7 @@ export class StepCollector {
 
   constructor(options: CollectorOptions) {
     this.#options = options;
-    if (options.authors.length > 1) this.#family = new Set(options.authors);
+    this.#authors = new Set(options.authors);
     for (const event of this.events()) this.take(event);
   }
 
@@ -107,12 +104,12 @@ export class StepCollector {
 
   /** The authors that are blamed. None of their events counts. */
   get faulty(): ReadonlySet<string> {
-    return this.#faulty ?? nobody;
+    return this.#faulty;
   }
 
   /** The authors whose event does not count, without blame. */
   get uncounted(): ReadonlySet<string> {
-    return this.#uncounted ?? nobody;
+    return this.#uncounted;
   }
 
   /** Why the runtime left an event uncounted, or refused a sealed one. */
@@ -126,7 +123,7 @@ export class StepCollector {
   /** Whether there is nobody to blame. */
   get isClean(): boolean {
     const inOrder = this.#count + this.uncounted.size;
-    return inOrder === this.#firsts.size && (this.#equivocations?.size ?? 0) === 0;
+    return inOrder === this.#firsts.size && this.#equivocations.size === 0;
   }
 
   /** Call for each admitted event of the step. Equivocation is detected at once; everything else in `judge`. */
@@ -138,9 +135,9 @@ export class StepCollector {
       this.#pending.set(hash, event);
       return;
     }
-    if (this.#equivocations?.get(author)?.evidence.join() === pair.join()) return;
+    if (this.#equivocations.get(author)?.evidence.join() === pair.join()) return;
     const equivocation = { evidence: pair, isProvable: false };
-    (this.#equivocations ??= new Map()).set(author, equivocation);
+    this.#equivocations.set(author, equivocation);
     this.#setVerdict(author, undefined);
     for (const each of pair.flatMap((one) => ledger.get(one) ?? [])) {
       past.whenComplete(each, () => {
@@ -152,10 +149,10 @@ export class StepCollector {
 
   /** After a retraction, judges one author's events again from the ledger, or those of all. */
   rebuild(author?: string): void {
-    const all = [...this.#firsts.keys(), ...(this.#equivocations?.keys() ?? [])];
+    const all = [...this.#firsts.keys(), ...this.#equivocations.keys()];
     const authors = new Set(author === undefined ? all : [author]);
     for (const each of authors) {
-      this.#equivocations?.delete(each);
+      this.#equivocations.delete(each);
       this.#setVerdict(each, undefined);
     }
     for (const event of this.events()) if (authors.has(event.author)) this.take(event);
@@ -223,11 +220,7 @@ export class StepCollector {
 
   /** The blame of those among the step's authors that equivocated. */
   equivocators(): readonly Blame[] {
-    return this.#allEquivocators().filter(({ device }) => this.#mayWrite(device));
-  }
-
-  #mayWrite(device: string): boolean {
-    return this.#family?.has(device) ?? this.#options.authors[0] === device;
+    return this.#allEquivocators().filter(({ device }) => this.#authors.has(device));
   }
 
   /** Whether the event is its author's first and can be judged now. Otherwise it leaves the pending set. */
@@ -235,7 +228,7 @@ export class StepCollector {
     const { ledger, past, session } = this.#options;
     const { author, hash } = event;
     if (!this.#pending.has(hash)) return false;
-    if (ledger.get(hash) !== undefined && this.#equivocations?.has(author) !== true) {
+    if (ledger.get(hash) !== undefined && !this.#equivocations.has(author)) {
       const first = this.#firsts.get(author)?.event;
       const isFirst = first === undefined || ledger.ordered(session, [first, event])[0] !== first;
       if (isFirst && past.isComplete(event)) return true;
@@ -257,12 +250,11 @@ export class StepCollector {
   #change(author: string): void {
     const first = this.#firsts.get(author);
     const isRefused = first !== undefined && rejectionIn(first) !== undefined;
-    const isFaulty = isRefused || this.#equivocations?.get(author)?.isProvable === true;
-    if (first?.verdict.accepted === false && !isRefused)
-      (this.#uncounted ??= new Set()).add(author);
-    else this.#uncounted?.delete(author);
-    if (isFaulty && this.#mayWrite(author)) (this.#faulty ??= new Set()).add(author);
-    else this.#faulty?.delete(author);
+    const isFaulty = isRefused || this.#equivocations.get(author)?.isProvable === true;
+    if (first?.verdict.accepted === false && !isRefused) this.#uncounted.add(author);
+    else this.#uncounted.delete(author);
+    if (isFaulty && this.#authors.has(author)) this.#faulty.add(author);
+    else this.#faulty.delete(author);
     this.#accepted = undefined;
     this.#options.onChange?.(this);
   }
@@ -281,7 +273,7 @@ export class StepCollector {
   }
 
   #allEquivocators(): readonly Blame[] {
-    return [...(this.#equivocations ?? [])]
+    return [...this.#equivocations]
       .filter(([, { isProvable }]) => isProvable)
       .sort(([a], [b]) => (a < b ? -1 : 1))
       .map(([device, { evidence }]) => ({ device, reason: "Equivocation", evidence }));
@@ -293,7 +285,7 @@ export class StepCollector {
     const refused = (reason: string, detail: string): Judged => {
       return { event: signed, verdict: rejected(reason, detail) };
     };
-    if (!this.#mayWrite(author)) {
+    if (!this.#authors.has(author)) {
       return refused("NotInRole", "its author does not play the role that writes this step");
     }
     if (type !== event.name) return refused("WrongEvent", `it is a ${type}, not a ${event.name}`);

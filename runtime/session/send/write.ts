@@ -96,21 +96,20 @@ export function writeEvent(writing: Writing): SignedEvent {
   if (earlier !== undefined) return earlier;
   const [previous] = ledger.ends(device.id);
   const signed = signEvent(
-    // In wire order, which spares the encoder its sorting.
     {
-      step,
-      type: event.name,
-      epoch: writing.epoch,
-      nonce: ledger.nextNonce(device.id, session.id),
-      author: device.id,
+      version: 1,
       account: session.account,
+      session: session.id,
+      step,
+      iteration,
+      author: device.id,
+      nonce: ledger.nextNonce(device.id, session.id),
+      ...(previous === undefined ? {} : { previous }),
       parents: past.parentsFor(device.id, session.id, writing.counted),
+      epoch: writing.epoch,
+      type: event.name,
       payload:
         payload instanceof EncodedPayload ? payload.wire : encodeRecord(event, payload, place),
-      session: session.id,
-      version: 1,
-      ...(previous !== undefined && { previous }),
-      iteration,
       authorization: { kind: ledger.state.member(device.id)?.kind ?? "device" },
     },
     device.signing.secretKey,
