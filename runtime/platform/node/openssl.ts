@@ -1,6 +1,6 @@
 /** Ed25519 by Node's OpenSSL, without the checks that `signature.ts` adds. */
 import { sha256 } from "@noble/hashes/sha2.js";
-import { hexToBytes, utf8ToBytes } from "@noble/hashes/utils.js";
+import { bytesToHex, hexToBytes, utf8ToBytes } from "@noble/hashes/utils.js";
 import { boundedCache } from "../../bounded-cache.ts";
 import { nodeModule } from "../node-module.ts";
 
@@ -17,16 +17,6 @@ const PKCS8_PREFIX = hexToBytes("302e020100300506032b657004220420");
 const CACHED_KEYS = 1024;
 const CACHE_LABEL = utf8ToBytes("aura/signature/cache/v1");
 
-/** V8 keeps a small array on its heap, and would allocate a buffer for each one that goes to OpenSSL. */
-const DIGEST = new Uint8Array(new ArrayBuffer(32));
-const SIGNATURE = new Uint8Array(new ArrayBuffer(64));
-
-function via(buffer: Uint8Array, bytes: Uint8Array): Uint8Array {
-  if (!(bytes instanceof Uint8Array) || bytes.length !== buffer.length) return bytes;
-  buffer.set(bytes);
-  return buffer;
-}
-
 /** `undefined` where the host has no Node cryptography. Its `verify` throws for a key that is not a point of the curve. */
 export function opensslEd25519(): Ed25519 | undefined {
   const crypto = nodeModule("node:crypto");
@@ -36,7 +26,7 @@ export function opensslEd25519(): Ed25519 | undefined {
   const privateKeys = boundedCache<KeyObject>(CACHED_KEYS);
 
   const publicKeyOf = (bytes: Uint8Array): KeyObject =>
-    publicKeys.getOrMake(keyOf(bytes), () =>
+    publicKeys.getOrMake(bytesToHex(bytes), () =>
       crypto.createPublicKey({ key: publicJwk(bytes), format: "jwk" }),
     );
   const imported = (seed: Uint8Array): KeyObject => {
@@ -55,8 +45,9 @@ export function opensslEd25519(): Ed25519 | undefined {
   };
   // Named by a hash: a map key that is a string could not be wiped.
   const privateKeyOf = (seed: Uint8Array): KeyObject =>
-    privateKeys.getOrMake(keyOf(sha256.create().update(CACHE_LABEL).update(seed).digest()), () =>
-      imported(seed),
+    privateKeys.getOrMake(
+      bytesToHex(sha256.create().update(CACHE_LABEL).update(seed).digest()),
+      () => imported(seed),
     );
 
   return {
@@ -69,15 +60,10 @@ export function opensslEd25519(): Ed25519 | undefined {
       };
     },
     sign: (secretKey, message) =>
-      new Uint8Array(crypto.sign(null, via(DIGEST, message), privateKeyOf(secretKey))),
+      new Uint8Array(crypto.sign(null, message, privateKeyOf(secretKey))),
     verify: (publicKey, message, signature) =>
-      crypto.verify(null, via(DIGEST, message), publicKeyOf(publicKey), via(SIGNATURE, signature)),
+      crypto.verify(null, message, publicKeyOf(publicKey), signature),
   };
-}
-
-/** A character for each of 32 bytes: a flat string, which hexadecimal text is not. */
-function keyOf(bytes: Uint8Array): string {
-  return String(Reflect.apply(String.fromCharCode, undefined, bytes));
 }
 
 /** OpenSSL reads a public key far faster in this form than as DER. */
