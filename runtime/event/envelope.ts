@@ -4,7 +4,7 @@ import { boundedCache } from "../bounded-cache.ts";
 import { equalBytes, labelled, sha256Hex } from "../crypto/hash.ts";
 import { signatures } from "../crypto/signature.ts";
 import type { SignatureKeyPair } from "../crypto/signature.ts";
-import { type CborFault, type CborLimits, encode, readCbor, withEncoding } from "../value/cbor.ts";
+import { type CborFault, type CborLimits, encode, readCbor } from "../value/cbor.ts";
 import type { CborValue } from "../value/cbor.ts";
 import { MAX_PATH } from "../crypto/voting-path.ts";
 import type { HeightKey } from "../crypto/voting-key.ts";
@@ -102,10 +102,9 @@ export function signEvent(
   secretKey: Uint8Array,
   keys?: SignatureKeyPair,
 ): SignedEvent {
-  const event = withEncoding(canonical(body), (unsigned) => {
-    const message = messageOf(unsigned);
-    return seal(body, unsigned, keys?.tag?.(message) ?? signatures.sign(secretKey, message));
-  });
+  const unsigned = encode(canonical(body));
+  const message = messageOf(unsigned);
+  const event = seal(body, unsigned, keys?.tag?.(message) ?? signatures.sign(secretKey, message));
   made.set(event.bytes, { event, signer: keys && new Uint8Array(keys.publicKey) });
   return event;
 }

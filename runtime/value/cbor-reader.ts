@@ -33,21 +33,6 @@ const MAX_SAFE = BigInt(Number.MAX_SAFE_INTEGER);
 const SHORT_TEXT = 13;
 const utf8 = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
 
-/** The keys of each event and of the frame that carries it, by length. Returning a constant spares building and interning a string. */
-const KNOWN_KEYS: readonly (readonly string[])[] = Object.assign(
-  Array.from({ length: 24 }, (): readonly string[] => []),
-  {
-    4: ["kind", "step", "type"],
-    5: ["epoch", "nonce"],
-    6: ["author", "events", "sentTo"],
-    7: ["account", "parents", "payload", "session", "version"],
-    8: ["previous"],
-    9: ["iteration", "signature"],
-    13: ["authorization"],
-  },
-);
-const NO_KEYS: readonly string[] = [];
-
 export class CborReader {
   readonly #bytes: Uint8Array;
   readonly #isStrict: boolean;
@@ -151,7 +136,7 @@ export class CborReader {
     let last: number | undefined;
     for (let count = 0; count < length; count += 1) {
       const start = this.#at;
-      const key = this.#knownKey() ?? this.#next(0);
+      const key = this.#next(0);
       if (typeof key !== "string") throw new Error("a map key that is not text");
       if (this.#isStrict && last !== undefined && !this.#ascends(last, start))
         throw new NotCanonical("keys out of order");
@@ -163,21 +148,6 @@ export class CborReader {
       else if (!isAbsent) record[key] = value;
     }
     return Object.freeze(record);
-  }
-
-  /** The next item, if it is one of {@link KNOWN_KEYS}. */
-  #knownKey(): string | undefined {
-    const bytes = this.#bytes;
-    const start = this.#at + 1;
-    const length = (bytes[this.#at] ?? 0) - TEXT;
-    for (const key of KNOWN_KEYS[length] ?? NO_KEYS) {
-      let at = 0;
-      while (at < length && bytes[start + at] === key.charCodeAt(at)) at += 1;
-      if (at < length) continue;
-      this.#at = start + length;
-      return key;
-    }
-    return undefined;
   }
 
   /** Whether the key that was just read from `start` sorts after the one at `before` (RFC 8949, section 4.2.1). */

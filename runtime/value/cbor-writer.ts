@@ -4,7 +4,7 @@ import { isAscii, writeAscii } from "../ascii.ts";
 import { isPlainObject } from "./plain.ts";
 
 const MAX_UINT64 = 2n ** 64n - 1n;
-const BUFFER_BYTES = 4096;
+const BUFFER_BYTES = 512;
 const utf8 = new TextEncoder();
 
 /** The major types (RFC 8949, section 3.1), as the high bits of an item's first byte. */
@@ -24,16 +24,11 @@ export class CborWriter {
   #bytes = new Uint8Array(BUFFER_BYTES);
   #length = 0;
 
-  /** A view of the buffer. */
-  written(): Uint8Array {
-    return this.#bytes.subarray(0, this.#length);
-  }
-
-  /** Wipes the buffer for the next value: this one may be a secret. */
-  reset(): void {
-    if (this.#length > BUFFER_BYTES) this.#bytes = new Uint8Array(BUFFER_BYTES);
-    else this.#bytes.fill(0, 0, this.#length);
-    this.#length = 0;
+  /** Returns the encoding and wipes the buffer: the value may be a secret. */
+  finish(): Uint8Array {
+    const bytes = this.#bytes.slice(0, this.#length);
+    this.#bytes.fill(0);
+    return bytes;
   }
 
   /** @throws ProtocolError `InvalidInput` for a value outside the data model, or nested deeper than `depth` */
@@ -51,10 +46,7 @@ export class CborWriter {
       return;
     }
     if (!isPlainObject(value)) throw unfit("an object that is not a plain record");
-    const keys = Object.keys(value);
-    // Sorting allocates much, even where nothing moves.
-    if (keys.some((key, at) => at > 0 && byWireOrder(keys[at - 1] ?? "", key) > 0))
-      keys.sort(byWireOrder);
+    const keys = Object.keys(value).sort(byWireOrder);
     this.#head(MAP, keys.length);
     for (const key of keys) {
       this.#text(key);

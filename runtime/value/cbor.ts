@@ -28,9 +28,6 @@ export type CborReading =
 
 const MAX_ENCODED_DEPTH = 32;
 
-/** Reused, because allocating its buffer costs more than encoding a small value. */
-let idle: CborWriter | undefined;
-
 /**
  * The canonical encoding of a value.
  *
@@ -39,19 +36,9 @@ let idle: CborWriter | undefined;
  * @throws ProtocolError `InvalidInput` for a value outside the data model, or nested too deep
  */
 export function encode(value: unknown): Uint8Array {
-  return withEncoding(value, (bytes) => bytes.slice());
-}
-
-/** As {@link encode}, without a copy: the bytes are wiped when `use` returns. */
-export function withEncoding<Result>(value: unknown, use: (bytes: Uint8Array) => Result): Result {
-  // A getter in the value may encode something too.
-  const writer = idle ?? new CborWriter();
-  idle = undefined;
+  const writer = new CborWriter();
   writer.write(value, MAX_ENCODED_DEPTH);
-  const result = use(writer.written());
-  writer.reset();
-  idle = writer;
-  return result;
+  return writer.finish();
 }
 
 /**

@@ -216,7 +216,7 @@ describe("canonical CBOR", () => {
   });
 });
 
-describe("the reused writer", () => {
+describe("the writer", () => {
   test("leaves an earlier encoding alone, and nothing of a refused value in a later one", () => {
     const values = [
       { a: "ÿĀ" },
@@ -244,7 +244,7 @@ describe("the reused writer", () => {
   });
 });
 
-describe("the keys that the reader knows", () => {
+describe("map keys", () => {
   const keys = ["step", "stem", "Step", "steps", "ste", "type", "stéé", "authorization", ""];
   const pair = (a: string, b: string) => Uint8Array.of(0xa2, ...encode(a), 1, ...encode(b), 2);
 
