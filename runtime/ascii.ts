@@ -1,4 +1,7 @@
-/** ASCII text is its own UTF-8 encoding. For short text, a loop is several times faster than `TextEncoder`. */
+/**
+ * ASCII text is its own UTF-8 encoding. For short text, a loop is faster than `TextEncoder`: with that in the CBOR writer,
+ * a message costs about 7% more (`npm run bench -- message`).
+ */
 
 export function isAscii(text: string): boolean {
   for (let at = 0; at < text.length; at += 1) if (text.charCodeAt(at) > 0x7f) return false;

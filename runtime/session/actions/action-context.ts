@@ -50,7 +50,10 @@ type LazyField = "idempotencyKey" | "signal" | "account" | "epoch";
 /** Holds an object, not the function: a proxy that binds the functions it returns would violate an invariant. */
 const READ = Symbol("read");
 
-/** Shared by all contexts. V8 allocates a new getter in its old generation, which keeps all that it can reach alive. */
+/**
+ * Shared by all contexts. V8 allocates a new getter in its old generation, which keeps all that it can reach alive: with
+ * getters in the literal, a message between two replicas costs about 6% more (`npm run bench -- message`).
+ */
 const getters = (["idempotencyKey", "signal", "account", "epoch"] as const).map((name) => ({
   name,
   getter: {

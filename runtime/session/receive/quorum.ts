@@ -34,6 +34,7 @@ type QuorumEnd = Contributions | ProtocolError;
 /** Ends with the contributions that the role continues with, or with the reason why it cannot. */
 export function quorumWatch(wait: QuorumWait): Watch<QuorumEnd, QuorumEnd> {
   const { collector, need, deadline } = wait;
+  // Not spread: on Node 20 that makes a message cost about 11% more (`npm run bench -- message`).
   const { ledger, sessions, time, signals, place, backlog, onWaiting } = wait.scope;
   return {
     ledger,
