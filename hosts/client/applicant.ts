@@ -1,6 +1,5 @@
 /** What a client has before the server admits it: its keys and its hello, new or from its folder. */
 import { present } from "../../dsl/present.ts";
-import { sealingKeyOf } from "../../runtime/crypto/hpke.ts";
 import { signatures } from "../../runtime/crypto/signature.ts";
 import { systemEntropy as random } from "../../runtime/crypto/system-entropy.ts";
 import type { Device } from "../../runtime/event/device.ts";
@@ -26,6 +25,7 @@ export async function applicantFor(
   protocol: AnyProtocol,
   { room, roles, credential, params, actions }: ClientOptions,
   stored: StoredSession | undefined,
+  sealingKeyOf: (secret: Uint8Array) => Promise<Uint8Array | undefined>,
   wanted?: string,
 ): Promise<Applicant> {
   // A room may have seated the stored identity, although its welcome was lost.

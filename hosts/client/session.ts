@@ -2,6 +2,9 @@
 import { ProtocolError } from "../../dsl/errors.ts";
 import { present } from "../../dsl/present.ts";
 import type { Participants } from "../../dsl/role.ts";
+import { loadSuite } from "../../runtime/crypto/hpke-load.ts";
+import { sealingKeyOf } from "../../runtime/crypto/hpke.ts";
+import { awaitDownload, notDownloaded } from "../../runtime/platform/download.ts";
 import { makeFixedReceipt } from "../../runtime/receipt/make.ts";
 import type { AnyProtocol } from "../../runtime/session/parties/requirements.ts";
 import type { Receipt } from "../../runtime/receipt/receipt.ts";
@@ -127,7 +130,9 @@ export class ClientSession {
     // An invalid clock must throw here, and not in a socket's listener.
     time.at(deadline, () => undefined)();
     if (folder !== undefined) await this.#openFolder(folder, deadline);
-    const applicant = await applicantFor(this.#protocol, this.#options, this.#stored);
+    const applicant = await applicantFor(this.#protocol, this.#options, this.#stored, (secret) =>
+      this.#sealingKey(secret, deadline),
+    );
     const isKnown = applicant.hello.digest === applicant.version.digest;
     const roster = this.#stored?.roster;
     if (isKnown && roster !== undefined) this.#begin(applicant, roster);
@@ -147,6 +152,21 @@ export class ClientSession {
     const isUnreachable = this.#welcome !== undefined && this.#socket?.isOpen === false;
     if (!signal.aborted)
       this.#lose(isUnreachable ? this.#socket?.failure : slowHandshake(seconds), true);
+  }
+
+  /** A page first downloads the code for it. A cancelled run needs no key to end its stored session. */
+  async #sealingKey(secret: Uint8Array, epoch: number): Promise<Uint8Array | undefined> {
+    const { signal, time } = this.#options;
+    try {
+      const stop = AbortSignal.any([signal, this.#pausing.signal]);
+      const suite = await awaitDownload(loadSuite(), { signal: stop, deadline: { time, epoch } });
+      if (suite === undefined) throw notDownloaded("encryption");
+    } catch (error) {
+      if (signal.aborted) return undefined;
+      this.#lose(error, true);
+      throw error;
+    }
+    return sealingKeyOf(secret);
   }
 
   async #openFolder(folder: string, deadline: number): Promise<void> {
@@ -280,7 +300,7 @@ export class ClientSession {
   /** For a room that began to fill under another version. */
   #applyAgain({ digest }: AnyProtocol): void {
     this.#socket?.close();
-    applicantFor(this.#protocol, this.#options, this.#stored, digest)
+    applicantFor(this.#protocol, this.#options, this.#stored, sealingKeyOf, digest)
       .then((applicant) => this.#connect(applicant))
       .catch((error: unknown) => this.#close(error));
   }

@@ -1,25 +1,49 @@
-/** The failure of a dynamic import, which in a page is a download. */
+/** Dynamic imports, which in a page are downloads that can fail or stall. */
 import { ProtocolError } from "../../dsl/errors.ts";
+import { Notifier } from "../time/notifier.ts";
+import { waitUntil } from "../time/wait-until.ts";
+import type { WaitOptions } from "../time/wait-until.ts";
+
+type Purpose = "encryption" | "Automerge";
 
 /**
  * Awaits an `import()`. Callers keep no rejected promise, so that the next use imports again.
  *
- * @param purpose what the code is for, in the error's words
  * @throws ProtocolError `InvalidState` if the import fails
  */
 export async function downloaded<Module>(
-  purpose: string,
+  purpose: Purpose,
   loading: Promise<Module>,
 ): Promise<Module> {
   try {
     return await loading;
   } catch (cause) {
-    throw new ProtocolError({
-      code: "InvalidState",
-      what: `the code for ${purpose} could not be downloaded`,
-      // Some browsers also remember a failed import until the page is reloaded.
-      todo: "Check the connection and try again. If that fails, reload the page: a deployment may have removed the chunk",
-      cause,
-    });
+    throw notDownloaded(purpose, cause);
+  }
+}
+
+export function notDownloaded(purpose: Purpose, cause?: unknown): ProtocolError {
+  return new ProtocolError({
+    code: "InvalidState",
+    what: `the code for ${purpose} could not be downloaded`,
+    // Some browsers also remember a failed import until the page is reloaded.
+    todo: "Check the connection and try again. If that fails, reload the page: a deployment may have removed the chunk",
+    cause,
+  });
+}
+
+/** Stops waiting at the signal or the deadline, and then returns `undefined`. The download itself cannot be cancelled. */
+export async function awaitDownload<Module>(
+  loading: Promise<Module>,
+  limits: Omit<WaitOptions, "watch">,
+): Promise<Module | undefined> {
+  const settling = new Notifier();
+  let isSettled = false;
+  const ended = waitUntil(() => isSettled, { ...limits, watch: settling.watch });
+  try {
+    return await Promise.race([loading, ended.then(() => undefined)]);
+  } finally {
+    isSettled = true;
+    settling.notify();
   }
 }

@@ -26,6 +26,8 @@ const notDownloaded = (purpose: string): unknown =>
 const HPKE = "// dist/runtime/crypto/hpke-suite.js";
 const EVERY_CHUNK = "";
 
+type Fault = "fails" | "stalls";
+
 const time = wallClock({ epochMs: 500 });
 const root = mkdtempSync(join(tmpdir(), "downloads-"));
 const yes = () => true;
@@ -60,14 +62,15 @@ async function account(id: string): Promise<Home> {
 }
 
 /** A tab. `block` makes the chunks with a text unavailable. `restart` reloads it, opens its device and blocks all chunks. */
-async function openTab(id: string) {
+async function openTab(id: string, fault: Fault = "fails") {
   const page: Page = await browser.newPage();
-  onTestFinished(() => page.close());
+  onTestFinished(() => page.unrouteAll({ behavior: "ignoreErrors" }).then(() => page.close()));
   let missing: string | undefined;
   await page.route(/\.js$/, async (route) => {
     const response = await route.fetch();
     const isMissing = missing !== undefined && (await response.text()).includes(missing);
-    await (isMissing ? route.abort() : route.fulfill({ response }));
+    if (!isMissing) await route.fulfill({ response });
+    else if (fault === "fails") await route.abort();
   });
   await page.goto(site.url);
   const block = (text: string | undefined): void => void (missing = text);
@@ -102,22 +105,60 @@ it("a device joins and opens once the download of HPKE succeeds", async () => {
   }
 });
 
-it("a client keeps its stored session through a failed download, and needs none for its receipt", async () => {
+/** A reloaded page that has a session in its folder, and cannot download HPKE. */
+async function storedVisit(fault: Fault) {
   const { server, port } = await localServer();
   const thanks = stalled<string>();
   const service = serveRole(form, {
     server,
     role: "desk",
+    onError: () => undefined,
+    closeTimeout: 0,
     authenticate: () => true,
     actions: { desk: { Thanks: thanks.run } },
   });
   onTestFinished(() => service.close().then(() => void server.close()));
-  const { page, block } = await openTab("tab");
+  const { page, block } = await openTab("tab", fault);
   const url = `ws://127.0.0.1:${port}`;
   await page.evaluate((given) => void device.visit(given), url);
   await expect.poll(() => thanks.calls).toBe(1);
   await page.reload();
   block(HPKE);
+  return { page, block, url, thanks, service };
+}
+
+it.each(["fails", "stalls"] as const)(
+  "a client cancels its stored session while a download %s",
+  async (fault) => {
+    const { page, url, service } = await storedVisit(fault);
+    expect(await page.evaluate((given) => device.interrupt(given, "cancel"), url)).toBe(
+      "Cancelled",
+    );
+    await expect.poll(() => service.list()).toEqual([]);
+  },
+);
+
+it("a stalled download ends with a client's close or timeout, and keeps its session", async () => {
+  const { page, url, service } = await storedVisit("stalls");
+  expect(await page.evaluate((given) => device.interrupt(given, "close"), url)).toBe("Paused");
+  const late = await page.evaluate((given) => device.visit(given, 2).catch(device.describe), url);
+  expect(late).toEqual(notDownloaded("encryption"));
+  expect(late).toContain("to resume the session");
+  expect(await service.list()).toHaveLength(1);
+});
+
+it("a stalled download ends with the signal of a join or an opening", async () => {
+  const { code } = await (await account("tablet")).invite();
+  const { page, block } = await openTab("tab", "stalls");
+  block(HPKE);
+  expect(await page.evaluate((given) => device.giveUp(given), code)).toEqual([
+    "Cancelled",
+    "Cancelled",
+  ]);
+});
+
+it("a client keeps its stored session through a failed download, and needs none for its receipt", async () => {
+  const { page, block, url, thanks } = await storedVisit("fails");
   const visit = () => page.evaluate((given) => device.visit(given).catch(device.describe), url);
   expect(await visit()).toEqual(notDownloaded("encryption"));
   block(undefined);
@@ -130,20 +171,34 @@ it("a client keeps its stored session through a failed download, and needs none 
   expect(thanks.calls).toBe(1);
 });
 
+/** An open device whose relay is an Automerge sync server. */
+async function tabAtSyncServer(chunk: string, fault: Fault) {
+  const { server, port } = await localServer();
+  const sockets = new WebSocket.Server({ server });
+  const repo = new Repo({ network: [new WebSocketServerAdapter(sockets)] });
+  onTestFinished(() => void server.close());
+  const { page, block, errors } = await openTab("tab", fault);
+  await page.evaluate((url) => device.create("tab", url), `ws://127.0.0.1:${port}`);
+  block(chunk);
+  const requested = page.waitForRequest(/automerge-client/);
+  await page.evaluate(() => device.open("tab"));
+  await requested;
+  return { page, block, errors, repo };
+}
+
+it("a device closes while the download of Automerge stalls", async () => {
+  const { page, errors } = await tabAtSyncServer("var automergeWasmBase64", "stalls");
+  await page.evaluate(() => device.home.close());
+  expect(await errors()).toEqual([]);
+});
+
 it.each([
   ["client", "// dist/hosts/device/compat/automerge-client.js"],
   ["WebAssembly", "var automergeWasmBase64"],
 ])(
   "a device reaches a sync server once the download of Automerge's %s succeeds",
   async (_, chunk) => {
-    const { server, port } = await localServer();
-    const sockets = new WebSocket.Server({ server });
-    const repo = new Repo({ network: [new WebSocketServerAdapter(sockets)] });
-    onTestFinished(() => void server.close());
-    const { page, block, errors } = await openTab("tab");
-    await page.evaluate((url) => device.create("tab", url), `ws://127.0.0.1:${port}`);
-    block(chunk);
-    await page.evaluate(() => device.open("tab"));
+    const { page, block, errors, repo } = await tabAtSyncServer(chunk, "fails");
     await expect.poll(errors).toContainEqual(notDownloaded("Automerge"));
     // The attempts must not keep a device from closing.
     await page.evaluate(() => device.home.close().then(() => device.open("tab")));

@@ -4,6 +4,7 @@ import { loadSuite } from "../../../runtime/crypto/hpke-load.ts";
 import { DEVICE_ID } from "../../../runtime/event/envelope.ts";
 import { accountRoster, keyFingerprint, makeMember, publicSide } from "../../../runtime/index.ts";
 import type { Device, TimeSource } from "../../../runtime/index.ts";
+import { awaitDownload } from "../../../runtime/platform/download.ts";
 import type { Disk, DiskAccess } from "../../../runtime/platform/files.ts";
 import { refuseMissingRecords } from "../disk/damage.ts";
 import { keptDevice, renameDevice } from "../disk/kept-device.ts";
@@ -20,7 +21,7 @@ import type { HomeFolder } from "./folder.ts";
 import { defaultTime } from "./options.ts";
 import { isBrowser, platformOf, relayAccess } from "./platform.ts";
 import { stampFolder } from "./stamp.ts";
-import { takeTurn } from "./turns.ts";
+import { requireWanted, takeTurn } from "./turns.ts";
 import type { Patience } from "./turns.ts";
 
 /**
@@ -69,11 +70,7 @@ export async function joinAccount(
   time: TimeSource = defaultTime(),
 ): Promise<void> {
   requireName(id);
-  const work = async (): Promise<void> => {
-    // A failed download must not look like a failed handshake, or use up the code.
-    await loadSuite();
-    await joinWithCode(home, id, code, time);
-  };
+  const work = (): Promise<void> => joinWithCode(home, id, code, time);
   // A process can use the folder during a join, which may take minutes.
   return isBrowser() ? inTurn(home, {}, work) : work();
 }
@@ -102,6 +99,9 @@ async function joinWithCode(
   time: TimeSource,
 ): Promise<void> {
   readInvitationCode(code);
+  // A failed download must not look like a failed handshake, or use up the code.
+  const suite = await awaitDownload(loadSuite(), { signal: home.signal });
+  if (suite === undefined) requireWanted(home.signal);
   await withDisk(home, async (disk, store) => {
     const recovering = unfinishedRecovery(home, id, store);
     if (recovering === undefined) requireEmpty(store, home);

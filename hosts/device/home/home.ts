@@ -12,6 +12,7 @@ import type {
   Receipt,
   Starting,
 } from "../../../runtime/index.ts";
+import { awaitDownload } from "../../../runtime/platform/download.ts";
 import type { PromptingRun } from "../../../runtime/session/open/session-runner.ts";
 import { makeReceipt } from "../../../runtime/receipt/make.ts";
 import type { ApprovalOptions, CallOptions } from "../account/calls.ts";
@@ -106,7 +107,8 @@ export class Home {
     let onAsked = (): void => void (refusal = takenOver());
     try {
       // A browser may be offline by the time it first decrypts.
-      await loadSuite();
+      await awaitDownload(loadSuite(), { signal });
+      requireWanted(signal);
       // A wait for another tab can be as long as a use.
       turn.setInUse(options.ifOpen !== undefined);
       const open = await openWhenFree(options, () => onAsked());

@@ -33,11 +33,10 @@ export async function connectClient(
   const clock = wallClock({ epochMs: 1 });
   const listeners = new Set<() => void>();
   const closing = new AbortController();
-  let fallback: Promise<void> | undefined;
+  let isAutomerge = false;
   const onAutomerge = (): void => {
-    fallback = retryAutomerge(url, options, clock, closing.signal)
-      .then((transport) => transport && client.switchTo(transport))
-      .catch(onError);
+    isAutomerge = true;
+    switchToAutomerge(client, url, options, closing.signal).catch(onError);
     void logs.close();
     for (const listener of listeners) listener();
   };
@@ -52,7 +51,7 @@ export async function connectClient(
   const transport = permanentLogs(logs, clock, onError);
   const client = new SwitchingClient(transport);
   return {
-    logs: () => (fallback === undefined ? logs : undefined),
+    logs: () => (isAutomerge ? undefined : logs),
     onFallback: (listener) => {
       listeners.add(listener);
       return () => void listeners.delete(listener);
@@ -63,7 +62,6 @@ export async function connectClient(
     close: async () => {
       closing.abort();
       await transport.close();
-      await fallback;
       await client.close();
     },
   };
@@ -75,22 +73,23 @@ async function automergeClient(url: string, options: ConnectOptions): Promise<Re
 }
 
 /** Tries until the client's code has arrived or the signal fires. As with an outage, only the first failure is reported. */
-async function retryAutomerge(
+async function switchToAutomerge(
+  client: SwitchingClient,
   url: string,
   options: ConnectOptions,
-  time: TimeSource,
   signal: AbortSignal,
-): Promise<RelayClient | undefined> {
-  for (let attempt = 0; !signal.aborted; attempt += 1) {
-    try {
-      return await automergeClient(url, options);
-    } catch (error) {
-      if (attempt === 0) options.onError(error);
-    }
+): Promise<void> {
+  const time = wallClock({ epochMs: 1 });
+  const isClosed = (): boolean => signal.aborted;
+  for (let attempt = 0; !isClosed(); attempt += 1) {
+    const transport = await automergeClient(url, options).catch((error: unknown) => {
+      if (attempt === 0 && !isClosed()) options.onError(error);
+    });
+    // Closing does not wait for a download.
+    if (transport !== undefined) return isClosed() ? transport.close() : client.switchTo(transport);
     const deadline = { time, epoch: time.epoch() + DOWNLOAD_RETRY_MS };
-    await waitUntil(() => false, { watch: () => () => undefined, deadline, signal });
+    await waitUntil(isClosed, { watch: () => () => undefined, deadline, signal });
   }
-  return undefined;
 }
 
 /** Logs that the relay keeps for good. If it loses messages that this client has written or read, they are appended again. */

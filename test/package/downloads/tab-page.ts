@@ -10,6 +10,24 @@ import { payment } from "../../fixtures/protocols/payment/generated/payment.prot
 const time = wallClock({ epochMs: 500 });
 const yes = (): boolean => true;
 
+const reasonOf = (error: unknown): unknown =>
+  error instanceof ProtocolError ? error.reason : String(error);
+
+function fillForm(url: string, handshakeTimeout = 60) {
+  const visitor = {
+    Draft: () => ({ note: "" }),
+    Name: () => ({ name: "Ann", tags: [], euros: 1 }),
+    Secret: () => "4242",
+  };
+  return connect(form, {
+    url,
+    handshakeTimeout,
+    role: "visitor",
+    folder: "forms",
+    actions: { visitor },
+  });
+}
+
 class Page {
   readonly errors: string[] = [];
   #home: Home | undefined;
@@ -47,14 +65,25 @@ class Page {
     return { session: session.id, end: await result.catch(this.describe) };
   }
 
-  async visit(url: string): Promise<unknown> {
-    const visitor = {
-      Draft: () => ({ note: "" }),
-      Name: () => ({ name: "Ann", tags: [], euros: 1 }),
-      Secret: () => "4242",
-    };
-    const run = connect(form, { url, role: "visitor", folder: "forms", actions: { visitor } });
+  async visit(url: string, seconds?: number): Promise<unknown> {
+    const run = fillForm(url, seconds);
     return { result: await run.result, receiptOf: (await run.receipt()).protocol };
+  }
+
+  async interrupt(url: string, how: "cancel" | "close"): Promise<unknown> {
+    const run = fillForm(url);
+    await run[how]();
+    return run.result.catch(reasonOf);
+  }
+
+  async giveUp(code: string): Promise<readonly unknown[]> {
+    const soon = () => ({ folder: "tab", signal: AbortSignal.timeout(500) });
+    return [
+      await joinAccount(soon(), "tab", code).catch(reasonOf),
+      await Home.open({ ...soon(), ifOpen: "wait", policy: { change: yes }, onError: yes }).catch(
+        reasonOf,
+      ),
+    ];
   }
 
   describe = (error: unknown): string =>
