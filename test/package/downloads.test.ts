@@ -1,8 +1,8 @@
 /** What a page downloads at first use, and what its user gets when the download fails. */
+import type { PeerId } from "@automerge/automerge-repo";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { Repo } from "@automerge/automerge-repo";
 import { WebSocketServerAdapter } from "@automerge/automerge-repo-network-websocket";
 import WebSocket from "isomorphic-ws";
 import type { Browser, Page } from "playwright-core";
@@ -175,15 +175,21 @@ it("a client keeps its stored session through a failed download, and needs none 
 async function tabAtSyncServer(chunk: string, fault: Fault) {
   const { server, port } = await localServer();
   const sockets = new WebSocket.Server({ server });
-  const repo = new Repo({ network: [new WebSocketServerAdapter(sockets)] });
-  onTestFinished(() => void server.close());
+  // Without a Repo, which has an unhandled rejection a minute after a peer leaves in the middle of a sync.
+  const adapter = new WebSocketServerAdapter(sockets);
+  adapter.connect("server" as PeerId, {});
+  const peers = () => Object.keys(adapter.sockets);
+  onTestFinished(() => {
+    sockets.close();
+    server.close();
+  });
   const { page, block, errors } = await openTab("tab", fault);
   await page.evaluate((url) => device.create("tab", url), `ws://127.0.0.1:${port}`);
   block(chunk);
   const requested = page.waitForRequest(/automerge-client/);
   await page.evaluate(() => device.open("tab"));
   await requested;
-  return { page, block, errors, repo };
+  return { page, block, errors, peers };
 }
 
 it("a device closes while the download of Automerge stalls", async () => {
@@ -198,14 +204,14 @@ it.each([
 ])(
   "a device reaches a sync server once the download of Automerge's %s succeeds",
   async (_, chunk) => {
-    const { page, block, errors, repo } = await tabAtSyncServer(chunk, "fails");
+    const { page, block, errors, peers } = await tabAtSyncServer(chunk, "fails");
     await expect.poll(errors).toContainEqual(notDownloaded("Automerge"));
     // The attempts must not keep a device from closing.
     await page.evaluate(() => device.home.close().then(() => device.open("tab")));
     await expect.poll(errors).toEqual([notDownloaded("Automerge"), notDownloaded("Automerge")]);
-    await expect.poll(() => repo.peers).toEqual([]);
+    await expect.poll(peers).toEqual([]);
     block(undefined);
-    await expect.poll(() => repo.peers).toHaveLength(1);
+    await expect.poll(peers).toHaveLength(1);
   },
 );
 
