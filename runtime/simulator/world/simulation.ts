@@ -418,7 +418,7 @@ export class Simulation {
       part,
       part.inputs(device.keys, device.time, device.keeper),
     );
-    const role = Object.assign({}, options, own);
+    const role = { ...options, ...own };
     try {
       return yield* scriptTask(
         hasStream(part.script) ? withStreamsCut(role, part.streamIterations) : role,
