@@ -1,12 +1,9 @@
-import { readFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { defineConfig } from "vitest/config";
 import manifest from "./package.json" with { type: "json" };
 
 /** The slow test files. `npm test` leaves them to `npm run test:long`, and CI runs both. */
-const long = readFileSync(new URL("test/long.txt", import.meta.url), "utf8")
-  .trim()
-  .split(/\r?\n/);
+const long = ["test/**/*.long.test.ts"];
 const timeout = process.env["SOAK"] === undefined ? 180_000 : 0;
 const install = ["test/install/*.test.ts"];
 

@@ -1,4 +1,4 @@
-/** The commands on contracts. What needs the built package, or two processes: test/package/contracts.test.ts. */
+/** The commands on contracts. What needs the built package, or two processes: test/package/contracts.long.test.ts. */
 import { join } from "node:path";
 import { afterAll, describe, expect, it } from "vitest";
 import { aura as run, workbench } from "../codegen/workbench.ts";

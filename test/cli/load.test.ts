@@ -1,4 +1,4 @@
-/** What is found of a protocol's own code. The built command reads TypeScript itself: test/package/load.test.ts. */
+/** What is found of a protocol's own code. The built command reads TypeScript itself: test/package/load.long.test.ts. */
 import { dirname, join, relative } from "node:path";
 import { afterAll, describe, expect, it } from "vitest";
 import { loadTrial } from "../../cli/load.ts";

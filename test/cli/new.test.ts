@@ -1,4 +1,4 @@
-/** What `aura new` writes beside a protocol. That it compiles and runs: test/package/first-day.test.ts. */
+/** What `aura new` writes beside a protocol. That it compiles and runs: test/package/first-day.long.test.ts. */
 import { afterEach, beforeEach, expect, it } from "vitest";
 import { workbench } from "../codegen/workbench.ts";
 import type { Workbench } from "../codegen/workbench.ts";
