@@ -33,37 +33,25 @@ export function actionContext(
         : ["aura/session/entropy/turn/v1", session.id, script.role, path];
     return secret.derive(...stream, purpose, ...bound);
   };
-  const read = (name: LazyField): unknown => {
-    if (name === "signal") return signal();
-    if (name === "idempotencyKey") return idempotencyKeyOf(env, call, false);
-    return name === "epoch" ? time.epoch() : accountAt(ledger.state, time.epoch());
+  const context = {
+    device: inputs,
+    self: device.id,
+    entropy,
+    get idempotencyKey() {
+      return idempotencyKeyOf(env, call, false);
+    },
+    get signal() {
+      return signal();
+    },
+    get account() {
+      return accountAt(ledger.state, time.epoch());
+    },
+    get epoch() {
+      return time.epoch();
+    },
   };
-  const context = Object.defineProperty({ device: inputs, self: device.id, entropy }, READ, {
-    value: { read },
-  });
-  for (const { name, getter } of getters) Object.defineProperty(context, name, getter);
   return Object.assign(withKnown(context, session, { facts, turns }), extra);
 }
-
-type LazyField = "idempotencyKey" | "signal" | "account" | "epoch";
-
-/** Holds an object, not the function: a proxy that binds the functions it returns would violate an invariant. */
-const READ = Symbol("read");
-
-/**
- * Shared by all contexts. V8 allocates a new getter in its old generation, which keeps all that it can reach alive: with
- * getters in the literal, a message between two replicas costs about 6% more (`npm run bench -- message`).
- */
-const getters = (["idempotencyKey", "signal", "account", "epoch"] as const).map((name) => ({
-  name,
-  getter: {
-    enumerable: true,
-    configurable: true,
-    get(this: { readonly [READ]: { read(name: LazyField): unknown } }): unknown {
-      return this[READ].read(name);
-    },
-  },
-}));
 
 /** For a shared computation: the fields of `CommonContext`, and the agreed values by label. */
 export function commonContext(env: RoleEnv, known: Call): Facts {
