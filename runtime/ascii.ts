@@ -1,6 +1,6 @@
 /**
  * ASCII text is its own UTF-8 encoding. For short text, a loop is faster than `TextEncoder`: with that in the CBOR writer,
- * a message costs about 7% more (`npm run bench -- message`).
+ * a message costs about 6% more (`npm run bench -- message`).
  */
 
 export function isAscii(text: string): boolean {

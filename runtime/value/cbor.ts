@@ -6,7 +6,7 @@
  * one encoding has one value.
  *
  * The reader and writer are this package's own. With cborg and the checks that it needs for this model, a message costs
- * about 10% more on one ledger and 14% more between two replicas (`npm run bench -- message`). Tests compare the two.
+ * about 9% more on one ledger and 13% more between two replicas (`npm run bench -- message`). Tests compare the two.
  */
 import { ProtocolError } from "../../dsl/errors.ts";
 import { CborReader, NotCanonical } from "./cbor-reader.ts";
