@@ -1,10 +1,10 @@
-/** The first load of the README's client and of the checkout client, beside that of Socket.IO's client, which is installed into a temporary folder. */
+/** The first load of two clients and a device, beside that of Socket.IO's client, which is installed into a temporary folder. */
 import { execSync } from "node:child_process";
 import { mkdtempSync, realpathSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { checkoutClient, firstLoad } from "./first-load.ts";
+import { checkoutClient, devicePage, firstLoad } from "./first-load.ts";
 import type { FirstLoad } from "./first-load.ts";
 import { readmeBlock, readmeClient } from "./readme.ts";
 
@@ -40,6 +40,7 @@ export async function benchBundle(print: (line: string) => void): Promise<void> 
   print(compared("README's client, with Zod", await readmeClient(root)));
   print(compared("the same with import { z }", await readmeClient(root, namedImport)));
   print(compared("checkout client, without Zod", own));
+  print(row("a device", (await devicePage(root)).gzipped));
   print("Parts of the checkout client, minified");
   const sizes = new Map(parts.map(([name]) => [name, 0]));
   for (const [file, bytes] of own.sources) {
