@@ -1,11 +1,13 @@
 /** Signing, as a caller sees it: a statement in, 64 bytes out. */
 import { ProtocolError } from "../../dsl/index.ts";
 import type { RandomBytes } from "../../dsl/index.ts";
+import { present } from "../../dsl/present.ts";
 import { signAlone } from "../../runtime/crypto/frost.ts";
 import type { DeviceAgent } from "../../runtime/session/open/agent.ts";
 import type { AccountRoster } from "../../runtime/account/authority.ts";
 import { openSession } from "../../runtime/origin/new-session.ts";
 import type { Session } from "../../runtime/event/session.ts";
+import { requirePace } from "../../runtime/session/open/arguments.ts";
 import type { SessionRun } from "../../runtime/session/open/session-runner.ts";
 import { aboutKey } from "../shared-key.ts";
 import type { KeyShare, PublicPackage } from "../shared-key.ts";
@@ -29,6 +31,8 @@ export interface SigningSpec extends Omit<Statement, "account"> {
   readonly signers: readonly string[];
   /** 16 random bytes: a session that ended without a signature is tried again under others. */
   readonly nonce: Uint8Array;
+  /** Multiplies every deadline. For a threshold above 16, pass at least (threshold / 16)², rounded up. */
+  readonly pace?: number;
 }
 
 /**
@@ -38,7 +42,8 @@ export interface SigningSpec extends Omit<Statement, "account"> {
  *   `openSession`
  */
 export function signingSession(spec: SigningSpec): Session {
-  const { roster, nonce, signers, purpose, message, until, key } = spec;
+  const { roster, nonce, signers, purpose, message, until, key, pace } = spec;
+  requirePace({ name: coordinator.protocol }, pace);
   if (key.threshold === 1) {
     throw new ProtocolError({
       code: "InvalidInput",
@@ -49,7 +54,9 @@ export function signingSession(spec: SigningSpec): Session {
   const attempts = attemptsOf(key, signers);
   const params: SigningParams = { ...aboutKey(key), attempts, purpose, message, until };
   const participants = { coordinator: spec.coordinator, signer: signers };
-  return openSession({ roster, script: coordinator, params, participants, nonce });
+  // No default from `paceOf`: the pace is in the session's id, on which devices of different releases must agree.
+  const timing = present({ pace });
+  return openSession({ roster, script: coordinator, params, participants, nonce, ...timing });
 }
 
 /** Signs these bytes by a key that takes one device: those of a statement are `statementBytes`. */

@@ -50,7 +50,7 @@ export function scene(signers: readonly string[] = everyone, ledgers?: "own"): S
 export function sessionOf(
   stage: Stage,
   signers: readonly string[],
-  about: Omit<Statement, "account"> = statement,
+  about: Omit<Statement, "account"> & { pace?: number } = statement,
   nonce = 0,
 ): Session {
   return signingSession({

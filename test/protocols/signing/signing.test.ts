@@ -8,7 +8,7 @@ import { errorOf, found, outcomeOf, untilOver } from "../../runtime/stage.ts";
 import type { Ending } from "../../runtime/stage.ts";
 import { lying, silentAt } from "../lying.ts";
 import { everyone, groupKey, message, play, scene, shares, signatureOf } from "./scene.ts";
-import { statement, written } from "./scene.ts";
+import { sessionOf, statement, written } from "./scene.ts";
 import type { Changes, Scene } from "./scene.ts";
 
 const { signer, coordinator } = signingScripts;
@@ -124,6 +124,19 @@ describe("a signer that does not do its part", () => {
     for (const device of honest) {
       expect(second?.get(device)?.commitment).not.toEqual(first?.get(device)?.commitment);
     }
+  });
+
+  it.each([
+    [undefined, 3],
+    [4, 12],
+  ])("is waited for, at the pace %s, for %i epochs", async (pace, epochs) => {
+    const { stage } = scene();
+    const at = { stage, session: sessionOf(stage, everyone, { ...statement, pace }) };
+    expectSigned(await run(at, { bob: { scripts: { signer: silentAt(signer, "Share") } } }), [
+      "alice",
+    ]);
+    const retries = stage.ledger("alice").events({ session: at.session.id, step: "Retry" });
+    expect(retries.map(({ epoch }) => epoch)).toEqual([epochs]);
   });
 
   it("is silent after its commitment: the next attempt is made without it", async () => {
