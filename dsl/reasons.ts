@@ -32,6 +32,7 @@ export const REASONS = [
   "TakenOver",
   "InDoubt",
   "CompletedElsewhere",
+  "DownloadFailed",
   "Failed",
 ] as const;
 

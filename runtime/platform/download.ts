@@ -9,7 +9,7 @@ type Purpose = "encryption" | "Automerge";
 /**
  * Awaits an `import()`. Callers keep no rejected promise, so that the next use imports again.
  *
- * @throws ProtocolError `InvalidState` if the import fails
+ * @throws ProtocolError `InvalidState`, with the reason `DownloadFailed`, if the import fails
  */
 export async function downloaded<Module>(
   purpose: Purpose,
@@ -25,6 +25,7 @@ export async function downloaded<Module>(
 export function notDownloaded(purpose: Purpose, cause?: unknown): ProtocolError {
   return new ProtocolError({
     code: "InvalidState",
+    reason: "DownloadFailed",
     what: `the code for ${purpose} could not be downloaded`,
     // Some browsers also remember a failed import until the page is reloaded.
     todo: "Check the connection and try again. If that fails, reload the page: a deployment may have removed the chunk",

@@ -21,7 +21,9 @@ import { serve } from "../site.ts";
 import type { Site } from "../site.ts";
 
 const notDownloaded = (purpose: string): unknown =>
-  expect.stringMatching(`^InvalidState: the code for ${purpose} could not be downloaded`);
+  expect.stringMatching(
+    `^InvalidState, DownloadFailed: the code for ${purpose} could not be downloaded`,
+  );
 /** A text that only this chunk has. */
 const HPKE = "// dist/runtime/crypto/hpke-suite.js";
 const EVERY_CHUNK = "";

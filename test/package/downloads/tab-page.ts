@@ -87,7 +87,9 @@ class Page {
   }
 
   describe = (error: unknown): string =>
-    error instanceof ProtocolError ? `${error.code}: ${error.what}. ${error.todo}` : String(error);
+    error instanceof ProtocolError
+      ? `${error.code}, ${error.reason}: ${error.what}. ${error.todo}`
+      : String(error);
 }
 
 declare global {
