@@ -17,6 +17,8 @@ import type { RandomBytes } from "../../dsl/action.ts";
 import { ProtocolError } from "../../dsl/errors.ts";
 import { boundedCache } from "../bounded-cache.ts";
 import type { BoundedCache } from "../bounded-cache.ts";
+import { frostSuite } from "./frost-suite.ts";
+import type { FrostSuite } from "./frost-suite.ts";
 import { concatBytes, equalBytes, labelled, toHex } from "./hash.ts";
 
 const { Identifier } = ed25519_FROST;
@@ -76,23 +78,19 @@ export function frostCommit({ identifier, secret }: FrostSecret, random: RandomB
   return { nonces: drawn, commitment: concatBytes(commitments.hiding, commitments.binding) };
 }
 
-/** One device's verdicts on the commitments and shares of one session. Each takes milliseconds, and is needed several times. */
-export type FrostMemo = BoundedCache<boolean>;
+/** One device's checks of the points and shares of one session. Each takes milliseconds, and is needed several times. */
+export interface FrostMemo extends FrostSuite {
+  readonly verdicts: BoundedCache<boolean>;
+}
 
 /** Holds the verdicts of two attempts among 64 signers. */
 export function frostMemo(): FrostMemo {
-  return boundedCache(256);
-}
-
-/** Saves the order checks of a commitment that {@link frostCommit} returned on this device. */
-export function noteOwnCommitment(commitment: Uint8Array, memo: FrostMemo): void {
-  memo.getOrMake(toHex(commitment), () => true);
+  return { ...frostSuite(), verdicts: boundedCache(256) };
 }
 
 /** Whether bytes are a commitment: two canonical points of prime order, neither the identity. */
 export function isFrostCommitment(bytes: Uint8Array, memo: FrostMemo = frostMemo()): boolean {
-  if (bytes.length !== COMMITMENT_BYTES) return false;
-  return memo.getOrMake(toHex(bytes), () => halves(bytes).every(isPrimeOrder));
+  return bytes.length === COMMITMENT_BYTES && halves(bytes).every(memo.isElement);
 }
 
 /**
@@ -112,7 +110,7 @@ export function frostShare(
   const [hiding, binding] = halves(nonces);
   try {
     requireSigners(shared, commitments);
-    const share = ed25519_FROST.signShare(
+    const share = memo.frost.signShare(
       { identifier: Identifier.fromNumber(identifier), signingShare: secret },
       publicOf(shared),
       { hiding, binding },
@@ -120,7 +118,7 @@ export function frostShare(
       message,
     );
     // This device's own share holds unless its stored key is damaged, and that is the cheaper check.
-    memo.getOrMake(shareKey(shared, commitments, message, { identifier, share }), () =>
+    memo.verdicts.getOrMake(shareKey(shared, commitments, message, { identifier, share }), () =>
       isKeyShare(shared, { identifier, secret }),
     );
     return share;
@@ -144,20 +142,23 @@ export function verifyFrostShare(
   { identifier, share }: FrostShare,
   memo: FrostMemo = frostMemo(),
 ): boolean {
-  return memo.getOrMake(shareKey(shared, commitments, message, { identifier, share }), () => {
-    try {
-      requireSigners(shared, commitments);
-      return ed25519_FROST.verifyShare(
-        publicOf(shared),
-        listOf(commitments),
-        message,
-        Identifier.fromNumber(identifier),
-        Uint8Array.from(share),
-      );
-    } catch {
-      return false;
-    }
-  });
+  return memo.verdicts.getOrMake(
+    shareKey(shared, commitments, message, { identifier, share }),
+    () => {
+      try {
+        requireSigners(shared, commitments);
+        return memo.frost.verifyShare(
+          publicOf(shared),
+          listOf(commitments),
+          message,
+          Identifier.fromNumber(identifier),
+          Uint8Array.from(share),
+        );
+      } catch {
+        return false;
+      }
+    },
+  );
 }
 
 /**
@@ -171,13 +172,14 @@ export function frostAggregate(
   commitments: readonly FrostCommitment[],
   message: Uint8Array,
   shares: readonly FrostShare[],
+  memo: FrostMemo = frostMemo(),
 ): Uint8Array {
   requireSigners(shared, commitments);
   const byId = shares.map(
     ({ identifier, share }) => [Identifier.fromNumber(identifier), Uint8Array.from(share)] as const,
   );
   try {
-    return ed25519_FROST.aggregate(
+    return memo.frost.aggregate(
       publicOf(shared),
       listOf(commitments),
       message,
@@ -279,15 +281,6 @@ function halves(bytes: Uint8Array): readonly [Uint8Array<ArrayBuffer>, Uint8Arra
     Uint8Array.from(bytes.subarray(0, ELEMENT_BYTES)),
     Uint8Array.from(bytes.subarray(ELEMENT_BYTES)),
   ];
-}
-
-function isPrimeOrder(bytes: Uint8Array): boolean {
-  try {
-    const point = Point.fromBytes(Uint8Array.from(bytes));
-    return !point.is0() && point.isTorsionFree();
-  } catch {
-    return false;
-  }
 }
 
 function invalid(what: string, todo: string, cause?: unknown): ProtocolError {

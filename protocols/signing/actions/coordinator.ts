@@ -31,8 +31,9 @@ export function aggregate(context: Shared): Attempted {
   }));
   const failed = shares.filter(({ share }) => share.length === 0).map(({ device }) => device);
   if (failed.length > 0) return { failed };
-  const { frostKey, message } = signing;
-  const signature = frostAggregate(frostKey, commitmentsOf(context, signing), message, shares);
+  const { frostKey, message, memo } = signing;
+  const commitments = commitmentsOf(context, signing);
+  const signature = frostAggregate(frostKey, commitments, message, shares, memo);
   return { signature: maskSignature(context, signature) };
 }
 

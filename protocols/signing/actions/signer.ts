@@ -2,7 +2,7 @@
 import type { Awaitable } from "../../../dsl/action.ts";
 import { ProtocolError, rejected } from "../../../dsl/index.ts";
 import type { Verdict } from "../../../dsl/index.ts";
-import { frostShare, noteOwnCommitment } from "../../../runtime/crypto/frost.ts";
+import { frostShare } from "../../../runtime/crypto/frost.ts";
 import type { FrostSecret } from "../../../runtime/crypto/frost.ts";
 import { askingIn, requireApproval } from "../../approval.ts";
 import { heldKey } from "../../shared-key.ts";
@@ -45,9 +45,7 @@ export function commit(context: Attempting): CommitNonces {
       where: { device: self },
     });
   }
-  const commitment = device.nonces.commit(session, turn, secretOf(context));
-  noteOwnCommitment(commitment, signingOf(context).memo);
-  return { commitment };
+  return { commitment: device.nonces.commit(session, turn, secretOf(context)) };
 }
 
 /**

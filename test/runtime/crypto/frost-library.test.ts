@@ -48,7 +48,7 @@ function signed(threshold: number, size: number, numbers: readonly number[]) {
     ...one,
     share: frostShare(shared, one, one.nonces.slice(), drawn, message),
   }));
-  return { shared, signers };
+  return { dealt, shared, signers };
 }
 
 it.each([
@@ -62,6 +62,26 @@ it.each([
     expect(verifyFrostShare(shared, signers, message, signer)).toBe(true);
   const signature = frostAggregate(shared, signers, message, signers);
   expect(signatures.verify(shared.groupKey, message, signature)).toBe(true);
+});
+
+it("makes the shares and the signature that the library's own suite makes", () => {
+  const { dealt, shared, signers } = signed(4, 7, [6, 1, 7, 3]);
+  const halves = (bytes: Uint8Array) => ({ hiding: bytes.slice(0, 32), binding: bytes.slice(32) });
+  const list = signers.map((one) => ({
+    identifier: idOf(one.identifier),
+    ...halves(one.commitment),
+  }));
+  const shares = Object.fromEntries(
+    signers.map(({ identifier, nonces }) => {
+      const secret = found(dealt.secretShares[idOf(identifier)]);
+      const share = ed25519_FROST.signShare(secret, dealt.public, halves(nonces), list, message);
+      return [secret.identifier, share];
+    }),
+  );
+  for (const { identifier, share } of signers) expect(share).toEqual(shares[idOf(identifier)]);
+  expect(frostAggregate(shared, signers, message, signers)).toEqual(
+    ed25519_FROST.aggregate(dealt.public, list, message, shares),
+  );
 });
 
 describe("a memo", () => {
