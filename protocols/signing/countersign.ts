@@ -5,7 +5,6 @@
 import type { Awaitable } from "../../dsl/action.ts";
 import { ProtocolError, accepted, rejected } from "../../dsl/index.ts";
 import type { Verdict } from "../../dsl/index.ts";
-import { present } from "../../dsl/present.ts";
 import { equalBytes, toHex } from "../../runtime/crypto/hash.ts";
 import { groupEventBytes } from "../../runtime/event/group-signed.ts";
 import type { GroupEvent, GroupSigned } from "../../runtime/event/group-signed.ts";
@@ -26,7 +25,7 @@ import { askedBefore, eventSigning } from "./event-signing.ts";
 import { finalizeSignature, retrySigning } from "./events.ts";
 import type { FinalizeSignature } from "./events.ts";
 import type { NonceVault } from "./nonce-vault.ts";
-import { attemptsOf, forgetNonces, paceOf, signByOne } from "./sign-threshold.ts";
+import { attemptsOf, forgetNonces, signByOne } from "./sign-threshold.ts";
 
 /** As long as the coordinator waits for commitments. */
 const JUDGE_PATIENCE = 30;
@@ -144,8 +143,7 @@ class Countersigner implements Group {
     const event = { session, step, iteration, type, payload };
     const params = { ...aboutKey(shared), attempts: attemptsOf(shared, signer), event };
     const participants = { coordinator, signer };
-    const timing = present({ pace: paceOf(shared) });
-    const run = this.#agent.start(eventSigning, { participants, params, inputs, ...timing });
+    const run = this.#agent.start(eventSigning, { participants, params, inputs });
     forgetNonces(inputs.nonces, run);
     const cancel = (): void => run.cancel();
     signal.addEventListener("abort", cancel);

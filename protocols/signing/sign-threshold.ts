@@ -31,7 +31,7 @@ export interface SigningSpec extends Omit<Statement, "account"> {
   readonly signers: readonly string[];
   /** 16 random bytes: a session that ended without a signature is tried again under others. */
   readonly nonce: Uint8Array;
-  /** Multiplies every deadline. For a threshold above 16, pass at least (threshold / 16)², rounded up. */
+  /** Multiplies every deadline. It is part of the session's id, so every device must pass the same. */
   readonly pace?: number;
 }
 
@@ -54,7 +54,6 @@ export function signingSession(spec: SigningSpec): Session {
   const attempts = attemptsOf(key, signers);
   const params: SigningParams = { ...aboutKey(key), attempts, purpose, message, until };
   const participants = { coordinator: spec.coordinator, signer: signers };
-  // No default from `paceOf`: the pace is in the session's id, on which devices of different releases must agree.
   const timing = present({ pace });
   return openSession({ roster, script: coordinator, params, participants, nonce, ...timing });
 }
@@ -67,21 +66,6 @@ export function signByOne(bytes: Uint8Array, key: KeyShare, random: RandomBytes)
 /** Most attempts: each that fails leaves somebody out. */
 export function attemptsOf({ threshold }: PublicPackage, signers: readonly string[]): number {
   return Math.max(1, signers.length - threshold + 1);
-}
-
-/** Verifying the shares of this many signers takes about half of the time that the step `Share` allows. */
-const SIGNERS_AT_PACE_1 = 16;
-
-/**
- * The pace of a new signing session. The library reads all commitments again for each share that it verifies, so the
- * work grows with the square of the threshold. An honest share must not time out behind the others.
- */
-export function paceOf(
-  { threshold }: Pick<PublicPackage, "threshold">,
-  asked?: number,
-): number | undefined {
-  if (threshold <= SIGNERS_AT_PACE_1) return asked;
-  return Math.max(asked ?? 1, Math.ceil((threshold / SIGNERS_AT_PACE_1) ** 2));
 }
 
 /**

@@ -81,7 +81,7 @@ export function stageOf(
   roster: AccountRoster = makeRoster(size),
 ): Stage {
   // Only journals are erased, as if the power went just after that: a role that has ended can run again.
-  const devices = deviceNames.slice(0, size).map((id) => ({
+  const devices = namesOf(size).map((id) => ({
     ...makeDevice(id),
     erasable: keepingSecrets(),
     random: seededEntropy("stage", "draws", id),
@@ -198,8 +198,12 @@ const rosters = new Map<number, AccountRoster>();
 /** She alone decides who belongs to the account. */
 export const votesOfAlice = makeVotingSecret(seededEntropy("stage", "votes")(32), 0, 4);
 
+function namesOf(size: number): readonly string[] {
+  return Array.from({ length: size }, (_, at) => deviceNames[at] ?? `member-${at + 1}`);
+}
+
 function makeRoster(size: number): AccountRoster {
-  const devices = deviceNames.slice(0, size).map(makeDevice);
+  const devices = namesOf(size).map(makeDevice);
   const keys = devices.map((device) => ({
     ...publicSide(device),
     ...(device.id === "alice" ? { votingKey: votingKeyOf(votesOfAlice) } : {}),

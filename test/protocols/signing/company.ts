@@ -1,5 +1,10 @@
 /** Devices of an account whose group signs: each with its share of the key `sig`, which the constitution names. */
-import { countersigning, groupKeyOf, signingPackage } from "../../../protocols/index.ts";
+import {
+  NonceVault,
+  countersigning,
+  groupKeyOf,
+  signingPackage,
+} from "../../../protocols/index.ts";
 import type { CountersigningOptions, KeyShare } from "../../../protocols/index.ts";
 import { dealTrialKey } from "../../../protocols/trial-dealer.ts";
 import { amended } from "../../../runtime/account/amendment.ts";
@@ -14,6 +19,7 @@ import {
 } from "../../../runtime/index.ts";
 import type { AccountRoster, Ledger } from "../../../runtime/index.ts";
 import type { Group } from "../../../runtime/session/send/group.ts";
+import { payment } from "../../fixtures/protocols/payment/generated/payment.protocol.ts";
 import { found, stageOf, votesOfAlice } from "../../runtime/stage.ts";
 import { vault } from "./scene.ts";
 
@@ -96,3 +102,37 @@ export function companyOf(
     until,
   };
 }
+
+export const order = { bill: "the roof", amount: 90 };
+export const inputs = { limit: 100 };
+
+/** The first device starts, and the others come; how it ends for each. */
+export function pay(company: Company, protocol = payment) {
+  const [treasurer = "", ...member] = company.names;
+  const { session, result } = company.agent(treasurer).start(protocol, {
+    participants: { treasurer, member },
+    params: order,
+    inputs,
+  });
+  const joined = member.map(async (id) => {
+    const agent = company.agent(id);
+    return agent.join(await agent.invitations(payment).next(), { inputs }).result;
+  });
+  return { session, endings: company.until(Promise.allSettled([result, ...joined])) };
+}
+
+export const values = (endings: readonly PromiseSettledResult<unknown>[]) =>
+  endings.map((ending): unknown => (ending.status === "fulfilled" ? ending.value : ending.reason));
+
+/** Shows commitments, and then nothing. */
+export class SilentVault extends NonceVault {
+  override spend(): Promise<never> {
+    return new Promise(() => undefined);
+  }
+}
+
+/** Gives the others the time to be first. */
+export const slow = async () => {
+  for (let turn = 0; turn < 20; turn += 1) await new Promise((resolve) => setImmediate(resolve));
+  return { accepted: true } as const;
+};

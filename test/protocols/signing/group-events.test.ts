@@ -4,7 +4,7 @@ import { AskToPay, OrderPayment } from "../../fixtures/protocols/payment/choreog
 import { payment } from "../../fixtures/protocols/payment/generated/payment.protocol.ts";
 import { accepted } from "../../../dsl/index.ts";
 import { isEventWait } from "../../../dsl/projection/script.ts";
-import { NonceVault, aboutKey, countersigning, memoryMarks } from "../../../protocols/index.ts";
+import { aboutKey, countersigning, memoryMarks } from "../../../protocols/index.ts";
 import { eventSigning } from "../../../protocols/signing/event-signing.ts";
 import { seededEntropy } from "../../../runtime/crypto/entropy.ts";
 import {
@@ -21,40 +21,12 @@ import type { Group } from "../../../runtime/session/send/group.ts";
 import { write } from "../../runtime/forge.ts";
 import { found, votesOfAlice } from "../../runtime/stage.ts";
 import { lying } from "../lying.ts";
-import { companyOf } from "./company.ts";
+import { SilentVault, companyOf, inputs, order, pay, slow, values } from "./company.ts";
 import type { Company } from "./company.ts";
 import { vault } from "./scene.ts";
 
-const order = { bill: "the roof", amount: 90 };
-const inputs = { limit: 100 };
-
-/** The first device starts, and the others come; how it ends for each. */
-function pay(company: Company, protocol = payment) {
-  const [treasurer = "", ...member] = company.names;
-  const { session, result } = company.agent(treasurer).start(protocol, {
-    participants: { treasurer, member },
-    params: order,
-    inputs,
-  });
-  const joined = member.map(async (id) => {
-    const agent = company.agent(id);
-    return agent.join(await agent.invitations(payment).next(), { inputs }).result;
-  });
-  return { session, endings: company.until(Promise.allSettled([result, ...joined])) };
-}
-
-const values = (endings: readonly PromiseSettledResult<unknown>[]) =>
-  endings.map((ending): unknown => (ending.status === "fulfilled" ? ending.value : ending.reason));
-
 const orders = (company: Company, { id }: Session) =>
   company.ledger("bob").events({ session: id, step: "Order" });
-
-/** Shows commitments, and then nothing. */
-class SilentVault extends NonceVault {
-  override spend(): Promise<never> {
-    return new Promise(() => undefined);
-  }
-}
 
 const fail = (error: unknown): never => {
   throw error;
@@ -72,12 +44,6 @@ async function dropSessions(company: Company): Promise<void> {
   await slow();
   for (const id of company.names) expect(company.ledger(id).compact().length).toBeGreaterThan(0);
 }
-
-/** Gives the others the time to be first. */
-const slow = async () => {
-  for (let turn = 0; turn < 20; turn += 1) await new Promise((resolve) => setImmediate(resolve));
-  return { accepted: true } as const;
-};
 
 describe("an event of the group", () => {
   it("counts between five devices, one of which is silent, and one lies; they cost a short wait in all", async () => {

@@ -17,7 +17,7 @@ import type {
 } from "../../../../protocols/index.ts";
 import { maskSignature } from "../../../../protocols/signing/sealed-statement.ts";
 import type { UnsealedStatement } from "../../../../protocols/signing/sealed-statement.ts";
-import { forgetNonces, paceOf } from "../../../../protocols/signing/sign-threshold.ts";
+import { forgetNonces } from "../../../../protocols/signing/sign-threshold.ts";
 import { EVENT_LIMITS } from "../../../../runtime/event/envelope.ts";
 import { requireParams } from "../../../../runtime/session/open/arguments.ts";
 import { encode, readCbor } from "../../../../runtime/value/cbor.ts";
@@ -152,7 +152,7 @@ export class Signing {
       params: { ...params, ...sealed },
       inputs,
       signal: call.signal,
-      ...present({ pace: paceOf(publicPackage, pace) }),
+      ...present({ pace }),
     });
     forgetNonces(this.#nonces, run);
     return maskSignature({ session: run.session.id, device: inputs }, (await run.result).signature);
