@@ -96,6 +96,7 @@ export class CborWriter {
     if (this.#length > this.#bytes.length) {
       const larger = new Uint8Array(2 * this.#length);
       larger.set(this.#bytes);
+      this.#bytes.fill(0);
       this.#bytes = larger;
     }
     return start;

@@ -1,6 +1,6 @@
 import { encode as encodeSlowly } from "cbor2/encoder";
 import fc from "fast-check";
-import { describe, expect, test } from "vitest";
+import { describe, expect, test, vi } from "vitest";
 
 import { toHex, fromHex } from "../../../runtime/crypto/hash.ts";
 import { type CborLimits, decode, encode, readCbor } from "../../../runtime/value/cbor.ts";
@@ -267,3 +267,17 @@ describe("map keys", () => {
       expect(readCbor(whole.subarray(0, end), LIMITS)).toMatchObject({ fault: "Malformed" });
   });
 });
+
+test.each([0, 600, 5000])(
+  "leaves a secret before %i more bytes in no buffer but the result",
+  (more) => {
+    const secret = Buffer.alloc(32, 0xa7);
+    const value = [Uint8Array.from(secret), new Uint8Array(more)];
+    const set = vi.spyOn(Uint8Array.prototype, "set");
+    encode(value).fill(0);
+    const written = set.mock.contexts.map((bytes) => Buffer.from(bytes as Uint8Array));
+    set.mockRestore();
+    expect(written).not.toEqual([]);
+    expect(written.filter((bytes) => bytes.includes(secret))).toHaveLength(0);
+  },
+);
