@@ -24,8 +24,11 @@ const notDownloaded = (purpose: string): unknown =>
   expect.stringMatching(
     `^InvalidState, DownloadFailed: the code for ${purpose} could not be downloaded`,
   );
-/** A text that only this chunk has. */
+// Each of these texts is in one chunk only.
 const HPKE = "// dist/runtime/crypto/hpke-suite.js";
+const AUTOMERGE_CLIENT = "// dist/hosts/device/compat/automerge-client.js";
+const AUTOMERGE_WASM = "var automergeWasmBase64";
+
 const EVERY_CHUNK = "";
 
 type Fault = "fails" | "stalls";
@@ -149,14 +152,21 @@ it("a stalled download ends with a client's close or timeout, and keeps its sess
   expect(await service.list()).toHaveLength(1);
 });
 
-it("a stalled download ends with the signal of a join or an opening", async () => {
-  const { code } = await (await account("tablet")).invite();
+it.each([
+  ["hpke", HPKE],
+  ["automerge", AUTOMERGE_CLIENT],
+  ["wasm", AUTOMERGE_WASM],
+])("a stalled download of %s ends with the signal of a join or an opening", async (name, chunk) => {
+  const { code } = await (await account(`tablet-${name}`)).invite();
   const { page, block } = await openTab("tab", "stalls");
-  block(HPKE);
-  expect(await page.evaluate((given) => device.giveUp(given), code)).toEqual([
-    "Cancelled",
-    "Cancelled",
-  ]);
+  await page.evaluate((url) => device.create("tab", url), relay.url);
+  await page.reload();
+  block(chunk);
+  const reasons = await page.evaluate((given) => device.giveUp(given.code, given.hasAdapter), {
+    code,
+    hasAdapter: chunk !== HPKE,
+  });
+  expect(reasons).toEqual(["Cancelled", "Cancelled"]);
 });
 
 it("a client keeps its stored session through a failed download, and needs none for its receipt", async () => {
@@ -195,14 +205,14 @@ async function tabAtSyncServer(chunk: string, fault: Fault) {
 }
 
 it("a device closes while the download of Automerge stalls", async () => {
-  const { page, errors } = await tabAtSyncServer("var automergeWasmBase64", "stalls");
+  const { page, errors } = await tabAtSyncServer(AUTOMERGE_WASM, "stalls");
   await page.evaluate(() => device.home.close());
   expect(await errors()).toEqual([]);
 });
 
 it.each([
-  ["client", "// dist/hosts/device/compat/automerge-client.js"],
-  ["WebAssembly", "var automergeWasmBase64"],
+  ["client", AUTOMERGE_CLIENT],
+  ["WebAssembly", AUTOMERGE_WASM],
 ])(
   "a device reaches a sync server once the download of Automerge's %s succeeds",
   async (_, chunk) => {

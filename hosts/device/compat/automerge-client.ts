@@ -9,21 +9,25 @@ import type { RelayAccess } from "../transport/place.ts";
 import type { RelayClient, RelayLog, RelayTopic, TopicListener } from "../../wire/relay-client.ts";
 import { wallClock } from "../../../runtime/time/wall-clock.ts";
 import { withUuidFallback } from "./uuid-fallback.ts";
-import { loadAutomerge } from "../../wire/automerge-wasm.ts";
 import { RelaySocket } from "./relay-socket.ts";
 import { dropThrottleWarning } from "./automerge-warning.ts";
+
+export { loadAutomerge } from "../../wire/automerge-wasm.ts";
 
 /** All devices start a document from the same change, so that their additions merge. */
 const EMPTY_LOG = documentOf([{ bytes: utf8ToBytes("aura/mailbox/v1") }]);
 const EMPTY_TOPIC = documentOf([{ bytes: utf8ToBytes("aura/meeting/v1") }]);
 
-/** @param onUnreachable called once per outage; the client keeps trying */
-export async function connectAutomerge(
+/**
+ * Call `loadAutomerge` first.
+ *
+ * @param onUnreachable called once per outage; the client keeps trying
+ */
+export function connectAutomerge(
   url: string,
   { relayAdapter, afterWriting = atOnce }: RelayAccess,
   onUnreachable: (error: unknown) => void,
-): Promise<RelayClient> {
-  await loadAutomerge();
+): RelayClient {
   const adapter: NetworkAdapterInterface =
     relayAdapter?.(url) ?? new RelaySocket(url, onUnreachable);
   // With any adapter, nothing leaves the device before it is on disk.

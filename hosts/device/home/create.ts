@@ -1,10 +1,8 @@
 /** Sets up a device's folder, by creating an account or joining one. */
 import { ProtocolError } from "../../../dsl/errors.ts";
-import { loadSuite } from "../../../runtime/crypto/hpke-load.ts";
 import { DEVICE_ID } from "../../../runtime/event/envelope.ts";
 import { accountRoster, keyFingerprint, makeMember, publicSide } from "../../../runtime/index.ts";
 import type { Device, TimeSource } from "../../../runtime/index.ts";
-import { awaitDownload } from "../../../runtime/platform/download.ts";
 import type { Disk, DiskAccess } from "../../../runtime/platform/files.ts";
 import { refuseMissingRecords } from "../disk/damage.ts";
 import { keptDevice, renameDevice } from "../disk/kept-device.ts";
@@ -16,12 +14,13 @@ import { readInvitationCode } from "../network/invitation-code.ts";
 import { join } from "../network/invitation.ts";
 import { readAddress } from "../transport/pasted.ts";
 import { CHANNEL_KEY_BYTES } from "../transport/place.ts";
+import { downloadDeviceCode } from "./downloads.ts";
 import { keepsAccount, readAccount, requireEmpty, saveAccount, storeOf } from "./folder.ts";
 import type { HomeFolder } from "./folder.ts";
 import { defaultTime } from "./options.ts";
 import { isBrowser, platformOf, relayAccess } from "./platform.ts";
 import { stampFolder } from "./stamp.ts";
-import { requireWanted, takeTurn } from "./turns.ts";
+import { takeTurn } from "./turns.ts";
 import type { Patience } from "./turns.ts";
 
 /**
@@ -100,8 +99,7 @@ async function joinWithCode(
 ): Promise<void> {
   readInvitationCode(code);
   // A failed download must not look like a failed handshake, or use up the code.
-  const suite = await awaitDownload(loadSuite(), { signal: home.signal });
-  if (suite === undefined) requireWanted(home.signal);
+  await downloadDeviceCode(home, home.signal);
   await withDisk(home, async (disk, store) => {
     const recovering = unfinishedRecovery(home, id, store);
     if (recovering === undefined) requireEmpty(store, home);

@@ -12,7 +12,6 @@ import type {
   Receipt,
   Starting,
 } from "../../../runtime/index.ts";
-import { awaitDownload } from "../../../runtime/platform/download.ts";
 import type { PromptingRun } from "../../../runtime/session/open/session-runner.ts";
 import { makeReceipt } from "../../../runtime/receipt/make.ts";
 import type { ApprovalOptions, CallOptions } from "../account/calls.ts";
@@ -36,6 +35,7 @@ import type {
 } from "../account/options.ts";
 import type { DeviceInvitation } from "../network/invitation.ts";
 import type { DeviceNetwork } from "../network/network.ts";
+import { downloadDeviceCode } from "./downloads.ts";
 import { postFences } from "./document-fences.ts";
 import { closeTimeoutMs, drainEffects } from "./drain.ts";
 import { requireAdoptable, watchForks } from "./forks.ts";
@@ -58,7 +58,6 @@ import type { Turn } from "./turns.ts";
 import type { HomeChange, HomeStatus } from "./status.ts";
 import { hasContacts } from "../contacts/opening.ts";
 import { Contacts } from "./contacts.ts";
-import { loadSuite } from "../../../runtime/crypto/hpke-load.ts";
 import { beforeAdopting } from "../account/recovery-set/lost-history.ts";
 import { watchMembership } from "./left-behind.ts";
 
@@ -107,7 +106,7 @@ export class Home {
     let onAsked = (): void => void (refusal = takenOver());
     try {
       // A browser may be offline by the time it first decrypts.
-      await awaitDownload(loadSuite(), { signal });
+      await downloadDeviceCode(options, signal);
       requireWanted(signal);
       // A wait for another tab can be as long as a use.
       turn.setInUse(options.ifOpen !== undefined);

@@ -6,6 +6,7 @@ import { downloaded } from "../../../runtime/platform/download.ts";
 import type { TimeSource } from "../../../runtime/time/time-source.ts";
 import { waitUntil } from "../../../runtime/time/wait-until.ts";
 import { wallClock } from "../../../runtime/time/wall-clock.ts";
+import type { connectAutomerge } from "../compat/automerge-client.ts";
 import { WebSocketLogClient } from "../transport/log-connection.ts";
 import type { LogClient, NegotiatedClient } from "../../wire/log-client.ts";
 import { requireAddress } from "../transport/place.ts";
@@ -67,9 +68,16 @@ export async function connectClient(
   };
 }
 
-async function automergeClient(url: string, options: ConnectOptions): Promise<RelayClient> {
+/** The client for sync servers, with Automerge's WebAssembly. */
+export async function downloadAutomergeClient(): Promise<typeof connectAutomerge> {
   const code = await downloaded("Automerge", import("../compat/automerge-client.ts"));
-  return code.connectAutomerge(url, options, options.onError);
+  await code.loadAutomerge();
+  return code.connectAutomerge;
+}
+
+async function automergeClient(url: string, options: ConnectOptions): Promise<RelayClient> {
+  const connect = await downloadAutomergeClient();
+  return connect(url, options, options.onError);
 }
 
 /** Tries until the client's code has arrived or the signal fires. As with an outage, only the first failure is reported. */

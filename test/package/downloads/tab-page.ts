@@ -13,6 +13,10 @@ const yes = (): boolean => true;
 const reasonOf = (error: unknown): unknown =>
   error instanceof ProtocolError ? error.reason : String(error);
 
+function unusedAdapter(): never {
+  throw new Error("the adapter was made without Automerge");
+}
+
 function fillForm(url: string, handshakeTimeout = 60) {
   const visitor = {
     Draft: () => ({ note: "" }),
@@ -76,10 +80,11 @@ class Page {
     return run.result.catch(reasonOf);
   }
 
-  async giveUp(code: string): Promise<readonly unknown[]> {
-    const soon = () => ({ folder: "tab", signal: AbortSignal.timeout(500) });
+  async giveUp(code: string, hasAdapter: boolean): Promise<readonly unknown[]> {
+    const adapter = hasAdapter ? { relayAdapter: unusedAdapter } : {};
+    const soon = () => ({ folder: "tab", signal: AbortSignal.timeout(2000), ...adapter });
     return [
-      await joinAccount(soon(), "tab", code).catch(reasonOf),
+      await joinAccount({ ...soon(), folder: "new" }, "new", code).catch(reasonOf),
       await Home.open({ ...soon(), ifOpen: "wait", policy: { change: yes }, onError: yes }).catch(
         reasonOf,
       ),
