@@ -167,6 +167,15 @@ it.each([
     hasAdapter: chunk !== HPKE,
   });
   expect(reasons).toEqual(["Cancelled", "Cancelled"]);
+  if (chunk !== HPKE)
+    await expect(page.evaluate(() => device.open("tab"))).resolves.toBeUndefined();
+});
+
+it("a device without a relay needs no Automerge for its relayAdapter", async () => {
+  const { page, block } = await openTab("tab");
+  await page.evaluate(() => device.create("tab"));
+  block(AUTOMERGE_CLIENT);
+  await expect(page.evaluate(() => device.open("tab", true))).resolves.toBeUndefined();
 });
 
 it("a client keeps its stored session through a failed download, and needs none for its receipt", async () => {

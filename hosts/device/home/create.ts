@@ -14,7 +14,7 @@ import { readInvitationCode } from "../network/invitation-code.ts";
 import { join } from "../network/invitation.ts";
 import { readAddress } from "../transport/pasted.ts";
 import { CHANNEL_KEY_BYTES } from "../transport/place.ts";
-import { downloadDeviceCode } from "./downloads.ts";
+import { downloadEncryption, downloadRelayClient } from "./downloads.ts";
 import { keepsAccount, readAccount, requireEmpty, saveAccount, storeOf } from "./folder.ts";
 import type { HomeFolder } from "./folder.ts";
 import { defaultTime } from "./options.ts";
@@ -60,7 +60,7 @@ export interface JoiningFolder extends HomeFolder {
  *
  * @throws ProtocolError `InvalidInput` for an invalid name or code; `NotAdmitted` if the account refuses the device, or
  *   the code is used, withdrawn or expired; `Timeout` if the inviting device is offline; `InvalidState` if the folder
- *   has an account
+ *   has an account, or a download fails
  */
 export async function joinAccount(
   home: JoiningFolder,
@@ -99,7 +99,8 @@ async function joinWithCode(
 ): Promise<void> {
   readInvitationCode(code);
   // A failed download must not look like a failed handshake, or use up the code.
-  await downloadDeviceCode(home, home.signal);
+  await downloadEncryption(home.signal);
+  await downloadRelayClient(home, home.signal);
   await withDisk(home, async (disk, store) => {
     const recovering = unfinishedRecovery(home, id, store);
     if (recovering === undefined) requireEmpty(store, home);

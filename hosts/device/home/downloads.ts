@@ -1,15 +1,20 @@
-/** The code that a page downloads before it opens a device or joins an account. */
+/** The code that a page downloads before it opens a device or joins an account. A signal ends each wait. */
 import { loadSuite } from "../../../runtime/crypto/hpke-load.ts";
 import { awaitDownload } from "../../../runtime/platform/download.ts";
 import { downloadAutomergeClient } from "../network/connect.ts";
 import type { RelayAccess } from "../transport/place.ts";
 import { requireWanted } from "./turns.ts";
 
-/** @throws ProtocolError with the reason `DownloadFailed`, or `Cancelled` if the signal ends the wait */
-export async function downloadDeviceCode(
+export async function downloadEncryption(signal: AbortSignal | undefined): Promise<void> {
+  if ((await awaitDownload(loadSuite(), { signal })) === undefined) requireWanted(signal);
+}
+
+/** Only a `relayAdapter` needs a client that the page does not have yet. */
+export async function downloadRelayClient(
   { relayAdapter }: Pick<RelayAccess, "relayAdapter">,
   signal: AbortSignal | undefined,
 ): Promise<void> {
-  const downloads = Promise.all([loadSuite(), relayAdapter && downloadAutomergeClient()]);
-  if ((await awaitDownload(downloads, { signal })) === undefined) requireWanted(signal);
+  if (relayAdapter === undefined) return;
+  if ((await awaitDownload(downloadAutomergeClient(), { signal })) === undefined)
+    requireWanted(signal);
 }

@@ -35,7 +35,7 @@ import type {
 } from "../account/options.ts";
 import type { DeviceInvitation } from "../network/invitation.ts";
 import type { DeviceNetwork } from "../network/network.ts";
-import { downloadDeviceCode } from "./downloads.ts";
+import { downloadEncryption } from "./downloads.ts";
 import { postFences } from "./document-fences.ts";
 import { closeTimeoutMs, drainEffects } from "./drain.ts";
 import { requireAdoptable, watchForks } from "./forks.ts";
@@ -96,7 +96,8 @@ export class Home {
    * backup first catches up; if it cannot, it opens read-only and tells `onError` what it needs.
    *
    * @throws ProtocolError `InvalidInput` for an invalid option; `Storage` if the folder has no device, is damaged, or
-   *   is open in another tab or process; `Aborted` if `signal` ends the wait, or another tab takes the device over first
+   *   is open in another tab or process; `Aborted` if `signal` ends the wait, or another tab takes the device over first;
+   *   `InvalidState` if a download fails
    */
   static async open(options: OpenHomeOptions): Promise<Home> {
     const signal = signalOf(options);
@@ -106,7 +107,7 @@ export class Home {
     let onAsked = (): void => void (refusal = takenOver());
     try {
       // A browser may be offline by the time it first decrypts.
-      await downloadDeviceCode(options, signal);
+      await downloadEncryption(signal);
       requireWanted(signal);
       // A wait for another tab can be as long as a use.
       turn.setInUse(options.ifOpen !== undefined);
@@ -434,7 +435,11 @@ async function openWhenFree(options: OpenHomeOptions, onAsked: () => void): Prom
   const { ifOpen } = options;
   for (;;) {
     try {
-      return await OpenDevice.open({ ...options, time: options.time ?? defaultTime() }, onAsked);
+      return await OpenDevice.open(
+        { ...options, time: options.time ?? defaultTime() },
+        onAsked,
+        signalOf(options),
+      );
     } catch (error) {
       // Another waiting process can be quicker.
       const isTaken = error instanceof ProtocolError && error.reason === "AlreadyOpen";

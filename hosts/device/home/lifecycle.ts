@@ -18,6 +18,7 @@ import type { RelayConnection } from "../network/relay.ts";
 import type { ChannelState } from "../network/channel/account-channel.ts";
 import { AccountBacklog } from "./backlog.ts";
 import { CatchUp } from "./catch-up.ts";
+import { downloadRelayClient } from "./downloads.ts";
 import type { HomeOptions } from "./options.ts";
 import { closeAll, openNetwork, openRelay, openStorage } from "./parts.ts";
 import type { Closers, Storage } from "./parts.ts";
@@ -102,7 +103,11 @@ export class OpenDevice {
   }
 
   /** @param onAsked called when another tab asks for the device */
-  static async open(options: HomeOptions, onAsked: () => void): Promise<OpenDevice> {
+  static async open(
+    options: HomeOptions,
+    onAsked: () => void,
+    signal: AbortSignal | undefined,
+  ): Promise<OpenDevice> {
     const closers: Closers = [];
     let open: OpenDevice | undefined;
     const onChange = (): void => {
@@ -128,6 +133,7 @@ export class OpenDevice {
         onPiece: () => backlog.relay?.notePiece(),
         onConnect: () => backlog.relay?.noteConnection(),
       };
+      if (storage.saved().place !== undefined) await downloadRelayClient(options, signal);
       open.relay = await openRelay(
         { ...options, ...reports, network, isRestoring },
         storage,

@@ -17,6 +17,8 @@ function unusedAdapter(): never {
   throw new Error("the adapter was made without Automerge");
 }
 
+const adapterIf = (hasAdapter: boolean) => (hasAdapter ? { relayAdapter: unusedAdapter } : {});
+
 function fillForm(url: string, handshakeTimeout = 60) {
   const visitor = {
     Draft: () => ({ note: "" }),
@@ -36,7 +38,7 @@ class Page {
   readonly errors: string[] = [];
   #home: Home | undefined;
 
-  create(id: string, relay: string): Promise<void> {
+  create(id: string, relay?: string): Promise<void> {
     return createAccount({ folder: id }, id, relay);
   }
 
@@ -44,7 +46,7 @@ class Page {
     return joinAccount({ folder: id }, id, code, time);
   }
 
-  async open(id: string): Promise<void> {
+  async open(id: string, hasAdapter = false): Promise<void> {
     const policy: OpenHomeOptions["policy"] = {
       change: yes,
       keyChange: yes,
@@ -52,7 +54,7 @@ class Page {
       recovery: { cooldown: 16, isWanted: yes },
     };
     const onError = (error: unknown): void => void this.errors.push(this.describe(error));
-    this.#home = await Home.open({ folder: id, time, policy, onError });
+    this.#home = await Home.open({ folder: id, time, policy, onError, ...adapterIf(hasAdapter) });
   }
 
   get home(): Home {
@@ -81,8 +83,11 @@ class Page {
   }
 
   async giveUp(code: string, hasAdapter: boolean): Promise<readonly unknown[]> {
-    const adapter = hasAdapter ? { relayAdapter: unusedAdapter } : {};
-    const soon = () => ({ folder: "tab", signal: AbortSignal.timeout(2000), ...adapter });
+    const soon = () => ({
+      folder: "tab",
+      signal: AbortSignal.timeout(2000),
+      ...adapterIf(hasAdapter),
+    });
     return [
       await joinAccount({ ...soon(), folder: "new" }, "new", code).catch(reasonOf),
       await Home.open({ ...soon(), ifOpen: "wait", policy: { change: yes }, onError: yes }).catch(
