@@ -24,11 +24,14 @@ export class CborWriter {
   #bytes = new Uint8Array(BUFFER_BYTES);
   #length = 0;
 
-  /** Returns the encoding and wipes the buffer: the value may be a secret. */
+  /** A copy of the encoding. */
   finish(): Uint8Array {
-    const bytes = this.#bytes.slice(0, this.#length);
+    return this.#bytes.slice(0, this.#length);
+  }
+
+  /** The value may be a secret. */
+  wipe(): void {
     this.#bytes.fill(0);
-    return bytes;
   }
 
   /** @throws ProtocolError `InvalidInput` for a value outside the data model, or nested deeper than `depth` */
@@ -96,7 +99,7 @@ export class CborWriter {
     if (this.#length > this.#bytes.length) {
       const larger = new Uint8Array(2 * this.#length);
       larger.set(this.#bytes);
-      this.#bytes.fill(0);
+      this.wipe();
       this.#bytes = larger;
     }
     return start;

@@ -40,8 +40,12 @@ const MAX_ENCODED_DEPTH = 32;
  */
 export function encode(value: unknown): Uint8Array {
   const writer = new CborWriter();
-  writer.write(value, MAX_ENCODED_DEPTH);
-  return writer.finish();
+  try {
+    writer.write(value, MAX_ENCODED_DEPTH);
+    return writer.finish();
+  } finally {
+    writer.wipe();
+  }
 }
 
 /**

@@ -1,6 +1,6 @@
 import { encode as encodeSlowly } from "cbor2/encoder";
 import fc from "fast-check";
-import { describe, expect, test, vi } from "vitest";
+import { describe, expect, onTestFinished, test, vi } from "vitest";
 
 import { toHex, fromHex } from "../../../runtime/crypto/hash.ts";
 import { type CborLimits, decode, encode, readCbor } from "../../../runtime/value/cbor.ts";
@@ -268,16 +268,23 @@ describe("map keys", () => {
   });
 });
 
-test.each([0, 600, 5000])(
-  "leaves a secret before %i more bytes in no buffer but the result",
-  (more) => {
-    const secret = Buffer.alloc(32, 0xa7);
-    const value = [Uint8Array.from(secret), new Uint8Array(more)];
+describe("a secret stays in none of the writer's buffers", () => {
+  const secret = new Uint8Array(32).fill(0xa7);
+
+  function copiesAfter(work: () => unknown): number {
     const set = vi.spyOn(Uint8Array.prototype, "set");
-    encode(value).fill(0);
-    const written = set.mock.contexts.map((bytes) => Buffer.from(bytes as Uint8Array));
-    set.mockRestore();
+    onTestFinished(() => set.mockRestore());
+    work();
+    const written = set.mock.contexts.map((bytes) => toHex(bytes as Uint8Array));
     expect(written).not.toEqual([]);
-    expect(written.filter((bytes) => bytes.includes(secret))).toHaveLength(0);
-  },
-);
+    return written.filter((hex) => hex.includes(toHex(secret))).length;
+  }
+
+  test.each([0, 600, 5000])("if %i bytes follow it", (more) => {
+    expect(copiesAfter(() => encode([secret, new Uint8Array(more)]))).toBe(0);
+  });
+
+  test("if the value is refused", () => {
+    expect(copiesAfter(() => failure(() => encode([secret, 1.5])))).toBe(0);
+  });
+});
