@@ -34,7 +34,8 @@ export function signingPackage(shared: PublicPackage): FrostPublic {
   return made;
 }
 
-const memoOf = sessionMemo(frostMemo);
+/** A caller of `signThreshold` may pass the same inputs to concurrent sessions. */
+const memoOf = sessionMemo(frostMemo, 16);
 
 /** What a session signs, and with which key: as this device holds it. */
 export interface Signing {

@@ -45,6 +45,7 @@ export function frostSuite(): FrostSuite {
 
   return {
     // RFC 9591, section 6.1. H2 has no prefix, so that the result is an Ed25519 signature.
+    // The `validatePoint` of `ed25519_FROST` only repeats checks that `createFROST` always makes.
     frost: createFROST({
       name: "FROST-ED25519-SHA512-v1",
       Point: CheckedPoint,

@@ -142,23 +142,21 @@ export function verifyFrostShare(
   { identifier, share }: FrostShare,
   memo: FrostMemo = frostMemo(),
 ): boolean {
-  return memo.verdicts.getOrMake(
-    shareKey(shared, commitments, message, { identifier, share }),
-    () => {
-      try {
-        requireSigners(shared, commitments);
-        return memo.frost.verifyShare(
-          publicOf(shared),
-          listOf(commitments),
-          message,
-          Identifier.fromNumber(identifier),
-          Uint8Array.from(share),
-        );
-      } catch {
-        return false;
-      }
-    },
-  );
+  const key = shareKey(shared, commitments, message, { identifier, share });
+  return memo.verdicts.getOrMake(key, () => {
+    try {
+      requireSigners(shared, commitments);
+      return memo.frost.verifyShare(
+        publicOf(shared),
+        listOf(commitments),
+        message,
+        Identifier.fromNumber(identifier),
+        Uint8Array.from(share),
+      );
+    } catch {
+      return false;
+    }
+  });
 }
 
 /**
@@ -209,11 +207,12 @@ export function signAlone(
     identifier,
     ...frostCommit({ identifier, secret }, random),
   }));
+  const memo = frostMemo();
   const shares = drawn.map(({ identifier, nonces }) => ({
     identifier,
-    share: frostShare(both, { identifier, secret }, nonces, drawn, message),
+    share: frostShare(both, { identifier, secret }, nonces, drawn, message, memo),
   }));
-  return frostAggregate(both, drawn, message, shares);
+  return frostAggregate(both, drawn, message, shares, memo);
 }
 
 /** The key in a memo of a share's verdict: a hash of all that the verdict depends on. */

@@ -104,6 +104,14 @@ describe("a memo", () => {
       expect(verifies(first, signers, message, key)).toBe(false);
   });
 
+  it("tells a point from its negation, which differs in one bit", () => {
+    expect(verifies()).toBe(true);
+    const verifyingShares = shared.verifyingShares.map((key) =>
+      Point.fromBytes(key).negate().toBytes(),
+    );
+    expect(verifies(first, signers, message, { ...shared, verifyingShares })).toBe(false);
+  });
+
   it.each([
     ["its key share", first.secret, true],
     ["another key share", second.secret, false],
