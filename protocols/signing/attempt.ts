@@ -1,38 +1,15 @@
 /** An attempt: who is pinned, and as which share of which key. */
-import { edwardsOf } from "../../runtime/crypto/edwards.ts";
+import type { FrostPublic } from "../../runtime/crypto/frost-keys.ts";
 import { frostMemo } from "../../runtime/crypto/frost.ts";
-import type { FrostCommitment, FrostMemo, FrostPublic } from "../../runtime/crypto/frost.ts";
+import type { FrostCommitment, FrostMemo } from "../../runtime/crypto/frost.ts";
 import { groupEventBytes } from "../../runtime/event/group-signed.ts";
 import type { GroupEvent } from "../../runtime/event/group-signed.ts";
 import { sessionMemo } from "../session-memo.ts";
 import { heldKey, memberNumber } from "../shared-key.ts";
-import type { PublicPackage } from "../shared-key.ts";
 import type { Attempting, Pinned, SigningContext } from "./context.ts";
+import { signingPackage } from "./signing-package.ts";
 import { statementBytes } from "./statement.ts";
 import type { Statement } from "./statement.ts";
-
-/** Converting takes longer than verifying a share, and each check needs it. */
-const converted = new WeakMap<PublicPackage, FrostPublic>();
-
-/**
- * The Ed25519 side of a shared key. The members' shares stay as they are: the scalars of both groups
- * are the same.
- *
- * @throws ProtocolError `InvalidInput` for a package with something else than elements
- */
-export function signingPackage(shared: PublicPackage): FrostPublic {
-  const known = converted.get(shared);
-  if (known !== undefined) return known;
-  const { threshold, members, groupKey, verifyingShares } = shared;
-  const made = Object.freeze({
-    threshold,
-    size: members.length,
-    groupKey: edwardsOf(groupKey),
-    verifyingShares: Object.freeze(verifyingShares.map(edwardsOf)),
-  });
-  converted.set(shared, made);
-  return made;
-}
 
 /** A caller of `signThreshold` may pass the same inputs to concurrent sessions. */
 const memoOf = sessionMemo(frostMemo, 16);

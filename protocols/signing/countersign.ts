@@ -18,7 +18,7 @@ import type { DraftVerdict } from "../../runtime/session/send/draft-approval.ts"
 import type { Group } from "../../runtime/session/send/group.ts";
 import { aboutKey } from "../shared-key.ts";
 import type { KeyShare, PublicPackage } from "../shared-key.ts";
-import { signingPackage } from "./attempt.ts";
+import { signingPackage } from "./signing-package.ts";
 import type { SigningDevice } from "./context.ts";
 import { APPROVED_WITHOUT_SHARE, endorsementBy } from "./endorsement.ts";
 import { askedBefore, eventSigning } from "./event-signing.ts";

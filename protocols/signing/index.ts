@@ -1,5 +1,5 @@
 /** Threshold signatures. */
-export { signingPackage } from "./attempt.ts";
+export { signingPackage } from "./signing-package.ts";
 export { signing } from "./choreography.ts";
 export type { EventAsked, StatementAsked, SigningDevice, SigningParams } from "./context.ts";
 export { countersigning } from "./countersign.ts";

@@ -8,7 +8,7 @@
 import type { Awaitable } from "../../dsl/action.ts";
 import type { RandomBytes } from "../../dsl/index.ts";
 import { frostCommit } from "../../runtime/crypto/frost.ts";
-import type { FrostSecret } from "../../runtime/crypto/frost.ts";
+import type { FrostSecret } from "../../runtime/crypto/frost-keys.ts";
 import { equalBytes, toHex } from "../../runtime/crypto/hash.ts";
 
 /** Marks that outlive the process. */

@@ -14,7 +14,7 @@ import type { KeyShare, PublicPackage } from "../shared-key.ts";
 import type { SigningDevice, SigningParams } from "./context.ts";
 import { coordinator } from "./generated/signing.coordinator.ts";
 import { signer } from "./generated/signing.signer.ts";
-import { signingPackage } from "./attempt.ts";
+import { signingPackage } from "./signing-package.ts";
 import type { NonceVault } from "./nonce-vault.ts";
 import type { Statement } from "./statement.ts";
 

@@ -17,6 +17,7 @@ import type { RandomBytes } from "../../dsl/action.ts";
 import { ProtocolError } from "../../dsl/errors.ts";
 import { boundedCache } from "../bounded-cache.ts";
 import type { BoundedCache } from "../bounded-cache.ts";
+import type { FrostPublic, FrostSecret } from "./frost-keys.ts";
 import { frostSuite } from "./frost-suite.ts";
 import type { FrostSuite } from "./frost-suite.ts";
 import { concatBytes, equalBytes, labelled, toHex } from "./hash.ts";
@@ -26,25 +27,6 @@ const { Point } = ed25519;
 
 const ELEMENT_BYTES = 32;
 const COMMITMENT_BYTES = 2 * ELEMENT_BYTES;
-
-/** What everyone may know of a shared Ed25519 key. */
-export interface FrostPublic {
-  /** How many signers a signature takes: 2 to all. */
-  readonly threshold: number;
-  readonly size: number;
-  /** The Ed25519 public key. */
-  readonly groupKey: Uint8Array;
-  /** Each share times the base point; the first is that of share 1. */
-  readonly verifyingShares: readonly Uint8Array[];
-}
-
-/** A share of the key. */
-export interface FrostSecret {
-  /** The share's number, from 1. */
-  readonly identifier: number;
-  /** A scalar, 32 bytes little endian. */
-  readonly secret: Uint8Array;
-}
 
 /** What one signer shows in the first round. */
 export interface FrostCommitment {

@@ -3,7 +3,7 @@ import type { Awaitable } from "../../../dsl/action.ts";
 import { ProtocolError, rejected } from "../../../dsl/index.ts";
 import type { Verdict } from "../../../dsl/index.ts";
 import { frostShare } from "../../../runtime/crypto/frost.ts";
-import type { FrostSecret } from "../../../runtime/crypto/frost.ts";
+import type { FrostSecret } from "../../../runtime/crypto/frost-keys.ts";
 import { askingIn, requireApproval } from "../../approval.ts";
 import { heldKey } from "../../shared-key.ts";
 import { askedIn, commitmentsOf, leftOut, signingOf } from "../attempt.ts";

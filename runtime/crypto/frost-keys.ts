@@ -1,0 +1,20 @@
+/** FROST's keys. Public declarations import this file, so it names no type of a library. */
+
+/** What everyone may know of a shared Ed25519 key. */
+export interface FrostPublic {
+  /** How many signers a signature takes: 2 to all. */
+  readonly threshold: number;
+  readonly size: number;
+  /** The Ed25519 public key. */
+  readonly groupKey: Uint8Array;
+  /** Each share times the base point; the first is that of share 1. */
+  readonly verifyingShares: readonly Uint8Array[];
+}
+
+/** A share of the key. */
+export interface FrostSecret {
+  /** The share's number, from 1. */
+  readonly identifier: number;
+  /** A scalar, 32 bytes little endian. */
+  readonly secret: Uint8Array;
+}
