@@ -6,20 +6,20 @@ import { encode } from "../../../runtime/value/cbor.ts";
 import { equalBytes } from "../../../runtime/crypto/hash.ts";
 import { partsOf } from "../../device/account/device.ts";
 import type { OpenDevice } from "../../device/home/lifecycle.ts";
-import { Alarm } from "./alarm.ts";
-import { DocumentJournal } from "./journal.ts";
-import { KeyRing } from "./key-ring.ts";
-import { DocumentLibrary } from "./library.ts";
-import { DocumentLogs } from "./logs.ts";
-import { Obstacles } from "./obstacles.ts";
-import { TOMBSTONE } from "./part.ts";
+import { Alarm } from "../../device/home/documents/alarm.ts";
+import { DocumentJournal } from "../../device/home/documents/journal.ts";
+import { KeyRing } from "../../device/home/documents/key-ring.ts";
+import { DocumentLibrary } from "../../device/home/documents/library.ts";
+import { DocumentLogs } from "../../device/home/documents/logs.ts";
+import { Obstacles } from "../../device/home/documents/obstacles.ts";
+import { TOMBSTONE } from "../../device/home/documents/part.ts";
 import { Presence } from "./presence.ts";
 import type { EphemeralMessage, RepoPeer, RepoPort } from "./repo-peer.ts";
 import { Repos } from "./repos.ts";
 import { nextStatus } from "./status.ts";
 import type { DocumentsStatus } from "./status.ts";
 import type { SyncMessage } from "./sync-message.ts";
-import { Uploader } from "./uploader.ts";
+import { Uploader } from "../../device/home/documents/uploader.ts";
 
 /** Epochs between two attempts on a full disk, and between two writes that would only move a cursor. */
 const SAVE_INTERVAL = 5;

@@ -12,7 +12,7 @@ import { fits } from "../../../runtime/schema.ts";
 import type { Home } from "../../device/home/home.ts";
 import type { OpenDevice } from "../../device/home/lifecycle.ts";
 import { AccountDocuments } from "./account-documents.ts";
-import { documentId } from "./part.ts";
+import { documentId } from "../../device/home/documents/part.ts";
 import { ephemeralMessage } from "./presence.ts";
 import type { RepoPeer, RepoPort } from "./repo-peer.ts";
 import { requireHome } from "./require-home.ts";

@@ -10,7 +10,7 @@ import type { DataKey } from "../../device/account/secrets/data-keys.ts";
 import type { Home } from "../../device/home/home.ts";
 import type { OpenDevice } from "../../device/home/lifecycle.ts";
 import { requireHome } from "./require-home.ts";
-import { tryOpening } from "./sealed.ts";
+import { tryOpening } from "../../device/home/documents/sealed.ts";
 
 /**
  * Wraps a storage adapter of automerge-repo, so that it stores only ciphertext. The storage keys, which hold document

@@ -4,10 +4,10 @@
  */
 import { joinBytes } from "../../../runtime/crypto/hash.ts";
 import { getOrMake } from "../../../runtime/get-or-make.ts";
-import type { PartHistory } from "./history.ts";
-import type { DocumentLibrary } from "./library.ts";
-import { includesAll, partsUpTo } from "./part.ts";
-import type { Part } from "./part.ts";
+import type { PartHistory } from "../../device/home/documents/history.ts";
+import type { DocumentLibrary } from "../../device/home/documents/library.ts";
+import { includesAll, partsUpTo } from "../../device/home/documents/part.ts";
+import type { Part } from "../../device/home/documents/part.ts";
 import {
   countChanges,
   encodeSnapshotRequest,

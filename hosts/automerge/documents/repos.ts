@@ -2,7 +2,7 @@
 import { Notifier } from "../../../runtime/time/notifier.ts";
 import { waitUntil } from "../../../runtime/time/wait-until.ts";
 import type { OpenDevice } from "../../device/home/lifecycle.ts";
-import type { DocumentLibrary } from "./library.ts";
+import type { DocumentLibrary } from "../../device/home/documents/library.ts";
 import { RepoPeer } from "./repo-peer.ts";
 import type { EphemeralMessage, RepoPort } from "./repo-peer.ts";
 

@@ -1,7 +1,7 @@
 /** What `documents(home).status()` returns. */
 import type { AutomergeUrl } from "@automerge/automerge-repo/slim";
 import type { ProtocolError } from "../../../dsl/errors.ts";
-import type { DocumentLibrary } from "./library.ts";
+import type { DocumentLibrary } from "../../device/home/documents/library.ts";
 
 /** The state of an account's documents on one device. */
 export interface DocumentsStatus {

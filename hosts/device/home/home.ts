@@ -36,7 +36,7 @@ import type {
 import type { DeviceInvitation } from "../network/invitation.ts";
 import type { DeviceNetwork } from "../network/network.ts";
 import { downloadEncryption } from "./downloads.ts";
-import { postFences } from "./document-fences.ts";
+import { postFences } from "./documents/fences.ts";
 import { closeTimeoutMs, drainEffects } from "./drain.ts";
 import { requireAdoptable, watchForks } from "./forks.ts";
 import { Handlers } from "./handlers.ts";

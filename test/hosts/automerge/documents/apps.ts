@@ -10,8 +10,8 @@ import type {
   StorageKey,
 } from "@automerge/automerge-repo";
 import { partsOf } from "../../../../hosts/device/account/device.ts";
-import type { Batch } from "../../../../hosts/automerge/documents/log.ts";
-import { PieceCodec } from "../../../../hosts/automerge/documents/pieces.ts";
+import type { Batch } from "../../../../hosts/device/home/documents/log.ts";
+import { PieceCodec } from "../../../../hosts/device/home/documents/pieces.ts";
 import { requireHome } from "../../../../hosts/automerge/documents/require-home.ts";
 import { documents } from "../../../../hosts/automerge/index.ts";
 import { seededEntropy } from "../../../../runtime/crypto/entropy.ts";

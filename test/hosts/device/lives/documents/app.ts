@@ -2,8 +2,8 @@
 import * as Automerge from "@automerge/automerge";
 import { Repo, isValidAutomergeUrl } from "@automerge/automerge-repo";
 import type { AutomergeUrl, DocHandle } from "@automerge/automerge-repo";
-import { DocumentJournal } from "../../../../../hosts/automerge/documents/journal.ts";
-import { DocumentLibrary } from "../../../../../hosts/automerge/documents/library.ts";
+import { DocumentJournal } from "../../../../../hosts/device/home/documents/journal.ts";
+import { DocumentLibrary } from "../../../../../hosts/device/home/documents/library.ts";
 import { requireHome } from "../../../../../hosts/automerge/documents/require-home.ts";
 import { documents } from "../../../../../hosts/automerge/index.ts";
 import type { DocumentsAdapter } from "../../../../../hosts/automerge/index.ts";

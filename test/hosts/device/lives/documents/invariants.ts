@@ -1,7 +1,7 @@
 /** What must hold for documents between operations. */
 import assert from "node:assert/strict";
 import { partsOf } from "../../../../../hosts/device/account/device.ts";
-import { documentChannel } from "../../../../../hosts/device/home/document-fences.ts";
+import { documentChannel } from "../../../../../hosts/device/home/documents/fences.ts";
 import { sum } from "../../../../bench/timing.ts";
 import { HOUR } from "../../world/world.ts";
 import type { Life } from "../life.ts";

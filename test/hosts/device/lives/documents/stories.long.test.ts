@@ -1,9 +1,9 @@
 /** Short lives with documents. Those with a step switched off test the invariants themselves. */
 import { afterEach, expect, it, vi } from "vitest";
-import { DocumentLibrary } from "../../../../../hosts/automerge/documents/library.ts";
-import { DocumentLog } from "../../../../../hosts/automerge/documents/log.ts";
-import { DocumentLogs } from "../../../../../hosts/automerge/documents/logs.ts";
-import * as fences from "../../../../../hosts/device/home/document-fences.ts";
+import { DocumentLibrary } from "../../../../../hosts/device/home/documents/library.ts";
+import { DocumentLog } from "../../../../../hosts/device/home/documents/log.ts";
+import { DocumentLogs } from "../../../../../hosts/device/home/documents/logs.ts";
+import * as fences from "../../../../../hosts/device/home/documents/fences.ts";
 import { scriptedLife } from "../run.ts";
 
 const entrusted = ["addGuardian", "makeKey", "entrust"] as const;

@@ -1,5 +1,5 @@
 /** Puts the pieces in a log together again. */
-import { joinBytes } from "../../../runtime/crypto/hash.ts";
+import { joinBytes } from "../../../../runtime/crypto/hash.ts";
 import { contentOf } from "./pieces.ts";
 import type { Piece } from "./pieces.ts";
 

@@ -1,11 +1,11 @@
 /** Why a device cannot sync documents at all. */
-import type { ProtocolError } from "../../../dsl/errors.ts";
-import { getOrMake } from "../../../runtime/get-or-make.ts";
-import type { Constitution } from "../../../runtime/index.ts";
-import { lossesIn } from "../../../runtime/membership/loss.ts";
-import { partsOf } from "../../device/account/device.ts";
-import { devicesAhead } from "../../device/home/left-behind.ts";
-import type { OpenDevice } from "../../device/home/lifecycle.ts";
+import type { ProtocolError } from "../../../../dsl/errors.ts";
+import { getOrMake } from "../../../../runtime/get-or-make.ts";
+import type { Constitution } from "../../../../runtime/index.ts";
+import { lossesIn } from "../../../../runtime/membership/loss.ts";
+import { partsOf } from "../../account/device.ts";
+import { devicesAhead } from "../left-behind.ts";
+import type { OpenDevice } from "../lifecycle.ts";
 import type { DocumentLogs } from "./logs.ts";
 
 const OBSTACLES = {

@@ -1,9 +1,9 @@
 /** The data keys of an open device, without waiting, and whether more are on their way. */
-import { voterIds } from "../../device/account/calls.ts";
-import { partsOf } from "../../device/account/device.ts";
-import { SECRETS_SESSION, readRecords } from "../../device/account/secret-records.ts";
-import type { DataKey } from "../../device/account/secrets/data-keys.ts";
-import type { OpenDevice } from "../../device/home/lifecycle.ts";
+import { voterIds } from "../../account/calls.ts";
+import { partsOf } from "../../account/device.ts";
+import { SECRETS_SESSION, readRecords } from "../../account/secret-records.ts";
+import type { DataKey } from "../../account/secrets/data-keys.ts";
+import type { OpenDevice } from "../lifecycle.ts";
 
 /** Epochs after which a key that the ledger mentions is taken to be out of reach for now. */
 const KEY_WAIT = 30;

@@ -1,6 +1,6 @@
 /** A part of a document's history: Automerge's bytes, and the heads that say where they belong. */
-import { boolean, bytes, integer, list, record, text } from "../../../runtime/schema.ts";
-import type { Schema } from "../../../runtime/schema.ts";
+import { boolean, bytes, integer, list, record, text } from "../../../../runtime/schema.ts";
+import type { Schema } from "../../../../runtime/schema.ts";
 
 export interface Part {
   /** With the changes up to `base`, the data has every change up to these. */

@@ -1,9 +1,9 @@
 /** The file in which a device keeps its documents: a sequence of encrypted records, each after its length. */
-import { joinBytes, lengthPrefixed, utf8ToBytes } from "../../../runtime/crypto/hash.ts";
-import { hkdf } from "../../../runtime/crypto/kdf.ts";
-import { refuseNewerSealed, sealAtRest } from "../../../runtime/crypto/vault.ts";
-import type { Device } from "../../../runtime/event/device.ts";
-import { FORMAT, refuseNewer } from "../../../runtime/format.ts";
+import { joinBytes, lengthPrefixed, utf8ToBytes } from "../../../../runtime/crypto/hash.ts";
+import { hkdf } from "../../../../runtime/crypto/kdf.ts";
+import { refuseNewerSealed, sealAtRest } from "../../../../runtime/crypto/vault.ts";
+import type { Device } from "../../../../runtime/event/device.ts";
+import { FORMAT, refuseNewer } from "../../../../runtime/format.ts";
 import {
   fits,
   integer,
@@ -13,12 +13,12 @@ import {
   record,
   table,
   text,
-} from "../../../runtime/schema.ts";
-import type { Schema } from "../../../runtime/schema.ts";
-import { writeWhole } from "../../../runtime/platform/files.ts";
-import type { Files } from "../../../runtime/platform/files.ts";
-import { encode } from "../../../runtime/value/cbor.ts";
-import { stored } from "../../device/disk/storage.ts";
+} from "../../../../runtime/schema.ts";
+import type { Schema } from "../../../../runtime/schema.ts";
+import { writeWhole } from "../../../../runtime/platform/files.ts";
+import type { Files } from "../../../../runtime/platform/files.ts";
+import { encode } from "../../../../runtime/value/cbor.ts";
+import { stored } from "../../disk/storage.ts";
 import { documentPart, hashes } from "./part.ts";
 import type { DocumentPart } from "./part.ts";
 import { tryDecoding, tryOpening } from "./sealed.ts";

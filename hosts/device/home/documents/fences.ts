@@ -3,12 +3,12 @@
  * data keys, and so their logs, and its earlier changes must stay valid. `Home` posts the mark itself, because the
  * device that carries out a removal need not have a `Repo`.
  */
-import { joinBytes, toHex } from "../../../runtime/crypto/hash.ts";
-import { hkdf } from "../../../runtime/crypto/kdf.ts";
-import { partsOf } from "../account/device.ts";
-import type { DataKey } from "../account/secrets/data-keys.ts";
-import type { LogClient } from "../../wire/log-client.ts";
-import type { OpenDevice } from "./lifecycle.ts";
+import { joinBytes, toHex } from "../../../../runtime/crypto/hash.ts";
+import { hkdf } from "../../../../runtime/crypto/kdf.ts";
+import { partsOf } from "../../account/device.ts";
+import type { DataKey } from "../../account/secrets/data-keys.ts";
+import type { LogClient } from "../../../wire/log-client.ts";
+import type { OpenDevice } from "../lifecycle.ts";
 
 export const TAG_BYTES = 16;
 

@@ -1,15 +1,15 @@
 /** The messages in a log of documents. A batch is cut into pieces, and each is compressed, signed and encrypted. */
 import { deflateSync, inflateSync } from "fflate";
-import { concatBytes, labelled, toHex, utf8ToBytes } from "../../../runtime/crypto/hash.ts";
-import { hkdf } from "../../../runtime/crypto/kdf.ts";
-import { signatures } from "../../../runtime/crypto/signature.ts";
-import { sealAtRest } from "../../../runtime/crypto/vault.ts";
-import type { Device } from "../../../runtime/event/device.ts";
-import { FORMAT, versionOf } from "../../../runtime/format.ts";
-import { bytes, deviceId, fits, integer, oneOf, record, text } from "../../../runtime/schema.ts";
-import { encode } from "../../../runtime/value/cbor.ts";
-import type { DataKey } from "../../device/account/secrets/data-keys.ts";
-import { documentChannel } from "../../device/home/document-fences.ts";
+import { concatBytes, labelled, toHex, utf8ToBytes } from "../../../../runtime/crypto/hash.ts";
+import { hkdf } from "../../../../runtime/crypto/kdf.ts";
+import { signatures } from "../../../../runtime/crypto/signature.ts";
+import { sealAtRest } from "../../../../runtime/crypto/vault.ts";
+import type { Device } from "../../../../runtime/event/device.ts";
+import { FORMAT, versionOf } from "../../../../runtime/format.ts";
+import { bytes, deviceId, fits, integer, oneOf, record, text } from "../../../../runtime/schema.ts";
+import { encode } from "../../../../runtime/value/cbor.ts";
+import type { DataKey } from "../../account/secrets/data-keys.ts";
+import { documentChannel } from "./fences.ts";
 import { tryDecoding, tryOpening } from "./sealed.ts";
 
 /** Small enough that the account's own messages do not wait long behind one. */

@@ -1,7 +1,7 @@
 /** Decrypts and decodes bytes that may be anything. */
-import { ProtocolError } from "../../../dsl/errors.ts";
-import { openAtRest } from "../../../runtime/crypto/vault.ts";
-import { readCbor } from "../../../runtime/value/cbor.ts";
+import { ProtocolError } from "../../../../dsl/errors.ts";
+import { openAtRest } from "../../../../runtime/crypto/vault.ts";
+import { readCbor } from "../../../../runtime/value/cbor.ts";
 
 /** Returns nothing for another key or changed bytes. */
 export function tryOpening(

@@ -1,5 +1,5 @@
 /** The parts of one document that this device has, and which of them the relay has. */
-import { joinBytes } from "../../../runtime/crypto/hash.ts";
+import { joinBytes } from "../../../../runtime/crypto/hash.ts";
 import { advance, headsOf, includesAll, isTombstone, partsUpTo, sizeOf } from "./part.ts";
 import type { Part } from "./part.ts";
 

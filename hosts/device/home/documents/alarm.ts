@@ -1,5 +1,5 @@
 /** Runs one task after a burst of requests, or in a given epoch. */
-import type { OpenDevice } from "../../device/home/lifecycle.ts";
+import type { OpenDevice } from "../lifecycle.ts";
 
 export class Alarm {
   readonly #open: OpenDevice;

@@ -1,8 +1,8 @@
 /** The logs of all data keys that a device has. It reads each into the library, and writes to that of the current key. */
-import type { ProtocolError } from "../../../dsl/errors.ts";
-import { partsOf } from "../../device/account/device.ts";
-import type { DataKey } from "../../device/account/secrets/data-keys.ts";
-import type { OpenDevice } from "../../device/home/lifecycle.ts";
+import type { ProtocolError } from "../../../../dsl/errors.ts";
+import { partsOf } from "../../account/device.ts";
+import type { DataKey } from "../../account/secrets/data-keys.ts";
+import type { OpenDevice } from "../lifecycle.ts";
 import type { Positions } from "./journal.ts";
 import { rewound } from "./library.ts";
 import type { DocumentLibrary } from "./library.ts";

@@ -1,5 +1,5 @@
 /** A device's copy of all documents of its account. It is what makes them outlast a restart, a full quota or a lost relay. */
-import { getOrMake } from "../../../runtime/get-or-make.ts";
+import { getOrMake } from "../../../../runtime/get-or-make.ts";
 import { PartHistory } from "./history.ts";
 import type { AddedPart, DocumentJournal, JournalRecord, Positions } from "./journal.ts";
 import { sizeOf } from "./part.ts";

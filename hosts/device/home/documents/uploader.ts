@@ -1,9 +1,9 @@
 /** Posts what the relay lacks, and deletes there what is superseded. */
-import { ProtocolError } from "../../../dsl/errors.ts";
-import { batches } from "../../../runtime/ledger/sync/batches.ts";
-import { onlineMembers } from "../../device/account/context.ts";
-import { partsOf } from "../../device/account/device.ts";
-import type { OpenDevice } from "../../device/home/lifecycle.ts";
+import { ProtocolError } from "../../../../dsl/errors.ts";
+import { batches } from "../../../../runtime/ledger/sync/batches.ts";
+import { onlineMembers } from "../../account/context.ts";
+import { partsOf } from "../../account/device.ts";
+import type { OpenDevice } from "../lifecycle.ts";
 import type { DocumentLibrary } from "./library.ts";
 import type { DocumentLog } from "./log.ts";
 import type { DocumentLogs } from "./logs.ts";
