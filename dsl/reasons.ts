@@ -33,6 +33,7 @@ export const REASONS = [
   "InDoubt",
   "CompletedElsewhere",
   "DownloadFailed",
+  "Unverified",
   "Failed",
 ] as const;
 

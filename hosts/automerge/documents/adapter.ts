@@ -36,6 +36,11 @@ export interface DocumentsAdapter extends NetworkAdapterInterface {
    * copy until `repo.delete`.
    */
   readonly remove: (url: AutomergeUrl) => void;
+  /**
+   * Ends an `error` with the reason `Unverified`, for the whole account. `accept` merges the changes, and `discard` lets
+   * the relay delete them.
+   */
+  readonly resolveUnverified: (decision: "accept" | "discard") => void;
 }
 
 const opened = new WeakMap<OpenDevice, AccountDocuments>();
@@ -91,6 +96,14 @@ class RepoAdapter extends EventEmitter<NetworkAdapterEvents> implements Document
       "remove takes a document's URL",
       "Pass handle.url, which begins with automerge:",
     );
+  };
+
+  readonly resolveUnverified: DocumentsAdapter["resolveUnverified"] = (decision) => {
+    const { open, sync } = this.#account;
+    open.requireOpen();
+    if (!["accept", "discard"].includes(decision))
+      throw open.error("InvalidInput", "the decision is invalid", 'Pass "accept" or "discard"');
+    sync.resolveUnverified(decision === "accept");
   };
 
   isReady(): boolean {

@@ -38,6 +38,8 @@ interface Session {
   /** The last heads of the `Repo` that the library has. */
   heads: readonly string[];
   claimed: string | undefined;
+  /** Changes that may be inside a snapshot. */
+  asked: readonly string[];
   /** Consecutive messages that left the two apart. */
   stalls: number;
   /** The `Repo` could not reach the library's heads, so a device has posted a damaged part. */
@@ -84,7 +86,10 @@ export class RepoPeer {
     this.#store(id, session, message);
     const history = this.#library.documents.get(id);
     if (history?.isRemoved === true) return;
-    if (history?.knows(message.heads) === true) session.heads = message.heads;
+    if (history?.knows(message.heads) === true) {
+      session.heads = message.heads;
+      history.noteAncestors(session.asked.filter((hash) => message.shared.includes(hash)));
+    }
     if (history !== undefined && isInStep(history, session, message)) {
       this.#follow(id, history, session, message);
       return;
@@ -114,6 +119,13 @@ export class RepoPeer {
     if (undelivered(history, session).length === 0) return;
     session.stalls = 0;
     this.#send(id, session);
+  }
+
+  /** Claims these changes too. The `Repo` answers with those that it shares. */
+  ask(id: string, changes: readonly string[]): void {
+    const session = this.#session(id);
+    session.asked = [...session.asked, ...changes];
+    this.#send(id, session, changes);
   }
 
   /** Makes the `Repo` send its latest changes now, instead of after its usual delay. */
@@ -158,10 +170,11 @@ export class RepoPeer {
     this.port.sync(id, encodeSnapshotRequest());
   }
 
-  #send(id: string, session: Session): void {
+  #send(id: string, session: Session, asked: readonly string[] = []): void {
     const history = this.#library.documents.get(id);
     const parts = history === undefined ? [] : undelivered(history, session);
-    const claim = history === undefined ? [] : claimOf(history, session);
+    const claim =
+      history === undefined ? [] : [...new Set([...claimOf(history, session), ...asked])];
     for (const part of parts) session.delivered.add(part);
     session.claimed = claim.join();
     const chunks = parts.map(({ data }) => data).filter(({ length }) => length > 0);
@@ -173,6 +186,7 @@ export class RepoPeer {
       delivered: new WeakSet(),
       heads: [],
       claimed: undefined,
+      asked: [],
       stalls: 0,
       isDoubtful: false,
       requestedAt: undefined,

@@ -3,6 +3,7 @@ import { Notifier } from "../../../runtime/time/notifier.ts";
 import { waitUntil } from "../../../runtime/time/wait-until.ts";
 import type { OpenDevice } from "../../device/home/lifecycle.ts";
 import type { DocumentLibrary } from "../../device/home/documents/library.ts";
+import type { DocumentLog } from "../../device/home/documents/log.ts";
 import { RepoPeer } from "./repo-peer.ts";
 import type { EphemeralMessage, RepoPort } from "./repo-peer.ts";
 
@@ -11,6 +12,8 @@ import type { EphemeralMessage, RepoPort } from "./repo-peer.ts";
  * document has arrived. A `Repo` gives up after a minute.
  */
 const PATIENCE = { copy: 2, offline: 5, part: 45 };
+/** Epochs that `find` waits for the next piece of an upload, and for an upload to begin after a change that may link to it. */
+const [NEXT_PIECE, NEXT_UPLOAD] = [30, 3];
 /** The following are in milliseconds. A `Repo` loads its storage's id before it connects. */
 const CONNECT_WAIT_MS = 3000;
 /** A `Repo` asks its `sharePolicy` before it offers a new document, and sends a change within 100 ms. */
@@ -74,21 +77,31 @@ export class Repos {
     for (const peer of peers.length === 0 && mustOpen ? this.#peers : peers) peer.update(id);
   }
 
+  /** Returns whether a `Repo` was asked. */
+  ask(id: string, changes: readonly string[]): boolean {
+    const [peer] = this.#isHeld(id) ? this.#peers : [];
+    peer?.ask(id, changes);
+    return peer !== undefined;
+  }
+
   /**
    * Answers the requests that need wait no longer.
    *
-   * @param isFinal nothing more is on its way
+   * @param isFinal the device has read all that the relay holds
+   * @param log where other devices post
    * @returns the epoch in which to look at the others again
    */
-  answer(isFinal: boolean): number {
+  answer(isFinal: boolean, log: DocumentLog | undefined): number {
     const { time, relay } = this.#open;
     const now = time.epoch();
     let next = Infinity;
     this.#wasCurrent ||= isFinal;
     for (const peer of this.#peers)
       for (const [id, since] of peer.requests()) {
-        if (isFinal || now >= since + this.#patience(id, relay?.isConnected() === true))
-          peer.answer(id);
+        const isConnected = relay?.isConnected() === true;
+        const isDue = isFinal || now >= since + this.#patience(id, isConnected);
+        const mayArrive = isConnected && !this.#isHeld(id) && now < expectedUntil(log, id, since);
+        if (isDue && !mayArrive) peer.answer(id);
         else next = now + 1;
       }
     return next;
@@ -126,4 +139,13 @@ export class Repos {
     const { clock } = this.#open;
     return clock.epoch() + Math.floor(ms / (clock.epochMs ?? 1000));
   }
+}
+
+/** A link can arrive before its document. Returns the epoch until which another device may be posting that. */
+function expectedUntil(log: DocumentLog | undefined, id: string, requestedAt: number): number {
+  if (log === undefined) return -Infinity;
+  const isUnderWay = log.announced.has(id) || !log.isBetweenUploads;
+  return isUnderWay
+    ? log.lastForeignAt + NEXT_PIECE
+    : Math.min(log.lastForeignAt, requestedAt) + NEXT_UPLOAD;
 }

@@ -9,12 +9,21 @@ import type { AccountKeys } from "./keys.ts";
 import type { AccountDeviceOptions } from "./options.ts";
 import type { Reconciler } from "./reconcile.ts";
 
+/** A removal of this device that is about to be proposed, or voted for. */
+export interface Leaving {
+  /** Whether this device's user has asked for it, and can be given an error. */
+  readonly isOwnCall: boolean;
+  readonly signal: AbortSignal | undefined;
+}
+
 export interface AccountContext extends AccountDeviceOptions {
   readonly agent: DeviceAgent;
   readonly keeper: AccountKeeper;
   readonly shares: KeptShares;
   readonly keys: AccountKeys;
   readonly reconciler: Reconciler;
+  /** Set by `Home`, which sends the documents that only this device has. */
+  readonly hooks: { beforeLeaving?: ((leaving: Leaving) => Promise<void>) | undefined };
   /** Fires when the device closes. */
   readonly signal: AbortSignal;
   /** While a restored device must not write: the error that says what it is waiting for. */

@@ -115,7 +115,8 @@ export class AccountDevice {
     signal.addEventListener("abort", () => keeper.close());
     const suspension = (): ProtocolError | undefined => this.#suspension;
     const reconciler = new Reconciler({ ledger, time, signal, suspension, onError });
-    const context = { ...options, agent, keeper, shares, keys, reconciler, signal, suspension };
+    const parts = { agent, keeper, shares, keys, reconciler, signal, suspension, hooks: {} };
+    const context = { ...options, ...parts };
     this.agent = agent;
     this.keeper = keeper;
     this.shares = shares;

@@ -36,7 +36,7 @@ import type {
 import type { DeviceInvitation } from "../network/invitation.ts";
 import type { DeviceNetwork } from "../network/network.ts";
 import { downloadEncryption } from "./downloads.ts";
-import { postFences } from "./documents/fences.ts";
+import { custodyOf } from "./documents/custody.ts";
 import { closeTimeoutMs, drainEffects } from "./drain.ts";
 import { requireAdoptable, watchForks } from "./forks.ts";
 import { Handlers } from "./handlers.ts";
@@ -87,7 +87,6 @@ export class Home {
     this.#status = new StatusStore(open, this.#losses);
     watchForks(open);
     watchMembership(open);
-    postFences(open);
     openDevices.set(this, open);
   }
 
@@ -114,6 +113,7 @@ export class Home {
       const open = await openWhenFree(options, () => onAsked());
       turn.setInUse(false);
       const opened = (home = new Home(open, turn));
+      custodyOf(open).watch();
       open.reporting(() => opened.#contacts.resume());
       await open.ready().then(() => open.untilPublished(), options.onError);
       await opened.#status.refresh().catch(() => undefined);
@@ -285,7 +285,12 @@ export class Home {
     return this.#change(this.#open.ready(), (account) => account.reshare(keyset, sharing));
   }
 
-  /** Removes a device or a guardian by a quorum's vote, and reshares its keys. See also `lost`. */
+  /**
+   * Removes a device or a guardian by a quorum's vote, and reshares its keys. See also `lost`. A device that removes itself
+   * first sends its changes to documents.
+   *
+   * @throws ProtocolError `Storage` if those changes exceed the quota
+   */
   async removeDevice(id: string, options?: RemovalOptions): Promise<void> {
     return this.#change(this.#open.ready(), (account) => account.removeDevice(id, options));
   }
@@ -380,7 +385,7 @@ export class Home {
   }
 
   /**
-   * Moves the account to another relay, or to a new URL or token of the same one. The other devices follow when they next
+   * Moves the account and its documents to another relay, or to a new URL or token of the same one. The other devices follow when they next
    * reach the old URL, so keep it working until then. It also retires the Automerge mailbox of an older account.
    *
    * @throws ProtocolError `Outdated` if a member has not been upgraded, `InvalidState` or `Timeout` if a relay is unreachable

@@ -10,6 +10,7 @@ import { drive } from "../../../runtime/task.ts";
 import { Notifier } from "../../../runtime/time/notifier.ts";
 import { waitUntil } from "../../../runtime/time/wait-until.ts";
 import { voterIds } from "../account/calls.ts";
+import type { AccountContext } from "../account/context.ts";
 import { AccountDevice, partsOf } from "../account/device.ts";
 import { afterRestoring } from "../account/recovery-set/lost-history.ts";
 import { mayHaveStarted } from "../disk/storage.ts";
@@ -52,6 +53,8 @@ export class OpenDevice {
   wasRestored = false;
   /** Called once, before the next write to the ledger. It may throw to refuse it. */
   beforeNextAppend: (() => void) | undefined;
+  /** See `AccountContext.hooks`. */
+  beforeLeaving: AccountContext["hooks"]["beforeLeaving"];
   /** Notifies when the account's follow-up work may have changed. */
   readonly activity: Notifier = new Notifier();
   /** Notifies of each event, and each step of a session on this device. */
@@ -354,6 +357,7 @@ export class OpenDevice {
     });
     partsOf(account).reconciler.watch(() => this.activity.notify());
     partsOf(account).dataKeys.onAdd = () => this.notify();
+    partsOf(account).hooks.beforeLeaving = async (leaving) => this.beforeLeaving?.(leaving);
     this.#suspend(account);
     return account;
   }

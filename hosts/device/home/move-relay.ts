@@ -1,11 +1,15 @@
 /** Moves an account to another relay. */
 import { equalBytes } from "../../../runtime/crypto/hash.ts";
 import { requireFormat, supportsFormat } from "../../../runtime/ledger/format-support.ts";
+import type { NegotiatedClient } from "../../wire/log-client.ts";
 import { PEER_WAIT } from "../account/calls.ts";
 import { partsOf } from "../account/device.ts";
 import type { RelayConnection } from "../network/account-relay.ts";
 import { connectClient } from "../network/connect.ts";
 import { readAddress } from "../transport/pasted.ts";
+import { copyLogs } from "./documents/copy.ts";
+import { custodyOf } from "./documents/custody.ts";
+import { availableKeys } from "./documents/key-ring.ts";
 import type { OpenDevice } from "./lifecycle.ts";
 import { relayAccess } from "./platform.ts";
 import { moveNotes } from "../account/recovery-set/recovery-set.ts";
@@ -46,7 +50,9 @@ export async function moveRelay(
     await open.until(() => supportsFormat(ledger, ids, 2), PEER_WAIT, signal);
     await move.prepare();
     requireFormat(ledger, ids, 2, "moving the relay", { device: device.id });
+    await move.copyDocuments(url);
     await move.to(url);
+    await custodyOf(open).send(signal);
   } finally {
     hide();
   }
@@ -76,6 +82,38 @@ class RelayMove {
       "a removed device still knows the relay channel's key",
       "Bring another device online and try again",
     );
+  }
+
+  /** Comes before the announcement, so that a move that is interrupted leaves no document behind. */
+  async copyDocuments(url: string): Promise<void> {
+    const [open, from] = [this.#open, this.#relay.place().url];
+    if (url === from || this.#relay.client.logs?.() === undefined) return;
+    const keys = await availableKeys(open, this.#signal);
+    const isCopied = await this.#connected([from, url], async (source, target, errors) => {
+      const [old, next] = [source.logs?.(), target.logs?.()];
+      if (old === undefined || next === undefined) return false;
+      const copy: { steps: number; isWhole?: boolean } = { steps: 0 };
+      const onProgress = (): void => void (copy.steps += 1);
+      void copyLogs({ keys: keys.all, from: old, to: next, onProgress })
+        .then(
+          (isWhole) => (copy.isWhole = isWhole),
+          (error: unknown) => errors.push(error),
+        )
+        .finally(() => open.notify());
+      const isOver = (): boolean => copy.isWhole !== undefined || target.logs?.() === undefined;
+      while (!isOver()) {
+        if (errors.length > 0) throw errors[0];
+        const { steps } = copy;
+        await this.#wait(
+          () => isOver() || errors.length > 0 || copy.steps > steps,
+          "a relay stopped answering while the documents were copied, so the account has not moved",
+          "Check that both are running, and call moveRelay again",
+        );
+      }
+      return copy.isWhole === true;
+    });
+    const isUncopied = !isCopied || !keys.isComplete;
+    open.storage.formerRelays.add(from, open.time.epoch(), open.account.constitution, isUncopied);
   }
 
   async to(url: string): Promise<void> {
@@ -117,16 +155,9 @@ class RelayMove {
 
   /** Reads the message back on a second connection, because an Automerge sync server acknowledges nothing. */
   async #store(url: string, channel: string, message: Uint8Array, which: string): Promise<void> {
-    const { options, storage } = this.#open;
-    const errors: unknown[] = [];
-    const access = {
-      ...relayAccess(options, storage.disk),
-      onError: (error: unknown): void => void errors.push(error),
-    };
-    const [writer, reader] = [await connectClient(url, access), await connectClient(url, access)];
     const seen: Uint8Array[] = [];
     const isStored = (): boolean => seen.some((each) => equalBytes(each, message));
-    try {
+    await this.#connected([url, url], async (writer, reader, errors) => {
       reader.log(channel).read((messages) => seen.push(...messages));
       writer.log(channel).append(message);
       await this.#wait(
@@ -135,8 +166,25 @@ class RelayMove {
         "Check that it is running, and call moveRelay again",
       );
       if (!isStored()) throw errors[0];
+    });
+  }
+
+  /** Runs the work on two connections of its own, and collects their errors for it. */
+  async #connected<Result>(
+    [one, other]: readonly [string, string],
+    work: (one: NegotiatedClient, other: NegotiatedClient, errors: unknown[]) => Promise<Result>,
+  ): Promise<Result> {
+    const { options, storage } = this.#open;
+    const errors: unknown[] = [];
+    const access = {
+      ...relayAccess(options, storage.disk),
+      onError: (error: unknown): void => void errors.push(error),
+    };
+    const clients = [await connectClient(one, access), await connectClient(other, access)] as const;
+    try {
+      return await work(...clients, errors);
     } finally {
-      await Promise.all([writer.close(), reader.close()]);
+      await Promise.all(clients.map((client) => client.close()));
     }
   }
 

@@ -7,6 +7,7 @@ import { openFolder } from "../../../runtime/ledger/store/open.ts";
 import { checkPolicy } from "../account/policy.ts";
 import { BurnFolder } from "../disk/burn-folder.ts";
 import { reportDamage, reportMissingKeys, reportMissingLedger } from "../disk/damage.ts";
+import { FormerRelayList } from "../disk/former-relays.ts";
 import { keptDevice } from "../disk/kept-device.ts";
 import type { KeyStore } from "../disk/key-store.ts";
 import { positionStore } from "../disk/positions.ts";
@@ -55,6 +56,7 @@ export interface Storage {
   /** False if the ledger was damaged or missing at this opening. */
   readonly isWhole: boolean;
   readonly marks: BurnFolder;
+  readonly formerRelays: FormerRelayList;
   readonly setPassphrase: (passphrase: string | null) => void;
   readonly saved: () => Belonging;
   readonly save: (change: Partial<Belonging>) => void;
@@ -97,13 +99,12 @@ export async function openStorage(
   closers.unshift(store.reserve(), close);
   reportDamage(`${folder}/ledger`, report, onError);
   reportMissingLedger(files, folder, report, onError);
-  const expected = {
-    "voting-key": ledger.state.constitution.voters.some((voter) => voter.id === id),
-    "data-keys":
-      ledger.events({ session: SECRETS_SESSION, type: "WrappedDataKey", authors: [id] }).length > 0,
-  };
-  reportMissingKeys(store, folder, expected, onError);
+  reportMissingKeys(store, folder, expectedKeys(ledger, id), onError);
+  const formerRelays = new FormerRelayList(store);
   const save = (change: Partial<Belonging>): void => {
+    const [from, to = from] = [account.place?.url, change.place?.url];
+    if (from !== undefined && to !== from && ledger.state.member(id)?.kind !== "guardian")
+      formerRelays.add(from, options.time.epoch(), ledger.state.constitution);
     saveAccount(store, id, { ...account, ...change });
     account = { ...account, ...change };
   };
@@ -124,7 +125,17 @@ export async function openStorage(
     }
   };
   const isWhole = report.lost === 0 && report.incarnation > 1;
-  return { setPassphrase, isWhole, disk, store, device, ledger, marks, saved: () => account, save };
+  const saved = (): Belonging => account;
+  return { setPassphrase, isWhole, disk, store, device, ledger, marks, formerRelays, saved, save };
+}
+
+/** The key files that the ledger shows the device to have had. */
+function expectedKeys(ledger: MemoryLedger, id: string): Readonly<Record<string, boolean>> {
+  return {
+    "voting-key": ledger.state.constitution.voters.some((voter) => voter.id === id),
+    "data-keys":
+      ledger.events({ session: SECRETS_SESSION, type: "WrappedDataKey", authors: [id] }).length > 0,
+  };
 }
 
 export async function openNetwork(

@@ -4,6 +4,7 @@ import { formatOf } from "../../../runtime/ledger/format-support.ts";
 import type { GroupKey, Member } from "../../../runtime/index.ts";
 import type { AccountStatus } from "../account/status.ts";
 import type { RestoreNeed } from "./catch-up.ts";
+import { custodyOf } from "./documents/custody.ts";
 import { forksIn } from "./forks.ts";
 import type { AccountFork } from "./forks.ts";
 import type { OpenDevice } from "./lifecycle.ts";
@@ -51,9 +52,16 @@ export function statusOf(open: OpenDevice, losses: Losses, status: AccountStatus
   const { ledger, device, network, relay, catchUp } = open;
   const { members, quorum } = ledger.state.constitution;
   const online = new Set([device.id, ...network.connected]);
+  const documents = custodyOf(open);
   return {
     ...status,
-    pending: [...status.pending, ...losses.pending(), ...pendingMembership(open)],
+    recoverable: status.recoverable && !documents.isAtRisk,
+    pending: [
+      ...status.pending,
+      ...losses.pending(),
+      ...pendingMembership(open),
+      ...documents.pending,
+    ],
     members: members.map(({ id, kind }) => ({
       id,
       kind,

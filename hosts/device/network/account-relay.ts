@@ -57,6 +57,12 @@ export class RelayConnection implements BacklogSource {
     return this.accountChannel.isBehind() || this.#destination() !== undefined;
   }
 
+  /** Whether a move has been announced, or the device lacks the channel key under which it would be. */
+  mayHaveMoved(): boolean {
+    const { board, kept } = this.accountChannel;
+    return this.#destination() !== undefined || board.awaitsKey(kept);
+  }
+
   isCongested(): boolean {
     return this.client.logs?.()?.isCongested() === true;
   }

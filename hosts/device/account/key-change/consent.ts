@@ -63,6 +63,15 @@ export class Consent {
 
   /** Whether this device votes for the proposal. */
   async toVote(proposal: Proposal, withdrawn: Asking): Promise<boolean | Verdict> {
+    const { device, hooks } = this.#context;
+    const vote = await this.#vote(proposal, withdrawn);
+    const isFor = typeof vote === "boolean" ? vote : vote.accepted;
+    if (isFor && idsOf(proposal.removed).includes(device.id))
+      await hooks.beforeLeaving?.({ isOwnCall: false, signal: withdrawn.signal });
+    return vote;
+  }
+
+  async #vote(proposal: Proposal, withdrawn: Asking): Promise<boolean | Verdict> {
     const { ledger, policy, signal: closing } = this.#context;
     const signal = AbortSignal.any([closing, withdrawn.signal]);
     const known =

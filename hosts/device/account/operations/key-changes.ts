@@ -105,7 +105,11 @@ export class KeyChanges {
     let changed: Draft["keys"] = [];
     await this.#proposer.propose(async () => {
       await recordOwnPackages(this.#context);
-      const drafted = await draft();
+      let drafted = await draft();
+      if (drafted?.remove.includes(device.id) === true) {
+        await this.#context.hooks.beforeLeaving?.({ isOwnCall: true, signal });
+        drafted = await draft();
+      }
       if (drafted === undefined) return undefined;
       // Throws for a removal that the account could not adopt.
       amended(ledger.state.constitution, { remove: drafted.remove }, () => []);

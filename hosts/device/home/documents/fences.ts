@@ -3,7 +3,7 @@
  * data keys, and so their logs, and its earlier changes must stay valid. `Home` posts the mark itself, because the
  * device that carries out a removal need not have a `Repo`.
  */
-import { joinBytes, toHex } from "../../../../runtime/crypto/hash.ts";
+import { equalBytes, joinBytes, toHex } from "../../../../runtime/crypto/hash.ts";
 import { hkdf } from "../../../../runtime/crypto/kdf.ts";
 import { partsOf } from "../../account/device.ts";
 import type { DataKey } from "../../account/secrets/data-keys.ts";
@@ -11,6 +11,8 @@ import type { LogClient } from "../../../wire/log-client.ts";
 import type { OpenDevice } from "../lifecycle.ts";
 
 export const TAG_BYTES = 16;
+/** Epochs after a refusal over the quota. */
+const RETRY_AFTER = 10;
 
 /** The relay channel for the documents under this key. */
 export function documentChannel({ key }: DataKey): string {
@@ -22,10 +24,17 @@ export function fenceTag({ key }: DataKey, device: string): Uint8Array {
   return hkdf(key, "aura/documents/fence/v1", device, TAG_BYTES);
 }
 
+/** Returns a test for whether a message in this key's log is a fence. */
+export function fenceTest(key: DataKey): (message: Uint8Array) => boolean {
+  const mark = fenceTag(key, "");
+  return (message) => equalBytes(message.subarray(0, TAG_BYTES), mark);
+}
+
 /** The relay stores equal messages once, so the first fence keeps its place. Each connection repeats it, in case the relay lacks it. */
 export function postFences(open: OpenDevice): void {
   const posted = new Set<string>();
   let followed: LogClient | undefined;
+  let cancelRetry: (() => void) | undefined;
   const post = async (): Promise<void> => {
     const { former } = open.ledger.state.constitution;
     const removed = former.filter(({ kind }) => kind === "device").map(({ id }) => id);
@@ -45,10 +54,18 @@ export function postFences(open: OpenDevice): void {
       if (keys.currentIds().includes(key.id)) continue;
       const fence = joinBytes(["", ...removed.toSorted()].map((id) => fenceTag(key, id)));
       // The mailbox reports a relay that refuses messages.
-      logs.append(documentChannel(key), fence, "permanent").catch(() => undefined);
+      logs.append(documentChannel(key), fence, "permanent").catch(retry);
     }
+  };
+  const retry = (): void => {
+    if (open.isClosed) return;
+    cancelRetry ??= open.time.at(open.time.epoch() + RETRY_AFTER, () => {
+      cancelRetry = undefined;
+      posted.clear();
+      run();
+    });
   };
   // The account reports a damaged key file.
   const run = (): void => void post().catch(() => undefined);
-  open.watch(run);
+  open.watch(() => (open.isClosed ? cancelRetry?.() : run()));
 }

@@ -58,6 +58,11 @@ export class PartHistory {
     return includesAll(this.#known, changes);
   }
 
+  /** Notes changes that the `Repo` has found inside a snapshot. */
+  noteAncestors(changes: readonly string[]): void {
+    for (const hash of changes) this.#known.add(hash);
+  }
+
   /**
    * Returns whether the part was kept.
    *

@@ -28,7 +28,7 @@ export interface LogPosition {
   readonly cursor: string;
   /** The size of the log up to the cursor. */
   readonly bytes: number;
-  /** Devices whose later messages do not count. */
+  /** Devices whose fence has been seen. Unless the cursor is at the start, it is behind their fences. */
   readonly fenced: readonly string[];
 }
 
@@ -68,6 +68,10 @@ const schema: Schema<JournalRecord & { readonly version: typeof FORMAT }> = reco
   positions: optional(record<Positions>({ logs: table(logPosition), current: text() })),
 });
 
+export function hasJournal(files: Files, folder: string): boolean {
+  return files.list(folder).includes(FILE);
+}
+
 export class DocumentJournal {
   readonly path: string;
   /** Nothing if the file is missing or may end in half a record. The next write must then replace it. */
@@ -91,7 +95,7 @@ export class DocumentJournal {
    */
   read(): { readonly records: readonly JournalRecord[]; readonly isDamaged: boolean } {
     const file = stored(`cannot read ${this.path}`, () =>
-      this.#files.list(this.#folder).includes(FILE) ? this.#files.read(this.path) : undefined,
+      hasJournal(this.#files, this.#folder) ? this.#files.read(this.path) : undefined,
     );
     if (file === undefined) return { records: [], isDamaged: false };
     const view = new DataView(file.buffer, file.byteOffset, file.length);

@@ -1,4 +1,8 @@
 /** The data keys of an open device, without waiting, and whether more are on their way. */
+import { equalBytes } from "../../../../runtime/crypto/hash.ts";
+import { Notifier } from "../../../../runtime/time/notifier.ts";
+import { waitUntil } from "../../../../runtime/time/wait-until.ts";
+import { dueSharing } from "../../account/key-change/targets.ts";
 import { voterIds } from "../../account/calls.ts";
 import { partsOf } from "../../account/device.ts";
 import { SECRETS_SESSION, readRecords } from "../../account/secret-records.ts";
@@ -12,11 +16,13 @@ export class KeyRing {
   all: readonly DataKey[] = [];
   /** The keys that no removed device has. */
   currentIds: readonly string[] = [];
+  /** The devices that have a key which this one lacks. */
+  holders: readonly string[] = [];
   readonly close: () => void;
   readonly #open: OpenDevice;
   readonly #wake: (epoch?: number) => void;
   #missing = "";
-  #isHeldElsewhere = false;
+  #isExpected = true;
   #missingSince = -Infinity;
 
   /** @param wake asks for the keys to be looked at, at once or in that epoch */
@@ -33,9 +39,9 @@ export class KeyRing {
     load();
   }
 
-  /** Whether the device has every key that another device can give it. */
+  /** Whether the device has every key that another device or a recovery can give it. */
   get isComplete(): boolean {
-    return !this.#isHeldElsewhere && !this.isAwaited;
+    return !this.#isExpected && !this.isAwaited;
   }
 
   /** Whether a key has been missing only for so long as one usually takes to arrive. */
@@ -47,19 +53,43 @@ export class KeyRing {
   }
 
   async #load(): Promise<void> {
-    const { account, time } = this.#open;
+    const { account, time, ledger, device } = this.#open;
     this.all = await partsOf(account).dataKeys.all();
     const context = partsOf(account);
     const held = new Set(this.all.map(({ id }) => id));
     const voters = voterIds(context);
     const elsewhere = [
-      ...readRecords(context, "NewDataKey").filter(({ isByVoter }) => isByVoter),
+      ...readRecords(context, "NewDataKey")
+        .filter(({ isByVoter }) => isByVoter)
+        .map(({ id, author }) => ({ id, to: author })),
       ...readRecords(context, "WrappedDataKey").filter(({ to }) => voters.includes(to)),
     ].filter(({ id }) => !held.has(id));
     const escrowed = readRecords(context, "EscrowedDataKey").filter(({ id }) => !held.has(id));
+    // After a recovery, an escrow opens once its key has been reshared, which can take days.
+    const awaitsResharing = ledger.state.constitution.keys.some(
+      ({ keyset, groupKey }) =>
+        escrowed.some((one) => equalBytes(one.groupKey, groupKey)) &&
+        dueSharing(context, keyset) !== undefined,
+    );
     const missing = [...new Set([...elsewhere, ...escrowed].map(({ id }) => id))].join();
-    this.#isHeldElsewhere = elsewhere.length > 0;
+    if (this.#isExpected && elsewhere.length === 0) this.#missingSince = time.epoch();
+    this.#isExpected = elsewhere.length > 0 || awaitsResharing;
+    this.holders = voters.filter((id) => id !== device.id && elsewhere.some(({ to }) => to === id));
     if (missing !== this.#missing) [this.#missing, this.#missingSince] = [missing, time.epoch()];
     this.#wake();
   }
+}
+
+/** The device's keys, once those that are on their way have had time to arrive. */
+export async function availableKeys(
+  open: OpenDevice,
+  signal: AbortSignal | undefined,
+): Promise<Pick<KeyRing, "all" | "isComplete">> {
+  const [changes, { time }] = [new Notifier(), open];
+  const ring = new KeyRing(open, (epoch) => epoch ?? changes.notify());
+  const deadline = { time, epoch: time.epoch() + KEY_WAIT + 1 };
+  const isOver = (): boolean => ring.isComplete || open.isClosed;
+  await waitUntil(isOver, { watch: changes.watch, deadline, signal });
+  ring.close();
+  return { all: ring.all, isComplete: ring.isComplete };
 }

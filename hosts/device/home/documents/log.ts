@@ -1,44 +1,34 @@
 /** The log of documents under one data key, on one connection to a relay: reading, admitting and posting batches. */
 import type { ProtocolError } from "../../../../dsl/errors.ts";
 import { equalBytes } from "../../../../runtime/crypto/hash.ts";
-import type { Device } from "../../../../runtime/event/device.ts";
 import { newerFormat } from "../../../../runtime/format.ts";
-import type { Constitution, Ledger } from "../../../../runtime/index.ts";
-import { fits, integer, list, optional, record } from "../../../../runtime/schema.ts";
 import { Notifier } from "../../../../runtime/time/notifier.ts";
-import type { TimeSource } from "../../../../runtime/time/time-source.ts";
 import { waitUntil } from "../../../../runtime/time/wait-until.ts";
 import { encode } from "../../../../runtime/value/cbor.ts";
-import type { DataKey } from "../../account/secrets/data-keys.ts";
-import { TAG_BYTES, fenceTag } from "./fences.ts";
 import type { LogClient, LogPage } from "../../../wire/log-client.ts";
+import type { DataKey } from "../../account/secrets/data-keys.ts";
 import { Assembly } from "./assembly.ts";
+import { LogAuthors } from "./authors.ts";
+import type { AuthorsOptions } from "./authors.ts";
+import { decodeBatch, isAnnouncement } from "./batch.ts";
+import type { Batch } from "./batch.ts";
 import type { LogPosition } from "./journal.ts";
-import { documentPart } from "./part.ts";
 import type { DocumentPart } from "./part.ts";
-import { PieceCodec } from "./pieces.ts";
+import { PieceCodec, storedSize } from "./pieces.ts";
 import type { OpenedPiece, Piece, SealedPiece } from "./pieces.ts";
-import { tryDecoding } from "./sealed.ts";
+import { readToEnd } from "./read-to-end.ts";
+import { segmentsOf } from "./segments.ts";
+import type { Segment } from "./segments.ts";
 
-export interface Batch {
-  readonly parts: readonly DocumentPart[];
-  /** Follows a truncation, which readers that were past it do not notice: the size of what remained. */
-  readonly remaining?: number | undefined;
-}
-
-export interface DocumentLogOptions {
-  readonly key: DataKey;
+export interface DocumentLogOptions extends AuthorsOptions {
   readonly logs: LogClient;
-  readonly device: Device;
-  readonly ledger: Ledger;
-  readonly position: LogPosition | undefined;
-  readonly time: TimeSource;
   /** Asks for `read` to be called, at once or in that epoch. */
   readonly wake: (epoch?: number) => void;
+  readonly onPage: () => void;
 }
 
 export interface LogReader {
-  readonly onGap: () => void;
+  readonly onGap?: () => void;
   readonly onPart: (document: DocumentPart) => void;
 }
 
@@ -50,17 +40,6 @@ interface OwnUpload {
   isRead?: boolean;
 }
 
-/** What the relay charges for a message beyond its length. */
-const ROW_BYTES = 200;
-
-/** Epochs for the votes of a removal to arrive after its fence. Without them, the fence is of a fork. */
-const VOTES_WAIT = 15;
-
-const batchSchema = record<Batch>({
-  parts: list(documentPart),
-  remaining: optional(integer({ min: 0 })),
-});
-
 export class DocumentLog {
   readonly key: DataKey;
   readonly logs: LogClient;
@@ -69,37 +48,47 @@ export class DocumentLog {
   bytes: number;
   /** The number of pieces that other devices have been seen to post. */
   foreignPieces = 0;
+  /** The epoch in which the last piece of another author was read. */
+  lastForeignAt: number = -Infinity;
+  /** New documents that a device has said it will post. */
+  readonly announced: Set<string> = new Set();
+  /** See `UnverifiedChanges`. */
+  unverified: DocumentPart[] = [];
+  /** Whether other devices may be asking their users about changes in this log. */
+  hadUnverified = false;
+  /** Absent until `index` has been called. */
+  segments: Segment[] | undefined;
   /** Counts the gaps and reconnections, after which an acknowledged message may be gone. */
   interruptions = 0;
   /** Set if the log has a message of a later release. */
   outdated: ProtocolError | undefined;
   readonly #options: DocumentLogOptions;
   readonly #codec: PieceCodec;
-  readonly #fenceMark: Uint8Array;
-  readonly #fenced: Set<string>;
+  readonly #authors: LogAuthors;
   readonly #pages: LogPage[] = [];
   readonly #progress = new Notifier();
   readonly #stop: readonly (() => void)[];
   #assembly = new Assembly();
   #isAtEnd = false;
-  #pausedUntil = -Infinity;
-  /** The membership under which an author was unknown. */
-  #strangerAt: string | undefined;
+  #wasCurrent = false;
+  #unverifiedAssembly = new Assembly();
+  /** Whether a message of a later release may count, although a removed device may have written it. */
+  #hasSkipped = false;
   #own: OwnUpload | undefined;
   #isClosed = false;
 
   constructor(options: DocumentLogOptions) {
-    const { key, logs, device, position, wake } = options;
+    const { open, key, logs, position, wake, onPage } = options;
     [this.#options, this.key, this.logs] = [options, key, logs];
     [this.cursor, this.bytes] = [position?.cursor ?? "", position?.bytes ?? 0];
-    this.#fenced = new Set(position?.fenced);
-    this.#codec = new PieceCodec(key, device);
-    this.#fenceMark = fenceTag(key, "");
+    this.#authors = new LogAuthors(options);
+    this.#codec = new PieceCodec(key, open.device);
     this.#stop = [
       logs.onConnect(() => this.#interrupt()),
       logs.read(this.#codec.channel, this.cursor, (page) => {
         this.#pages.push(page);
         this.#isAtEnd = page.isCurrent;
+        onPage();
         wake();
       }),
     ];
@@ -112,52 +101,59 @@ export class DocumentLog {
 
   /** Whether the device has understood every message up to the cursor, or knows it to be invalid. */
   get isUnderstood(): boolean {
-    return this.#strangerAt === undefined && this.outdated === undefined;
+    return this.unverified.length === 0 && !this.#hasSkipped;
   }
 
   /** Whether reading could resume at the cursor. */
   get isBetweenUploads(): boolean {
-    return this.#assembly.isIdle && !this.#isPaused;
+    return this.#assembly.isIdle && !this.#authors.isPaused;
   }
 
   /** Whether it was closed, or a change of members may have admitted an author whose messages were passed over. */
   get needsRereading(): boolean {
-    return (
-      this.#isClosed || (this.#strangerAt ?? this.#constitution.hash) !== this.#constitution.hash
-    );
+    return this.#isClosed || this.#authors.mayKnowStranger;
   }
 
   /** Whether another device has said that this one was removed. */
   get shutsOutDevice(): boolean {
-    return this.#fenced.has(this.#options.device.id) && !this.#isPaused;
+    return this.#authors.shutsOutDevice;
   }
 
+  /** The start of the log, if the next reading has to judge its messages again. */
   get position(): LogPosition {
-    return { cursor: this.cursor, bytes: this.bytes, fenced: [...this.#fenced] };
+    const { fenced, canResume } = this.#authors;
+    const { cursor, bytes } = canResume && this.isUnderstood ? this : { cursor: "", bytes: 0 };
+    return { cursor, bytes, fenced };
+  }
+
+  takeUnverified(): readonly DocumentPart[] {
+    this.#authors.forgetStrangers();
+    return this.unverified.splice(0);
   }
 
   /** Applies the pages that have arrived. Call it only while the membership is up to date. */
   read({ onGap, onPart }: LogReader): void {
     for (let page = this.#pages[0]; page !== undefined; page = this.#pages[0]) {
       if (page.isGap) {
-        [this.#assembly, this.bytes] = [new Assembly(), 0];
-        [this.#strangerAt, this.outdated] = [undefined, undefined];
-        this.interruptions += 1;
-        onGap();
+        this.#restart();
+        onGap?.();
       }
       const messages = [...page.messages];
       for (const message of page.messages) {
-        if (this.#isPaused) break;
-        this.#receive(message)?.parts.forEach(onPart);
+        if (this.#authors.isPaused) break;
+        for (const document of this.#receive(message)?.parts ?? [])
+          if (isAnnouncement(document)) this.announced.add(document.id);
+          else onPart(document);
         messages.shift();
       }
-      if (messages.length > 0 || this.#isPaused) {
+      if (messages.length > 0 || this.#authors.isPaused) {
         this.#pages[0] = { ...page, messages, isGap: false };
-        this.#options.wake(this.#pausedUntil);
+        this.#options.wake(this.#authors.pausedUntil);
         break;
       }
       this.#pages.shift();
       this.cursor = page.cursor;
+      this.#wasCurrent ||= page.isCurrent;
     }
     this.#progress.notify();
   }
@@ -187,26 +183,27 @@ export class DocumentLog {
     return this.#unlessClosed(this.logs.truncate(this.#codec.channel, cursor));
   }
 
+  /** Downloads the log again to find its `segments`. */
+  index(): Promise<void> {
+    const pages = readToEnd(this.logs, this.#codec.channel, this.#options.onPage);
+    const keep = (all: readonly LogPage[]): void => {
+      this.segments = segmentsOf(all, this.#codec);
+      this.bytes = this.segments.reduce((sum, { bytes }) => sum + bytes, 0);
+    };
+    return this.#unlessClosed(pages.then(keep));
+  }
+
   close(): void {
     this.#isClosed = true;
     for (const stop of this.#stop) stop();
     this.#progress.notify();
   }
 
-  get #constitution(): Constitution {
-    return this.#options.ledger.state.constitution;
-  }
-
-  /** A fence can overtake its removal. The device then neither reads nor posts until it knows. */
-  get #isPaused(): boolean {
-    if (this.#options.time.epoch() >= this.#pausedUntil) return false;
-    return this.#constitution.voters.some(({ id }) => this.#fenced.has(id));
-  }
-
   /** A request on a connection that the device has left may never be answered. */
   async #unlessClosed(request: Promise<void>): Promise<void> {
     let unwatch = (): void => undefined;
     const closed = new Promise<void>((resolve) => {
+      if (this.#isClosed) resolve();
       unwatch = this.#progress.watch(() => this.#isClosed && resolve());
     });
     await Promise.race([request, closed]).finally(unwatch);
@@ -218,16 +215,32 @@ export class DocumentLog {
     this.#progress.notify();
   }
 
+  #restart(): void {
+    [this.#assembly, this.#unverifiedAssembly, this.bytes] = [new Assembly(), new Assembly(), 0];
+    [this.unverified, this.segments] = [[], undefined];
+    [this.#hasSkipped, this.outdated] = [false, undefined];
+    this.#authors.restart();
+    this.interruptions += 1;
+  }
+
   #receive(message: Uint8Array): Batch | undefined {
-    if (equalBytes(message.subarray(0, TAG_BYTES), this.#fenceMark)) return this.#fence(message);
+    const authors = this.#authors;
+    if (authors.readFence(message)) return undefined;
     const opened = this.#open(message);
-    this.bytes += ROW_BYTES + message.length;
-    // Behind a fence, the writer may be a removed device.
-    if (opened.kind === "newer" && this.#fenced.size === 0)
-      this.outdated ??= newerFormat("a document at the relay", opened.version);
+    this.bytes += storedSize(message);
+    if (opened.kind === "newer" && !authors.isBehindFence) {
+      this.#hasSkipped = true;
+      if (authors.fenced.length === 0)
+        this.outdated ??= newerFormat("a document at the relay", opened.version);
+    }
     if (opened.kind !== "piece") return undefined;
-    const key = this.#keyOf(opened.piece.author);
-    return key !== undefined && opened.isSignedBy(key) ? this.#assemble(opened.piece) : undefined;
+    const verdict = authors.judge(opened.piece.author, opened.isSignedBy);
+    if (verdict === "counts") return this.#assemble(opened.piece);
+    if (verdict === "ignored") return undefined;
+    this.hadUnverified = true;
+    for (const document of decodeBatch(this.#unverifiedAssembly.add(opened.piece))?.parts ?? [])
+      if (!isAnnouncement(document)) this.unverified.push(document);
+    return undefined;
   }
 
   #open(message: Uint8Array): OpenedPiece {
@@ -237,34 +250,20 @@ export class DocumentLog {
     return { kind: "piece", piece: own.piece, isSignedBy: () => true };
   }
 
-  #fence(message: Uint8Array): undefined {
-    const { members, former } = this.#constitution;
-    const before = this.#fenced.size;
-    for (const { id } of [...members, ...former]) {
-      const tag = fenceTag(this.key, id);
-      for (let at = TAG_BYTES; at < message.length; at += TAG_BYTES)
-        if (equalBytes(message.subarray(at, at + TAG_BYTES), tag)) this.#fenced.add(id);
-    }
-    if (this.#fenced.size > before) this.#pausedUntil = this.#options.time.epoch() + VOTES_WAIT;
-  }
-
-  /** The signing key of an author whose message counts at this point of the log. */
-  #keyOf(author: string): Uint8Array | undefined {
-    const { voters, former, hash } = this.#constitution;
-    const voter = voters.find(({ id }) => id === author);
-    if (voter !== undefined) return voter.signingKey;
-    const removed = former.find(({ id }) => id === author);
-    if (removed === undefined && this.#fenced.size === 0) this.#strangerAt = hash;
-    return removed?.kind === "device" && !this.#fenced.has(author) ? removed.signingKey : undefined;
-  }
-
   #assemble(piece: Piece): Batch | undefined {
-    const bytes = this.#assembly.add(piece);
+    const [bytes, { device, time }] = [this.#assembly.add(piece), this.#options.open];
     if (piece.upload !== this.#own?.upload) this.foreignPieces += 1;
     else if (piece.index === piece.count - 1) this.#own.isRead = bytes !== undefined;
-    const batch = tryDecoding(bytes);
-    if (!fits(batchSchema, batch)) return undefined;
-    this.bytes = Math.min(this.bytes, batch.remaining ?? Infinity);
+    if (piece.author !== device.id) this.lastForeignAt = time.epoch();
+    const batch = decodeBatch(bytes);
+    if (batch === undefined) return undefined;
+    // Another device has decided on the changes, and deleted them. The next reading shows whether any are left.
+    if (batch.remaining === 0 && this.unverified.length > 0 && this.#wasCurrent) {
+      this.close();
+      this.#options.wake();
+    }
+    if (this.unverified.length === 0)
+      this.bytes = Math.min(this.bytes, batch.remaining ?? Infinity);
     return batch;
   }
 }

@@ -8,20 +8,32 @@ import { rewound } from "./library.ts";
 import type { DocumentLibrary } from "./library.ts";
 import { DocumentLog } from "./log.ts";
 
+interface LogsOptions {
+  readonly open: OpenDevice;
+  readonly library: DocumentLibrary;
+  readonly wake: (epoch?: number) => void;
+  readonly onPage: () => void;
+}
+
 export class DocumentLogs {
   /** Absent between a removal and the arrival of the next key. */
   current: DocumentLog | undefined;
   /** Set when the device starts to find out afresh what the relay has. The uploader clears it. */
   isSurveying = false;
+  /** Whether the unsent changes may include some that a relay had acknowledged. After a restart, that is unknown. */
+  mayHaveLost: boolean;
+  readonly #options: LogsOptions;
   readonly #open: OpenDevice;
   readonly #library: DocumentLibrary;
-  readonly #wake: (epoch?: number) => void;
   readonly #logs = new Map<string, DocumentLog>();
   #currentId: string;
   #isErasing = false;
+  #hasReadOthers = false;
 
-  constructor(open: OpenDevice, library: DocumentLibrary, wake: (epoch?: number) => void) {
-    [this.#open, this.#library, this.#wake] = [open, library, wake];
+  constructor(options: LogsOptions) {
+    const { open, library } = options;
+    [this.#options, this.#open, this.#library] = [options, open, library];
+    this.mayHaveLost = library.unsent().length > 0;
     this.#currentId = library.positions.current;
   }
 
@@ -35,6 +47,7 @@ export class DocumentLogs {
   }
 
   get isCurrent(): boolean {
+    if (this.#open.relay?.mayHaveMoved() === true) return false;
     return this.current !== undefined && this.all.every(({ isCurrent }) => isCurrent);
   }
 
@@ -58,7 +71,7 @@ export class DocumentLogs {
 
   /** Nothing while reading could not resume at the cursors. */
   get positions(): Positions | undefined {
-    const canResume = this.all.every((log) => log.isBetweenUploads && log.isUnderstood);
+    const canResume = this.all.every((log) => log.isBetweenUploads);
     return canResume && !this.#isErasing && !this.all.some((log) => log.needsRereading)
       ? this.#positions()
       : undefined;
@@ -77,6 +90,8 @@ export class DocumentLogs {
     this.current = id === undefined ? undefined : this.#logs.get(id);
     if (isNew) this.#survey();
     if (this.knowsMembers) for (const log of this.all) this.#read(log);
+    if (this.all.some(({ lastForeignAt }) => lastForeignAt > -Infinity)) this.#hasReadOthers = true;
+    this.mayHaveLost &&= this.#library.unsent().length > 0;
   }
 
   close(): void {
@@ -89,10 +104,12 @@ export class DocumentLogs {
    * deleted messages would show no gap after a crash.
    */
   async erase(): Promise<void> {
-    this.#isErasing = true;
+    [this.#isErasing, this.mayHaveLost] = [true, true];
     try {
       this.#library.forgetPosted();
       this.#library.save(rewound(this.#positions()));
+      this.#options.wake();
+      await this.#open.storage.disk.settle();
       await Promise.all(this.all.map((log) => log.truncate(log.cursor)));
     } finally {
       this.#isErasing = false;
@@ -106,7 +123,7 @@ export class DocumentLogs {
   }
 
   #follow(key: DataKey, isFromStart: boolean): void {
-    const { relay, device, ledger, time } = this.#open;
+    const { relay } = this.#open;
     const [logs, before] = [relay?.client.logs?.(), this.#logs.get(key.id)];
     if (logs === undefined || (before?.logs === logs && !before.needsRereading && !isFromStart))
       return;
@@ -114,15 +131,29 @@ export class DocumentLogs {
     const last = before?.position ?? this.#library.positions.logs[key.id];
     const isResumed = before === undefined && !isFromStart;
     const position = isResumed ? last : last && { cursor: "", bytes: 0, fenced: last.fenced };
-    const wake = this.#wake;
-    this.#logs.set(key.id, new DocumentLog({ key, logs, device, ledger, time, position, wake }));
-    if (!isResumed && key.id === this.#currentId) this.#survey();
+    const isBlank = (): boolean => this.#isBlank();
+    this.#logs.set(key.id, new DocumentLog({ ...this.#options, key, logs, position, isBlank }));
+    this.mayHaveLost ||= before !== undefined && before.logs !== logs;
+    if (key.id !== this.#currentId) return;
+    if (!isResumed) this.#survey();
+    else if (position?.cursor === "") this.#library.forgetPosted();
+  }
+
+  /** A device that a recovery has added may have found the relay empty only because its database was lost. */
+  #isBlank(): boolean {
+    const [{ recoveries }, { id }] = [partsOf(this.#open.account), this.#open.device];
+    const isRecovered = (): boolean =>
+      recoveries.sessions.all().some((one) => recoveries.request(one).add.includes(id));
+    return !this.#hasReadOthers && this.old.every(({ bytes }) => bytes === 0) && isRecovered();
   }
 
   #read(log: DocumentLog): void {
     const isCurrent = log.key.id === this.#currentId;
     log.read({
-      onGap: () => isCurrent && this.#survey(),
+      onGap: () => {
+        this.mayHaveLost = true;
+        if (isCurrent) this.#survey();
+      },
       onPart: (document) => {
         this.#library.add(document, "relay");
         if (isCurrent) this.#library.confirm(document);

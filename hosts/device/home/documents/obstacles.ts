@@ -39,6 +39,11 @@ export class Obstacles {
     open.watch(() => void (this.#isRemoved = isRemoved(open)));
   }
 
+  /** Whether this is a device of the account, rather than a guardian or a removed one. */
+  get isDevice(): boolean {
+    return !this.#isRemoved && this.#kind() !== "guardian";
+  }
+
   get mayRead(): boolean {
     return this.#kind() === undefined;
   }

@@ -15,6 +15,7 @@ import { tryDecoding, tryOpening } from "./sealed.ts";
 /** Small enough that the account's own messages do not wait long behind one. */
 export const PIECE_BYTES: number = 256 * 1024;
 const SIGNATURE_BYTES = 64;
+const ROW_BYTES = 200;
 /** A piece is compressed if this much of it shrinks by a tenth. */
 const SAMPLE_BYTES = 4096;
 
@@ -103,6 +104,11 @@ export class PieceCodec {
   #signed(body: Uint8Array): Uint8Array {
     return labelled("aura/documents/piece/v1", this.channel, body);
   }
+}
+
+/** What the relay charges for a message. */
+export function storedSize({ length }: Uint8Array): number {
+  return length + ROW_BYTES;
 }
 
 /** Returns nothing for data that does not inflate. */

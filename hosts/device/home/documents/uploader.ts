@@ -4,6 +4,7 @@ import { batches } from "../../../../runtime/ledger/sync/batches.ts";
 import { onlineMembers } from "../../account/context.ts";
 import { partsOf } from "../../account/device.ts";
 import type { OpenDevice } from "../lifecycle.ts";
+import { announcement } from "./batch.ts";
 import type { DocumentLibrary } from "./library.ts";
 import type { DocumentLog } from "./log.ts";
 import type { DocumentLogs } from "./logs.ts";
@@ -13,6 +14,8 @@ import { PIECE_BYTES } from "./pieces.ts";
 
 /** A log may be this much more than twice the size of the documents. */
 const SLACK_BYTES = 32 * 1024;
+/** The size of a batch once the relay has refused one. */
+const LAST_BYTES = 4096;
 /** The following are in epochs. */
 const MAX_RETRY = 30;
 /** After a survey, each online device waits this much longer than the one before it, which may post the same. */
@@ -43,6 +46,8 @@ export class Uploader {
   /** Until the relay has everything, another eviction gains nothing unless the documents have shrunk. */
   #sizeAtEviction = Infinity;
   #isOwnGap = false;
+  /** Whether the relay has refused a batch since space was last freed. */
+  #isFull = false;
   /** The size of the log after a rewrite that failed. The next one waits until the log has grown. */
   #failedRewriteAt = -Infinity;
 
@@ -58,7 +63,8 @@ export class Uploader {
   update(): void {
     const { open, library, logs, wake } = this.#options;
     const log = logs.current;
-    if (this.error !== undefined && library.unsent().length === 0) this.error = undefined;
+    if (this.error !== undefined && library.unsent().length === 0)
+      [this.error, this.#isFull] = [undefined, false];
     if (this.isBusy || log === undefined || !this.#mayPost(log)) return;
     this.#holdBack(log);
     if (open.time.epoch() < this.#notBefore) return wake(this.#notBefore);
@@ -69,6 +75,13 @@ export class Uploader {
       [this.isBusy, this.finished] = [false, this.finished + 1];
       wake();
     });
+  }
+
+  /** Returns whether it has deleted anything at the relay. */
+  async makeSpace(): Promise<boolean> {
+    for (const old of this.#options.logs.old)
+      if (old.bytes > 0 && old.segments === undefined) await old.index();
+    return (await this.#trim()) || (this.#mayEvict() && this.#evict());
   }
 
   #mayPost(log: DocumentLog): boolean {
@@ -108,7 +121,10 @@ export class Uploader {
       return async () => (await this.#postUnsent(log)) && this.#rewriteIfBloated(log);
     if (open.isClosed) return undefined;
     const old = logs.old.find(({ bytes, isUnderstood }) => bytes > 0 && isUnderstood);
-    return old !== undefined && this.#isKeyEscrowed() ? () => this.#retire(old, log) : undefined;
+    if (old !== undefined && this.#mayRetire()) return () => this.#retire(old, log);
+    // Removed documents can fill the quota although the relay has every change.
+    const isRefused = open.relay?.accountChannel.storedSets.isRefused === true;
+    return isRefused && this.#mayEvict() ? () => this.#evict() : undefined;
   }
 
   async #run(task: () => Promise<boolean>): Promise<void> {
@@ -118,7 +134,8 @@ export class Uploader {
     } catch (error) {
       const code = error instanceof ProtocolError ? error.code : undefined;
       if (error instanceof ProtocolError && code === "Storage") {
-        if (await this.#evict().catch(() => false)) return;
+        this.#isFull = !(await this.makeSpace().catch(() => false));
+        if (!this.#isFull) return;
         if (this.#options.library.unsent().length > 0) this.error ??= overQuota(open, error);
         this.refusals += 1;
       } else if (code !== "Aborted") open.options.onError(error);
@@ -127,17 +144,56 @@ export class Uploader {
     this.#failures += 1;
   }
 
-  /** Posts one batch, of the smallest documents, so that a large one holds up no other. */
+  /**
+   * Posts one batch, of the smallest documents, so that a large one holds up no other. It announces the new documents
+   * that have to wait, because it may link to them. Documents leave an old log in its order instead: see `#trim`.
+   */
   async #postUnsent(log: DocumentLog): Promise<boolean> {
-    const { documents } = this.#options.library;
-    const unsent = [...documents]
-      .filter(([, { hasUnsent }]) => hasUnsent)
-      .toSorted(([, a], [, b]) => a.unsentSize - b.unsentSize);
-    const [first = []] = batches(unsent, Infinity, PIECE_BYTES, ([, one]) => one.unsentSize);
-    const parts = first.map(([id, history]) => ({ id, part: history.unsent() }));
-    if (!(await log.post({ parts }))) return false;
+    const { open, library, logs } = this.#options;
+    const isMoving = logs.old.some(({ bytes }) => bytes > 0);
+    const indexed = logs.old.flatMap(({ segments = [] }) =>
+      segments.flatMap(({ ids }) => [...ids]),
+    );
+    const unsent = [...new Set([...indexed, ...library.unsent()])].flatMap((id) => {
+      const history = library.documents.get(id);
+      return history?.hasUnsent === true ? { id, history, size: history.unsentSize } : [];
+    });
+    if (!isMoving || this.#isFull) unsent.sort((a, b) => a.size - b.size);
+    const limit = this.#isFull ? LAST_BYTES : PIECE_BYTES;
+    const [first = []] = batches(unsent, Infinity, limit, ({ size }) => size);
+    const waiting = (this.#isFull ? [] : unsent.slice(first.length)).filter(
+      ({ id, history }) => !log.announced.has(id) && history.postedHeads.length === 0,
+    );
+    const parts = first.map(({ id, history }) => ({ id, part: history.unsent() }));
+    // The key's escrow comes first, because the documents may use up the quota.
+    if (log.bytes === 0) open.relay?.accountChannel.storedSets.flush();
+    if (!(await log.post({ parts: [...parts, ...waiting.map(({ id }) => announcement(id))] })))
+      return false;
     if (first.length === unsent.length) this.#sizeAtEviction = Infinity;
+    await this.#trim();
     return true;
+  }
+
+  /** Deletes the start of each indexed log as far as the current one has its documents, so the two need little more space than one. */
+  async #trim(): Promise<boolean> {
+    const { library, logs } = this.#options;
+    const isNeeded = (id: string): boolean => {
+      const history = library.documents.get(id);
+      if (history === undefined || history.isRemoved) return false;
+      return history.hasUnsent || history.detached.length > 0;
+    };
+    let isTrimmed = false;
+    for (const old of logs.old) {
+      const { segments = [] } = old;
+      const end = segments.findIndex(({ ids }) => [...ids].some(isNeeded));
+      const count = end < 0 ? segments.length : end;
+      if (count === 0 || !old.isUnderstood || !this.#mayRetire()) continue;
+      const gone = segments.splice(0, count);
+      await old.truncate(gone.at(-1)?.cursor ?? "");
+      old.bytes = Math.max(0, old.bytes - gone.reduce((sum, { bytes }) => sum + bytes, 0));
+      [isTrimmed, this.#isFull] = [true, false];
+    }
+    return isTrimmed;
   }
 
   /** The relay deletes only from the start of a log, so all documents are posted again first. */
@@ -165,14 +221,16 @@ export class Uploader {
     if (!(await this.#postAll(log, this.#detached()))) return false;
     await old.truncate(cursor);
     old.bytes = Math.max(0, old.bytes - bytes);
-    return true;
+    if (!old.hadUnverified) return true;
+    old.hadUnverified = false;
+    return old.post({ parts: [], remaining: 0 });
   }
 
   /**
    * Over the quota, there is no space to post a replacement first. The logs are deleted all the same if all documents are
    * sure to fit in their place, and either one message restores what they held or the application has removed documents.
    */
-  async #evict(): Promise<boolean> {
+  #mayEvict(): boolean {
     const { open, library, logs } = this.#options;
     const [log, { size }] = [logs.current, library];
     const isSafe = logs.all.every(({ isUnderstood }) => isUnderstood) && this.#isKeyEscrowed();
@@ -181,17 +239,30 @@ export class Uploader {
     const isBrief = total === log.bytes && library.postedSize <= PIECE_BYTES;
     const isAsked = [...library.documents.values()].some(({ isRemoved }) => isRemoved);
     const gains = Math.min(total, this.#sizeAtEviction) >= size + SLACK_BYTES;
-    if (!gains || !(isBrief || isAsked)) return false;
-    [this.#sizeAtEviction, this.#isOwnGap] = [size, true];
+    return gains && (isBrief || isAsked);
+  }
+
+  async #evict(): Promise<boolean> {
+    const { library, logs } = this.#options;
+    [this.#sizeAtEviction, this.#isOwnGap] = [library.size, true];
     await logs.erase();
     return true;
+  }
+
+  /** Whether the current log can stand in for the old ones, even if this device is lost. */
+  #mayRetire(): boolean {
+    const { open, library, logs } = this.#options;
+    const isKeyAtRelay = open.relay?.accountChannel.storedSets.isComplete === true;
+    return isKeyAtRelay && logs.isCurrent && !library.hasUnsaved && this.#isKeyEscrowed();
   }
 
   /** A recovery must find the current key before the log of an old one goes. */
   #isKeyEscrowed(): boolean {
     const { open, logs } = this.#options;
     const isNeeded = logs.old.some(({ bytes }) => bytes > 0);
-    return !isNeeded || open.relay?.accountChannel.storedSets.isComplete === true;
+    const { isComplete, isRefused } = open.relay?.accountChannel.storedSets ?? {};
+    // Over the quota, the escrow reaches the relay only once there is space.
+    return !isNeeded || isComplete === true || isRefused === true;
   }
 
   #detached(): readonly DocumentPart[] {

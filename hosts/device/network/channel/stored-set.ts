@@ -109,6 +109,11 @@ export class StoredSet {
     );
   }
 
+  /** Whether the last append failed, as over the quota. */
+  get isRefused(): boolean {
+    return this.#refusedAt > -Infinity && !this.isComplete;
+  }
+
   /** Looks at the set again, after the roster changed without an event. */
   refresh(): void {
     this.#wake(1);
@@ -227,6 +232,7 @@ export class StoredSet {
       const isClosing = error instanceof ProtocolError && error.code === "Aborted";
       if (!isClosing && this.#refusedAt === -Infinity) onError(error);
       this.#refusedAt = time.epoch();
+      if (!isClosing) this.#options.onProgress();
     };
     void request
       .then(() => void (this.#refusedAt = -Infinity), refused)

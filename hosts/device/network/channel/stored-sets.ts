@@ -40,6 +40,10 @@ export class StoredSets {
     return this.#all.every(({ isComplete }) => isComplete);
   }
 
+  get isRefused(): boolean {
+    return this.#all.some(({ isRefused }) => isRefused);
+  }
+
   /** Moves the records to the channel of this key. */
   enter(relayChannel: RelayChannel): void {
     this.#records?.close();

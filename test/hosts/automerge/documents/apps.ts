@@ -10,7 +10,7 @@ import type {
   StorageKey,
 } from "@automerge/automerge-repo";
 import { partsOf } from "../../../../hosts/device/account/device.ts";
-import type { Batch } from "../../../../hosts/device/home/documents/log.ts";
+import type { Batch } from "../../../../hosts/device/home/documents/batch.ts";
 import { PieceCodec } from "../../../../hosts/device/home/documents/pieces.ts";
 import { requireHome } from "../../../../hosts/automerge/documents/require-home.ts";
 import { documents } from "../../../../hosts/automerge/index.ts";

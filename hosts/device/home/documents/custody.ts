@@ -1,0 +1,148 @@
+/**
+ * The documents' part in the account's operations and status. Syncing starts when the device has a copy, has left a relay
+ * or gets a `Repo`, so an account without documents pays nothing for it.
+ */
+import { ProtocolError } from "../../../../dsl/errors.ts";
+import { present } from "../../../../dsl/present.ts";
+import { getOrMake } from "../../../../runtime/get-or-make.ts";
+import { waitUntil } from "../../../../runtime/time/wait-until.ts";
+import type { Leaving } from "../../account/context.ts";
+import { partsOf } from "../../account/device.ts";
+import type { PendingWork } from "../../account/reconcile.ts";
+import type { OpenDevice } from "../lifecycle.ts";
+import { postFences } from "./fences.ts";
+import { hasJournal } from "./journal.ts";
+import { DocumentSync } from "./sync.ts";
+
+/** Epochs. An edit that is sent sooner does not change the account's status. */
+const SHOW_AFTER = 2;
+
+const custodies = new WeakMap<OpenDevice, DocumentCustody>();
+
+export function custodyOf(open: OpenDevice): DocumentCustody {
+  return getOrMake(custodies, open, () => new DocumentCustody(open));
+}
+
+export class DocumentCustody {
+  pending: readonly PendingWork[] = [];
+  /** Whether a recovery might miss changes that a relay has acknowledged. */
+  isAtRisk = false;
+  readonly #open: OpenDevice;
+  #sync: DocumentSync | undefined;
+  #isUnreadable = false;
+  #showAt: number | undefined;
+
+  constructor(open: OpenDevice) {
+    this.#open = open;
+  }
+
+  /** Call it once, when the device opens. */
+  watch(): void {
+    const open = this.#open;
+    const { disk, formerRelays } = open.storage;
+    const look = (): void => {
+      if (formerRelays.except(open.relay?.place().url).length > 0) this.#tryStarting();
+    };
+    postFences(open);
+    open.beforeLeaving = (leaving) => this.beforeLeaving(leaving);
+    open.watch(look);
+    look();
+    if (hasJournal(disk.files, open.options.folder)) this.#tryStarting();
+  }
+
+  /** @throws ProtocolError `Storage` if the device's copy cannot be read, `Outdated` if a newer release wrote it */
+  start(): DocumentSync {
+    if (this.#sync !== undefined) return this.#sync;
+    const sync = (this.#sync = new DocumentSync(this.#open));
+    sync.steps.watch(() => this.#describe(sync));
+    this.#describe(sync);
+    return sync;
+  }
+
+  /** Sends the device's changes for as long as that makes progress. What remains is in `pending`. */
+  async send(signal: AbortSignal | undefined): Promise<void> {
+    const sync = this.#sync;
+    if (sync === undefined) return;
+    await sync.editors?.collect();
+    const refusal = sync.stepNow();
+    const isStuck = (): boolean =>
+      refusal() !== undefined ||
+      (!sync.keys.isComplete && !sync.keys.isAwaited && sync.library.unsent().length === 0);
+    await sync.whileProgressing(() => sync.isSent || isStuck(), { signal });
+  }
+
+  /** What this device sends after its removal does not count. Only its own call waits for an unreachable relay. */
+  async beforeLeaving({ isOwnCall, signal }: Leaving): Promise<void> {
+    const [open, sync] = [this.#open, this.#sync];
+    if (sync === undefined) return;
+    const hide = partsOf(open.account).reconciler.show(() => ({
+      kind: "call",
+      subject: "sending documents before this device is removed",
+      waitingFor: [open.device.id],
+    }));
+    try {
+      await this.send(signal);
+      if (isOwnCall) await this.#requireSent(sync, signal);
+    } finally {
+      hide();
+    }
+  }
+
+  async #requireSent(sync: DocumentSync, signal: AbortSignal | undefined): Promise<void> {
+    const [open, refusal] = [this.#open, sync.stepNow()];
+    const isOver = (): boolean =>
+      sync.library.unsent().length === 0 ||
+      (sync.obstacles.error ?? refusal()) !== undefined ||
+      sync.isClosed;
+    await waitUntil(isOver, { watch: sync.steps.watch, signal });
+    open.requireOpen();
+    if (signal?.aborted === true)
+      throw open.aborted("Cancelled", "the call was cancelled", "This device is still a member");
+    if (refusal() === undefined) return;
+    throw new ProtocolError({
+      code: "Storage",
+      reason: "LimitExceeded",
+      what: "this device was not removed: it has changes to documents that exceed the account's quota at the relay",
+      todo: "Raise the quota or remove documents, and try again. Or save them with documents(home).export(), and remove this device on another one",
+      where: { device: open.device.id },
+    });
+  }
+
+  /** The device works without its documents. `documents(home)` throws the error again. */
+  #tryStarting(): void {
+    try {
+      if (!this.#open.isClosed && !this.#isUnreadable) this.start();
+    } catch (error) {
+      if (!(error instanceof ProtocolError)) throw error;
+      this.#isUnreadable = true;
+      this.#publish([{ kind: "documents", subject: "sync", waitingFor: [], error: error.message }]);
+    }
+  }
+
+  #describe(sync: DocumentSync): void {
+    const { library, logs, former, keys, obstacles, error } = sync;
+    if (sync.isClosed) return;
+    if (!obstacles.isDevice) return this.#publish([]);
+    const now = this.#open.time.epoch();
+    const hasUnsent = library.unsent().length > 0;
+    const hasNoLogs = !obstacles.mayRead && library.documents.size > 0;
+    const isAtRisk = (hasUnsent && logs.mayHaveLost) || former.hasOnlyCopy || hasNoLogs;
+    this.#showAt = hasUnsent ? (this.#showAt ?? now + SHOW_AFTER) : undefined;
+    const isLate = now >= (this.#showAt ?? Infinity);
+    if (hasUnsent && !isLate) sync.alarm.set(this.#showAt);
+    const isShown = isAtRisk || isLate || (obstacles.mayRead && error !== undefined);
+    const work = {
+      kind: "documents",
+      subject: former.hasOnlyCopy ? "previous relay" : hasUnsent ? "unsent changes" : "sync",
+      waitingFor: keys.holders,
+      ...present({ error: error?.message }),
+    };
+    this.#publish(isShown ? [work] : [], isAtRisk);
+  }
+
+  #publish(pending: readonly PendingWork[], isAtRisk: boolean = false): void {
+    const before = JSON.stringify([this.pending, this.isAtRisk]);
+    [this.pending, this.isAtRisk] = [pending, isAtRisk];
+    if (JSON.stringify([pending, isAtRisk]) !== before) this.#open.activity.notify();
+  }
+}

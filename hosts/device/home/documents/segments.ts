@@ -1,0 +1,32 @@
+/** Which documents each stretch of a log holds. The relay deletes only from the start of a log, up to the end of a page. */
+import type { LogPage } from "../../../wire/log-client.ts";
+import { Assembly } from "./assembly.ts";
+import { decodeBatch, isAnnouncement } from "./batch.ts";
+import { storedSize } from "./pieces.ts";
+import type { PieceCodec } from "./pieces.ts";
+
+export interface Segment {
+  /** Its end. */
+  readonly cursor: string;
+  bytes: number;
+  /** The documents of the uploads that begin in it. */
+  readonly ids: Set<string>;
+}
+
+export function segmentsOf(pages: readonly LogPage[], codec: PieceCodec): Segment[] {
+  const assembly = new Assembly();
+  const starts = new Map<string, Segment>();
+  return pages.map(({ cursor, messages }) => {
+    const segment: Segment = { cursor, bytes: 0, ids: new Set() };
+    for (const message of messages) {
+      const opened = codec.open(message);
+      segment.bytes += storedSize(message);
+      if (opened.kind !== "piece") continue;
+      const name = `${opened.piece.author} ${opened.piece.upload}`;
+      if (opened.piece.index === 0) starts.set(name, segment);
+      for (const document of decodeBatch(assembly.add(opened.piece))?.parts ?? [])
+        if (!isAnnouncement(document)) starts.get(name)?.ids.add(document.id);
+    }
+    return segment;
+  });
+}

@@ -1,0 +1,230 @@
+/** Keeps a device's library in step with the relay, with or without a `Repo`. */
+import { ProtocolError } from "../../../../dsl/errors.ts";
+import { equalBytes } from "../../../../runtime/crypto/hash.ts";
+import { Notifier } from "../../../../runtime/time/notifier.ts";
+import { waitUntil } from "../../../../runtime/time/wait-until.ts";
+import { encode } from "../../../../runtime/value/cbor.ts";
+import { inSeconds } from "../../../wire/seconds.ts";
+import { partsOf } from "../../account/device.ts";
+import type { OpenDevice } from "../lifecycle.ts";
+import { Alarm } from "./alarm.ts";
+import { FormerLogs } from "./former-logs.ts";
+import { DocumentJournal } from "./journal.ts";
+import { KeyRing } from "./key-ring.ts";
+import { DocumentLibrary } from "./library.ts";
+import type { DocumentLog } from "./log.ts";
+import { DocumentLogs } from "./logs.ts";
+import { Obstacles } from "./obstacles.ts";
+import { UnverifiedChanges } from "./unverified.ts";
+import type { Ask } from "./unverified.ts";
+import { Uploader } from "./uploader.ts";
+
+/** Epochs between two attempts on a full disk, and between two writes that would only move a cursor. */
+const SAVE_INTERVAL = 5;
+/** The following are in seconds of the platform's clock. The first connection is expected this soon after the start. */
+const CONNECT_WAIT = 3;
+const STALL_WAIT = 60;
+const CLOSE_WAIT_MS = 3000;
+
+/** The application's `Repo`s. */
+export interface Editors {
+  /** Resolves when their changes so far are in the library. */
+  readonly collect: () => Promise<void>;
+  /** Relates this device's parts of a document to the relay's. */
+  readonly reconcile: (id: string) => void;
+  readonly ask: Ask;
+  readonly close: () => void;
+}
+
+export class DocumentSync {
+  readonly library: DocumentLibrary;
+  readonly keys: KeyRing;
+  readonly logs: DocumentLogs;
+  readonly former: FormerLogs;
+  readonly uploader: Uploader;
+  readonly obstacles: Obstacles;
+  readonly alarm: Alarm;
+  /** Notified after each step, and on closing. */
+  readonly steps: Notifier = new Notifier();
+  editors: Editors | undefined;
+  diskError: ProtocolError | undefined;
+  isClosed = false;
+  readonly #open: OpenDevice;
+  readonly #unverified: UnverifiedChanges;
+  readonly #startedAt: number;
+  #lastPageAt = -Infinity;
+  #nextSave = -Infinity;
+
+  /** @throws ProtocolError `Storage` if the device's copy cannot be read, `Outdated` if a newer release wrote it */
+  constructor(open: OpenDevice) {
+    const journal = new DocumentJournal(open.storage.disk.files, open.options.folder, open.device);
+    const library = new DocumentLibrary(journal);
+    const alarm = new Alarm(open, () => this.#step());
+    const wake = (epoch?: number): void => alarm.set(epoch);
+    const onPage = (): void => void (this.#lastPageAt = this.#seconds);
+    const logs = new DocumentLogs({ open, library, wake, onPage });
+    const reconcile = (id: string): void => this.editors?.reconcile(id);
+    [this.#open, this.library, this.alarm, this.logs] = [open, library, alarm, logs];
+    this.#startedAt = this.#seconds;
+    this.keys = new KeyRing(open, wake);
+    this.former = new FormerLogs({ open, library, keys: this.keys, wake, onPage });
+    this.obstacles = new Obstacles(open, logs);
+    this.uploader = new Uploader({ open, library, logs, wake, reconcile });
+    this.#unverified = new UnverifiedChanges(open, library, wake);
+    if (library.wasDamaged) open.options.onError(damaged(open, journal.path));
+    open.watch(() => wake());
+    // The relay's answer counts for a second, and a hidden tab's timers take longer.
+    partsOf(open.account).backlog?.watch(() => alarm.ringNow());
+    open.onClose(() => this.#close());
+    wake();
+  }
+
+  /** Whether the device has reached the end of every log that it has the key to. */
+  get hasRead(): boolean {
+    return this.logs.isCurrent && !this.former.isReading;
+  }
+
+  /** Whether the library had all the account's documents when the device was last connected. */
+  get isCurrent(): boolean {
+    const isWhole = this.keys.isComplete && this.#logs.every(({ isUnderstood }) => isUnderstood);
+    return (
+      this.hasRead && isWhole && !this.former.hasOnlyCopy && this.obstacles.error === undefined
+    );
+  }
+
+  /** Whether the relay has all that this device has, or will find. */
+  get isSent(): boolean {
+    return this.hasRead && this.library.unsent().length === 0;
+  }
+
+  /** Why changes are neither saved nor sent, whatever the relay would answer. */
+  get lastingError(): ProtocolError | undefined {
+    return this.obstacles.error ?? this.diskError ?? this.logs.outdated;
+  }
+
+  get error(): ProtocolError | undefined {
+    return this.lastingError ?? this.uploader.error ?? this.#unverified.error ?? this.former.error;
+  }
+
+  /** Saves and sends without waiting for the end of a pause. Returns how to ask whether the relay has refused since. */
+  stepNow(): () => ProtocolError | undefined {
+    const { uploader } = this;
+    const { refusals } = uploader;
+    this.#nextSave = -Infinity;
+    uploader.retry();
+    this.#step();
+    return () => (uploader.refusals === refusals ? undefined : uploader.error);
+  }
+
+  /** Waits for the condition while the relay is connected and data moves. Returns whether it holds. */
+  async whileProgressing(
+    condition: () => boolean,
+    { signal }: { readonly signal?: AbortSignal | undefined } = {},
+  ): Promise<boolean> {
+    const [time, start] = [inSeconds(this.#open.clock), this.#seconds];
+    const isOver = (): boolean =>
+      condition() ||
+      this.isClosed ||
+      signal?.aborted === true ||
+      this.obstacles.error !== undefined ||
+      this.#isOffline ||
+      this.#seconds >= Math.max(start, this.#lastPageAt) + STALL_WAIT;
+    // No event marks the loss of the connection.
+    while (!isOver()) {
+      const deadline = { time, epoch: time.epoch() + 1 };
+      await waitUntil(isOver, { watch: this.steps.watch, deadline, signal });
+    }
+    return condition();
+  }
+
+  resolveUnverified(isAccepted: boolean): void {
+    for (const document of this.#logs.flatMap((log) => log.takeUnverified()))
+      if (isAccepted) this.library.add(document, "relay");
+    this.stepNow();
+  }
+
+  get #logs(): readonly DocumentLog[] {
+    return [...this.logs.all, ...this.former.uncopied];
+  }
+
+  get #seconds(): number {
+    return inSeconds(this.#open.clock).epoch();
+  }
+
+  get #isOffline(): boolean {
+    return (
+      this.#open.relay?.isConnected() !== true && this.#seconds >= this.#startedAt + CONNECT_WAIT
+    );
+  }
+
+  #step(): void {
+    if (this.isClosed) return;
+    const { library, logs, keys, former, obstacles } = this;
+    if (!obstacles.isDevice) void former.close();
+    else if (former.update(logs.knowsMembers)) logs.mayHaveLost = true;
+    if (obstacles.mayRead) logs.update(keys.all, keys.currentIds);
+    else logs.close();
+    this.#unverified.update(this.#logs, this.editors?.ask);
+    library.compact();
+    this.#save();
+    if (!library.hasUnsaved && keys.isComplete && logs.knowsMembers)
+      this.#writing(() => former.forgetRead());
+    this.uploader.update();
+    this.steps.notify();
+  }
+
+  #save(): void {
+    const [{ library }, now, { positions }] = [this, this.#open.time.epoch(), this.logs];
+    // An account without documents gets no file, or each of its starts would look for them.
+    if (library.documents.size === 0 && this.editors === undefined) return;
+    const hasMoved = positions && !equalBytes(encode(positions), encode(library.positions));
+    if (!library.hasUnsaved && hasMoved !== true) return;
+    const isUrgent = library.hasUnsaved && this.diskError === undefined;
+    if (!isUrgent && now < this.#nextSave) return this.alarm.set(this.#nextSave);
+    this.#nextSave = now + SAVE_INTERVAL;
+    const error = this.#writing(() => library.save(positions));
+    this.diskError = error && (this.diskError ?? error);
+  }
+
+  /** Returns the disk's error, and has a later step try again. */
+  #writing(write: () => void): ProtocolError | undefined {
+    try {
+      return void write();
+    } catch (error) {
+      if (!(error instanceof ProtocolError) || error.code !== "Storage") throw error;
+      this.alarm.set(this.#open.time.epoch() + SAVE_INTERVAL);
+      return error;
+    }
+  }
+
+  async #close(): Promise<void> {
+    const [{ clock }, { library, uploader, editors }] = [this.#open, this];
+    try {
+      await editors?.collect();
+      this.stepNow();
+      const isOver = (): boolean =>
+        (library.unsent().length === 0 && !uploader.isBusy) ||
+        (this.obstacles.error ?? uploader.error) !== undefined ||
+        this.#isOffline;
+      const deadline = { time: clock, epoch: clock.epoch() + CLOSE_WAIT_MS };
+      if (editors !== undefined) await waitUntil(isOver, { watch: this.steps.watch, deadline });
+      this.#nextSave = -Infinity;
+      this.#save();
+    } finally {
+      this.isClosed = true;
+      for (const part of [this.alarm, this.keys, this.logs, editors]) part?.close();
+      this.steps.notify();
+      await this.former.close();
+    }
+    const isEditLost = editors !== undefined && library.hasUnsaved && library.unsent().length > 0;
+    if (isEditLost && this.diskError !== undefined) throw this.diskError;
+  }
+}
+
+function damaged(open: OpenDevice, path: string): ProtocolError {
+  return open.error(
+    "Storage",
+    `part of ${path} is damaged`,
+    "Check the disk. The device reads the documents from the relay again. Changes that were only in the damaged part return if the Repo's storage has them",
+  );
+}

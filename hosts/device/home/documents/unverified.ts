@@ -1,0 +1,74 @@
+/**
+ * Changes at the relay that may or may not count. A restored database can hold a removed device's last edits, or what its
+ * thief wrote while the fence was missing, and the two look alike. They stay at the relay until the user decides.
+ */
+import { ProtocolError } from "../../../../dsl/errors.ts";
+import { getOrMake } from "../../../../runtime/get-or-make.ts";
+import type { OpenDevice } from "../lifecycle.ts";
+import type { DocumentLibrary } from "./library.ts";
+import type { DocumentLog } from "./log.ts";
+import type { DocumentPart } from "./part.ts";
+
+/** Epochs for the `Repo` to recognise the changes, or for their author's membership to arrive. */
+const REPORT_AFTER = 15;
+
+/** Asks a `Repo` which of these changes the document has. Returns false if there is none to ask. */
+export type Ask = (id: string, changes: readonly string[]) => boolean;
+
+export class UnverifiedChanges {
+  error: ProtocolError | undefined;
+  readonly #open: OpenDevice;
+  readonly #library: DocumentLibrary;
+  readonly #wake: (epoch?: number) => void;
+  readonly #asked = new WeakSet<DocumentPart>();
+  #reportAt: number | undefined;
+
+  constructor(open: OpenDevice, library: DocumentLibrary, wake: (epoch?: number) => void) {
+    [this.#open, this.#library, this.#wake] = [open, library, wake];
+  }
+
+  /** Drops the changes that the device has anyway, and reports the others. */
+  update(logs: readonly DocumentLog[], ask: Ask | undefined): void {
+    for (const log of logs) log.unverified = this.#unknown(log.unverified);
+    const left = logs.flatMap(({ unverified }) => unverified);
+    if (left.length === 0) return void ([this.error, this.#reportAt] = [undefined, undefined]);
+    if (!logs.every(({ isCurrent }) => isCurrent)) return;
+    if (ask !== undefined) this.#ask(left, ask);
+    const now = this.#open.time.epoch();
+    this.#reportAt ??= now + REPORT_AFTER;
+    if (now < this.#reportAt) return this.#wake(this.#reportAt);
+    this.error ??= new ProtocolError({
+      code: "InvalidState",
+      reason: "Unverified",
+      what: "the relay has changes to documents from a device that is no longer a member, and does not show whether they were made before its removal",
+      todo: 'If a restore or a move of the relay brought them back, call documents(home).resolveUnverified("accept"). If a thief may have made them, pass "discard". Until then the relay keeps them',
+      where: { device: this.#open.device.id },
+    });
+  }
+
+  #unknown(all: readonly DocumentPart[]): DocumentPart[] {
+    const ancestors = new Set<string>();
+    const isKnown = ({ id, part }: DocumentPart): boolean => {
+      const history = this.#library.documents.get(id);
+      const has = (hash: string): boolean =>
+        ancestors.has(id + hash) || history?.knows([hash]) === true;
+      if (history?.isRemoved !== true && !part.heads.every(has)) return false;
+      for (const hash of part.base) ancestors.add(id + hash);
+      return true;
+    };
+    return all
+      .toReversed()
+      .filter((one) => !isKnown(one))
+      .toReversed();
+  }
+
+  /** Only Automerge can look inside a snapshot. */
+  #ask(left: readonly DocumentPart[], ask: Ask): void {
+    const byId = new Map<string, DocumentPart[]>();
+    for (const one of left) if (!this.#asked.has(one)) getOrMake(byId, one.id, () => []).push(one);
+    for (const [id, documents] of byId) {
+      const changes = documents.flatMap(({ part }) => part.heads);
+      if (ask(id, changes)) for (const one of documents) this.#asked.add(one);
+    }
+  }
+}
