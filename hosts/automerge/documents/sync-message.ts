@@ -2,7 +2,8 @@
  * The envelope of Automerge's sync messages. The changes in it stay opaque. The library's own codec is WebAssembly, and
  * a network adapter cannot reach the instance that the application's `Repo` uses.
  */
-import { fromHex, joinBytes, toHex } from "../../../runtime/crypto/hash.ts";
+import { fromHex, joinBytes } from "../../../runtime/crypto/hash.ts";
+import { BinaryReader } from "../../../runtime/ledger/automerge/binary-reader.ts";
 
 export interface SyncMessage {
   readonly heads: readonly string[];
@@ -12,7 +13,6 @@ export interface SyncMessage {
 }
 
 const [V1, V2] = [0x42, 0x43];
-const HASH_BYTES = 32;
 /** A list of the two versions. A peer that has received it may answer with a whole saved document from then on. */
 const CAPABILITIES = Uint8Array.of(2, 1, 2);
 /** In a chunk, the type follows the magic bytes and the checksum. */
@@ -41,7 +41,7 @@ export function encodeSnapshotRequest(): Uint8Array {
 
 /** Returns nothing for a message of an unknown version, or a malformed one. */
 export function decodeSync(bytes: Uint8Array): SyncMessage | undefined {
-  const reader = new EnvelopeReader(bytes);
+  const reader = new BinaryReader(bytes);
   const [version] = reader.take(1);
   const heads = reader.hashes();
   // The changes that the sender needs.
@@ -55,7 +55,7 @@ export function decodeSync(bytes: Uint8Array): SyncMessage | undefined {
 /** A message may carry its changes singly or joined. */
 export function countChanges(joined: Uint8Array): number {
   let count = 0;
-  for (const reader = new EnvelopeReader(joined); reader.remaining > 0; reader.sized())
+  for (const reader = new BinaryReader(joined); reader.remaining > 0; reader.sized())
     if (!isSavedDocument(reader.take(TYPE_AT + 1))) count += 1;
   return count;
 }
@@ -69,47 +69,4 @@ export function isSavedDocument(chunk: Uint8Array | undefined): boolean {
 function unsigned(value: number): Uint8Array {
   if (value < 0x80) return Uint8Array.of(value);
   return Uint8Array.of((value % 0x80) + 0x80, ...unsigned(Math.floor(value / 0x80)));
-}
-
-class EnvelopeReader {
-  readonly #bytes: Uint8Array;
-  #at = 0;
-
-  constructor(bytes: Uint8Array) {
-    this.#bytes = bytes;
-  }
-
-  /** Negative after reading past the end. */
-  get remaining(): number {
-    return this.#bytes.length - this.#at;
-  }
-
-  take(length: number): Uint8Array {
-    return this.#bytes.subarray(this.#at, (this.#at += length));
-  }
-
-  /** Bytes after their length. */
-  sized(): Uint8Array {
-    return this.take(this.#unsigned());
-  }
-
-  list<Item>(item: () => Item): readonly Item[] {
-    const items: Item[] = [];
-    for (let left = this.#unsigned(); left > 0 && this.remaining >= 0; left -= 1)
-      items.push(item());
-    return items;
-  }
-
-  hashes(): readonly string[] {
-    return this.list(() => toHex(this.take(HASH_BYTES)));
-  }
-
-  #unsigned(): number {
-    let value = 0;
-    for (let scale = 1; ; scale *= 0x80) {
-      const [byte = 0] = this.take(1);
-      value += (byte % 0x80) * scale;
-      if (byte < 0x80) return value;
-    }
-  }
 }

@@ -44,8 +44,6 @@ export class LedgerEntries {
   /** False for an event that waits, was compacted or has expired, too. */
   lacks(key: string): boolean {
     if (key.startsWith(CLOSED)) return !this.#lists.has(key);
-    // Every event names the account, whose id looks like a key.
-    if (key === this.#ledger.account) return false;
     return this.#ledger.lacks?.(key) ?? this.#ledger.get(key) === undefined;
   }
 

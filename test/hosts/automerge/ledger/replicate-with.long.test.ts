@@ -115,6 +115,30 @@ describe("a ledger and a document", () => {
     expect(asked).toEqual(expect.arrayContaining([one.hash, two.hash]));
     expect(old.filter(({ hash }) => asked.includes(hash))).toEqual([]);
   });
+
+  test("decode no change whose entries the document shows", async () => {
+    const session = "ab".repeat(32);
+    const [old, read] = [eventOf({ session }), eventOf({ session, nonce: 1 })];
+    const handle = newHandle(rootOf([old]));
+    const decode = vi.spyOn(Automerge.getBackend(handle.doc()), "getDecodedChangeByHash");
+    const { ledger } = replica(handle);
+    put(handle, [read]);
+    ledger.append(eventOf({ session, author: "bob" }).bytes);
+    await settled();
+    expect([ledger.size, decode.mock.calls]).toEqual([3, []]);
+  });
+
+  test("find a deleted entry in a change with a message, several parents and other actors' objects", () => {
+    const handle = newHandle({ list: [1] });
+    handle.merge(newHandle({ title: "Notes" }));
+    const edit = (root: Root): void => {
+      if (Array.isArray(root.list)) root.list.push(2);
+      Object.assign(root, { title: "More notes" }, rootOf([one, two]));
+    };
+    handle.change(edit, { message: "a long message ".repeat(20), time: -(2 ** 40) });
+    empty(handle);
+    expect(replica(copyOf(handle)).ledger.size).toBe(2);
+  });
 });
 
 describe("a hostile peer", () => {
