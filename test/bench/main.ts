@@ -14,6 +14,7 @@ import { benchMessage } from "./message.ts";
 import { benchMonitor } from "./monitor.ts";
 import { benchNetwork } from "./network.ts";
 import { benchRelay } from "./relay.ts";
+import { benchReplicateWith } from "./replicate-with.ts";
 import { benchSign } from "./sign.ts";
 import { benchSignatures } from "./signatures.ts";
 import { benchSimulator } from "./simulator.ts";
@@ -37,6 +38,7 @@ const benches: Readonly<Record<string, (print: (line: string) => void) => void |
   monitor: benchMonitor,
   network: benchNetwork,
   relay: benchRelay,
+  "replicate-with": benchReplicateWith,
   serve: benchServe,
   "serve-stores": benchStores,
   sign: benchSign,
