@@ -1,7 +1,8 @@
-/** An application with a `Repo`, in a process of its own. Its arguments are `aura FOLDER` or `plain URL`, and a workload. */
+/** An application with a `Repo`, in a process of its own. Its arguments are `aura FOLDER` or `plain URL`, a workload, and perhaps a folder for the `Repo`'s storage. */
 import { Repo, isValidAutomergeUrl } from "@automerge/automerge-repo";
 import type { DocHandle } from "@automerge/automerge-repo";
 import { WebSocketClientAdapter } from "@automerge/automerge-repo-network-websocket";
+import { NodeFSStorageAdapter } from "@automerge/automerge-repo-storage-nodefs";
 import { documents } from "../../../hosts/automerge/index.ts";
 import type { DocumentsAdapter } from "../../../hosts/automerge/index.ts";
 import { Home } from "../../../hosts/device/index.ts";
@@ -14,12 +15,14 @@ import type { Note } from "./workloads.ts";
 export type Order =
   /** Answers with the URL. */
   | { readonly kind: "create" }
-  | { readonly kind: "find"; readonly url: string }
+  /** Creates more documents, up to this many. Answers with all URLs. */
+  | { readonly kind: "fill"; readonly count: number }
+  | { readonly kind: "find"; readonly urls: readonly string[] }
   /** Answers with the CPU milliseconds inside `handle.change`. */
   | { readonly kind: "write" }
   | { readonly kind: "heads" };
 
-const [side, place = "", name = ""] = process.argv.slice(2);
+const [side, place = "", name = "", folder] = process.argv.slice(2);
 const { perMessage = 1, edits: makeEdits } = workloads[name] ?? {};
 const edits = makeEdits?.() ?? [];
 const onError = (error: unknown): never => {
@@ -30,18 +33,21 @@ const home =
     ? await Home.open({ folder: place, time: wallClock({ epochMs: 1000 }), onError })
     : undefined;
 let adapter: DocumentsAdapter | undefined;
-let handle: DocHandle<Note> | undefined;
+let repo: Repo | undefined;
+/** The edits go to the first. */
+let handles: DocHandle<Note>[] = [];
 
 function connect(): Repo {
   adapter = home && documents(home);
-  return new Repo({ network: [adapter ?? new WebSocketClientAdapter(place)] });
+  const storage = folder === undefined ? {} : { storage: new NodeFSStorageAdapter(folder) };
+  return new Repo({ ...storage, network: [adapter ?? new WebSocketClientAdapter(place)] });
 }
 
 async function write(): Promise<number> {
   let microseconds = 0;
   for (let at = 0; at < edits.length; at += perMessage) {
     const burst = edits.slice(at, at + perMessage);
-    microseconds += cpu(() => burst.forEach((edit) => handle?.change(edit)));
+    microseconds += cpu(() => burst.forEach((edit) => handles[0]?.change(edit)));
     await pause();
   }
   return microseconds / 1000;
@@ -49,17 +55,24 @@ async function write(): Promise<number> {
 
 async function obey(order: Order): Promise<string> {
   if (order.kind === "write") return String(await write());
+  if (order.kind === "heads") return handles.flatMap((handle) => handle.heads()).join();
+  const open = (repo ??= connect());
   if (order.kind === "create") {
-    handle = connect().create<Note>({ text: "", files: [] });
+    handles = [open.create<Note>({ text: "", files: [] })];
     // An account's first upload waits a few seconds, in case another device posts the same.
     await adapter?.flush();
   }
-  if (order.kind === "find" && isValidAutomergeUrl(order.url))
-    handle = await connect().find<Note>(order.url);
-  return (order.kind === "heads" ? handle?.heads().join() : handle?.url) ?? "";
+  if (order.kind === "fill")
+    while (handles.length < order.count)
+      handles.push(open.create<Note>({ text: `Note ${handles.length}`, files: [] }));
+  if (order.kind === "find")
+    handles = await Promise.all(
+      order.urls.filter(isValidAutomergeUrl).map((url) => open.find<Note>(url)),
+    );
+  return handles.map(({ url }) => url).join();
 }
 
-process.on("message", (order: Order | "cpu") => {
-  if (order !== "cpu") void obey(order).then((answer) => process.send?.(answer));
+process.on("message", (order: Order | string) => {
+  if (typeof order !== "string") void obey(order).then((answer) => process.send?.(answer));
 });
 console.log("ready");

@@ -7,18 +7,22 @@ import type { Order } from "./device.ts";
 const PROBE = `data:text/javascript,process.on("disconnect", () => process.exit()).on("message", (order) => {
   const { user, system } = process.cpuUsage();
   if (order === "cpu") process.send((user + system) / 1000);
+  else if (typeof order === "string") {
+    gc();
+    process.send(process.memoryUsage()[order]);
+  }
 })`;
 
 export interface Party {
   /** The first output of the process. */
   readonly greeting: string;
-  readonly ask: (order: Order | "cpu") => Promise<string>;
+  readonly ask: (order: Order | "cpu" | "heapUsed" | "external") => Promise<string>;
   readonly stop: () => Promise<unknown>;
 }
 
 export async function startParty(file: string, args: readonly string[]): Promise<Party> {
   const child = fork(file, args, {
-    execArgv: ["--import", PROBE],
+    execArgv: ["--expose-gc", "--import", PROBE],
     stdio: ["ignore", "pipe", "inherit", "ipc"],
   });
   const exited = once(child, "exit");

@@ -65,3 +65,15 @@ export const workloads: Readonly<Record<string, Workload>> = {
   "10 MB of text": text,
   "10 MB of text, read later": { ...text, isReadLater: true },
 };
+
+export interface Collection {
+  readonly count: number;
+  readonly hasStorage: boolean;
+}
+
+export const collections: Readonly<Record<string, Collection>> = {
+  "300 documents": { count: 300, hasStorage: false },
+  "3,000 documents": { count: 3000, hasStorage: false },
+  "300 documents with storage": { count: 300, hasStorage: true },
+  "3,000 documents with storage": { count: 3000, hasStorage: true },
+};
