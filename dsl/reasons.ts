@@ -30,6 +30,7 @@ export const REASONS = [
   "MayHaveStarted",
   "AlreadyOpen",
   "TakenOver",
+  "WrongPassphrase",
   "InDoubt",
   "CompletedElsewhere",
   "DownloadFailed",

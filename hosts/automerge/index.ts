@@ -6,6 +6,7 @@
 export { documents } from "./documents/adapter.ts";
 export type { DocumentsAdapter } from "./documents/adapter.ts";
 export { encryptedStorage } from "./documents/encrypted-storage.ts";
+export type { ImportedDocuments } from "./documents/export.ts";
 export type { DocumentsStatus } from "./documents/status.ts";
 export type { LedgerHandle } from "./ledger/handle.ts";
 export { replicateWith } from "./ledger/replicate-with.ts";

@@ -13,6 +13,8 @@ import type { Home } from "../../device/home/home.ts";
 import type { OpenDevice } from "../../device/home/lifecycle.ts";
 import { AccountDocuments } from "./account-documents.ts";
 import { documentId } from "../../device/home/documents/part.ts";
+import { exportDocuments, importDocuments } from "./export.ts";
+import type { ImportedDocuments } from "./export.ts";
 import { ephemeralMessage } from "./presence.ts";
 import type { RepoPeer, RepoPort } from "./repo-peer.ts";
 import { requireHome } from "./require-home.ts";
@@ -31,6 +33,22 @@ export interface DocumentsAdapter extends NetworkAdapterInterface {
    * @throws ProtocolError the `error` of `status()`, such as `Storage` over the quota
    */
   readonly flush: (options?: { readonly signal?: AbortSignal | undefined }) => Promise<void>;
+  /**
+   * Returns one file with all documents of this device, including their history and unsent changes. It waits while the
+   * device reads the relay. If `status().isCurrent` is false afterwards, the relay may have more.
+   */
+  readonly export: (options?: {
+    readonly passphrase?: string | undefined;
+  }) => Promise<Uint8Array<ArrayBuffer>>;
+  /**
+   * Merges an export of any account into this one, and resolves once it is on disk. It deletes nothing.
+   *
+   * @throws ProtocolError `InvalidInput` for a bad file or passphrase, `Outdated` for a newer file, `Storage` on a full disk
+   */
+  readonly import: (
+    file: Uint8Array | ArrayBuffer,
+    options?: { readonly passphrase?: string | undefined },
+  ) => Promise<ImportedDocuments>;
   /**
    * Deletes a document from the account for good, with any change to it that arrives later. Each `Repo` keeps its own
    * copy until `repo.delete`.
@@ -105,6 +123,12 @@ class RepoAdapter extends EventEmitter<NetworkAdapterEvents> implements Document
       throw open.error("InvalidInput", "the decision is invalid", 'Pass "accept" or "discard"');
     sync.resolveUnverified(decision === "accept");
   };
+
+  readonly export: DocumentsAdapter["export"] = (options) =>
+    exportDocuments(this.#account, options);
+
+  readonly import: DocumentsAdapter["import"] = (file, options) =>
+    importDocuments(this.#account, file, options);
 
   isReady(): boolean {
     return this.#repo !== undefined;

@@ -11,11 +11,11 @@ import type { DocumentLogs } from "./logs.ts";
 const OBSTACLES = {
   removed: [
     "this device was removed from the account",
-    "Its copies stay readable. To sync again, join the account as a new device",
+    "Its copies stay readable. Save them and any unsent changes with documents(home).export(), and import the file on another device. To sync again, join the account as a new device",
   ],
   leftBehind: [
     "the account has continued from a change of members that this device cannot verify, such as a manual override",
-    "If this device is still a member and the owner confirms the change, adopt the roster of a current member",
+    "If this device is still a member and the owner confirms the change, adopt the roster of a current member. Otherwise save its documents with documents(home).export()",
   ],
   guardian: ["a guardian has no keys for them", "Use documents on the account's devices"],
   noRelay: ["this account has no relay", "Pass `relay` to Home.open to give it one"],

@@ -1,0 +1,112 @@
+/** The file that `export` writes and `import` reads. `docs/automerge.md` specifies it. */
+import type { RandomBytes } from "../../../dsl/action.ts";
+import { ProtocolError } from "../../../dsl/errors.ts";
+import { equalBytes, joinBytes, sha256, utf8ToBytes } from "../../../runtime/crypto/hash.ts";
+import { passphraseKey, sealAtRest } from "../../../runtime/crypto/vault.ts";
+import { newerFormat } from "../../../runtime/format.ts";
+import { boolean, bytes, fits, integer, list, record, text } from "../../../runtime/schema.ts";
+import type { Schema } from "../../../runtime/schema.ts";
+import { encode } from "../../../runtime/value/cbor.ts";
+import { documentId } from "../../device/home/documents/part.ts";
+import type { Part } from "../../device/home/documents/part.ts";
+import { tryDecoding, tryOpening } from "../../device/home/documents/sealed.ts";
+
+export interface ExportedDocument {
+  readonly id: string;
+  readonly parts: readonly Part[];
+  readonly detached: readonly Part[];
+}
+
+const MAGIC: Uint8Array = utf8ToBytes("AURADOCS");
+/** It fixes the cost of the key derivation too, so a file cannot ask for more. */
+const VERSION = 1;
+const [PLAIN, ENCRYPTED] = [0, 1];
+const [HEADER_BYTES, SALT_BYTES, CHECKSUM_BYTES] = [10, 16, 32];
+
+/** Without the hash of a tombstone, which would remove the document. */
+const hashes: Schema<readonly string[]> = list(text({ matches: /^(?!0+$)[0-9a-f]{64}$/ }));
+const parts: Schema<readonly Part[]> = list(
+  record<Part>({
+    heads: hashes,
+    base: hashes,
+    isWhole: boolean(),
+    changes: integer({ min: 0 }),
+    data: bytes(),
+  }),
+);
+const contents: Schema<readonly ExportedDocument[]> = list(
+  record<ExportedDocument>({ id: documentId, parts, detached: parts }),
+);
+
+export function writeExport(
+  documents: readonly ExportedDocument[],
+  passphrase: string | undefined,
+  random: RandomBytes,
+): Uint8Array<ArrayBuffer> {
+  const plain = encode(documents);
+  if (passphrase === undefined) return withChecksum(Uint8Array.of(...MAGIC, VERSION, PLAIN), plain);
+  const salt = random(SALT_BYTES);
+  const header = joinBytes([MAGIC, Uint8Array.of(VERSION, ENCRYPTED), salt]);
+  return withChecksum(header, sealAtRest(plain, passphraseKey(passphrase, salt), header, random));
+}
+
+/** @throws ProtocolError `InvalidInput`, or `Outdated` if a newer release wrote the file */
+export function readExport(
+  file: Uint8Array,
+  passphrase: string | undefined,
+): readonly ExportedDocument[] {
+  if (!equalBytes(file.subarray(0, MAGIC.length), MAGIC))
+    throw invalid("is not an export of documents", "Pass the bytes that export returned");
+  const [version = 0, protection] = file.subarray(MAGIC.length, HEADER_BYTES);
+  if (version > VERSION) throw newerFormat("the file", version);
+  const checked = file.subarray(0, -CHECKSUM_BYTES);
+  if (version !== VERSION || !equalBytes(sha256(checked), file.subarray(-CHECKSUM_BYTES)))
+    throw damaged();
+  if (protection !== PLAIN && protection !== ENCRYPTED) throw damaged();
+  // Anyone can write a plain file, so it must not pass for one that the passphrase authenticates.
+  if (protection === PLAIN && passphrase !== undefined)
+    throw invalid(
+      "has no passphrase",
+      "If you expect that, import it without one",
+      "WrongPassphrase",
+    );
+  const documents = tryDecoding(
+    protection === PLAIN ? checked.subarray(HEADER_BYTES) : decrypt(checked, passphrase),
+  );
+  if (fits(contents, documents)) return documents;
+  throw damaged();
+}
+
+/** An encrypted file has one too, which tells damage from a wrong passphrase. */
+function withChecksum(header: Uint8Array, body: Uint8Array): Uint8Array<ArrayBuffer> {
+  const end = header.length + body.length;
+  const file = new Uint8Array(end + CHECKSUM_BYTES);
+  file.set(header);
+  file.set(body, header.length);
+  file.set(sha256(file.subarray(0, end)), end);
+  return file;
+}
+
+function decrypt(file: Uint8Array, passphrase: string | undefined): Uint8Array {
+  const todo = "Pass the `passphrase` that it was exported with";
+  if (passphrase === undefined) throw invalid("needs a passphrase", todo, "WrongPassphrase");
+  const header = file.subarray(0, HEADER_BYTES + SALT_BYTES);
+  if (header.length === file.length) throw damaged();
+  const key = passphraseKey(passphrase, header.subarray(HEADER_BYTES));
+  const plain = tryOpening(file.subarray(header.length), key, header);
+  if (plain === undefined) throw invalid("has another passphrase", todo, "WrongPassphrase");
+  return plain;
+}
+
+function damaged(): ProtocolError {
+  return invalid("is truncated or damaged", "Use another copy, and transfer it as binary data");
+}
+
+function invalid(what: string, todo: string, reason?: "WrongPassphrase"): ProtocolError {
+  return new ProtocolError({
+    code: "InvalidInput",
+    reason,
+    what: `the file ${what}`,
+    todo: `${todo}. Nothing was imported`,
+  });
+}

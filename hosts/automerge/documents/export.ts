@@ -1,0 +1,106 @@
+/** Copies a device's documents into a file, and merges such a file into them. */
+import type { AutomergeUrl } from "@automerge/automerge-repo/slim";
+import type { DocumentLibrary } from "../../device/home/documents/library.ts";
+import { partsUpTo } from "../../device/home/documents/part.ts";
+import type { OpenDevice } from "../../device/home/lifecycle.ts";
+import type { AccountDocuments } from "./account-documents.ts";
+import { readExport, writeExport } from "./export-file.ts";
+import type { ExportedDocument } from "./export-file.ts";
+
+/** The result of `documents(home).import`. Both lists are in ascending order. */
+export interface ImportedDocuments {
+  /** The file's documents that the device has now, including those that it had before. */
+  readonly imported: readonly AutomergeUrl[];
+  /** The file's documents that the account has removed. They stay removed. */
+  readonly skipped: readonly AutomergeUrl[];
+}
+
+export async function exportDocuments(
+  account: AccountDocuments,
+  options: unknown,
+): Promise<Uint8Array<ArrayBuffer>> {
+  const { open, sync } = account;
+  const passphrase = passphraseIn(open, options);
+  await catchUp(account);
+  const documents = [...sync.library.documents]
+    .filter(
+      ([, { isRemoved, parts, detached }]) => !isRemoved && parts.length + detached.length > 0,
+    )
+    .map(([id, { parts, detached }]) => ({ id, parts, detached }));
+  return writeExport(documents, passphrase, open.device.random);
+}
+
+export async function importDocuments(
+  account: AccountDocuments,
+  file: unknown,
+  options: unknown,
+): Promise<ImportedDocuments> {
+  const { open, repos, sync } = account;
+  const { library } = sync;
+  const documents = readExport(bytesIn(open, file), passphraseIn(open, options));
+  await catchUp(account);
+  for (const document of documents) merge(library, document);
+  // A detached part is sent only after a `Repo` has found its place.
+  for (const { id, detached } of documents) if (detached.length > 0) repos.update(id, true);
+  sync.stepNow();
+  if (library.hasUnsaved && sync.diskError !== undefined) throw sync.diskError;
+  await open.storage.disk.settle();
+  await repos.collect();
+  const held = documents.filter(({ id }) => library.documents.get(id)?.parts[0] !== undefined);
+  const urls = (isRemoved: boolean): readonly AutomergeUrl[] =>
+    held
+      .filter(({ id }) => library.documents.get(id)?.isRemoved === isRemoved)
+      .map(({ id }) => `automerge:${id}`)
+      .filter((url): url is AutomergeUrl => url.startsWith("automerge:"))
+      .toSorted();
+  return { imported: urls(false), skipped: urls(true) };
+}
+
+/** Brings what the relay and the `Repo`s have into the library, as far as they answer. */
+async function catchUp({ open, repos, sync }: AccountDocuments): Promise<void> {
+  open.requireOpen();
+  // Not `isCurrent`, which can wait for the user's decision or for a device that is offline.
+  await sync.whileProgressing(() => sync.hasRead && !sync.keys.isAwaited, { signal: open.closing });
+  await repos.collect();
+  open.requireOpen();
+  sync.stepNow();
+}
+
+function merge(library: DocumentLibrary, { id, parts, detached }: ExportedDocument): void {
+  const hashes = parts.flatMap(({ heads, base }) => [...heads, ...base]);
+  const known = hashes.filter((hash) => library.documents.get(id)?.knows([hash]) === true);
+  const held = new Set(partsUpTo(parts, known));
+  for (const part of parts.filter((one) => !held.has(one))) {
+    // A whole part would replace those that it claims to contain, and only Automerge can check the claim.
+    const own = library.documents.get(id)?.parts ?? [];
+    const isWhole = part.isWhole && partsUpTo(own, [...part.heads, ...part.base]).length === 0;
+    library.add({ id, part: { ...part, isWhole } }, "repo");
+  }
+  for (const part of detached) library.add({ id, part: { ...part, isWhole: false } }, "relay");
+}
+
+/** A misplaced or misspelt passphrase must not give an unencrypted file. */
+function passphraseIn(open: OpenDevice, options: unknown = {}): string | undefined {
+  const todo = "Pass { passphrase } with some text, or no options for an unencrypted file";
+  if (
+    typeof options !== "object" ||
+    options === null ||
+    Object.keys(options).some((key) => key !== "passphrase")
+  )
+    throw open.error("InvalidInput", "the options must be an object with only `passphrase`", todo);
+  const passphrase = "passphrase" in options ? options.passphrase : undefined;
+  if (passphrase === undefined || (typeof passphrase === "string" && passphrase !== ""))
+    return passphrase;
+  throw open.error("InvalidInput", "the passphrase is empty or not a string", todo);
+}
+
+function bytesIn(open: OpenDevice, file: unknown): Uint8Array {
+  if (file instanceof ArrayBuffer) return new Uint8Array(file);
+  if (ArrayBuffer.isView(file))
+    return new Uint8Array(file.buffer, file.byteOffset, file.byteLength);
+  throw open.error(
+    "InvalidInput",
+    "import takes a Uint8Array or an ArrayBuffer",
+    "Pass the file's contents, such as `await file.arrayBuffer()` or `await readFile(path)`",
+  );
+}
