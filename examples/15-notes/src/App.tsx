@@ -6,6 +6,7 @@ import { Recovering } from "./account/Recovering.tsx";
 import { Welcome } from "./account/Welcome.tsx";
 import type { Device } from "./device/device.ts";
 import { useDevice } from "./device/use-device.ts";
+import { Backup } from "./notes/Backup.tsx";
 import { Card } from "./ui/Card.tsx";
 import { Problem, Problems } from "./ui/Problem.tsx";
 import { Workspace } from "./Workspace.tsx";
@@ -46,10 +47,18 @@ function Member({ device }: { device: Device }): ReactNode {
   const isReplaced = status.recoveries.some(
     ({ state, remove }) => state === "committed" && remove.includes(home.id),
   );
+  const wasGuardian = home.constitution.former.some(
+    ({ id, kind }) => id === home.id && kind === "guardian",
+  );
+  if (wasGuardian) return <Card title="You are no longer a guardian" />;
   if (self === undefined || isReplaced)
     return (
       <Card title="This device was removed">
-        <p>It gets no new notes. Clear this site’s data in your browser to erase the old ones.</p>
+        <p>
+          It no longer syncs. Export any notes that you need, and import them on another device.
+          Then clear this site’s data in your browser to erase them here.
+        </p>
+        <Backup notebook={device.notebook} />
       </Card>
     );
   const canVote = home.constitution.voters.some(({ id }) => id === home.id);

@@ -4,6 +4,7 @@ import type { ReactNode } from "react";
 import { Devices } from "./account/Devices.tsx";
 import { Recovery } from "./account/Recovery.tsx";
 import type { Device } from "./device/device.ts";
+import { Backup } from "./notes/Backup.tsx";
 import { Notes } from "./notes/Notes.tsx";
 import { SyncState } from "./notes/SyncState.tsx";
 
@@ -29,6 +30,10 @@ export function Workspace({ device, status }: { device: Device; status: HomeStat
       <main className="settings" hidden={page !== "Devices"}>
         <Devices home={home} status={status} />
         <Recovery home={home} status={status} />
+        <section className="card">
+          <h2>Export and import</h2>
+          <Backup notebook={notebook} />
+        </section>
       </main>
     </div>
   );

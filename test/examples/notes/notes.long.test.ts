@@ -209,6 +209,37 @@ it.each(["dev", "build"] as const)(
   180_000,
 );
 
+it("notes move from a removed device to another account in a file, offline", async () => {
+  const scene = await start("build");
+  const [laptop, other] = [await scene.tab("laptop"), await scene.tab("other")];
+  const [encrypted, plain] = [join(scratch, "encrypted"), join(scratch, "plain")];
+  for (const each of [laptop, other]) await each.createAccount();
+  await laptop.write(JAM);
+  await remove(laptop, await link(scene, laptop));
+  await scene.withoutRelay(async () => {
+    const phone = await scene.tab("phone");
+    await phone.sees("This device was removed");
+    await phone.exportTo(encrypted, "correct horse");
+    await phone.sees("Exported 1 note. This device is not up to date, so there may be more.");
+    await phone.picture("export");
+    await other.click("Devices");
+    await other.importFrom(encrypted, "wrong horse");
+    await other.sees("The file has another passphrase.");
+    await other.importFrom(encrypted, "correct horse");
+    await other.sees("Imported 1 note.");
+    await other.picture("import");
+    await other.page.reload();
+    await other.reads("Quince marmalade", JAM);
+    await other.editor.fill(RIPE);
+    await other.click("Devices");
+    await other.exportTo(plain, "");
+    await laptop.importFrom(plain, "");
+    await laptop.reads("Quince marmalade", RIPE);
+  });
+  await laptop.sees("Synced");
+  expect(scene.errors.filter((error) => !/device phone: .* was removed/.test(error))).toEqual([]);
+}, 180_000);
+
 it("a first run in two tabs makes one account, which moves between them while a note loads", async () => {
   const { tab, errors } = await start("build");
   const [first, second] = [await tab("laptop"), await tab("laptop")];

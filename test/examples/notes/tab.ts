@@ -66,6 +66,24 @@ export class Tab {
     await this.page.getByRole("listitem").getByText(title, { exact: true }).click();
   }
 
+  async exportTo(path: string, passphrase: string): Promise<void> {
+    await this.page.getByLabel("Passphrase of the file").fill(passphrase);
+    const [download] = await Promise.all([
+      this.page.waitForEvent("download"),
+      this.click("Export notes"),
+    ]);
+    await download.saveAs(path);
+  }
+
+  async importFrom(path: string, passphrase: string): Promise<void> {
+    await this.page.getByLabel("Passphrase of the file").fill(passphrase);
+    const [chooser] = await Promise.all([
+      this.page.waitForEvent("filechooser"),
+      this.click("Import notes"),
+    ]);
+    await chooser.setFiles(path);
+  }
+
   async reads(title: string, text: string): Promise<void> {
     await this.open(title);
     await becomes(() => this.editor.inputValue(), text);
