@@ -37,6 +37,7 @@ const BACKGROUND: ReadonlySet<string> = new Set([
   "endorse",
   "record",
   "erase",
+  "documents",
 ]);
 
 /** Half of the time, the owner fetches the members that the call waits for or misses. */

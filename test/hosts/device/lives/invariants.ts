@@ -5,7 +5,7 @@ import { ProtocolError } from "../../../../dsl/index.ts";
 import { toHex } from "../../../../runtime/index.ts";
 import { DAY, HOUR } from "../world/world.ts";
 import { adoptWhereAdvised } from "./absences.ts";
-import { checkDocuments } from "./documents/invariants.ts";
+import { acceptWhereAdvised, checkDocuments } from "./documents/invariants.ts";
 import type { Life } from "./life.ts";
 
 export async function check(life: Life): Promise<void> {
@@ -59,6 +59,7 @@ async function divergence(life: Life, isTogether: boolean): Promise<string | und
   for (const { id } of life.constitution.former) if (life.machines.has(id)) life.lose(id);
   life.model.dropUnreadable();
   await adoptWhereAdvised(life);
+  await acceptWhereAdvised(life);
   const reference = life.callers.find((id) => life.healthy.includes(id));
   if (reference === undefined) return isTogether ? "no device is up to date" : undefined;
   const keysIn = ({ keys }: HomeStatus): string =>

@@ -77,6 +77,10 @@ export class Life {
   /** The latest application on each device, also on a lost one. Empty in a life without documents. */
   readonly apps = new Map<string, App>();
   readonly hasDocuments: boolean;
+  /** If false, and otherwise sometimes, an application gets its `Repo` only when its user turns to the documents. */
+  startsRepo = true;
+  /** Called when the status of a device's documents has changed. */
+  onDocuments = (_id: string): void => undefined;
   /** The faults that have not ended, or whose end the members may not have noticed yet. */
   readonly faults = new Set<Fault>();
   /** Passed to the current call. */
@@ -165,7 +169,17 @@ export class Life {
     return this.machine(id).home ?? assert.fail(`${id} has never been open`);
   }
 
+  hasRepo(id: string): boolean {
+    return this.apps.get(id)?.isRunning === true;
+  }
+
   app(id: string): App {
+    const device = this.world.device(id);
+    if (device.home !== undefined && !this.hasRepo(id)) {
+      const app = new App(device.home, device);
+      this.apps.set(id, app);
+      app.network.subscribe(() => this.onDocuments(id));
+    }
     return this.apps.get(id) ?? assert.fail(`${id} has never had documents`);
   }
 
@@ -219,7 +233,9 @@ export class Life {
     home.handle(checkout, () => ({ inputs: { cents: 450 } }));
     device.home = home;
     const isGuardian = home.account.agent.ledger.state.member(id)?.kind === "guardian";
-    if (this.hasDocuments && !isGuardian) this.apps.set(id, new App(home, device));
+    if (!this.hasDocuments || isGuardian) return home;
+    if (this.startsRepo && !this.varies(0.3)) this.app(id);
+    else this.note(`  ${id} has no Repo`);
     return home;
   }
 

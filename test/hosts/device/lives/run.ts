@@ -8,6 +8,8 @@ import { changes, inviting } from "./changes.ts";
 import { disasters } from "./disasters.ts";
 import { editMeanwhile } from "./documents/editing.ts";
 import { compareDocuments, documentOperations } from "./documents/operations.ts";
+import { watchDocuments } from "./documents/invariants.ts";
+import { withAccount } from "./documents/with-account.ts";
 import { everyday } from "./everyday.ts";
 import { clearEndedFaults, injectFault, outlastFaults } from "./faults.ts";
 import { check } from "./invariants.ts";
@@ -17,7 +19,7 @@ import { restores } from "./restores.ts";
 import { settings } from "./settings.ts";
 
 const ofAccount = { ...everyday, ...settings, ...changes, ...absences, ...disasters, ...restores };
-const operations = { ...ofAccount, ...documentOperations };
+const operations = { ...ofAccount, ...documentOperations, ...withAccount };
 export type OperationName = keyof typeof operations;
 
 function weighted(table: Readonly<Record<string, Operation>>): readonly Operation[] {
@@ -44,7 +46,8 @@ export function randomLife(
     if (life.chance.happens(0.5)) await perform(life, operations.guardiansLeave);
     for (const name of ["derive", "encrypt", "count"] as const)
       await perform(life, operations[name]);
-    if (hasDocuments) await perform(life, operations.createDocument);
+    for (const name of hasDocuments ? (["createDocument", "backUpRelay"] as const) : [])
+      await perform(life, operations[name]);
     if (life.chance.happens(0.15))
       for (const name of ["makeKey", "makeKey", "link"] as const)
         await perform(life, operations[name]);
@@ -56,6 +59,7 @@ export function randomLife(
     if (hasDocuments && life.chance.happens(0.5)) await perform(life, operations.useRemovedDevice);
     await reunite(life);
     await prepare(life);
+    for (const id of hasDocuments ? life.devices : []) life.app(id);
     await check(life);
     if (hasDocuments) await compareDocuments(life);
   });
@@ -65,7 +69,14 @@ export function randomLife(
 function stepsFor(life: Life, operation: Operation): number {
   if (Object.values<Operation>(documentOperations).includes(operation)) return 0.5;
   if (Object.values<Operation>(absences).includes(operation)) return 1;
-  const isHeavy = [...Object.values<Operation>(disasters), restores.restore].includes(operation);
+  const recoveries = Object.entries(withAccount).flatMap(([name, one]) =>
+    name.startsWith("recover") ? one : [],
+  );
+  const isHeavy = [
+    ...Object.values<Operation>(disasters),
+    ...recoveries,
+    restores.restore,
+  ].includes(operation);
   return (isHeavy ? 3 : 1) * (life.members.length > 5 ? 2 : 1);
 }
 
@@ -74,7 +85,7 @@ export function scriptedLife(
   seed: number,
   script: readonly OperationName[],
 ): Promise<readonly string[]> {
-  const hasDocuments = script.some((name) => name in documentOperations);
+  const hasDocuments = script.some((name) => !(name in ofAccount));
   return live(new Life(seed, { isScripted: true, hasDocuments }), async (life) => {
     for (const name of script)
       if (!(await perform(life, operations[name]))) throw new Error(`${name} is not possible`);
@@ -116,6 +127,7 @@ async function prepare(life: Life): Promise<View> {
 
 async function live(life: Life, body: (life: Life) => Promise<void>): Promise<readonly string[]> {
   const { world, log } = life;
+  if (life.hasDocuments) watchDocuments(life);
   try {
     const id = life.newName("device");
     await world.run(createAccount(world.device(id).options(), id, `ws://${life.relayHost}`));

@@ -17,8 +17,11 @@ async function setPassphrase(life: Life, id: string): Promise<void> {
 }
 
 /** The earlier relays keep running. */
-async function moveRelay(life: Life, on: string): Promise<void> {
-  const host = `${life.newName("relay")}.invalid`;
+export async function moveRelay(
+  life: Life,
+  on: string,
+  host = `${life.newName("relay")}.invalid`,
+): Promise<void> {
   life.movedTo.push(host);
   const moved = await call(life, {
     on,
@@ -88,7 +91,7 @@ export const settings = {
     plan: (life) =>
       life.faults.size > 0 ? undefined : () => setRetention(life, life.pick([DAY, 40 * DAY])),
   },
-  moveRelay: onDevice(2, moveRelay),
+  moveRelay: onDevice(2, (life, on) => moveRelay(life, on)),
   // Scripted lives only: it assumes that everybody is online.
   expireHistory: onDevice(0, expireHistory),
 } satisfies Record<string, Operation>;

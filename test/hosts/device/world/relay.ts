@@ -56,6 +56,12 @@ export class MemoryRelay {
   readonly stalled = new Set<string>();
   /** The messages in one page, and the epochs between two pages of a backlog. */
   paging = { messages: Infinity, epochs: 0 };
+  /** A page ends with the message that reaches this size. */
+  pageBytes = Infinity;
+  /** Epochs that a message above 100 kB takes to arrive. */
+  uploadEpochs = 0;
+  /** Carries out each truncation. */
+  onTruncate = (_host: string, _channel: string, truncate: () => void): void => truncate();
   /** The bytes that each host stores before it refuses messages, except permanent ones. */
   quota = Infinity;
   /** Bytes of stored messages that devices have sent and received. */
@@ -65,6 +71,7 @@ export class MemoryRelay {
   readonly #logs = new Map<string, Entry[]>();
   readonly #connections = new Set<Connection>();
   readonly #inFlight: (() => void)[] = [];
+  readonly #uploads = new Map<() => void, number>();
   readonly #now: () => number;
   #count = 0;
 
@@ -143,6 +150,10 @@ export class MemoryRelay {
     return this.stored(host).reduce((sum, { length }) => sum + length, 0);
   }
 
+  messages(channel: string, host = DEFAULT_HOST): readonly Uint8Array[] {
+    return this.#log(`${host} ${channel}`).map(({ message }) => message);
+  }
+
   channelBytes(channel: string, host = DEFAULT_HOST): number {
     return this.#log(`${host} ${channel}`).reduce((sum, { message }) => sum + message.length, 0);
   }
@@ -163,6 +174,8 @@ export class MemoryRelay {
       for (const { onConnect } of connection.topics.keys()) onConnect();
       connection.connects.notify();
     }
+    for (const [arrive, epoch] of this.#uploads)
+      if (epoch <= this.#now() && this.#uploads.delete(arrive)) this.#inFlight.push(arrive);
     const deliveries = this.#inFlight.splice(0);
     for (const delivery of deliveries) delivery();
     return deliveries.length > 0;
@@ -197,12 +210,15 @@ export class MemoryRelay {
       onConnect: connection.connects.watch,
       revive: () => void (connection.deadUntil = -Infinity),
       append: (id, message, lifetime = "retention") =>
-        request(() =>
-          lifetime !== "permanent" && this.#isOverQuota(host, message)
-            ? Promise.reject(relayCannotStore(`ws://${host}`, "quota"))
-            : this.#append(`${host} ${id}`, message, lifetime),
+        this.#afterUpload(message, () =>
+          request(() =>
+            lifetime !== "permanent" && this.#isOverQuota(host, message)
+              ? Promise.reject(relayCannotStore(`ws://${host}`, "quota"))
+              : this.#append(`${host} ${id}`, message, lifetime),
+          ),
         ),
-      truncate: (id, cursor) => request(() => this.#truncate(`${host} ${id}`, cursor)),
+      truncate: (id, cursor) =>
+        request(() => this.onTruncate(host, id, () => this.#truncate(`${host} ${id}`, cursor))),
       read: (id, cursor, onPage) => {
         const reader = { key: `${host} ${id}`, cursor, onPage, isDue: true, notBefore: 0 };
         connection.readers.add(reader);
@@ -218,6 +234,12 @@ export class MemoryRelay {
       },
       close: async () => void this.#connections.delete(connection),
     };
+  }
+
+  #afterUpload({ length }: Uint8Array, send: () => Promise<void>): Promise<void> {
+    if (this.uploadEpochs === 0 || length <= 100_000) return send();
+    const epoch = this.#now() + this.uploadEpochs;
+    return new Promise((resolve) => this.#uploads.set(() => resolve(send()), epoch));
   }
 
   #isOverQuota(host: string, { length }: Uint8Array): boolean {
@@ -263,7 +285,14 @@ export class MemoryRelay {
     const log = this.#log(reader.key);
     const at = log.findLastIndex(({ cursor }) => cursor === reader.cursor);
     const isGap = at < 0 && reader.cursor !== "";
-    const read = log.slice(0, at + 1 + this.paging.messages);
+    let bytes = 0;
+    const last = log
+      .slice(at + 1)
+      .findIndex((one) => (bytes += one.message.length) >= this.pageBytes);
+    const read = log.slice(
+      0,
+      at + 1 + Math.min(this.paging.messages, last < 0 ? Infinity : last + 1),
+    );
     const messages = read.slice(at + 1).map(({ message }) => message);
     const isCurrent = read.length === log.length;
     [reader.cursor, reader.isDue] = [read.at(-1)?.cursor ?? "", !isCurrent];

@@ -4,6 +4,7 @@ import { Repo, isValidAutomergeUrl } from "@automerge/automerge-repo";
 import type { AutomergeUrl, DocHandle } from "@automerge/automerge-repo";
 import { DocumentJournal } from "../../../../../hosts/device/home/documents/journal.ts";
 import { DocumentLibrary } from "../../../../../hosts/device/home/documents/library.ts";
+import type { Part } from "../../../../../hosts/device/home/documents/part.ts";
 import { requireHome } from "../../../../../hosts/automerge/documents/require-home.ts";
 import { documents } from "../../../../../hosts/automerge/index.ts";
 import type { DocumentsAdapter } from "../../../../../hosts/automerge/index.ts";
@@ -36,26 +37,32 @@ export class App {
     return this.network.flush({ signal: AbortSignal.abort() }).catch(() => undefined);
   }
 
-  /** Reads the disk. Opening the documents in a `Repo` would repair what an idle device has to get right alone. */
   copy(): Copy {
-    const { device, options } = requireHome(this.home, "copy");
-    const files = this.#machine.disk.mount(
-      () => true,
-      () => undefined,
-    );
-    const library = new DocumentLibrary(new DocumentJournal(files, options.folder, device));
-    const copy = new Map<AutomergeUrl, Note>();
-    for (const [id, { parts, detached, isRemoved }] of library.documents) {
-      const url = `automerge:${id}`;
-      const bytes = joinBytes([...parts, ...detached].map(({ data }) => data));
-      if (isValidAutomergeUrl(url)) copy.set(url, isRemoved ? { [DELETED]: true } : load(bytes));
-    }
-    return copy;
+    return copyOnDisk(this.home, this.#machine);
   }
 }
 
-function load(bytes: Uint8Array): Note {
-  const document = Automerge.loadIncremental(Automerge.init<Note>(), bytes);
+/** Opening the documents in a `Repo` would repair what an idle device has to get right alone. */
+export function copyOnDisk(home: Home, machine: SimulatedHome): Copy {
+  const { device, options } = requireHome(home, "copy");
+  const files = machine.disk.mount(
+    () => true,
+    () => undefined,
+  );
+  const library = new DocumentLibrary(new DocumentJournal(files, options.folder, device));
+  const copy = new Map<AutomergeUrl, Note>();
+  for (const [id, { parts, detached, isRemoved }] of library.documents) {
+    const url = `automerge:${id}`;
+    if (isValidAutomergeUrl(url))
+      copy.set(url, isRemoved ? { [DELETED]: true } : load([...parts, ...detached]));
+  }
+  return copy;
+}
+
+export function load(parts: readonly Part[]): Note {
+  const bytes = joinBytes(parts.map(({ data }) => data));
+  // An empty document refuses changes that come before their base.
+  const document = Automerge.loadIncremental(Automerge.emptyChange(Automerge.init<Note>()), bytes);
   const fields = { ...document };
   Automerge.free(document);
   return fields;

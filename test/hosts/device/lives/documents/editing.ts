@@ -115,9 +115,10 @@ export async function readAll(life: Life, id: string): Promise<readonly (Note | 
   return notes;
 }
 
-/** A recovered device's `Repo` finds every edit that the relay has acknowledged. */
+/** A recovered device's `Repo` finds every edit that the relay has acknowledged. Without a `Repo`, later checks do. */
 export async function checkReturned(life: Life, id: string): Promise<void> {
   const model = life.model.documents;
+  if (!life.hasRepo(id)) return;
   const isDeleted = (url: AutomergeUrl): boolean =>
     model.edits.some((one) => one.url === url && one.field === DELETED);
   for (const url of model.urls.filter((one) => !isDeleted(one))) {
@@ -130,7 +131,7 @@ export async function checkReturned(life: Life, id: string): Promise<void> {
 
 /** Somebody edits an open document while another operation is under way. */
 export async function editMeanwhile(life: Life): Promise<void> {
-  const ids = life.open.filter((id) => (life.apps.get(id)?.handles.size ?? 0) > 0);
+  const ids = life.open.filter((id) => life.hasRepo(id) && life.app(id).handles.size > 0);
   if (ids.length === 0 || !life.varies(0.6)) return;
   const id = life.pick(ids);
   const [app, delay] = [life.app(id), life.pick([0, 0, 1, 2, 5, 20])];

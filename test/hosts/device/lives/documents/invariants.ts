@@ -1,11 +1,13 @@
 /** What must hold for documents between operations. */
 import assert from "node:assert/strict";
+import { ProtocolError } from "../../../../../dsl/index.ts";
 import { partsOf } from "../../../../../hosts/device/account/device.ts";
 import { documentChannel } from "../../../../../hosts/device/home/documents/fences.ts";
 import { sum } from "../../../../bench/timing.ts";
 import { HOUR } from "../../world/world.ts";
 import type { Life } from "../life.ts";
-import { covers, shows } from "./model.ts";
+import { collectKeys, copyAtRelay, hostOf, watchTruncations } from "./at-relay.ts";
+import { DELETED, covers, shows } from "./model.ts";
 import type { Copy } from "./model.ts";
 
 /** The relay may hold three times the content, and this much more. */
@@ -13,15 +15,40 @@ const SLACK_BYTES = 100_000;
 /** What an edit adds to a saved document beyond its value. */
 const EDIT_BYTES = 40;
 
-/** @param devices those that are online and have the latest constitution */
+/** Starts the checks that hold at every moment. */
+export function watchDocuments(life: Life): void {
+  const model = life.model.documents;
+  const current = new WeakSet<object>();
+  life.world.relay.pageBytes = 64 * 1024;
+  watchTruncations(life);
+  life.onDocuments = (id) => {
+    if (!life.hasRepo(id) || !life.machines.has(id)) return;
+    const { network } = life.app(id);
+    const { isCurrent, urls } = network.status();
+    if (!isCurrent) return void current.delete(network);
+    if (current.has(network) || !life.isCurrent(id) || !life.world.device(id).isOnline) return;
+    current.add(network);
+    const deleted = model.edits.filter(({ field }) => field === DELETED).map(({ url }) => url);
+    for (const edit of model.edits)
+      if (edit.isAtRelay && ![...urls, ...deleted].includes(edit.url))
+        model.violations.push(`${id} says isCurrent without ${model.nameOf(edit)}`);
+  };
+}
+
+/** @param online the devices that are online and have the latest constitution */
 export async function checkDocuments(
   life: Life,
-  devices: readonly string[],
+  online: readonly string[],
   isTogether: boolean,
 ): Promise<void> {
   if (life.model.documents.edits.length === 0) return;
+  const devices = online.filter((id) => life.hasRepo(id));
+  await collectKeys(life);
+  assert.equal(life.model.documents.violations[0], undefined, life.model.documents.violations[0]);
+  for (const id of online) await checkRecoverable(life, id);
   for (const id of life.machines.keys()) if (life.apps.has(id)) observe(life, id);
   for (const epochs of [60, HOUR, 0]) {
+    await acceptWhereAdvised(life);
     const difference = divergence(life, devices);
     if (difference === undefined) break;
     assert(epochs > 0, `documents do not converge: ${difference}`);
@@ -35,9 +62,38 @@ export async function checkDocuments(
   checkNoPlaintext(life);
 }
 
+/** If every device were lost now, the relay would have all that it has acknowledged. */
+async function checkRecoverable(life: Life, id: string): Promise<void> {
+  const model = life.model.documents;
+  if (!(await life.home(id).status()).recoverable) return;
+  const copy = copyAtRelay(life, hostOf(life, id));
+  for (const edit of model.edits.filter(({ isAtRelay }) => isAtRelay))
+    assert(covers(copy, edit), `${id} says recoverable, but its relay lacks ${model.nameOf(edit)}`);
+}
+
+/** The owner accepts what a restore has brought back. The question must not come without a cause. */
+export async function acceptWhereAdvised(life: Life): Promise<void> {
+  for (const id of life.healthy) {
+    const { pending } = await life.home(id).status();
+    if (!pending.some(({ error }) => error?.includes("resolveUnverified") === true)) continue;
+    const { network } = life.app(id);
+    await life.world.pass(5);
+    const { errors } = life.world.device(id);
+    const isQuestion = (error: unknown) =>
+      error instanceof ProtocolError && error.reason === "Unverified";
+    errors.push(...errors.splice(0).filter((error) => !isQuestion(error)));
+    if (!isQuestion(network.status().error)) continue;
+    const before = observe(life, id);
+    life.note(`${id}: accept unverified changes, as advised`);
+    network.resolveUnverified("accept");
+    assert.notDeepEqual(observe(life, id), before, `${id} asked about changes that it had`);
+    await life.world.pass(20);
+  }
+}
+
 /** Reads a device's disk. It has lost no edit, and has none that a removal rules out. */
 export function observe(life: Life, id: string): Copy {
-  const [model, copy] = [life.model.documents, life.app(id).copy()];
+  const [model, copy] = [life.model.documents, (life.apps.get(id) ?? life.app(id)).copy()];
   for (const edit of model.edits) {
     const name = model.nameOf(edit);
     assert(covers(copy, edit) || !edit.holders.has(id), `${id} has lost ${name}`);

@@ -1,5 +1,6 @@
 /** The edits that users have made, and where each has been seen. */
 import type { AutomergeUrl } from "@automerge/automerge-repo";
+import type { PieceCodec } from "../../../../../hosts/device/home/documents/pieces.ts";
 
 /** Each edit sets a field of its own, so a document shows which edits it has. */
 export interface Edit {
@@ -16,6 +17,8 @@ export interface Edit {
   readonly holders: Set<string>;
   /** The relay has acknowledged it, and has not lost its database since. */
   isAtRelay: boolean;
+  /** A relay has acknowledged it at some time. */
+  wasAtRelay?: true;
 }
 
 /** The field of the edit that deletes a document from the account. */
@@ -37,6 +40,13 @@ export class DocumentModel {
   /** In the order of their creation, because their ids are random. */
   readonly urls: AutomergeUrl[] = [];
   readonly edits: Edit[] = [];
+  /** By the id of the data key. */
+  readonly codecs = new Map<string, PieceCodec>();
+  /** Found inside the product's callbacks, and thrown by the next check. */
+  readonly violations: string[] = [];
+  relayBackup:
+    | { readonly host: string; readonly edits: readonly Edit[]; readonly restore: () => void }
+    | undefined;
 
   nameOf({ url, field }: Pick<Edit, "url" | "field">): string {
     return `${field} of document ${this.urls.indexOf(url) + 1}`;
@@ -44,7 +54,8 @@ export class DocumentModel {
 
   /** A device with this copy has been told that the relay has everything. */
   acknowledge(copy: Copy): void {
-    for (const edit of this.edits) edit.isAtRelay ||= shows(copy, edit);
+    for (const edit of this.edits)
+      if (shows(copy, edit)) [edit.isAtRelay, edit.wasAtRelay] = [true, true];
   }
 
   /** From here on, edits survive only on devices. */

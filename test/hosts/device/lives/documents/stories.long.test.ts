@@ -4,6 +4,11 @@ import { DocumentLibrary } from "../../../../../hosts/device/home/documents/libr
 import { DocumentLog } from "../../../../../hosts/device/home/documents/log.ts";
 import { DocumentLogs } from "../../../../../hosts/device/home/documents/logs.ts";
 import * as fences from "../../../../../hosts/device/home/documents/fences.ts";
+import { LogAuthors } from "../../../../../hosts/device/home/documents/authors.ts";
+import * as copy from "../../../../../hosts/device/home/documents/copy.ts";
+import { DocumentCustody } from "../../../../../hosts/device/home/documents/custody.ts";
+import { FormerRelayList } from "../../../../../hosts/device/disk/former-relays.ts";
+import { StoredSets } from "../../../../../hosts/device/network/channel/stored-sets.ts";
 import { scriptedLife } from "../run.ts";
 
 const entrusted = ["addGuardian", "makeKey", "entrust"] as const;
@@ -52,4 +57,40 @@ it("fails a life in which documents stay under the first key", async () => {
     update.call(this, keys, this.current === undefined ? currentIds : [this.current.key.id]);
   });
   await expect(scriptedLife(1, removal)).rejects.toThrow(/^.*can decrypt/);
+});
+
+const written = [...entrusted, "createDocument"] as const;
+
+it("fails a life in which a move leaves unread documents behind", async () => {
+  const script = [...written, "recoverAndMove", "recoverAll", "moveBack"] as const;
+  await scriptedLife(1, script);
+  vi.spyOn(copy, "copyLogs").mockResolvedValue(true);
+  vi.spyOn(FormerRelayList.prototype, "add").mockReturnValue();
+  await expect(scriptedLife(1, script)).rejects.toThrow(/^.*says recoverable, but its relay lacks/);
+});
+
+it("fails a life in which a fence counts before its place", async () => {
+  const script = [...written, "recoverBeforeRestore"] as const;
+  await scriptedLife(1, script);
+  vi.spyOn(LogAuthors.prototype, "restart").mockReturnValue();
+  await expect(scriptedLife(1, script)).rejects.toThrow(/^.*(the last copy|says isCurrent)/);
+});
+
+it("fails a life in which a device leaves with unsent changes", async () => {
+  const script = [...pair, "removeWithUnsent"] as const;
+  await scriptedLife(1, script);
+  vi.spyOn(DocumentCustody.prototype, "beforeLeaving").mockResolvedValue();
+  await expect(scriptedLife(1, script)).rejects.toThrow(/^.*lacks edit/);
+});
+
+it("fails a life in which freeing the quota waits for the escrow, which waits for the quota", async () => {
+  const script = [...written, "recoverAtQuota"] as const;
+  await scriptedLife(1, script);
+  vi.spyOn(StoredSets.prototype, "isRefused", "get").mockReturnValue(false);
+  await expect(scriptedLife(1, script)).rejects.toThrow(/^.*nothing syncs/);
+});
+
+it("removes no document after a recovery that leaves no space for a second copy", async () => {
+  const log = await scriptedLife(1, [...written, "recoverNearQuota"]);
+  expect(log.filter((line) => line.includes("deleted"))).toEqual([]);
 });
