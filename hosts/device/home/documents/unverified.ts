@@ -21,6 +21,7 @@ export class UnverifiedChanges {
   readonly #library: DocumentLibrary;
   readonly #wake: (epoch?: number) => void;
   readonly #asked = new WeakSet<DocumentPart>();
+  #couldAsk = false;
   #reportAt: number | undefined;
 
   constructor(open: OpenDevice, library: DocumentLibrary, wake: (epoch?: number) => void) {
@@ -33,6 +34,9 @@ export class UnverifiedChanges {
     const left = logs.flatMap(({ unverified }) => unverified);
     if (left.length === 0) return void ([this.error, this.#reportAt] = [undefined, undefined]);
     if (!logs.every(({ isCurrent }) => isCurrent)) return;
+    // A Repo that has just been made gets its time to answer too.
+    if (ask !== undefined && !this.#couldAsk) [this.error, this.#reportAt] = [undefined, undefined];
+    this.#couldAsk = ask !== undefined;
     if (ask !== undefined) this.#ask(left, ask);
     const now = this.#open.time.epoch();
     this.#reportAt ??= now + REPORT_AFTER;

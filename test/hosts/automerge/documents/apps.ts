@@ -99,6 +99,30 @@ export async function pair(seed = 1) {
   return { world, laptop: appOn(world, "laptop"), phone: appOn(world, "phone") };
 }
 
+/** One phone with a document, which the guardian bob can recover. */
+export async function guarded() {
+  const world = new World();
+  const home = await world.account(["phone"], ["bob"]);
+  await world.run(home.makeKey("dkd", { members: ["phone"], threshold: 1 }));
+  await world.run(home.entrust("dkd", { members: ["bob"], threshold: 1 }));
+  const app = appOn(world, "phone");
+  const url = await app.create({ a: 1 });
+  await world.settle();
+  return { world, app, url };
+}
+
+/** The new device has no `Repo` yet. */
+export async function recoverOn(world: World, lost: string, name: string) {
+  world.crash(lost);
+  await world.pass(60);
+  await world.run((await world.recover("bob", name)).recovered);
+  await world.settle();
+}
+
+export async function pendingOn(world: World, name: string) {
+  return (await world.home(name).status()).pending.filter(({ kind }) => kind === "documents");
+}
+
 /** What a device that has only the relay reads. */
 export async function readByNewDevice(world: World, inviter: string, url: AutomergeUrl) {
   const name = `new-${world.devices.size}`;

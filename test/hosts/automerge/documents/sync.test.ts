@@ -84,6 +84,33 @@ describe("a document", () => {
     expect(await again.read(url)).toEqual({ a: 1 });
   });
 
+  it("is found by a device that sees a link to it while it is on a slow way", async () => {
+    const { world, laptop, phone } = await pair();
+    const note = await laptop.create({});
+    await phone.find(note);
+    world.relay.uploadEpochs = 15;
+    world.offline("laptop");
+    const { url } = laptop.repo.create({ a: 1, blob: noise(500_000) });
+    await laptop.edit(note, { url });
+    world.online("laptop");
+    await world.pass(2);
+    expect([await phone.read(note), phone.network.status().urls]).toEqual([{ url }, [note]]);
+    expect(await phone.read(url)).toHaveProperty("a", 1);
+  });
+
+  it("is unavailable in the end if its author leaves before it has been sent", async () => {
+    const { world, laptop, phone } = await pair();
+    const note = await laptop.create({});
+    world.relay.uploadEpochs = 15;
+    world.offline("laptop");
+    const { url } = laptop.repo.create({ blob: noise(500_000) });
+    await laptop.edit(note, { url });
+    world.online("laptop");
+    await world.pass(2);
+    world.crash("laptop");
+    await expect(world.run(phone.repo.find(url), 50)).rejects.toThrow("unavailable");
+  });
+
   it("is cut into messages, and a small edit of it stays small", async () => {
     const { world, laptop, phone } = await pair();
     const blob = noise(3e6);

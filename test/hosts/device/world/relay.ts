@@ -64,6 +64,8 @@ export class MemoryRelay {
   onTruncate = (_host: string, _channel: string, truncate: () => void): void => truncate();
   /** The bytes that each host stores before it refuses messages, except permanent ones. */
   quota = Infinity;
+  /** Overrides `quota`, by host. */
+  readonly quotas = new Map<string, number>();
   /** Bytes of stored messages that devices have sent and received. */
   readonly traffic = { up: 0, down: 0 };
   /** Every message that was sent to an inbox, by host. */
@@ -243,7 +245,8 @@ export class MemoryRelay {
   }
 
   #isOverQuota(host: string, { length }: Uint8Array): boolean {
-    return this.quota < Infinity && this.storedBytes(host) + length > this.quota;
+    const quota = this.quotas.get(host) ?? this.quota;
+    return quota < Infinity && this.storedBytes(host) + length > quota;
   }
 
   #keysOf(host: string): readonly string[] {

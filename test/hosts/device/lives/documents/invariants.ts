@@ -77,7 +77,7 @@ export async function acceptWhereAdvised(life: Life): Promise<void> {
     const { pending } = await life.home(id).status();
     if (!pending.some(({ error }) => error?.includes("resolveUnverified") === true)) continue;
     const { network } = life.app(id);
-    await life.world.pass(5);
+    await life.world.pass(20);
     const { errors } = life.world.device(id);
     const isQuestion = (error: unknown) =>
       error instanceof ProtocolError && error.reason === "Unverified";
