@@ -86,7 +86,7 @@ export class DocumentSync {
 
   /** Whether the library had all the account's documents when the device was last connected. */
   get isCurrent(): boolean {
-    const isWhole = this.keys.isComplete && this.#logs.every(({ isUnderstood }) => isUnderstood);
+    const isWhole = this.keys.isComplete && this.#watched.every(({ isUnderstood }) => isUnderstood);
     return (
       this.hasRead && isWhole && !this.former.hasOnlyCopy && this.obstacles.error === undefined
     );
@@ -138,12 +138,12 @@ export class DocumentSync {
   }
 
   resolveUnverified(isAccepted: boolean): void {
-    for (const document of this.#logs.flatMap((log) => log.takeUnverified()))
+    for (const document of this.#watched.flatMap((log) => log.takeUnverified()))
       if (isAccepted) this.library.add(document, "relay");
     this.stepNow();
   }
 
-  get #logs(): readonly DocumentLog[] {
+  get #watched(): readonly DocumentLog[] {
     return [...this.logs.all, ...this.former.uncopied];
   }
 
@@ -164,7 +164,7 @@ export class DocumentSync {
     else if (former.update(logs.knowsMembers)) logs.mayHaveLost = true;
     if (obstacles.mayRead) logs.update(keys.all, keys.currentIds);
     else logs.close();
-    this.#unverified.update(this.#logs, this.editors?.ask);
+    this.#unverified.update(this.#watched, this.editors?.ask);
     library.compact();
     this.#save();
     if (!library.hasUnsaved && keys.isComplete && logs.knowsMembers)
@@ -189,7 +189,8 @@ export class DocumentSync {
   /** Returns the disk's error, and has a later step try again. */
   #writing(write: () => void): ProtocolError | undefined {
     try {
-      return void write();
+      write();
+      return undefined;
     } catch (error) {
       if (!(error instanceof ProtocolError) || error.code !== "Storage") throw error;
       this.alarm.set(this.#open.time.epoch() + SAVE_INTERVAL);

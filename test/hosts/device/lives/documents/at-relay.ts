@@ -53,7 +53,7 @@ export function watchTruncations(life: Life): void {
     truncate();
     const after = copyAtRelay(life, host);
     const gone = model.edits.filter(
-      (edit) => edit.wasAtRelay && shows(before, edit) && !covers(after, edit),
+      (edit) => edit.wasAtRelay === true && shows(before, edit) && !covers(after, edit),
     );
     const disks = (gone.length > 0 ? [...life.machines.keys()] : []).map((id) =>
       copyOnDisk(life.home(id), life.world.device(id)),
