@@ -176,8 +176,8 @@ function nameOf(key: GroupKey): string {
   return toHex(key.packageHash);
 }
 
-/** The keys of the constitutions before the present one, as far as this device knows them. */
-function earlierKeys(account: KeyHistory): readonly GroupKey[] {
+/** The keys of the constitutions before the present one, as far as this device knows them. Newest first. */
+export function earlierKeys(account: KeyHistory): readonly GroupKey[] {
   const keys: GroupKey[] = [];
   for (let hash = account.constitution.previous; hash !== undefined;) {
     const earlier = account.past(hash);

@@ -2,6 +2,7 @@
 import { ProtocolError } from "../../../dsl/index.ts";
 import { groupKeyOf, packageHash } from "../../../protocols/index.ts";
 import type { AboutKey, KeptShares, KeyShare, PublicPackage } from "../../../protocols/index.ts";
+import { earlierKeys } from "../../../protocols/kept-shares.ts";
 import { equalBytes } from "../../../runtime/crypto/hash.ts";
 import { show } from "../../../runtime/event/show.ts";
 import { accountSays } from "../../../runtime/index.ts";
@@ -58,6 +59,18 @@ export class AccountKeys {
     return own !== undefined && equalBytes(own, groupKey);
   }
 
+  /** 0 for a current key, more the longer ago a key was replaced, and -1 for one that the account never had. */
+  ageOf({ groupKey }: Pick<GroupKey, "groupKey">): number {
+    const isSame = (key: GroupKey): boolean => equalBytes(key.groupKey, groupKey);
+    if (this.#all.some(isSame)) return 0;
+    return [...this.#all, ...earlierKeys(this.#options.ledger.state)].findIndex(isSame);
+  }
+
+  /** Whether `replaceKey` has retired the key, so that a thief may have it. */
+  isReplaced(key: Pick<GroupKey, "groupKey">): boolean {
+    return this.ageOf(key) > 0;
+  }
+
   /**
    * Keeps a share that a resharing has made. Of another key than the account's, whoever has shared it may know all.
    *
@@ -111,7 +124,7 @@ export class AccountKeys {
     const share = await this.usable(keyset);
     if (share !== undefined) return share;
     const todo =
-      "Call reshare on a device that has a share, and list this one in members. If none has, have a guardian call recover";
+      "Call reshare on a device that has a share, and list this one in members. If none has, have a guardian call recover, or call replaceKey if the guardians have no shares of it either";
     throw this.refused(`this device has no share of the account's ${keyset} key`, todo);
   }
 

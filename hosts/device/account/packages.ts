@@ -5,6 +5,7 @@
  */
 import { packageHash, resharingProtocol } from "../../../protocols/index.ts";
 import type { PublicPackage, ResharingParams } from "../../../protocols/index.ts";
+import { earlierKeys } from "../../../protocols/kept-shares.ts";
 import {
   certificateOf,
   certifiedPackage,
@@ -126,17 +127,23 @@ export class Packages {
 
   /** The guardians' current package. Right after `replaceKey`, it is still one of the old key. */
   ofGuardians(keyset: string): GuardianPackage | undefined {
-    const all = this.#allOfGuardians().filter((one) => one.keyset === keyset);
-    return (
-      all.findLast((one) => this.isOfCurrentKey(one)) ?? all.findLast((one) => this.#wasKey(one))
-    );
+    const { keys } = this.#context;
+    return this.#allOfGuardians()
+      .filter((one) => one.keyset === keyset && (this.isOfCurrentKey(one) || this.#wasKey(one)))
+      .toSorted((a, b) => keys.ageOf(b) - keys.ageOf(a))
+      .at(-1);
   }
 
-  /** The guardians' current package, if enough of them still hold it to recover the account's key. */
-  recoverable(keyset: string): GuardianPackage | undefined {
+  /** The guardians' current package, if enough of them still hold it to recover the account and open its escrows. */
+  held(keyset: string): GuardianPackage | undefined {
     const shared = this.ofGuardians(keyset);
-    if (shared === undefined || !this.isOfCurrentKey(shared)) return undefined;
-    return this.holdersOf(shared).length >= shared.threshold ? shared : undefined;
+    return shared && this.holdersOf(shared).length >= shared.threshold ? shared : undefined;
+  }
+
+  /** The same, if it also recovers the account's current key. */
+  recoverable(keyset: string): GuardianPackage | undefined {
+    const shared = this.held(keyset);
+    return shared && this.isOfCurrentKey(shared) ? shared : undefined;
   }
 
   /** The package's guardians that still belong to the account and still have their share. */
@@ -170,16 +177,9 @@ export class Packages {
   }
 
   #wasKey({ keyset, groupKey }: PublicPackage): boolean {
-    const { state } = this.#context.ledger;
-    for (
-      let at = state.past(state.constitution.hash);
-      at !== undefined;
-      at = state.past(at.previous ?? "")
-    ) {
-      if (at.keys.some((key) => key.keyset === keyset && equalBytes(key.groupKey, groupKey)))
-        return true;
-    }
-    return false;
+    return earlierKeys(this.#context.ledger.state).some(
+      (key) => key.keyset === keyset && equalBytes(key.groupKey, groupKey),
+    );
   }
 
   #recorded(hash: Uint8Array): PublicPackage | undefined {
@@ -299,7 +299,8 @@ export class Packages {
       if ((await shares.of(current.hash)) === undefined)
         add(current.id, () => missingShares.write(this.#context, { id: current.id }));
     }
-    for (const shared of this.#allOfGuardians().filter((one) => this.isOfCurrentKey(one))) {
+    for (const shared of this.#allOfGuardians()) {
+      if (!this.isOfCurrentKey(shared) && shared !== this.ofGuardians(shared.keyset)) continue;
       const { certificate, serial, excluded, recordedBy } = shared;
       const cast = this.resharings.get(certificate.session)?.participants ?? {};
       const isWitness = shared.members.includes(device.id)

@@ -115,8 +115,10 @@ export class RecoveryLog {
   recoveredShare(shares: readonly KeyShare[], keyset: string): KeyShare | undefined {
     const { newDevices } = this.awaitingKey(keyset) ?? {};
     return shares.findLast(
-      ({ publicPackage }) =>
-        publicPackage.keyset === keyset && isSameSharing(publicPackage, newDevices),
+      ({ publicPackage: shared }) =>
+        shared.keyset === keyset &&
+        this.#packages.isOfCurrentKey(shared) &&
+        isSameSharing(shared, newDevices),
     );
   }
 

@@ -8,6 +8,8 @@ import { voterIds } from "./calls.ts";
 import type { AccountContext } from "./context.ts";
 
 export interface SecretRecords {
+  /** The author stops using the data keys that a replaced key opens, and follows a recovery with one. Version 0.2 does neither. */
+  readonly RetiresReplacedKeys: Readonly<Record<string, never>>;
   /** The author's long-term HPKE public key. */
   readonly RecipientKey: { readonly key: Uint8Array };
   /** The author generated this data key. `generation` identifies the devices that had been removed by then. */
@@ -39,6 +41,7 @@ const id = text({ matches: /^[0-9a-f]{32}$/ });
 const sealed = bytes({ max: 2048 });
 
 const schemas: { readonly [Type in keyof SecretRecords]: Schema<SecretRecords[Type]> } = {
+  RetiresReplacedKeys: record({}),
   RecipientKey: record({ key: bytes(SEALING_KEY_BYTES) }),
   NewDataKey: record({ id, generation: text() }),
   WrappedDataKey: record({ id, to: deviceId, sealed }),
@@ -60,6 +63,7 @@ function notesOf<Type extends keyof SecretRecords>(type: Type): NoteType<SecretR
 export const secretNotes: {
   readonly [Type in keyof SecretRecords]: NoteType<SecretRecords[Type]>;
 } = {
+  RetiresReplacedKeys: notesOf("RetiresReplacedKeys"),
   RecipientKey: notesOf("RecipientKey"),
   NewDataKey: notesOf("NewDataKey"),
   WrappedDataKey: notesOf("WrappedDataKey"),
@@ -97,6 +101,10 @@ export function readRecords<Type extends keyof SecretRecords>(
       hash,
       isByVoter: voters.includes(author),
     }));
+}
+
+export function retiresReplacedKeys({ ledger }: AccountContext, device: string): boolean {
+  return secretNotes.RetiresReplacedKeys.read(ledger).some(({ author }) => author === device);
 }
 
 export function writeRecord<Type extends keyof SecretRecords>(

@@ -1,7 +1,7 @@
 /** A summary of the account's keys, their recoverability and the work that is pending. */
 import { present } from "../../../dsl/present.ts";
 import type { KeyContext } from "./key-change/context.ts";
-import { holdersOf, isStranded } from "./key-change/targets.ts";
+import { holdersOf, isLost, isStranded } from "./key-change/targets.ts";
 import type { Recoveries } from "./operations/recover.ts";
 import type { Sharing } from "./options.ts";
 import type { PendingWork } from "./reconcile.ts";
@@ -82,6 +82,7 @@ export async function statusOf(
   const pending = isMember
     ? [
         ...(await reconciler.pending()),
+        ...keys.filter(({ keyset }) => isLost(context, keyset)).map(lostKey),
         ...pendingProposals(context),
         ...pendingSessions(context),
         ...attempts
@@ -106,6 +107,11 @@ export async function statusOf(
     ...present({ behindSince: recoverySet.behindSince(id) }),
   }));
   return { keys, recoverable, guardians, recoveries: attempts, pending };
+}
+
+function lostKey({ keyset }: KeyStatus): PendingWork {
+  const error = `The new ${keyset} key was lost before it reached the guardians. Call replaceKey on a device`;
+  return { kind: "lost-key", subject: keyset, waitingFor: [], error };
 }
 
 async function keyStatus(context: KeyContext, keyset: string): Promise<KeyStatus> {

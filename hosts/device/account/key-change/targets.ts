@@ -30,6 +30,18 @@ export function isStranded(context: KeyContext, keyset: string): boolean {
   return members.length < threshold;
 }
 
+/** Whether the key was lost with its devices before it had reached the guardians, who hold the one that it replaced. */
+export function isLost(context: KeyContext, keyset: string): boolean {
+  const { packages, recoveries } = context;
+  const shared = packages.ofGuardians(keyset);
+  return (
+    shared !== undefined &&
+    !packages.isOfCurrentKey(shared) &&
+    recoveries.awaitingKey(keyset) !== undefined &&
+    isStranded(context, keyset)
+  );
+}
+
 /** The devices that can deal the key. After a recovery, those are the new ones if the survivors are too few. */
 export function sourceOf(context: KeyContext, keyset: string): Sharing | undefined {
   if (context.keys.named(keyset) === undefined) return undefined;
@@ -42,7 +54,7 @@ export function sourceOf(context: KeyContext, keyset: string): Sharing | undefin
 /** The sharing that is due because holders have left or a recovery has added devices; otherwise `undefined`. */
 export function dueSharing(context: KeyContext, keyset: string): Sharing | undefined {
   const { ledger, recoveries, packages, keys } = context;
-  if (keys.named(keyset) === undefined) return undefined;
+  if (keys.named(keyset) === undefined || isLost(context, keyset)) return undefined;
   const before = holdersOf(context, keyset);
   const remaining = withoutFormer(ledger, before);
   const hasLostHolder = remaining.members.length < before.members.length;

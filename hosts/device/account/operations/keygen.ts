@@ -180,10 +180,10 @@ export class KeyGeneration {
     return made.publicPackage;
   }
 
-  /** The guardians of the first of these keys that is recoverable. */
+  /** The guardians of the first of these keys that they hold. */
   #guardiansOf(keysets: readonly string[]): Sharing | undefined {
     const { packages, ledger } = this.#context;
-    const [shared] = keysets.flatMap((keyset) => packages.recoverable(keyset) ?? []);
+    const [shared] = keysets.flatMap((keyset) => packages.held(keyset) ?? []);
     if (shared === undefined) return undefined;
     const { members, threshold } = withoutFormer(ledger, shared);
     const postponed = postponedGuardians(this.#context, shared.keyset);

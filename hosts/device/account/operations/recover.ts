@@ -103,14 +103,19 @@ export class Recoveries {
   }
 
   async inputs(key: KeyShare | undefined, session: () => string): Promise<RecoveryDevice> {
-    const { device, ledger } = this.#context;
+    const { device, ledger, keys, shares } = this.#context;
     return {
       account: ledger.account,
       ledger,
       cooldown: cooldownOf(this.#context) ?? 1,
       confirm: (request, asking) => confirmRecovery(this.#context, session(), request, asking),
       approve: () => this.#mayDeal(session()),
-      save: (share) => this.#resharings.inputs(key, session()).save(share),
+      // Only a recovery hands over a replaced key, and it serves only to open escrows.
+      save: (share) =>
+        keys.isReplaced(share.publicPackage) &&
+        !this.#resharings.hasWritten(session(), "Acknowledge")
+          ? shares.save(share)
+          : this.#resharings.inputs(key, session()).save(share),
       ...present({ key, publicVotingKey: await votingKeyMade(device) }),
     };
   }

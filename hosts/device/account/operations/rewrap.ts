@@ -1,4 +1,4 @@
-/** The follow-up that gives every device every data key, rotates the key after a removal, and maintains the escrow. */
+/** The follow-up that gives every device every data key, rotates the key after a removal or `replaceKey`, and maintains the escrow. */
 import { oneByOne } from "../../../../runtime/event/one-by-one.ts";
 import { Call, voterIds } from "../calls.ts";
 import { onlineMembers } from "../context.ts";
@@ -9,7 +9,12 @@ import type { DataKey } from "../secrets/data-keys.ts";
 import { EscrowSteps } from "../secrets/escrow-steps.ts";
 import type { Step } from "../secrets/escrow-steps.ts";
 import { publishRecipientKey, recipientKeys, sealTo, unseal } from "../secrets/recipients.ts";
-import { SECRETS_SESSION, readRecords, writeRecord } from "../secret-records.ts";
+import {
+  SECRETS_SESSION,
+  readRecords,
+  retiresReplacedKeys,
+  writeRecord,
+} from "../secret-records.ts";
 import { guardiansOf } from "../sharing.ts";
 
 /** Epochs for which the other devices leave a rotation to the first online one. Two new keys would only waste space. */
@@ -94,6 +99,9 @@ export class Rewrap {
     if ((await this.#nextStep()) !== undefined)
       add("data keys", () => this.#inTurn(() => this.#catchUp()));
     else if (this.keys.currentIds().length === 0) add("new data key", () => this.#rotate());
+    const outdated = this.keys.rotationBlockers();
+    if (outdated.length > 0)
+      work.push({ subject: "upgrade for a new data key", waitingFor: outdated });
     const recipients = recipientKeys(this.#context);
     const waitingFor = voters.filter((id) => !recipients.has(id));
     return waitingFor.length === 0 ? work : [...work, { subject: "recipient keys", waitingFor }];
@@ -118,6 +126,8 @@ export class Rewrap {
     const context = this.#context;
     const keys = await this.keys.all();
     if (context.signal.aborted || !voterIds(context).includes(context.device.id)) return undefined;
+    if (!retiresReplacedKeys(context, context.device.id))
+      return () => writeRecord(context, "RetiresReplacedKeys", {});
     if (!recipientKeys(context).has(context.device.id)) return () => publishRecipientKey(context);
     return (
       this.#unwraps(keys)[0] ??

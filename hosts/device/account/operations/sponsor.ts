@@ -7,10 +7,12 @@ import { amended } from "../../../../runtime/account/amendment.ts";
 import { votedConstitutions } from "../../../../runtime/membership/voted.ts";
 import { changedBack } from "../../../../runtime/index.ts";
 import type { AccountRoster, SessionRun } from "../../../../runtime/index.ts";
+import { voterIds } from "../calls.ts";
 import { CATCH_UP, WEEK } from "../key-change/context.ts";
 import type { KeyContext } from "../key-change/context.ts";
 import type { NewRecovery } from "../options.ts";
 import type { Attempt } from "../recovery-log.ts";
+import { retiresReplacedKeys } from "../secret-records.ts";
 import { guardiansOf, idsOf, withoutFormer } from "../sharing.ts";
 import { hasApproved } from "../../../../protocols/recovery/account.ts";
 import type { Recoveries } from "./recover.ts";
@@ -24,7 +26,10 @@ export class Sponsor {
     this.#recoveries = recoveries;
   }
 
-  /** This guardian's share of the key that the session hands over; `dkd` if possible, the only one format 1 knows. */
+  /**
+   * This guardian's share of the key that the session hands over; `dkd` if possible, the only one format 1 knows.
+   * Without a current key, it is the one replaced last, which opens the most escrows.
+   */
   async #share(): Promise<KeyShare> {
     const { ledger, packages, shares, keys, device } = this.#context;
     const keysets = ledger.state.constitution.keys.map(({ keyset }) => keyset);
@@ -35,12 +40,17 @@ export class Sponsor {
         "Call recover on a guardian's device",
       );
     let what = "this guardian has no share of any of the account's keys";
-    for (const keyset of ["dkd", ...keysets]) {
+    const ageOf = (keyset: string): number => {
+      const recorded = packages.ofGuardians(keyset);
+      return recorded === undefined ? 0 : keys.ageOf(recorded);
+    };
+    for (const keyset of ["dkd", ...keysets].toSorted((a, b) => ageOf(a) - ageOf(b))) {
       const recorded = packages.ofGuardians(keyset);
       const share = await (recorded === undefined
         ? shares.latest(keyset)
         : shares.of(recorded.hash));
-      if (share === undefined || !keys.isOwn(share)) continue;
+      if (share === undefined || !(keys.isOwn(share) || (recorded && keys.isReplaced(recorded))))
+        continue;
       const holders =
         recorded === undefined
           ? withoutFormer(ledger, share.publicPackage).members
@@ -83,6 +93,7 @@ export class Sponsor {
   }: NewRecovery): Promise<readonly [SessionRun<unknown>, Attempt]> {
     const { ledger, agent, device, time } = this.#context;
     const share = await this.#share();
+    if (!this.#context.keys.isOwn(share)) this.#requireUpgradedSurvivors(recovery.remove);
     let id = "";
     const inputs = await this.#recoveries.inputs(share, () => id);
     const plan = planRecovery(device.id, {
@@ -103,6 +114,20 @@ export class Sponsor {
     const attempt = { ...run.session, params: plan.params, leader: device.id, caller: undefined };
     await this.#recoveries.outcomes.markAdmitted(id);
     return [run, attempt];
+  }
+
+  /** They would not follow a recovery with a replaced key, and the account would split. */
+  #requireUpgradedSurvivors(lost: readonly string[]): void {
+    const missing = voterIds(this.#context).filter(
+      (id) => !lost.includes(id) && !retiresReplacedKeys(this.#context, id),
+    );
+    if (missing.length === 0) return;
+    throw new ProtocolError({
+      code: "Outdated",
+      what: `the guardians hold only a replaced key, and ${missing.join(", ")} cannot follow a recovery with it`,
+      todo: "Upgrade aura-choreography on these devices and bring them online once, or name them as lost",
+      missing,
+    });
   }
 
   /** Resolves once `onRoster` has been given the recovered roster. */

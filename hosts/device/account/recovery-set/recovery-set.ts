@@ -157,7 +157,11 @@ export class RecoverySet {
   }
 
   #readEntries(): readonly Entry[] {
-    const { keys } = this.#context.ledger.state.constitution;
+    // The escrows to a replaced key stay until the guardians have the new one.
+    const keys = this.#context.ledger.state.constitution.keys.flatMap((key) => [
+      key,
+      this.#packages.ofGuardians(key.keyset) ?? key,
+    ]);
     const escrows = this.#trusted(secretNotes.EscrowedDataKey).filter(({ note }) =>
       keys.some(({ groupKey }) => equalBytes(groupKey, note.payload.groupKey)),
     );

@@ -4,7 +4,8 @@ import { encode } from "../../../../runtime/value/cbor.ts";
 import { loadValues } from "../../../../runtime/event/erasable.ts";
 import { bytes, list, oneOf, record } from "../../../../runtime/schema.ts";
 import type { AccountContext } from "../context.ts";
-import { readRecords, writeRecord } from "../secret-records.ts";
+import { readRecords, retiresReplacedKeys, writeRecord } from "../secret-records.ts";
+import { recipientKeys } from "./recipients.ts";
 
 export const KEY_ID_BYTES = 16;
 
@@ -38,8 +39,32 @@ export class DataKeys {
     return (this.#keys ??= file?.keys.map(identified) ?? []);
   }
 
-  /** Ids of the keys that no removed device can know: a remaining device generated them after the last removal. */
+  /** Ids of the keys that neither a removed device nor the thief of a replaced key can know. */
   currentIds(): readonly string[] {
+    const exposed = this.rotationBlockers().length > 0 ? [] : this.#exposed();
+    return this.#sinceRemoval().filter((id) => !exposed.includes(id));
+  }
+
+  /**
+   * The devices that must upgrade before the keys that a replaced key opens are retired. They would keep moving the
+   * documents back to such a key.
+   */
+  rotationBlockers(): readonly string[] {
+    if (this.#exposed().length === 0) return [];
+    return [...recipientKeys(this.#context).keys()].filter(
+      (id) => !retiresReplacedKeys(this.#context, id),
+    );
+  }
+
+  #exposed(): readonly string[] {
+    const ids = this.#sinceRemoval();
+    return readRecords(this.#context, "EscrowedDataKey")
+      .filter((escrow) => ids.includes(escrow.id) && this.#context.keys.isReplaced(escrow))
+      .map(({ id }) => id);
+  }
+
+  /** A remaining device generated them after the last removal. */
+  #sinceRemoval(): readonly string[] {
     const current = this.#generation();
     return readRecords(this.#context, "NewDataKey")
       .filter(({ isByVoter, generation }) => isByVoter && generation === current)

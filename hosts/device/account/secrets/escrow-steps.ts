@@ -10,6 +10,7 @@ import { membersOf } from "../../../../runtime/event/session.ts";
 import type { GroupKey } from "../../../../runtime/index.ts";
 import { keptNotes } from "../../../../runtime/ledger/kept-notes.ts";
 import type { KeyContext } from "../key-change/context.ts";
+import { isLost } from "../key-change/targets.ts";
 import { guardiansOf } from "../sharing.ts";
 import type { DataKey, DataKeys } from "./data-keys.ts";
 import { decryptionShare, escrowOf, isWellFormed, openEscrow } from "./escrow.ts";
@@ -22,6 +23,18 @@ export type Step = () => Awaitable<unknown>;
 
 const escrows = secretNotes.EscrowedDataKey;
 const FIELDS = ["groupKey", "ephemeral", "proof", "sealed"] as const;
+
+/** Whether a recovery today would obtain the data key, or none at all. Until then, data must also stay under its earlier keys. */
+export function isRecoverableWith(context: KeyContext, dataKeyId: string): boolean {
+  const { ledger, packages, recoverySet } = context;
+  const held = ledger.state.constitution.keys.flatMap(({ keyset }) => packages.held(keyset) ?? []);
+  const current = held.filter((shared) => packages.isOfCurrentKey(shared));
+  const own = recoverySet.trusted(escrows).filter(({ payload }) => payload.id === dataKeyId);
+  // A recovery fetches every current key, but at most one replaced key.
+  return (current.length > 0 ? current : held).every(({ groupKey }) =>
+    own.some(({ payload }) => equalBytes(payload.groupKey, groupKey)),
+  );
+}
 
 export class EscrowSteps {
   readonly #context: KeyContext;
@@ -43,6 +56,7 @@ export class EscrowSteps {
       .filter(
         (key) => packages.ofGuardians(key.keyset) !== undefined || this.#isBeingEntrusted(key),
       )
+      .filter(({ keyset }) => !isLost(this.#context, keyset))
       .flatMap(({ groupKey }) => this.#depositsTo(groupKey, keys));
   }
 
@@ -74,21 +88,26 @@ export class EscrowSteps {
   }
 
   async withdrawals(): Promise<readonly Step[]> {
-    const { ledger, keys } = this.#context;
+    const { ledger } = this.#context;
     const held = new Set((await this.#keys.all()).map(({ id }) => id));
     const steps: Step[] = [];
     // One guardian's copy is enough: the key's id shows whether the escrow held it.
     for (const { note } of keptNotes(ledger, escrows)) {
       const escrow = note.payload;
-      const named = ledger.state.constitution.keys.find(({ groupKey }) =>
-        equalBytes(groupKey, escrow.groupKey),
-      );
-      if (held.has(escrow.id) || named === undefined) continue;
-      const share = await keys.present(named.keyset);
+      const share = held.has(escrow.id) ? undefined : await this.#shareFor(escrow);
       if (share !== undefined && getOrMake(this.#wellFormed, note.hash, () => isWellFormed(escrow)))
         steps.push(...this.#withdrawal(escrow, share));
     }
     return steps;
+  }
+
+  /** A device has a share of a replaced key only from a recovery. */
+  async #shareFor({ groupKey }: Escrow): Promise<KeyShare | undefined> {
+    const { ledger, keys, shares } = this.#context;
+    const named = ledger.state.constitution.keys.find((key) => equalBytes(key.groupKey, groupKey));
+    if (named !== undefined) return keys.present(named.keyset);
+    const all = keys.isReplaced({ groupKey }) ? await shares.all() : [];
+    return all.findLast(({ publicPackage }) => equalBytes(publicPackage.groupKey, groupKey));
   }
 
   /** Exchanges decryption shares with the other holders, and combines them when there are enough. */

@@ -3,6 +3,7 @@ import { ProtocolError } from "../../../../dsl/errors.ts";
 import { batches } from "../../../../runtime/ledger/sync/batches.ts";
 import { onlineMembers } from "../../account/context.ts";
 import { partsOf } from "../../account/device.ts";
+import { isRecoverableWith } from "../../account/secrets/escrow-steps.ts";
 import type { OpenDevice } from "../lifecycle.ts";
 import { announcement } from "./batch.ts";
 import type { DocumentLibrary } from "./library.ts";
@@ -260,6 +261,8 @@ export class Uploader {
   #isKeyEscrowed(): boolean {
     const { open, logs } = this.#options;
     const isNeeded = logs.old.some(({ bytes }) => bytes > 0);
+    if (isNeeded && !isRecoverableWith(partsOf(open.account), logs.current?.key.id ?? ""))
+      return false;
     const { isComplete, isRefused } = open.relay?.accountChannel.storedSets ?? {};
     // Over the quota, the escrow reaches the relay only once there is space.
     return !isNeeded || isComplete === true || isRefused === true;

@@ -1,0 +1,148 @@
+/** Keys and members change while the guardians are offline, and then devices are lost. */
+import { afterEach, expect, it, vi } from "vitest";
+import { partsOf } from "../../../../hosts/device/account/device.ts";
+import { readRecords, secretNotes } from "../../../../hosts/device/account/secret-records.ts";
+import { equalBytes, toHex } from "../../../../runtime/crypto/hash.ts";
+import { found } from "../../../runtime/stage.ts";
+import { DAY } from "../world/world.ts";
+import { MAIL, Scene, of } from "./scene.ts";
+
+const GUARDIANS = ["bob", "cy", "di"];
+const DATA = Uint8Array.of(7);
+
+afterEach(() => void vi.restoreAllMocks());
+
+async function entrusted(devices = ["phone"], keysets = ["dkd"]) {
+  const w = await Scene.create(devices, GUARDIANS);
+  const phone = w.home("phone");
+  for (const keyset of keysets)
+    await w.run(phone.makeKey(keyset, of(Math.min(2, devices.length), ...devices)));
+  await w.run(phone.entrust(keysets, of(2, ...GUARDIANS)));
+  const before = await w.run(phone.encrypt(DATA));
+  await w.close(...GUARDIANS);
+  return { w, phone, before, stolen: found(phone.constitution.keys[0]).groupKey };
+}
+
+async function recover(w: Scene, lost = ["phone"], name = "new") {
+  await w.pass(60);
+  for (const id of lost) w.crash(id);
+  for (const id of ["bob", "cy"]) if (w.device(id).home === undefined) await w.open(id);
+  await w.pass(10);
+  await w.run((await w.recover("bob", name, lost)).recovered);
+  return w.home(name);
+}
+
+/** Whether what the device encrypts now is under a data key that is escrowed to this key. */
+async function isExposed(w: Scene, name: string, key: Uint8Array): Promise<boolean> {
+  const ciphertext = toHex(await w.run(w.home(name).encrypt(DATA)));
+  return readRecords(partsOf(w.on(name)), "EscrowedDataKey").some(
+    ({ id, groupKey }) => equalBytes(groupKey, key) && ciphertext.includes(id),
+  );
+}
+
+it.each([
+  { visits: [], days: 0 },
+  { visits: [], days: 70 },
+  { visits: ["bob", "bob"], days: 40 },
+  { visits: ["bob", "cy"], days: 0 },
+])("recovers with the old shares, and does not trust them again: %j", async ({ visits, days }) => {
+  const { w, phone, before, stolen } = await entrusted();
+  expect(await isExposed(w, "phone", stolen)).toBe(true);
+  await w.run(phone.replaceKey("dkd"));
+  expect(await isExposed(w, "phone", stolen)).toBe(false);
+  await w.visit(...visits);
+  await w.pass(days * DAY);
+  expect(await phone.status()).toMatchObject({ recoverable: false });
+
+  const home = await recover(w);
+  expect(await w.run(home.decrypt(before))).toEqual(DATA);
+  expect(home.constitution.keys).toEqual(phone.constitution.keys);
+  expect(await isExposed(w, "new", stolen)).toBe(false);
+  await expect(w.run(home.derive(MAIL))).rejects.toThrow("replaceKey");
+  expect(await home.status()).toMatchObject({
+    recoverable: false,
+    keys: [{ usable: false }],
+    pending: [{ kind: "lost-key", subject: "dkd" }],
+  });
+
+  await w.run(home.replaceKey("dkd"));
+  await w.open("di");
+  await w.pass(3600);
+  expect(await home.status()).toMatchObject({ recoverable: true, pending: [] });
+  for (const id of ["new", ...GUARDIANS])
+    for (const { publicPackage } of await w.on(id).shares.all())
+      expect(publicPackage.groupKey).not.toEqual(stolen);
+});
+
+it("recovers the new key if its shares were on their way", async () => {
+  const { w, phone, before } = await entrusted();
+  await w.run(phone.replaceKey("dkd"));
+  const derived = await w.run(phone.derive(MAIL));
+  await w.visit(...GUARDIANS);
+  const home = await recover(w);
+  expect(await w.run(home.decrypt(before))).toEqual(DATA);
+  expect(await w.run(home.derive(MAIL))).toEqual(derived);
+});
+
+it("recovers twice with the old shares after two replacements", async () => {
+  const { w, phone, before } = await entrusted(["phone", "laptop"]);
+  for (const _ of [1, 2]) await w.run(phone.replaceKey("dkd"));
+  await w.pass(40 * DAY);
+  await recover(w, ["phone", "laptop"]);
+  await w.pass(40 * DAY);
+  expect(await w.run((await recover(w, ["new"], "next")).decrypt(before))).toEqual(DATA);
+});
+
+it.each([[["dkd"]], [["sig"]], [["dkd", "sig"]]])(
+  "recovers later data through the other key after replacing %j",
+  async ([first = "", second]) => {
+    const { w, phone } = await entrusted(["phone"], ["dkd", "sig"]);
+    await w.run(phone.replaceKey(first));
+    const later = await w.run(phone.encrypt(DATA));
+    if (second !== undefined) await w.run(phone.replaceKey(second));
+    expect(await w.run((await recover(w)).decrypt(later))).toEqual(DATA);
+  },
+);
+
+it("keeps the new key if enough of its holders survive", async () => {
+  const { w, phone } = await entrusted(["phone", "laptop", "tablet"]);
+  await w.run(phone.replaceKey("dkd"));
+  const derived = await w.run(phone.derive(MAIL));
+  expect(await w.run((await recover(w)).derive(MAIL))).toEqual(derived);
+});
+
+it.each<[string, (w: Scene) => Promise<unknown>]>([
+  ["reshare", (w) => w.home("phone").reshare("dkd")],
+  ["removing a guardian", (w) => w.home("phone").removeDevice("di")],
+  ["removing a device", (w) => w.home("phone").removeDevice("laptop")],
+  ["entrust", (w) => Promise.allSettled([w.home("phone").entrust("dkd", of(2, "cy", "di"))])],
+  ["replacing with a removal", (w) => w.home("laptop").replaceKey("dkd", { remove: ["phone"] })],
+])("recovers the data 40 days after %s", async (name, change) => {
+  const { w, before } = await entrusted(["phone", "laptop"]);
+  await w.run(change(w));
+  await w.pass(40 * DAY);
+  const { voters } = w.home(name.startsWith("replacing") ? "laptop" : "phone").constitution;
+  const home = await recover(
+    w,
+    voters.map(({ id }) => id),
+  );
+  expect(await w.run(home.decrypt(before))).toEqual(DATA);
+});
+
+it("names a device of version 0.2, which keeps the old data key and would not follow", async () => {
+  const { w, phone, stolen } = await entrusted(["phone", "laptop"]);
+  const notes = secretNotes.RetiresReplacedKeys;
+  const [{ read }, { ledger: own }] = [notes, w.on("laptop").agent];
+  vi.spyOn(notes, "read").mockImplementation((ledger) =>
+    read(ledger).filter(({ author }) => author !== "laptop" || ledger === own),
+  );
+  await w.run(phone.replaceKey("dkd"));
+  expect((await phone.status()).pending).toContainEqual(
+    expect.objectContaining({ kind: "rewrap", waitingFor: ["laptop"] }),
+  );
+  await expect(recover(w)).rejects.toThrow("laptop cannot follow");
+  w.device("bob").errors.splice(0);
+  vi.restoreAllMocks();
+  await recover(w, ["phone"], "next");
+  expect(await isExposed(w, "laptop", stolen)).toBe(false);
+});
