@@ -119,6 +119,22 @@ function changeKey(method: "reshare" | "replaceKey" | "entrust"): Plan {
   };
 }
 
+/** For all devices. */
+export function replacing(life: Life, on: string, keyset: string): Call<void> {
+  const { model, devices: members } = life;
+  const threshold = Math.min(2, members.length);
+  model.allowThreshold(keyset, "devices", threshold);
+  model.replaceable.add(keyset);
+  model.chosen.delete(keyset);
+  return {
+    ...change,
+    on,
+    what: `replaceKey ${keyset}`,
+    needs: [allOf(members)],
+    run: (home, options) => home.replaceKey(keyset, { members, threshold, ...options }),
+  };
+}
+
 export function resharing(life: Life, on: string, key: KeyStatus, pace = 1): Call<void> {
   return {
     ...change,

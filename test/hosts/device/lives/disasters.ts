@@ -6,7 +6,7 @@ import { DAY, HOUR } from "../world/world.ts";
 import { leave, passTime, summon } from "./absences.ts";
 import { attempt, insist } from "./calls.ts";
 import type { Call } from "./calls.ts";
-import { MOST_DEVICES } from "./changes.ts";
+import { MOST_DEVICES, replacing } from "./changes.ts";
 import { outlastFaults } from "./faults.ts";
 import type { Life, Operation, Plan, View } from "./life.ts";
 import { allOf, holdersOf, votes } from "./prediction.ts";
@@ -157,6 +157,44 @@ function loseAll({ isInTurns = false, wipeRate = 0.25 } = {}): Plan {
   };
 }
 
+/** Keys are replaced while the guardians are away. What was recoverable before must return, whoever visits meanwhile. */
+const replaceAndLoseAll: Plan = (life, view) => {
+  const gone = life.devices;
+  const before = prospectAfter(life, view, gone);
+  if (before?.isPromised !== true || life.faults.size > 0 || life.model.isChanging)
+    return undefined;
+  const on = life.pick(life.callers);
+  const replaced = (life.varies(0.4) ? [1, 2] : [1]).map(() => life.pick(before.keys).keyset);
+  return async () => {
+    await leave(
+      life,
+      life.guardians.filter((id) => life.open.includes(id)),
+    );
+    let { isContested } = before;
+    for (const keyset of replaced) {
+      await insist(life, replacing(life, on, keyset));
+      await life.world.pass(life.varies(0.3) ? 32 * DAY : 60);
+      for (; life.varies(0.5); isContested = true) {
+        const visitor = [life.pick(life.guardians)];
+        await summon(life, visitor);
+        await leave(life, visitor);
+      }
+    }
+    await strike(life, gone, 0);
+    // Visitors may have been given the new key without the others.
+    if (isContested) await summon(life, life.guardians);
+    const sponsor = await sponsorFor(life, before);
+    const guardians = [...new Set([sponsor, ...before.guardians])];
+    await recover(life, { prospect: { ...before, guardians, isContested, replaced }, gone });
+  };
+};
+
+/** An open guardian that holds a current key, or else the prospect's sponsor. */
+async function sponsorFor(life: Life, { guardians: [first = ""] }: Prospect): Promise<string> {
+  const { keys = [] } = life.open.includes(first) ? await life.home(first).status() : {};
+  return keys.flatMap(({ guardians }) => guardians?.members ?? [])[0] ?? first;
+}
+
 /** `recover([])` adds a device, and removes none. */
 const loseNone: Plan = (life, view) => {
   const prospect = prospectAfter(life, view, []);
@@ -171,6 +209,7 @@ export const disasters = {
   recoverSome: { weight: 2, plan: loseSome("recover") },
   recoverNone: { weight: 1, plan: loseNone },
   recoverAll: { weight: 2, plan: loseAll() },
+  recoverAfterReplacing: { weight: 3, isUndisturbed: true, plan: replaceAndLoseAll },
   recoverInTurns: { weight: 1, isUndisturbed: true, plan: loseAll({ isInTurns: true }) },
   // Scripted lives only: the guardians' own copies are all that is left.
   recoverWithoutRelay: { weight: 0, plan: loseAll({ wipeRate: 1 }) },

@@ -38,6 +38,8 @@ export class Model {
   hasRefused = false;
   /** The number of manual overrides. A receipt cannot prove one. */
   overrides = 0;
+  /** Nor the two constitutions of a recovery with shares of a replaced key, which a thief may have. */
+  recoveriesByReplacedKey = 0;
   /** The relay has lost its database, and the members have not all been online together since. */
   isRelayWiped = false;
   readonly documents = new DocumentModel();

@@ -7,6 +7,7 @@ import { DAY, HOUR } from "../world/world.ts";
 import { inTurns, summon } from "./absences.ts";
 import { attempt, insist } from "./calls.ts";
 import type { Call } from "./calls.ts";
+import { replacing } from "./changes.ts";
 import { checkReturned } from "./documents/editing.ts";
 import { counting, locking, usingKey } from "./everyday.ts";
 import { outlastFaults } from "./faults.ts";
@@ -25,6 +26,8 @@ export interface Prospect {
   /** Other work was under way, which may end the first attempt. */
   readonly isContested: boolean;
   readonly sessionEpoch: number;
+  /** The keysets replaced since. The guardians may lack the new keys, and must bring back everything else. */
+  readonly replaced?: readonly string[];
 }
 
 export function prospectOf(life: Life, witness: string, status: HomeStatus): Prospect | undefined {
@@ -148,6 +151,7 @@ async function checkRecovered(life: Life, id: string, prospect: Prospect): Promi
   await checkSecretsOn(life, id);
   if (life.hasDocuments) await checkReturned(life, id);
   assert(ledger.state.sessionEpoch > prospect.sessionEpoch, "the session epoch was not bumped");
+  await replaceLostKeys(life, id, prospect);
   const { keys } = await home.status();
   for (const { keyset } of prospect.keys) {
     const key = keys.find((one) => one.keyset === keyset);
@@ -162,9 +166,26 @@ async function checkRecovered(life: Life, id: string, prospect: Prospect): Promi
     .findLast(({ participants }) => participants["counter"] === id);
   const { unproved } = checkReceipt(JSON.stringify(makeReceipt(ledger, session?.id ?? "")));
   assert(
-    life.model.overrides > 0 || unproved.length === 0,
+    life.model.overrides > 0 || unproved.length <= 2 * life.model.recoveriesByReplacedKey,
     "a receipt does not prove the recovery",
   );
+}
+
+/** Follows the advice for a new key that was lost before it reached the guardians. */
+async function replaceLostKeys(life: Life, id: string, prospect: Prospect): Promise<void> {
+  const { keys, pending, recoverable } = await life.home(id).status();
+  const lost = keys.filter(
+    ({ keyset, usable }) => !usable && prospect.replaced?.includes(keyset) === true,
+  );
+  if (lost.length > 0) life.model.recoveriesByReplacedKey += 1;
+  for (const { keyset } of lost) {
+    assert(
+      !recoverable &&
+        pending.some(({ kind, subject }) => kind === "lost-key" && subject === keyset),
+      `status() does not say that ${keyset} is lost`,
+    );
+    await insist(life, replacing(life, id, keyset));
+  }
 }
 
 /** After a disaster, the counter and the lock's tokens are above all earlier ones. */
