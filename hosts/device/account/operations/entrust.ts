@@ -4,6 +4,7 @@ import type { PlannedKey } from "../../../../protocols/key-change/context.ts";
 import { equalBytes } from "../../../../runtime/crypto/hash.ts";
 import { membersOf } from "../../../../runtime/event/session.ts";
 import { show } from "../../../../runtime/event/show.ts";
+import type { SignedEvent } from "../../../../runtime/index.ts";
 import { onlineMembers } from "../context.ts";
 import { isOutdated } from "../../../../protocols/key-change/checks.ts";
 import { ROUND_TRIP, generatesKey, isUpgraded, standBy } from "../key-change/context.ts";
@@ -33,7 +34,10 @@ export class Entrusting {
   constructor(context: KeyContext, proposer: Proposer) {
     this.#context = context;
     this.#proposer = proposer;
-    context.reconciler.add({ kind: "guardians", due: () => this.#due() });
+    context.reconciler.add({
+      kind: "guardians",
+      due: () => [...this.#due(), ...this.#dueRestarts()],
+    });
   }
 
   async draft(keysets: readonly string[], guardians: Sharing): Promise<Draft> {
@@ -82,26 +86,71 @@ export class Entrusting {
 
   /** A dealing needs all its receivers. A key that no guardian has yet goes to those who answer, if they are enough. */
   #firstReceivers(keyset: string, target: Sharing): Sharing {
-    const { packages, keys, ledger } = this.#context;
+    const { packages } = this.#context;
     const current = packages.ofGuardians(keyset);
     if (current !== undefined && packages.isOfCurrentKey(current)) return target;
+    const answering = new Set([
+      ...onlineMembers(this.#context),
+      ...this.#lastAnswers(keyset, target).map(({ author }) => author),
+    ]);
+    const first = { ...target, members: target.members.filter((id) => answering.has(id)) };
+    const isPossible =
+      first.members.length >= first.threshold && !this.#wasRefused(this.#planned(keyset, first));
+    return isPossible ? first : target;
+  }
+
+  /** The guardians' events in the step that the key's latest dealing has reached, oldest first. */
+  #lastAnswers(keyset: string, { members }: Sharing): readonly SignedEvent[] {
+    const { packages, keys, ledger } = this.#context;
     const { packageHash } = keys.require(keyset);
     const last = packages.resharings
       .all()
       .filter(
         ({ params, participants }) =>
           equalBytes(params.packageHash, packageHash) &&
-          membersOf(participants, "member").some((id) => target.members.includes(id)),
+          membersOf(participants, "member").some((id) => members.includes(id)),
       )
-      .toSorted((a, b) => (b.expires ?? 0) - (a.expires ?? 0))[0];
-    const answering = new Set([
-      ...onlineMembers(this.#context),
-      ...(last === undefined ? [] : authorsOf(ledger, last, "member", "Join")),
-    ]);
-    const first = { ...target, members: target.members.filter((id) => answering.has(id)) };
-    const isPossible =
-      first.members.length >= first.threshold && !this.#wasRefused(this.#planned(keyset, first));
-    return isPossible ? first : target;
+      .toSorted((a, b) => (a.expires ?? 0) - (b.expires ?? 0))
+      .at(-1);
+    if (last === undefined) return [];
+    const step =
+      authorsOf(ledger, last, "member", "Acknowledge").length > 0 ? "Acknowledge" : "Join";
+    return ledger
+      .events({ session: last.id, step, authors: members })
+      .toSorted((a, b) => a.epoch - b.epoch);
+  }
+
+  /**
+   * Starts a dealing again without the guardians that hold it up, once enough have answered and one of those is back.
+   * Any sooner, guardians that all visit in turn would need a further visit.
+   */
+  #dueRestarts(): readonly DueWork[] {
+    const { plans, agent, device, time } = this.#context;
+    return plans.open(time.epoch()).flatMap(({ id, leader, params }) => {
+      const [key] = params.keys;
+      if (key === undefined || !params.automatic || leader !== device.id) return [];
+      const answers = this.#lastAnswers(key.keyset, key);
+      const online = onlineMembers(this.#context);
+      const isHeldUp =
+        answers.length >= key.threshold &&
+        answers.slice(0, -1).some(({ author }) => online.includes(author)) &&
+        this.#firstReceivers(key.keyset, key).members.length < key.members.length &&
+        this.#absentDealers(key.keyset).length === 0;
+      const playing = agent.playing.find(({ session }) => session.id === id);
+      if (!isHeldUp || playing === undefined) return [];
+      const run = async (): Promise<void> => {
+        playing.cancel("the key goes first to the guardians that have answered");
+        await Promise.allSettled([playing.result]);
+        await this.#refresh(key.keyset, [device.id]);
+      };
+      return { subject: `restart of ${id}`, waitingFor: [], run };
+    });
+  }
+
+  #absentDealers(keyset: string): readonly string[] {
+    const { members: devices = [], threshold: count = 0 } = sourceOf(this.#context, keyset) ?? {};
+    const online = onlineMembers(this.#context);
+    return blockers([{ duty: "deals", devices, count }], (id) => online.includes(id));
   }
 
   #planned(keyset: string, guardians: Sharing): PlannedKey {
@@ -122,10 +171,7 @@ export class Entrusting {
       const source = target && sourceOf(this.#context, keyset);
       if (target === undefined || source === undefined) return [];
       const online = onlineMembers(this.#context);
-      const dealers = blockers(
-        [{ duty: "deals", devices: source.members, count: source.threshold }],
-        (id) => online.includes(id),
-      );
+      const dealers = this.#absentDealers(keyset);
       const offline = target.members.filter((id) => !online.includes(id));
       const leaders = source.members.filter(
         (id) => online.includes(id) && isUpgraded(this.#context, id),

@@ -84,6 +84,26 @@ it("recovers the new key if its shares were on their way", async () => {
   expect(await w.run(home.derive(MAIL))).toEqual(derived);
 });
 
+it.each([
+  ["bob cy bob cy bob", ["bob", "cy"]],
+  ["bob cy di bob cy", GUARDIANS],
+  ["di bob cy bob cy bob cy", ["bob", "cy"]],
+])("hands the new key over in the visits of %s", async (visits, holders) => {
+  const { w, phone } = await entrusted(["phone", "laptop"]);
+  await w.run(phone.replaceKey("dkd"));
+  await w.visit(...visits.split(" "));
+  expect(await phone.status()).toMatchObject({
+    recoverable: true,
+    keys: [{ guardians: of(2, ...holders) }],
+  });
+  for (const id of GUARDIANS) await w.open(id);
+  await w.pass(3600);
+  expect(await phone.status()).toMatchObject({
+    keys: [{ guardians: of(2, ...GUARDIANS) }],
+    pending: [],
+  });
+});
+
 it("recovers twice with the old shares after two replacements", async () => {
   const { w, phone, before } = await entrusted(["phone", "laptop"]);
   for (const _ of [1, 2]) await w.run(phone.replaceKey("dkd"));
