@@ -15,6 +15,9 @@ export function Recovery({ home, status }: AccountProps): ReactNode {
   const [devices, guardians] = [idsOf("device"), idsOf("guardian")];
   const key = status.keys.find(({ keyset }) => keyset === KEY);
   const holders = key?.guardians;
+  const outOfDate = status.pending.some(({ kind }) => kind === "documents")
+    ? "A recovery could miss notes that are not synced yet. Keep Notes open and online, or export them."
+    : "Recovery is out of date. Ask your guardians to open Notes.";
 
   async function enable(): Promise<void> {
     if (key === undefined)
@@ -33,7 +36,7 @@ export function Recovery({ home, status }: AccountProps): ReactNode {
         {status.recoverable && holders
           ? `Recovery is on. It takes ${holders.threshold} of ${holders.members.length}.`
           : holders
-            ? "Recovery is out of date. Ask your guardians to open Notes."
+            ? outOfDate
             : "Recovery is off."}
       </p>
       <Members home={home} status={status} kind="guardian" />
