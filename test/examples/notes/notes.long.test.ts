@@ -240,6 +240,31 @@ it("notes move from a removed device to another account in a file, offline", asy
   expect(scene.errors.filter((error) => !/device phone: .* was removed/.test(error))).toEqual([]);
 }, 180_000);
 
+/** Only the app's side of it: the adapter reports unverified changes until it has had two decisions. */
+const UNVERIFIED = `documents(home);
+  const { status } = this.network;
+  const doubtful = { ...status(), error: { reason: "Unverified" } };
+  const decisions = [];
+  this.network.status = () => (decisions.length < 2 ? doubtful : status());
+  this.network.resolveUnverified = (decision) => {
+    decisions.push(decision);
+    document.title = decisions.join();
+  };`;
+
+it("the user decides on unverified edits", async () => {
+  const file = join(project, "src/notes/notebook.ts");
+  const source = readFileSync(file, "utf8");
+  writeFileSync(file, source.replace("documents(home);", UNVERIFIED));
+  onTestFinished(() => writeFileSync(file, source));
+  const laptop = await (await start("build")).tab("laptop");
+  await laptop.createAccount();
+  await laptop.picture("unverified");
+  await laptop.click("Accept the edits");
+  await laptop.click("Discard the edits");
+  await laptop.page.getByRole("alert").waitFor({ state: "detached" });
+  expect(await laptop.page.title()).toBe("accept,discard");
+});
+
 it("a first run in two tabs makes one account, which moves between them while a note loads", async () => {
   const { tab, errors } = await start("build");
   const [first, second] = [await tab("laptop"), await tab("laptop")];

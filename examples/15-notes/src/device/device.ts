@@ -39,7 +39,8 @@ export class Device {
 }
 
 function onError(error: unknown): void {
-  // The header shows that the relay is unreachable, and the device keeps trying.
-  if (error instanceof ProtocolError && error.reason === "Disconnected") console.warn(error);
+  const reason = error instanceof ProtocolError ? error.reason : undefined;
+  // The workspace shows these two for as long as they last.
+  if (reason === "Disconnected" || reason === "Unverified") console.warn(error);
   else report(error);
 }
