@@ -16,6 +16,10 @@ const exportOn = (world: World, name: string) =>
 const importOn = (world: World, name: string, file: Uint8Array) =>
   world.run(documents(world.home(name)).import(file), 60);
 
+function slowDown({ relay }: World): void {
+  [relay.pageBytes, relay.paging.epochs] = [200_000, 5];
+}
+
 /** What the second device of another account reads after the import. */
 async function contentsOf(file: Uint8Array) {
   const { world, laptop, phone } = await pair(2);
@@ -55,10 +59,21 @@ describe("an export", () => {
     await world.close("phone");
     const url = await laptop.create({ blob: noise(1e6) });
     await world.close("laptop");
+    slowDown(world);
     const home = await world.open("phone");
     const file = await exportOn(world, "phone");
     expect(documents(home).status().isCurrent).toBe(true);
     expect(Object.keys(await contentsOf(file))).toEqual([url]);
+  });
+
+  it("gives up on a relay that answers no read, and the status says so", async () => {
+    const { world, laptop } = await pair();
+    const url = await laptop.create({ a: 1 });
+    await world.close("laptop");
+    world.relay.stalled.add("relay.invalid");
+    const network = documents(await world.open("laptop"));
+    expect(await contentsOf(await world.run(network.export(), 70))).toEqual({ [url]: { a: 1 } });
+    expect(network.status().isCurrent).toBe(false);
   });
 
   it("waits for the keys on a device that was just recovered", async () => {
@@ -67,11 +82,12 @@ describe("an export", () => {
     const home = world.home("laptop");
     await world.run(home.makeKey("dkd", { members: ["laptop"], threshold: 1 }));
     await world.run(home.entrust("dkd", { members: ["ann"], threshold: 1 }));
-    const url = await appOn(world, "laptop").create({ a: 1 });
+    const url = await appOn(world, "laptop").create({ blob: noise(1e6) });
+    slowDown(world);
     await world.settle();
     world.crash("laptop");
     await world.run((await world.recover("ann", "new", ["laptop"])).recovered);
-    expect(await contentsOf(await exportOn(world, "new"))).toEqual({ [url]: { a: 1 } });
+    expect(Object.keys(await contentsOf(await exportOn(world, "new")))).toEqual([url]);
   });
 
   it("has a change whose base is hidden in a snapshot", async () => {
@@ -247,6 +263,8 @@ describe("an import", () => {
     const [kept, removed] = [await laptop.create({}), await laptop.create({})];
     const file = await exportOn(world, "laptop");
     await world.close("laptop");
+    await phone.create({ blob: noise(1e6) });
+    slowDown(world);
     phone.network.remove(removed);
     await phone.flush();
     await world.open("laptop");
