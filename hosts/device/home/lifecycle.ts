@@ -2,6 +2,7 @@
 import { ProtocolError } from "../../../dsl/errors.ts";
 import type { AccountRoster, SignedEvent, TimeSource } from "../../../runtime/index.ts";
 import { recentSessions } from "../../../runtime/ledger/live.ts";
+import { endorsements } from "../../../runtime/membership/endorsement.ts";
 import { VotingMemory } from "../../../runtime/membership/voting-memory.ts";
 import { eraseLeftOver } from "../../../runtime/session/journal/erase.ts";
 import { reportOrphan } from "../../../runtime/session/journal/orphan.ts";
@@ -13,6 +14,7 @@ import { voterIds } from "../account/calls.ts";
 import type { AccountContext } from "../account/context.ts";
 import { AccountDevice, partsOf } from "../account/device.ts";
 import { afterRestoring } from "../account/recovery-set/lost-history.ts";
+import { guardiansOf } from "../account/sharing.ts";
 import { mayHaveStarted } from "../disk/storage.ts";
 import type { DeviceNetwork } from "../network/network.ts";
 import type { RelayConnection } from "../network/relay.ts";
@@ -391,12 +393,27 @@ export class OpenDevice {
     this.notify();
   }
 
+  /** Whether the others have left the relay channel after a recovery, which a restored device must resume to follow. */
+  isBeforeRecovery(): boolean {
+    const { ledger, relay, catchUp } = this;
+    if (catchUp === undefined || relay?.accountChannel.board.laterNotice() === undefined)
+      return false;
+    return endorsements
+      .read(ledger)
+      .some(
+        ({ author, payload }) =>
+          payload.base === ledger.state.constitution.hash && guardiansOf(ledger).includes(author),
+      );
+  }
+
   /**
    * Events that have expired at the relay come from a connected member. A sole device and a guardian may meet nobody for
    * a year, and go on with the recovery set.
    */
   #channelState(): ChannelState {
     const state = this.relay?.state() ?? "empty";
+    if ((state === "incomplete" || state === "locked-out") && this.isBeforeRecovery())
+      return "empty";
     const voters = voterIds(this);
     const waitsForPeer =
       voters.length > 1 && voters.includes(this.device.id) && this.network.connected.length === 0;

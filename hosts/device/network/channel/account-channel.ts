@@ -10,6 +10,7 @@ import type { TimeSource } from "../../../../runtime/time/time-source.ts";
 import type { WatchedChannel } from "../line.ts";
 import { Board } from "./board.ts";
 import type { PositionStore } from "../../disk/mailbox-position.ts";
+import { readMailbox } from "./log-mailbox.ts";
 import { Mailboxes } from "./mailboxes.ts";
 import { Moves } from "./moves.ts";
 import { supportsFormat } from "../../../../runtime/ledger/format-support.ts";
@@ -88,6 +89,8 @@ export class AccountChannel {
   #kept: ChannelSecret;
   #parts: Parts;
   #timer: { readonly epoch: number; readonly cancel: () => void } | undefined;
+  /** The constitution at which this device is stuck, and the later channel that it reads. */
+  #ahead: { readonly stuckAt: string; commitment?: string; stop?: () => void } | undefined;
   #pendingRefreshes = 0;
   #isClosed = false;
 
@@ -133,8 +136,38 @@ export class AccountChannel {
     return state === "disconnected" || state === "loading" || this.mailboxes.isBehind();
   }
 
+  /**
+   * Looks in the latest channel for the proof of the next change of members. It was left under the channel key of its
+   * time, which a restored device lacks and no other device keeps.
+   */
+  readAhead(): void {
+    this.#ahead?.stop?.();
+    this.#ahead = { stuckAt: this.#options.ledger.state.constitution.hash };
+    this.refresh();
+  }
+
+  async #followAhead(): Promise<void> {
+    const { relay, ledger, device, onError } = this.#options;
+    const [ahead, logs, said] = [this.#ahead, relay.logs?.(), this.board.laterNotice()];
+    if (ahead?.stuckAt !== ledger.state.constitution.hash) {
+      this.#ahead = undefined;
+      return ahead?.stop?.();
+    }
+    if (logs === undefined || said === undefined || said.commitment === ahead.commitment) return;
+    const key = await this.board.laterKey();
+    if (key === undefined || this.#isClosed || this.#ahead !== ahead) return;
+    ahead.stop?.();
+    ahead.commitment = said.commitment;
+    ahead.stop = readMailbox(logs, {
+      relayChannel: new RelayChannel(key, device.random),
+      ledger,
+      onError,
+    });
+  }
+
   close(): void {
     this.#isClosed = true;
+    this.#ahead?.stop?.();
     this.mailboxes.flush();
     this.storedSets.flush();
     this.storedSets.close();
@@ -182,6 +215,7 @@ export class AccountChannel {
   async #follow(): Promise<void> {
     if (this.#isClosed) return;
     this.#options.onRefresh?.();
+    if (this.#ahead !== undefined) await this.#followAhead();
     const next = await this.board.direction(this.#kept);
     if (next !== undefined) return this.#move(next);
     const { ledger, device, isRestoring, onProgress } = this.#options;

@@ -44,9 +44,8 @@ export class Board {
   #saved: ChannelNotice | undefined;
   readonly #notices: ChannelNotice[] = [];
   readonly #requests: KeyRequest[] = [];
-  #requested:
-    | { readonly left: number; readonly name: string; readonly secret: Uint8Array }
-    | undefined;
+  /** This device's requests, by the number of former members. */
+  readonly #requested = new Map<number, { readonly name: string; readonly secret: Uint8Array }>();
   readonly #isSigned = new Map<ChannelNotice, boolean>();
   /** Hashes of the events that are here. */
   readonly #posted = new Set<string>();
@@ -90,7 +89,7 @@ export class Board {
       this.#save(said);
       return undefined;
     }
-    const key = await openNotice(said, this.#reader, this.#requested);
+    const key = await openNotice(said, this.#reader, this.#requested.get(said.left));
     return key && { roomKey: key, left: said.left, boardKey: this.#key };
   }
 
@@ -108,27 +107,41 @@ export class Board {
     return [...new Set(later.map(({ from }) => from))];
   }
 
-  /** The same for any author, and unverified. */
-  hasLaterNotice(): boolean {
+  /** The last such announcement by any author, unverified. */
+  laterNotice(): ChannelNotice | undefined {
     const gone = this.#reader.ledger.state.constitution.former.length;
-    return this.#notices.some(({ left }) => left > gone);
+    return this.#notices
+      .filter(({ left }) => left > gone)
+      .toSorted((a, b) => b.left - a.left || b.serial - a.serial)[0];
+  }
+
+  /** Its key, which this device asks for if need be. A removed device may have chosen it, so it is only for reading. */
+  async laterKey(): Promise<Uint8Array | undefined> {
+    const said = this.laterNotice();
+    if (said === undefined) return undefined;
+    const key = await openNotice(said, this.#reader, this.#requested.get(said.left));
+    if (key === undefined) await this.#request(said.left);
+    return key;
   }
 
   /** Whether this device has asked for the current channel key, and still lacks it. */
   awaitsKey(kept: ChannelSecret): boolean {
-    return this.#requested !== undefined && this.hasMovedFrom(kept);
+    return this.#requested.size > 0 && this.hasMovedFrom(kept);
   }
 
   /** Asks the other devices for the current channel key, if this is not it. */
   async requestKey(kept: ChannelSecret): Promise<void> {
-    const { ledger, device } = this.#reader;
-    const left = ledger.state.constitution.former.length;
-    if (!this.hasMovedFrom(kept) || this.#requested?.left === left) return;
-    const secret = device.random(32);
+    if (this.hasMovedFrom(kept))
+      await this.#request(this.#reader.ledger.state.constitution.former.length);
+  }
+
+  async #request(left: number): Promise<void> {
+    if (this.#requested.has(left)) return;
+    const secret = this.#reader.device.random(32);
     const key = await sealingKeyOf(secret);
-    this.#requested = { left, secret, name: nameOfKey(key) };
+    this.#requested.set(left, { secret, name: nameOfKey(key) });
     this.#log.append(
-      this.relayChannel.seal(makeKeyRequest(this.#reader, this.#requests.length, key)),
+      this.relayChannel.seal(makeKeyRequest(this.#reader, this.#requests.length, key, left)),
     );
   }
 

@@ -34,8 +34,8 @@ export function makeKeyRequest(
   { device, ledger, logId }: NoticeReader,
   serial: number,
   key: Uint8Array,
+  left: number = ledger.state.constitution.former.length,
 ): Uint8Array {
-  const left = ledger.state.constitution.former.length;
   const request = { version: 2, from: device.id, left, serial, key } as const;
   return encode({
     ...request,

@@ -39,6 +39,30 @@ export interface LogMailboxOptions {
 /** In epochs. The events of other devices wait, because their authors usually post them. */
 const [OTHERS_AFTER, REFILL_AFTER, SAVE_EVERY, REQUEST_EVERY] = [5, 3, 10, 30];
 
+/** Gives the ledger the events of a mailbox whose key is not trusted, and posts none there. Returns how to stop. */
+export function readMailbox(
+  logs: LogClient,
+  { relayChannel, ledger, onError }: Pick<LogMailboxOptions, "relayChannel" | "ledger" | "onError">,
+): () => void {
+  const channel = relayChannel.document("events");
+  // The device's own mailbox reports a relay that refuses messages.
+  logs.append(channel, refillRequest(relayChannel)).catch(() => undefined);
+  return logs.read(channel, "", ({ messages }) => {
+    try {
+      ledger.receive(
+        messages.flatMap((message) => readBatch(relayChannel.open(message)) ?? []),
+        [],
+      );
+    } catch (error) {
+      onError(error);
+    }
+  });
+}
+
+function refillRequest(relayChannel: RelayChannel): Uint8Array {
+  return utf8ToBytes(relayChannel.document("refill"));
+}
+
 export class LogMailbox {
   /** Hashes of own events that are known not to be in the mailbox. */
   readonly fresh: Set<string> = new Set();
@@ -68,7 +92,7 @@ export class LogMailbox {
     this.#logs = logs;
     this.#options = options;
     this.#channel = relayChannel.document("events");
-    this.#request = utf8ToBytes(relayChannel.document("refill"));
+    this.#request = refillRequest(relayChannel);
     this.#reportNewer = newerReporter("a message stored at the relay", onError);
     this.#outbox = new MailboxOutbox({
       ...options,

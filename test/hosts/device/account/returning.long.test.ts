@@ -1,9 +1,10 @@
 /** Members that return to an account that has changed without them, and to a relay that has lost its database. */
-import { expect, it } from "vitest";
+import { expect, it, onTestFinished, vi } from "vitest";
 import { DAY } from "../world/world.ts";
 import { MAIL, Scene, of } from "./scene.ts";
 import { partsOf } from "../../../../hosts/device/account/device.ts";
 import { postpone } from "../../../../hosts/device/account/key-change/postponed.ts";
+import { AccountChannel } from "../../../../hosts/device/network/channel/account-channel.ts";
 
 const GUARDIANS = ["bob", "cy", "di"];
 const DATA = Uint8Array.of(7);
@@ -65,7 +66,7 @@ it("lets a guardian follow a recovery whose proof the relay has lost under the n
   expect((await w.home("new").status()).guardians).toEqual(GUARDIANS.map((id) => ({ id })));
 });
 
-it("tells a guardian how to follow a recovery whose proof the relay has lost", async () => {
+async function missedRecovery(): Promise<Scene> {
   const w = await entrusted();
   await w.close("di");
   w.crash("phone");
@@ -75,6 +76,19 @@ it("tells a guardian how to follow a recovery whose proof the relay has lost", a
   w.relay.wipe();
   for (const name of ["new", "bob", "cy", "di"]) await w.open(name);
   await w.pass(3600);
+  return w;
+}
+
+it("lets a guardian find a lost proof of a recovery in the current relay channel", async () => {
+  const w = await missedRecovery();
+  expect((await w.home("di").status()).pending).toEqual([]);
+  expect((await w.home("new").status()).guardians).toEqual(GUARDIANS.map((id) => ({ id })));
+});
+
+it("tells a guardian how to follow a recovery whose proof it does not find", async () => {
+  const off = vi.spyOn(AccountChannel.prototype, "readAhead").mockReturnValue();
+  onTestFinished(() => off.mockRestore());
+  const w = await missedRecovery();
   expect((await w.home("di").status()).pending).toMatchObject([{ kind: "membership" }]);
   await w.run(w.home("di").adopt(w.on("new").agent.ledger.state.roster));
   await w.pass(3600);
