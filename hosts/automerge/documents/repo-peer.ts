@@ -44,8 +44,6 @@ interface Session {
   stalls: number;
   /** The `Repo` could not reach the library's heads, so a device has posted a damaged part. */
   isDoubtful: boolean;
-  /** When the `Repo` asked for a document that it does not have. */
-  requestedAt: number | undefined;
 }
 
 /** A few stalls are normal, because messages cross. More mean that the `Repo` has dropped the document. */
@@ -55,6 +53,8 @@ export class RepoPeer {
   readonly port: RepoPort;
   readonly #library: DocumentLibrary;
   readonly #sessions = new Map<string, Session>();
+  /** When the `Repo` asked for each document that it does not have. */
+  readonly #requests = new Map<string, number>();
 
   constructor(library: DocumentLibrary, port: RepoPort) {
     [this.#library, this.port] = [library, port];
@@ -71,18 +71,16 @@ export class RepoPeer {
 
   /** The documents for which the `Repo` waits, each with the epoch of its request. */
   requests(): readonly (readonly [id: string, epoch: number])[] {
-    return [...this.#sessions].flatMap(([id, { requestedAt }]) =>
-      requestedAt === undefined ? [] : [[id, requestedAt] as const],
-    );
+    return [...this.#requests];
   }
 
   receive(id: string, message: SyncMessage, epoch: number): void {
     const session = this.#session(id);
     if (message.heads.length === 0) {
-      session.requestedAt ??= epoch;
+      if (!this.#requests.has(id)) this.#requests.set(id, epoch);
       return;
     }
-    session.requestedAt = undefined;
+    this.#requests.delete(id);
     this.#store(id, session, message);
     const history = this.#library.documents.get(id);
     if (history?.isRemoved === true) return;
@@ -104,17 +102,17 @@ export class RepoPeer {
   /** Ends a request with the document, or says that there is none. */
   answer(id: string): void {
     const [session, history] = [this.#session(id), this.#library.documents.get(id)];
-    [session.requestedAt, session.heads, session.delivered] = [undefined, [], new WeakSet()];
+    this.#requests.delete(id);
+    [session.heads, session.delivered] = [[], new WeakSet()];
     session.stalls += 1;
-    const isHeld = history !== undefined && history.parts.length > 0 && !history.isRemoved;
-    if (isHeld && session.stalls < SILENT_AT) this.#send(id, session);
+    if (history?.isHeld === true && session.stalls < SILENT_AT) this.#send(id, session);
     else this.port.unavailable(id);
   }
 
   /** Sends the parts that the `Repo` lacks. It opens the document if it has not yet. */
   update(id: string): void {
     const [session, history] = [this.#session(id), this.#library.documents.get(id)];
-    if (history === undefined || history.isRemoved || session.requestedAt !== undefined) return;
+    if (history === undefined || history.isRemoved || this.#requests.has(id)) return;
     for (const part of partsUpTo(history.parts, session.heads)) session.delivered.add(part);
     if (undelivered(history, session).length === 0) return;
     session.stalls = 0;
@@ -131,7 +129,7 @@ export class RepoPeer {
   /** Makes the `Repo` send its latest changes now, instead of after its usual delay. */
   poll(): void {
     for (const [id, session] of this.#sessions) {
-      const isOpen = session.requestedAt === undefined && session.heads.length > 0;
+      const isOpen = !this.#requests.has(id) && session.heads.length > 0;
       if (isOpen && this.#library.documents.get(id)?.isRemoved === false) this.#send(id, session);
     }
   }
@@ -152,7 +150,7 @@ export class RepoPeer {
       data,
     };
     if (chunks.length > 0) session.stalls = 0;
-    if (isKnown && isSaved) return history.offer(part);
+    if (isKnown && isSaved) return this.#library.offer({ id, part });
     const kept = this.#library.add({ id, part }, "repo");
     if (kept !== undefined) session.delivered.add(kept);
   }
@@ -189,7 +187,6 @@ export class RepoPeer {
       asked: [],
       stalls: 0,
       isDoubtful: false,
-      requestedAt: undefined,
     }));
   }
 }

@@ -1,6 +1,7 @@
 /** What `documents(home).status()` returns. */
 import type { AutomergeUrl } from "@automerge/automerge-repo/slim";
 import type { ProtocolError } from "../../../dsl/errors.ts";
+import { getOrMake } from "../../../runtime/get-or-make.ts";
 import type { DocumentLibrary } from "../../device/home/documents/library.ts";
 
 /** The state of an account's documents on one device. */
@@ -15,6 +16,10 @@ export interface DocumentsStatus {
   readonly error: ProtocolError | undefined;
 }
 
+type Urls = DocumentsStatus["urls"];
+
+const urlLists = new WeakMap<readonly string[], Urls>();
+
 /** Keeps the objects of `before` that have not changed, as `useSyncExternalStore` needs. */
 export function nextStatus(
   before: DocumentsStatus | undefined,
@@ -22,18 +27,24 @@ export function nextStatus(
   { isCurrent, error }: Pick<DocumentsStatus, "isCurrent" | "error">,
 ): DocumentsStatus {
   const unsent = library.unsent().length;
-  const all = [...library.documents]
-    .filter(([, { parts, isRemoved }]) => parts.length > 0 && !isRemoved)
-    .map(([id]) => `automerge:${id}`)
-    .filter(isUrl)
-    .toSorted();
-  const urls = before?.urls.join() === all.join() ? before.urls : Object.freeze(all);
+  const urls = urlsOf(library.held, before?.urls);
   const isSame =
     before?.urls === urls &&
     before.isCurrent === isCurrent &&
     before.unsent === unsent &&
     before.error === error;
   return isSame ? before : Object.freeze({ urls, isCurrent, unsent, error });
+}
+
+function urlsOf(ids: readonly string[], before: Urls | undefined): Urls {
+  return getOrMake(urlLists, ids, () => {
+    const all = ids
+      .toSorted()
+      .map((id) => `automerge:${id}`)
+      .filter(isUrl);
+    const isSame = before?.length === all.length && before.every((url, at) => url === all[at]);
+    return isSame ? before : Object.freeze(all);
+  });
 }
 
 function isUrl(text: string): text is AutomergeUrl {

@@ -37,6 +37,16 @@ export class PartHistory {
     return isTombstone(this.parts[0]);
   }
 
+  /** Whether there is a document to open. */
+  get isHeld(): boolean {
+    return this.parts.length > 0 && !this.isRemoved;
+  }
+
+  /** With the detached parts. */
+  get totalSize(): number {
+    return this.size + sizeOf(this.detached);
+  }
+
   get hasUnsent(): boolean {
     return this.#posted.size < this.parts.length;
   }

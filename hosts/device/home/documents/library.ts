@@ -2,13 +2,13 @@
 import { getOrMake } from "../../../../runtime/get-or-make.ts";
 import { PartHistory } from "./history.ts";
 import type { AddedPart, DocumentJournal, JournalRecord, Positions } from "./journal.ts";
-import { sizeOf } from "./part.ts";
 import type { DocumentPart, Part } from "./part.ts";
 
 /** Replaced parts that the journal may hold beyond the size of the documents. */
 const JOURNAL_SLACK_BYTES = 256 * 1024;
 
 export class DocumentLibrary {
+  /** Change a history's parts only through the library, which keeps totals so that no step visits every document. */
   readonly documents: Map<string, PartHistory> = new Map();
   /** Whether records were missing from the middle of the journal. */
   readonly wasDamaged: boolean;
@@ -19,25 +19,35 @@ export class DocumentLibrary {
   /** Documents whose posted heads may differ from the journal's. */
   readonly #moved = new Set<string>();
   readonly #changed = new Set<string>();
+  /** Documents that `compact` has not seen in their present state. */
+  readonly #touched = new Set<string>();
+  readonly #unsent = new Set<string>();
+  #size = 0;
+  #held: readonly string[] | undefined;
 
   constructor(journal: DocumentJournal) {
     const { records, isDamaged } = journal.read();
     [this.#journal, this.wasDamaged] = [journal, isDamaged];
     for (const { added, posted, positions } of records) {
       for (const { from, document } of added)
-        this.#history(document.id).add(document.part, from === "repo" && !isDamaged);
+        this.#update(document.id, (one) => one.add(document.part, from === "repo" && !isDamaged));
       if (isDamaged) continue;
-      for (const [id, heads] of Object.entries(posted)) this.#history(id).setPosted(heads);
+      for (const [id, heads] of Object.entries(posted))
+        this.#update(id, (one) => one.setPosted(heads));
       this.positions = positions ?? this.positions;
     }
   }
 
   /** The size of all documents. */
   get size(): number {
-    return [...this.documents.values()].reduce(
-      (sum, { size, detached }) => sum + size + sizeOf(detached),
-      0,
-    );
+    return this.#size;
+  }
+
+  /** The ids of the documents that can be opened. It is the same array until one comes or goes. */
+  get held(): readonly string[] {
+    return (this.#held ??= [...this.documents]
+      .filter(([, { isHeld }]) => isHeld)
+      .map(([id]) => id));
   }
 
   get postedSize(): number {
@@ -50,28 +60,33 @@ export class DocumentLibrary {
   }
 
   unsent(): readonly string[] {
-    return [...this.documents].filter(([, { hasUnsent }]) => hasUnsent).map(([id]) => id);
+    return [...this.#unsent];
   }
 
   /** Returns the part as it was kept, if it was. */
   add(document: DocumentPart, from: AddedPart["from"]): Part | undefined {
-    const history = this.#history(document.id);
-    if (!history.add(document.part, from === "repo")) return undefined;
+    if (!this.#update(document.id, (one) => one.add(document.part, from === "repo")))
+      return undefined;
     this.#added.push({ from, document });
     this.#changed.add(document.id);
-    return document.part.isWhole ? history.parts[0] : document.part;
+    return document.part.isWhole ? this.#history(document.id).parts[0] : document.part;
+  }
+
+  /** Keeps a snapshot of known heads for `compact`. */
+  offer({ id, part }: DocumentPart): void {
+    this.#update(id, (one) => one.offer(part));
   }
 
   /** Notes that the relay's current log has the part. */
   confirm({ id, part }: DocumentPart): void {
-    this.#history(id).confirm(part);
+    this.#update(id, (one) => one.confirm(part));
     this.#moved.add(id);
   }
 
   /** For a log that has lost messages, or a new one. */
   forgetPosted(): void {
-    for (const [id, history] of this.documents) {
-      history.setPosted([]);
+    for (const id of this.documents.keys()) {
+      this.#update(id, (one) => one.setPosted([]));
       this.#moved.add(id);
     }
   }
@@ -85,10 +100,11 @@ export class DocumentLibrary {
 
   /** Replaces parts by the snapshots that the `Repo` has made of them. */
   compact(): void {
-    for (const [id, history] of this.documents) {
-      const part = history.dueSnapshot();
+    for (const id of this.#touched) {
+      const part = this.#history(id).dueSnapshot();
       if (part !== undefined) this.add({ id, part }, "repo");
     }
+    this.#touched.clear();
   }
 
   /**
@@ -124,6 +140,18 @@ export class DocumentLibrary {
 
   #posted(ids: Iterable<string>): JournalRecord["posted"] {
     return Object.fromEntries([...ids].map((id) => [id, this.#history(id).postedHeads]));
+  }
+
+  #update<Result>(id: string, change: (history: PartHistory) => Result): Result {
+    const history = this.#history(id);
+    const { totalSize, isHeld } = history;
+    const result = change(history);
+    this.#size += history.totalSize - totalSize;
+    if (history.isHeld !== isHeld) this.#held = undefined;
+    if (history.hasUnsent) this.#unsent.add(id);
+    else this.#unsent.delete(id);
+    this.#touched.add(id);
+    return result;
   }
 
   #history(id: string): PartHistory {
