@@ -10,7 +10,7 @@ import type { RelayTopic } from "../../wire/relay-client.ts";
 import type { DocumentLog } from "../../device/home/documents/log.ts";
 import { documentId } from "../../device/home/documents/part.ts";
 import { PIECE_BYTES } from "../../device/home/documents/pieces.ts";
-import type { EphemeralMessage } from "./repo-peer.ts";
+import type { EphemeralMessage } from "./paced-port.ts";
 import { tryDecoding, tryOpening } from "../../device/home/documents/sealed.ts";
 
 const AAD = utf8ToBytes("aura/documents/presence/v1");

@@ -8,6 +8,7 @@ import type { PartHistory } from "../../device/home/documents/history.ts";
 import type { DocumentLibrary } from "../../device/home/documents/library.ts";
 import { includesAll, partsUpTo } from "../../device/home/documents/part.ts";
 import type { Part } from "../../device/home/documents/part.ts";
+import type { PacedPort } from "./paced-port.ts";
 import {
   countChanges,
   encodeSnapshotRequest,
@@ -15,22 +16,6 @@ import {
   isSavedDocument,
 } from "./sync-message.ts";
 import type { SyncMessage } from "./sync-message.ts";
-
-/** Messages to the `Repo`. */
-export interface RepoPort {
-  readonly sync: (id: string, message: Uint8Array) => void;
-  readonly unavailable: (id: string) => void;
-  readonly broadcast: (id: string, message: EphemeralMessage) => void;
-  readonly close: () => void;
-}
-
-/** A message of `handle.broadcast`, with the fields by which a `Repo` recognises a repetition. */
-export interface EphemeralMessage {
-  readonly senderId: string;
-  readonly sessionId: string;
-  readonly count: number;
-  readonly data: Uint8Array;
-}
 
 interface Session {
   /** Parts that the `Repo` has, or has been sent. */
@@ -50,13 +35,13 @@ interface Session {
 const [RESEND_AT, DOUBT_AT, SILENT_AT] = [3, 6, 9];
 
 export class RepoPeer {
-  readonly port: RepoPort;
+  readonly port: PacedPort;
   readonly #library: DocumentLibrary;
   readonly #sessions = new Map<string, Session>();
   /** When the `Repo` asked for each document that it does not have. */
   readonly #requests = new Map<string, number>();
 
-  constructor(library: DocumentLibrary, port: RepoPort) {
+  constructor(library: DocumentLibrary, port: PacedPort) {
     [this.#library, this.port] = [library, port];
   }
 

@@ -4,8 +4,9 @@ import { waitUntil } from "../../../runtime/time/wait-until.ts";
 import type { OpenDevice } from "../../device/home/lifecycle.ts";
 import type { DocumentLibrary } from "../../device/home/documents/library.ts";
 import type { DocumentLog } from "../../device/home/documents/log.ts";
+import { PacedPort } from "./paced-port.ts";
 import { RepoPeer } from "./repo-peer.ts";
-import type { EphemeralMessage, RepoPort } from "./repo-peer.ts";
+import type { EphemeralMessage, RepoPort } from "./paced-port.ts";
 
 /**
  * Epochs that `find` waits for the relay: if the device has a copy, if it is offline without one, and if a part of the
@@ -46,7 +47,7 @@ export class Repos {
   }
 
   attach(port: RepoPort): RepoPeer {
-    const peer = new RepoPeer(this.#library, port);
+    const peer = new RepoPeer(this.#library, new PacedPort(port, this.#open.clock));
     this.#peers.add(peer);
     this.#arrivals.notify();
     return peer;
@@ -133,6 +134,7 @@ export class Repos {
     for (const peer of few) peer.poll();
     const end = this.#after(few.length < peers.length ? CHANGE_WAIT_MS : POLICY_WAIT_MS);
     await new Promise<void>((resolve) => this.#open.clock.at(end, resolve, "deadline"));
+    for (const { port } of peers) await port.drained();
   }
 
   #after(ms: number): number {
