@@ -74,7 +74,7 @@ export class AccountDocuments {
     const isCollected = this.repos.areConnected;
     const refusal = sync.stepNow();
     const failure = (): ProtocolError | undefined => sync.lastingError ?? refusal();
-    const isSent = this.#sentCheck();
+    const isSent = sync.sentCheck();
     const isOver = (): boolean => isSent() || failure() !== undefined || this.sync.isClosed;
     await waitUntil(isOver, { watch: this.sync.steps.watch, signal });
     const error = failure();
@@ -86,22 +86,6 @@ export class AccountDocuments {
       "flush was cancelled",
       "The changes are kept, and are still sent",
     );
-  }
-
-  /**
-   * Checks whether the relay has the changes that the library has now. A rewrite that follows them counts too, or a
-   * program that flushes and closes would never finish one.
-   */
-  #sentCheck(): () => boolean {
-    const { uploader } = this.sync;
-    const due = [...this.sync.library.documents.values()].map((one) => [one, one.heads] as const);
-    let sentIn: number | undefined;
-    return () => {
-      const isPosted =
-        this.sync.logs.isCurrent && due.every(([one, heads]) => one.hasPosted(heads));
-      sentIn = isPosted ? (sentIn ?? uploader.finished) : undefined;
-      return sentIn !== undefined && (!uploader.isBusy || uploader.finished > sentIn);
-    };
   }
 
   #afterStep(): void {

@@ -31,7 +31,7 @@ export interface DocumentsAdapter extends NetworkAdapterInterface {
   /**
    * Resolves once the relay has every change made so far. While the relay is unreachable, it waits.
    *
-   * @throws ProtocolError the `error` of `status()`, such as `Storage` over the quota
+   * @throws ProtocolError an `error` of `status()` that prevents this, such as `Storage` over the quota
    */
   readonly flush: (options?: { readonly signal?: AbortSignal | undefined }) => Promise<void>;
   /**

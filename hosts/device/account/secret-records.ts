@@ -2,7 +2,7 @@
 import { SEALING_KEY_BYTES } from "../../../runtime/crypto/hpke.ts";
 import { noteType } from "../../../runtime/ledger/notes.ts";
 import type { NoteType } from "../../../runtime/ledger/notes.ts";
-import { bytes, deviceId, integer, record, text } from "../../../runtime/schema.ts";
+import { bytes, deviceId, integer, list, record, text } from "../../../runtime/schema.ts";
 import type { Schema } from "../../../runtime/schema.ts";
 import { voterIds } from "./calls.ts";
 import type { AccountContext } from "./context.ts";
@@ -35,6 +35,17 @@ export interface SecretRecords {
   };
   /** A link with another account, encrypted under a data key. */
   readonly StoredLink: { readonly serial: number; readonly ciphertext: Uint8Array };
+  /** The author has moved the documents out of this data key's log. */
+  readonly RetiredLog: { readonly id: string };
+  /** The account is leaving the relay at this encrypted URL without all its documents. See `FormerRelay`. */
+  readonly UncopiedRelay: {
+    readonly id: string;
+    readonly sealed: Uint8Array;
+    readonly leftAt: number;
+    readonly removed: readonly string[];
+  };
+  /** Ends an `UncopiedRelay`. */
+  readonly FetchedRelay: { readonly id: string };
 }
 
 const id = text({ matches: /^[0-9a-f]{32}$/ });
@@ -54,6 +65,9 @@ const schemas: { readonly [Type in keyof SecretRecords]: Schema<SecretRecords[Ty
   }),
   DecryptionShare: record({ subject: text(), to: deviceId, sealed }),
   StoredLink: record({ serial: integer({ min: 0 }), ciphertext: sealed }),
+  RetiredLog: record({ id }),
+  UncopiedRelay: record({ id, sealed, leftAt: integer(), removed: list(deviceId) }),
+  FetchedRelay: record({ id }),
 };
 
 function notesOf<Type extends keyof SecretRecords>(type: Type): NoteType<SecretRecords[Type]> {
@@ -70,6 +84,9 @@ export const secretNotes: {
   EscrowedDataKey: notesOf("EscrowedDataKey"),
   DecryptionShare: notesOf("DecryptionShare"),
   StoredLink: notesOf("StoredLink"),
+  RetiredLog: notesOf("RetiredLog"),
+  UncopiedRelay: notesOf("UncopiedRelay"),
+  FetchedRelay: notesOf("FetchedRelay"),
 };
 
 export const SECRETS_SESSION: string = secretNotes.RecipientKey.session;

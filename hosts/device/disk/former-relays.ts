@@ -1,17 +1,17 @@
 /** The relays that a device has left, until it has read the documents there. */
+import { ProtocolError } from "../../../dsl/errors.ts";
 import { FORMAT, refuseNewer } from "../../../runtime/format.ts";
-import type { Constitution } from "../../../runtime/index.ts";
 import { boolean, fits, integer, list, oneOf, record, text } from "../../../runtime/schema.ts";
 import type { KeyStore } from "./key-store.ts";
 
 export interface FormerRelay {
   readonly url: string;
-  /** The epoch in which the device left it. */
+  /** The epoch in which it was left. */
   readonly leftAt: number;
   /** The members that had been removed by then. The relay has no fence against later ones. */
   readonly removed: readonly string[];
-  /** Whether this device moved the account without copying all documents. */
-  readonly hasOnlyCopy: boolean;
+  /** Whether `moveRelay` is taken to have copied its documents. */
+  readonly isCopied: boolean;
 }
 
 const NAME = "former-relays";
@@ -22,27 +22,24 @@ const stored = record({
       url: text(),
       leftAt: integer(),
       removed: list(text()),
-      hasOnlyCopy: boolean(),
+      isCopied: boolean(),
     }),
   ),
 });
 
 export class FormerRelayList {
-  /** It can include the current relay, after a move that failed or was reversed. */
-  all: readonly FormerRelay[];
   readonly #store: KeyStore;
+  #all: readonly FormerRelay[];
 
-  constructor(store: KeyStore) {
-    const loaded = store.has(NAME) ? store.load(NAME) : undefined;
+  constructor(store: KeyStore, onError: (error: unknown) => void) {
+    const loaded = load(store, onError);
     refuseNewer("the list of former relays", loaded);
-    [this.#store, this.all] = [store, fits(stored, loaded) ? loaded.relays : []];
+    [this.#store, this.#all] = [store, fits(stored, loaded) ? loaded.relays : []];
   }
 
   /** @throws ProtocolError `Storage` */
-  add(url: string, leftAt: number, { former }: Constitution, isUncopied?: boolean): void {
-    const hasOnlyCopy = isUncopied ?? this.all.some((one) => one.url === url && one.hasOnlyCopy);
-    const removed = former.map(({ id }) => id);
-    this.#save([...this.except(url), { url, leftAt, removed, hasOnlyCopy }]);
+  add(relay: FormerRelay): void {
+    this.#save([...this.except(relay.url), relay]);
   }
 
   /** @throws ProtocolError `Storage` */
@@ -50,13 +47,28 @@ export class FormerRelayList {
     this.#save(this.except(url));
   }
 
+  /** After a move back, the list can include the current relay. */
   except(url: string | undefined): readonly FormerRelay[] {
-    return this.all.filter((one) => one.url !== url);
+    return this.#all.filter((one) => one.url !== url);
   }
 
   #save(relays: readonly FormerRelay[]): void {
     if (relays.length === 0) this.#store.erase(NAME);
     else this.#store.save(NAME, { version: FORMAT, relays: relays.map((one) => ({ ...one })) });
-    this.all = relays;
+    this.#all = relays;
+  }
+}
+
+/** The device works without the list. */
+function load(store: KeyStore, onError: (error: unknown) => void): unknown {
+  try {
+    return store.has(NAME) ? store.load(NAME) : undefined;
+  } catch (cause) {
+    if (!(cause instanceof ProtocolError) || cause.code !== "Storage") throw cause;
+    const what = `keys/${NAME}.sealed is damaged`;
+    const todo =
+      "Check the disk, and delete the file. If documents are missing, move the account back to its previous relay";
+    onError(new ProtocolError({ code: "Storage", what, todo, cause }));
+    return undefined;
   }
 }

@@ -10,6 +10,7 @@ import { readAddress } from "../transport/pasted.ts";
 import { copyLogs } from "./documents/copy.ts";
 import { custodyOf } from "./documents/custody.ts";
 import { availableKeys } from "./documents/key-ring.ts";
+import { noteUncopied } from "./documents/uncopied-relays.ts";
 import type { OpenDevice } from "./lifecycle.ts";
 import { relayAccess } from "./platform.ts";
 import { moveNotes } from "../account/recovery-set/recovery-set.ts";
@@ -106,14 +107,13 @@ class RelayMove {
         const { steps } = copy;
         await this.#wait(
           () => isOver() || errors.length > 0 || copy.steps > steps,
-          "a relay stopped answering while the documents were copied, so the account has not moved",
+          "the new relay did not confirm the move, or the current one did not deliver the documents",
           "Check that both are running, and call moveRelay again",
         );
       }
       return copy.isWhole === true;
     });
-    const isUncopied = !isCopied || !keys.isComplete;
-    open.storage.formerRelays.add(from, open.time.epoch(), open.account.constitution, isUncopied);
+    if (!isCopied || !keys.isComplete) noteUncopied(open, this.#relay);
   }
 
   async to(url: string): Promise<void> {
@@ -131,9 +131,13 @@ class RelayMove {
       // Nobody will refill the old mailbox. This comes second so that it cannot use up the announcement's quota.
       accountChannel.board.postMembership();
     }
+    // The documents may have left no space. `onError` hears of that, and the device keeps trying.
+    const isFull = (): boolean => relay.accountChannel.storedSets.isRefused;
     await this.#wait(
       () =>
-        relay.place().url === url && this.#hasRead() && relay.accountChannel.storedSets.isComplete,
+        relay.place().url === url &&
+        this.#hasRead() &&
+        (relay.accountChannel.storedSets.isComplete || isFull()),
       "the move was announced, but the new relay stopped answering or another change came first",
       "Call moveRelay again",
     );
@@ -143,7 +147,7 @@ class RelayMove {
       () => undefined,
     );
     await this.#wait(
-      () => isRetired,
+      () => isRetired || isFull(),
       "the account has moved, but the new relay stopped answering",
       "Call moveRelay again",
     );

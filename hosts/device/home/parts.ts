@@ -5,6 +5,7 @@ import type { Channel, Device, MemoryLedger } from "../../../runtime/index.ts";
 import type { Disk } from "../../../runtime/platform/files.ts";
 import { openFolder } from "../../../runtime/ledger/store/open.ts";
 import { checkPolicy } from "../account/policy.ts";
+import { idsOf } from "../account/sharing.ts";
 import { BurnFolder } from "../disk/burn-folder.ts";
 import { reportDamage, reportMissingKeys, reportMissingLedger } from "../disk/damage.ts";
 import { FormerRelayList } from "../disk/former-relays.ts";
@@ -100,16 +101,20 @@ export async function openStorage(
   reportDamage(`${folder}/ledger`, report, onError);
   reportMissingLedger(files, folder, report, onError);
   reportMissingKeys(store, folder, expectedKeys(ledger, id), onError);
-  const formerRelays = new FormerRelayList(store);
-  const save = (change: Partial<Belonging>): void => {
+  const formerRelays = new FormerRelayList(store, onError);
+  const save = (change: Partial<Belonging>, isCopied: boolean = true): void => {
     const [from, to = from] = [account.place?.url, change.place?.url];
+    const removed = idsOf(ledger.state.constitution.former);
     if (from !== undefined && to !== from && ledger.state.member(id)?.kind !== "guardian")
-      formerRelays.add(from, options.time.epoch(), ledger.state.constitution);
+      formerRelays.add({ url: from, leftAt: options.time.epoch(), removed, isCopied });
     saveAccount(store, id, { ...account, ...change });
     account = { ...account, ...change };
   };
   if (url !== undefined && url !== account.place?.url)
-    save({ place: { ...(account.place ?? { roomKey: random(CHANNEL_KEY_BYTES), left: 0 }), url } });
+    save(
+      { place: { ...(account.place ?? { roomKey: random(CHANNEL_KEY_BYTES), left: 0 }), url } },
+      false,
+    );
   const setPassphrase = (passphrase: string | null): void => {
     if ((passphrase ?? "") !== "") enableLedgerEncryption(store);
     retireLedgerKeys(store);

@@ -52,7 +52,7 @@ export function statusOf(open: OpenDevice, losses: Losses, status: AccountStatus
   const { ledger, device, network, relay, catchUp } = open;
   const { members, quorum } = ledger.state.constitution;
   const online = new Set([device.id, ...network.connected]);
-  const documents = custodyOf(open);
+  const documents = custodyOf(open).status();
   return {
     ...status,
     recoverable: status.recoverable && !documents.isAtRisk,

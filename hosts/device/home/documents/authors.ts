@@ -1,6 +1,8 @@
 /** Whose messages count at the point to which a log of documents has been read. */
 import { equalBytes } from "../../../../runtime/crypto/hash.ts";
 import type { Constitution } from "../../../../runtime/index.ts";
+import { partsOf } from "../../account/device.ts";
+import { readRecords } from "../../account/secret-records.ts";
 import type { DataKey } from "../../account/secrets/data-keys.ts";
 import type { OpenDevice } from "../lifecycle.ts";
 import { TAG_BYTES, fenceTag, fenceTest } from "./fences.ts";
@@ -12,12 +14,18 @@ export interface AuthorsOptions {
   readonly position: LogPosition | undefined;
   /** Whether nobody will post this removed device's fence here. */
   readonly lacksFence?: (id: string) => boolean;
-  /** Whether the relay may have lost all that came before its fences. They then say nothing about a restored log. */
-  readonly isBlank?: () => boolean;
+  /** Whether the relay may have lost all that came before this device's fence, which then says nothing about a restored log. */
+  readonly isBlank?: (id: string) => boolean;
 }
 
 /** Epochs for the votes of a removal to arrive after its fence. Without them, the fence is of a fork. */
 const VOTES_WAIT = 15;
+
+/** Whether a present device has carried over all that counted in this key's log. It spares later devices the need to have seen the fence. */
+export function isRetired({ account }: OpenDevice, key: DataKey): boolean {
+  const notes = readRecords(partsOf(account), "RetiredLog");
+  return notes.some(({ id, isByVoter }) => id === key.id && isByVoter);
+}
 
 export class LogAuthors {
   pausedUntil: number = -Infinity;
@@ -39,8 +47,7 @@ export class LogAuthors {
   /** The fences to remember. */
   get fenced(): readonly string[] {
     const added = [...this.#passed].filter((id) => !this.#remembered.includes(id));
-    if (added.length === 0 || this.#options.isBlank?.() === true) return this.#remembered;
-    return [...this.#remembered, ...added];
+    return [...this.#remembered, ...added.filter((id) => this.#options.isBlank?.(id) !== true)];
   }
 
   /** Whether `fenced` is all that a later reading needs to go on from this point. */
@@ -100,7 +107,7 @@ export class LogAuthors {
     if (removed?.kind !== "device" || this.#passed.has(author) || !isSignedBy(removed.signingKey))
       return "ignored";
     const mayBeLate = this.#hasSeenFence(author) || this.#options.lacksFence?.(author) === true;
-    return mayBeLate ? "unverified" : "counts";
+    return mayBeLate || isRetired(this.#options.open, this.#options.key) ? "unverified" : "counts";
   }
 
   /** The log is read from its start. */

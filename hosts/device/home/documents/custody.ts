@@ -6,16 +6,27 @@ import { ProtocolError } from "../../../../dsl/errors.ts";
 import { present } from "../../../../dsl/present.ts";
 import { getOrMake } from "../../../../runtime/get-or-make.ts";
 import { waitUntil } from "../../../../runtime/time/wait-until.ts";
+import { voterIds } from "../../account/calls.ts";
 import type { Leaving } from "../../account/context.ts";
 import { partsOf } from "../../account/device.ts";
 import type { PendingWork } from "../../account/reconcile.ts";
+import { SECRETS_SESSION, secretNotes } from "../../account/secret-records.ts";
 import type { OpenDevice } from "../lifecycle.ts";
 import { postFences } from "./fences.ts";
+import { relaysToRead } from "./former-logs.ts";
 import { hasJournal } from "./journal.ts";
 import { DocumentSync } from "./sync.ts";
+import { uncopiedRelays } from "./uncopied-relays.ts";
 
 /** Epochs. An edit that is sent sooner does not change the account's status. */
 const SHOW_AFTER = 2;
+const PREVIOUS = "previous relay";
+
+interface Description {
+  readonly pending: readonly PendingWork[];
+  /** Whether a recovery might miss changes that a relay has acknowledged. */
+  readonly isAtRisk: boolean;
+}
 
 const custodies = new WeakMap<OpenDevice, DocumentCustody>();
 
@@ -24,11 +35,9 @@ export function custodyOf(open: OpenDevice): DocumentCustody {
 }
 
 export class DocumentCustody {
-  pending: readonly PendingWork[] = [];
-  /** Whether a recovery might miss changes that a relay has acknowledged. */
-  isAtRisk = false;
   readonly #open: OpenDevice;
   #sync: DocumentSync | undefined;
+  #ofSync: Description = { pending: [], isAtRisk: false };
   #isUnreadable = false;
   #showAt: number | undefined;
 
@@ -36,16 +45,31 @@ export class DocumentCustody {
     this.#open = open;
   }
 
+  status(): Description {
+    const [sync, { pending, isAtRisk }] = [this.#sync, this.#ofSync];
+    const isUncopied = uncopiedRelays(this.#open).length > 0;
+    if (!isUncopied || pending.length > 0) return { pending, isAtRisk: isAtRisk || isUncopied };
+    const waitingFor = sync?.keys.holders ?? voterIds(this.#open);
+    return { pending: [{ kind: "documents", subject: PREVIOUS, waitingFor }], isAtRisk: true };
+  }
+
   /** Call it once, when the device opens. */
   watch(): void {
     const open = this.#open;
-    const { disk, formerRelays } = open.storage;
+    const { disk } = open.storage;
     const look = (): void => {
-      if (formerRelays.except(open.relay?.place().url).length > 0) this.#tryStarting();
+      if (this.#sync !== undefined || open.isClosed || !voterIds(open).includes(open.device.id))
+        return;
+      if (relaysToRead(open).length > 0) this.#tryStarting();
     };
     postFences(open);
     open.beforeLeaving = (leaving) => this.beforeLeaving(leaving);
     open.watch(look);
+    const stop = open.ledger.subscribe(
+      (event) => secretNotes.UncopiedRelay.matches(event) && open.notify(),
+      { session: SECRETS_SESSION },
+    );
+    open.onClose(async () => stop());
     look();
     if (hasJournal(disk.files, open.options.folder)) this.#tryStarting();
   }
@@ -59,7 +83,7 @@ export class DocumentCustody {
     return sync;
   }
 
-  /** Sends the device's changes for as long as that makes progress. What remains is in `pending`. */
+  /** Sends the device's changes so far, for as long as that makes progress. What remains is in `pending`. */
   async send(signal: AbortSignal | undefined): Promise<void> {
     const sync = this.#sync;
     if (sync === undefined) return;
@@ -68,7 +92,9 @@ export class DocumentCustody {
     const isStuck = (): boolean =>
       refusal() !== undefined ||
       (!sync.keys.isComplete && !sync.keys.isAwaited && sync.library.unsent().length === 0);
-    await sync.whileProgressing(() => sync.isSent || isStuck(), { signal });
+    if (!(await sync.whileProgressing(() => sync.hasRead || isStuck(), { signal }))) return;
+    const isSent = sync.sentCheck();
+    await sync.whileProgressing(() => isSent() || isStuck(), { signal });
   }
 
   /** What this device sends after its removal does not count. Only its own call waits for an unreachable relay. */
@@ -111,7 +137,7 @@ export class DocumentCustody {
   /** The device works without its documents. `documents(home)` throws the error again. */
   #tryStarting(): void {
     try {
-      if (!this.#open.isClosed && !this.#isUnreadable) this.start();
+      if (!this.#isUnreadable) this.start();
     } catch (error) {
       if (!(error instanceof ProtocolError)) throw error;
       this.#isUnreadable = true;
@@ -126,14 +152,17 @@ export class DocumentCustody {
     const now = this.#open.time.epoch();
     const hasUnsent = library.unsent().length > 0;
     const hasNoLogs = !obstacles.mayRead && library.documents.size > 0;
-    const isAtRisk = (hasUnsent && logs.mayHaveLost) || former.hasOnlyCopy || hasNoLogs;
+    const isAtRisk = (hasUnsent && logs.mayHaveLost) || hasNoLogs;
     this.#showAt = hasUnsent ? (this.#showAt ?? now + SHOW_AFTER) : undefined;
     const isLate = now >= (this.#showAt ?? Infinity);
     if (hasUnsent && !isLate) sync.alarm.set(this.#showAt);
-    const isShown = isAtRisk || isLate || (obstacles.mayRead && error !== undefined);
+    const isUnanswered =
+      former.isUnanswered && (sync.editors !== undefined || library.documents.size > 0);
+    const isShown =
+      isAtRisk || isUnanswered || isLate || (obstacles.mayRead && error !== undefined);
     const work = {
       kind: "documents",
-      subject: former.hasOnlyCopy ? "previous relay" : hasUnsent ? "unsent changes" : "sync",
+      subject: hasUnsent ? "unsent changes" : former.isUnanswered ? PREVIOUS : "sync",
       waitingFor: keys.holders,
       ...present({ error: error?.message }),
     };
@@ -141,8 +170,8 @@ export class DocumentCustody {
   }
 
   #publish(pending: readonly PendingWork[], isAtRisk: boolean = false): void {
-    const before = JSON.stringify([this.pending, this.isAtRisk]);
-    [this.pending, this.isAtRisk] = [pending, isAtRisk];
-    if (JSON.stringify([pending, isAtRisk]) !== before) this.#open.activity.notify();
+    const before = JSON.stringify(this.#ofSync);
+    this.#ofSync = { pending, isAtRisk };
+    if (JSON.stringify(this.#ofSync) !== before) this.#open.activity.notify();
   }
 }

@@ -1,119 +1,81 @@
 /**
- * Reads the documents at the relays that this device has left. `moveRelay` copies them first, but it can lack a key or
+ * Reads the documents at the relays that the account has left. `moveRelay` copies them first, but it can lack a key or
  * the space, another device may post meanwhile, and neither `Home.open` with `relay` nor version 0.2 copies anything.
  */
 import type { ProtocolError } from "../../../../dsl/errors.ts";
 import { getOrMake } from "../../../../runtime/get-or-make.ts";
-import type { NegotiatedClient } from "../../../wire/log-client.ts";
-import type { FormerRelay } from "../../disk/former-relays.ts";
-import { connectClient } from "../../network/connect.ts";
 import type { OpenDevice } from "../lifecycle.ts";
-import { relayAccess } from "../platform.ts";
-import type { Positions } from "./journal.ts";
-import type { KeyRing } from "./key-ring.ts";
-import type { DocumentLibrary } from "./library.ts";
-import { DocumentLog } from "./log.ts";
+import { FormerVisit } from "./former-visit.ts";
+import type { VisitOptions } from "./former-visit.ts";
+import type { DocumentLog } from "./log.ts";
+import { noteFetched, uncopiedRelays } from "./uncopied-relays.ts";
 
-/** Epochs of silence after which a relay counts as unreachable: without a connection, and with one. */
-const [CONNECT_WAIT, PAGE_WAIT] = [5, 60];
-/** Epochs after a move until an unreachable relay is taken to be gone. */
-const GONE_AFTER = 30 * 86_400;
-
-interface Visit {
-  readonly relay: FormerRelay;
-  /** The cursors of another relay only make the device read from the start. */
-  readonly positions: Positions["logs"];
-  readonly logs: Map<string, DocumentLog>;
-  readonly connecting: Promise<unknown>;
-  client?: NegotiatedClient;
-  heardAt: number;
-  error?: ProtocolError;
-}
-
-interface FormerLogsOptions {
-  readonly open: OpenDevice;
-  readonly library: DocumentLibrary;
-  readonly keys: KeyRing;
-  readonly wake: (epoch?: number) => void;
-  readonly onPage: () => void;
+export function relaysToRead(open: OpenDevice): readonly FormerVisit["relay"][] {
+  const uncopied = uncopiedRelays(open);
+  const left = open.storage.formerRelays.except(open.relay?.place().url);
+  return [...uncopied, ...left.filter(({ url }) => uncopied.every((one) => one.url !== url))];
 }
 
 export class FormerLogs {
-  readonly #options: FormerLogsOptions;
-  readonly #visits = new Map<FormerRelay, Visit>();
+  readonly #options: VisitOptions;
+  readonly #visits = new Map<string, FormerVisit>();
+  #unreachable: ProtocolError | undefined;
 
-  constructor(options: FormerLogsOptions) {
+  constructor(options: VisitOptions) {
     this.#options = options;
   }
 
   /** The logs whose unverified changes are nowhere else. */
   get uncopied(): readonly DocumentLog[] {
-    return this.#all.flatMap(({ relay, logs }) => (relay.hasOnlyCopy ? [...logs.values()] : []));
+    return this.#all.flatMap(({ relay, all }) => (relay.isCopied ? [] : all));
   }
 
-  /** A relay that has never answered may be gone for good, so it holds the device up only just after the move. */
   get isReading(): boolean {
-    const now = this.#options.open.time.epoch();
-    return this.#all.some((visit) => {
-      const isExpected =
-        visit.client?.isConnected() === true || now < visit.relay.leftAt + CONNECT_WAIT;
-      return isExpected && !isAtEnd(visit) && !this.#isSilent(visit);
-    });
+    return this.#all.some(({ isReading }) => isReading);
   }
 
-  get hasOnlyCopy(): boolean {
-    return this.#due.some(({ hasOnlyCopy }) => hasOnlyCopy);
+  /** Whether a relay does not answer from which nobody has copied the documents. After `Home.open` with `relay`, that is usual. */
+  get isUnanswered(): boolean {
+    return this.#all.some(({ relay, isSilent }) => isSilent && !relay.isCopied);
   }
 
   get error(): ProtocolError | undefined {
-    const visit = this.#all.find((one) => one.relay.hasOnlyCopy && this.#isSilent(one));
-    if (visit === undefined) return undefined;
-    return (visit.error ??= this.#options.open.error(
+    if (!this.#all.some(({ relay, isSilent }) => isSilent && relay.id !== undefined))
+      return undefined;
+    return (this.#unreachable ??= this.#options.open.error(
       "InvalidState",
       "documents may be left at the account's previous relay, which does not answer",
-      "Make its URL work again. The device keeps trying for 30 days after the move",
+      "Make its URL work again. The devices keep trying for 30 days after the move; after that, move the account back to fetch them",
     ));
   }
 
-  /**
-   * Returns whether the library got a part.
-   *
-   * @param mayRead whether the membership is up to date
-   */
+  /** See `FormerVisit.update`. */
   update(mayRead: boolean): boolean {
-    const { open, library, wake } = this.#options;
-    const due = this.#due;
-    let isAdded = false;
-    for (const visit of this.#all) if (!due.includes(visit.relay)) void this.#end(visit);
-    for (const relay of due) {
-      const visit = getOrMake(this.#visits, relay, () => this.#begin(relay));
-      this.#follow(visit);
-      for (const log of mayRead ? visit.logs.values() : [])
-        log.read({
-          onPart: (document) => void (isAdded = !!library.add(document, "relay") || isAdded),
-        });
-      const now = open.time.epoch();
-      const next = [visit.heardAt + CONNECT_WAIT, visit.heardAt + PAGE_WAIT];
-      for (const epoch of [...next, relay.leftAt + GONE_AFTER]) if (epoch > now) wake(epoch);
-    }
-    return isAdded;
+    const due = relaysToRead(this.#options.open);
+    for (const visit of this.#all)
+      if (!due.map(nameOf).includes(nameOf(visit.relay))) void this.#end(visit);
+    for (const relay of due)
+      getOrMake(this.#visits, nameOf(relay), () => new FormerVisit(relay, this.#options));
+    return this.#all.filter((visit) => visit.update(mayRead)).length > 0;
   }
 
   /**
    * Forgets the relays that have nothing more. Call it when the library is saved, and the device has all keys.
    *
+   * @param isSent whether the current relay has all of the library
    * @throws ProtocolError `Storage`
    */
-  forgetRead(): void {
-    const { storage, time } = this.#options.open;
+  forgetRead(isSent: () => boolean): void {
+    const { open } = this.#options;
     for (const visit of this.#all) {
-      const { relay, logs } = visit;
-      const isDone =
-        isAtEnd(visit) &&
-        (!relay.hasOnlyCopy || [...logs.values()].every((log) => log.isUnderstood));
-      const isGone = this.#isSilent(visit) && time.epoch() >= relay.leftAt + GONE_AFTER;
-      if (!isDone && !isGone) continue;
-      storage.formerRelays.delete(relay.url);
+      const { relay, all, isAtEnd, isGone } = visit;
+      const isRead = isAtEnd && (relay.isCopied || all.every(({ isUnderstood }) => isUnderstood));
+      if (!isRead && !isGone) continue;
+      if (relay.id !== undefined) {
+        if (!isSent() || open.catchUp !== undefined || open.isClosed) continue;
+        noteFetched(open, relay.id);
+      }
+      open.storage.formerRelays.delete(relay.url);
       void this.#end(visit);
     }
   }
@@ -122,64 +84,16 @@ export class FormerLogs {
     await Promise.all(this.#all.map((visit) => this.#end(visit)));
   }
 
-  get #due(): readonly FormerRelay[] {
-    const { storage, relay } = this.#options.open;
-    return storage.formerRelays.except(relay?.place().url);
-  }
-
-  get #all(): readonly Visit[] {
+  get #all(): readonly FormerVisit[] {
     return [...this.#visits.values()];
   }
 
-  #isSilent(visit: Visit): boolean {
-    const wait = visit.client?.isConnected() === true ? PAGE_WAIT : CONNECT_WAIT;
-    return !isAtEnd(visit) && this.#options.open.time.epoch() >= visit.heardAt + wait;
-  }
-
-  #begin(relay: FormerRelay): Visit {
-    const { open, library, wake } = this.#options;
-    const ignore = (): void => undefined;
-    const access = { ...relayAccess(open.options, open.storage.disk), onError: ignore };
-    const visit: Visit = {
-      relay,
-      positions: library.positions.logs,
-      logs: new Map(),
-      heardAt: open.time.epoch(),
-      connecting: connectClient(relay.url, access).then((client) => {
-        visit.client = client;
-        client.onFallback?.(() => wake());
-        return wake();
-      }, ignore),
-    };
-    return visit;
-  }
-
-  #follow(visit: Visit): void {
-    const { open, keys, wake } = this.#options;
-    const logs = visit.client?.logs?.();
-    if (logs === undefined) return;
-    const onPage = (): void => {
-      visit.heardAt = open.time.epoch();
-      this.#options.onPage();
-    };
-    const lacksFence = (id: string): boolean => !visit.relay.removed.includes(id);
-    for (const key of keys.all) {
-      const position = visit.positions[key.id];
-      const options = { open, key, logs, position, wake, onPage, lacksFence };
-      getOrMake(visit.logs, key.id, () => new DocumentLog(options));
-    }
-  }
-
-  async #end(visit: Visit): Promise<void> {
-    this.#visits.delete(visit.relay);
-    for (const log of visit.logs.values()) log.close();
-    await visit.connecting;
-    await visit.client?.close().catch(this.#options.open.options.onError);
+  #end(visit: FormerVisit): Promise<void> {
+    this.#visits.delete(nameOf(visit.relay));
+    return visit.close();
   }
 }
 
-/** An Automerge sync server has no logs. */
-function isAtEnd({ client, logs }: Visit): boolean {
-  if (client === undefined) return false;
-  return client.logs?.() === undefined || [...logs.values()].every(({ isCurrent }) => isCurrent);
+function nameOf({ id, url }: FormerVisit["relay"]): string {
+  return id ?? url;
 }

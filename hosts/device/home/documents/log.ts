@@ -258,7 +258,7 @@ export class DocumentLog {
     const batch = decodeBatch(bytes);
     if (batch === undefined) return undefined;
     // Another device has decided on the changes, and deleted them. The next reading shows whether any are left.
-    if (batch.remaining === 0 && this.unverified.length > 0 && this.#wasCurrent) {
+    if (batch.remaining !== undefined && this.unverified.length > 0 && this.#wasCurrent) {
       this.close();
       this.#options.wake();
     }

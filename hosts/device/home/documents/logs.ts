@@ -131,7 +131,7 @@ export class DocumentLogs {
     const last = before?.position ?? this.#library.positions.logs[key.id];
     const isResumed = before === undefined && !isFromStart;
     const position = isResumed ? last : last && { cursor: "", bytes: 0, fenced: last.fenced };
-    const isBlank = (): boolean => this.#isBlank();
+    const isBlank = (id: string): boolean => this.#isBlank(id);
     this.#logs.set(key.id, new DocumentLog({ ...this.#options, key, logs, position, isBlank }));
     this.mayHaveLost ||= before !== undefined && before.logs !== logs;
     if (key.id !== this.#currentId) return;
@@ -140,10 +140,13 @@ export class DocumentLogs {
   }
 
   /** A device that a recovery has added may have found the relay empty only because its database was lost. */
-  #isBlank(): boolean {
+  #isBlank(lost: string): boolean {
     const [{ recoveries }, { id }] = [partsOf(this.#open.account), this.#open.device];
     const isRecovered = (): boolean =>
-      recoveries.sessions.all().some((one) => recoveries.request(one).add.includes(id));
+      recoveries.sessions
+        .all()
+        .map((one) => recoveries.request(one))
+        .some(({ add, remove }) => add.includes(id) && remove.includes(lost));
     return !this.#hasReadOthers && this.old.every(({ bytes }) => bytes === 0) && isRecovered();
   }
 

@@ -87,14 +87,7 @@ export class DocumentSync {
   /** Whether the library had all the account's documents when the device was last connected. */
   get isCurrent(): boolean {
     const isWhole = this.keys.isComplete && this.#watched.every(({ isUnderstood }) => isUnderstood);
-    return (
-      this.hasRead && isWhole && !this.former.hasOnlyCopy && this.obstacles.error === undefined
-    );
-  }
-
-  /** Whether the relay has all that this device has, or will find. */
-  get isSent(): boolean {
-    return this.hasRead && this.library.unsent().length === 0;
+    return this.hasRead && isWhole && (this.former.error ?? this.obstacles.error) === undefined;
   }
 
   /** Why changes are neither saved nor sent, whatever the relay would answer. */
@@ -114,6 +107,21 @@ export class DocumentSync {
     uploader.retry();
     this.#step();
     return () => (uploader.refusals === refusals ? undefined : uploader.error);
+  }
+
+  /**
+   * Checks whether the relay has the changes that the library has now. A rewrite that follows them counts too, or a
+   * program that flushes and closes would never finish one.
+   */
+  sentCheck(): () => boolean {
+    const { uploader } = this;
+    const due = [...this.library.documents.values()].map((one) => [one, one.heads] as const);
+    let sentIn: number | undefined;
+    return () => {
+      const isPosted = this.logs.isCurrent && due.every(([one, heads]) => one.hasPosted(heads));
+      sentIn = isPosted ? (sentIn ?? uploader.finished) : undefined;
+      return sentIn !== undefined && (!uploader.isBusy || uploader.finished > sentIn);
+    };
   }
 
   /** Waits for the condition while the relay is connected and data moves. Returns whether it holds. */
@@ -167,8 +175,11 @@ export class DocumentSync {
     this.#unverified.update(this.#watched, this.editors?.ask);
     library.compact();
     this.#save();
-    if (!library.hasUnsaved && keys.isComplete && logs.knowsMembers)
-      this.#writing(() => former.forgetRead());
+    const isSent = (): boolean =>
+      library.documents.size === 0 || (logs.isCurrent && library.unsent().length === 0);
+    const hasKeys = keys.isComplete && keys.all.length > 0;
+    if (!library.hasUnsaved && hasKeys && logs.knowsMembers)
+      this.#writing(() => former.forgetRead(isSent));
     this.uploader.update();
     this.steps.notify();
   }

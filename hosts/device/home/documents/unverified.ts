@@ -44,7 +44,7 @@ export class UnverifiedChanges {
     this.error ??= new ProtocolError({
       code: "InvalidState",
       reason: "Unverified",
-      what: "the relay has changes to documents from a device that is no longer a member, and does not show whether they were made before its removal",
+      what: "the relay has changes to documents from a device that is not a member now, and does not show whether it was one when it made them",
       todo: 'If a restore or a move of the relay brought them back, call documents(home).resolveUnverified("accept"). If a thief may have made them, pass "discard". Until then the relay keeps them',
       where: { device: this.#open.device.id },
     });

@@ -4,7 +4,9 @@ import { batches } from "../../../../runtime/ledger/sync/batches.ts";
 import { onlineMembers } from "../../account/context.ts";
 import { partsOf } from "../../account/device.ts";
 import { isRecoverableWith } from "../../account/secrets/escrow-steps.ts";
+import { writeRecord } from "../../account/secret-records.ts";
 import type { OpenDevice } from "../lifecycle.ts";
+import { isRetired } from "./authors.ts";
 import { announcement } from "./batch.ts";
 import type { DocumentLibrary } from "./library.ts";
 import type { DocumentLog } from "./log.ts";
@@ -47,6 +49,8 @@ export class Uploader {
   /** Until the relay has everything, another eviction gains nothing unless the documents have shrunk. */
   #sizeAtEviction = Infinity;
   #isOwnGap = false;
+  /** The library does not track which detached parts the relay has, so a survey posts them all. */
+  #owesDetached = false;
   /** Whether the relay has refused a batch since space was last freed. */
   #isFull = false;
   /** The size of the log after a rewrite that failed. The next one waits until the log has grown. */
@@ -79,7 +83,7 @@ export class Uploader {
   }
 
   /** Returns whether it has deleted anything at the relay. */
-  async makeSpace(): Promise<boolean> {
+  async #makeSpace(): Promise<boolean> {
     for (const old of this.#options.logs.old)
       if (old.bytes > 0 && old.segments === undefined) await old.index();
     return (await this.#trim()) || (this.#mayEvict() && this.#evict());
@@ -105,6 +109,7 @@ export class Uploader {
       for (const id of unsent)
         if (library.documents.get(id)?.postedHeads.length !== 0) reconcile(id);
     }
+    this.#owesDetached ||= logs.isSurveying && this.#detached().length > 0;
     if (logs.isSurveying) [logs.isSurveying, this.#isOwnGap] = [false, false];
     const hold = this.#hold;
     if (hold === undefined || now < this.#notBefore) return;
@@ -121,6 +126,8 @@ export class Uploader {
     if (library.unsent().length > 0)
       return async () => (await this.#postUnsent(log)) && this.#rewriteIfBloated(log);
     if (open.isClosed) return undefined;
+    if (this.#owesDetached) return () => this.#postDetached(log);
+    if (log.hadUnverified && this.#mayCut(log)) return () => this.#rewrite(log);
     const old = logs.old.find(({ bytes, isUnderstood }) => bytes > 0 && isUnderstood);
     if (old !== undefined && this.#mayRetire()) return () => this.#retire(old, log);
     // Removed documents can fill the quota although the relay has every change.
@@ -135,7 +142,7 @@ export class Uploader {
     } catch (error) {
       const code = error instanceof ProtocolError ? error.code : undefined;
       if (error instanceof ProtocolError && code === "Storage") {
-        this.#isFull = !(await this.makeSpace().catch(() => false));
+        this.#isFull = !(await this.#makeSpace().catch(() => false));
         if (!this.#isFull) return;
         if (this.#options.library.unsent().length > 0) this.error ??= overQuota(open, error);
         this.refusals += 1;
@@ -197,16 +204,24 @@ export class Uploader {
     return isTrimmed;
   }
 
-  /** The relay deletes only from the start of a log, so all documents are posted again first. */
   async #rewriteIfBloated(log: DocumentLog): Promise<boolean> {
     const { open, library } = this.#options;
-    const [{ cursor, bytes }, { size }] = [log, library];
+    const [{ bytes }, { size }] = [log, library];
     const isBloated = bytes > 2 * size + SLACK_BYTES;
     // A rewrite that is cut short only adds to the log.
     const hasTime = !open.isClosed || size <= PIECE_BYTES;
-    const mayCut = log.isUnderstood && log.isBetweenUploads && this.#mayPost(log);
-    if (!isBloated || !hasTime || !mayCut || bytes < this.#failedRewriteAt + SLACK_BYTES)
-      return true;
+    const isDue = isBloated && hasTime && bytes >= this.#failedRewriteAt + SLACK_BYTES;
+    return !isDue || !this.#mayCut(log) || this.#rewrite(log);
+  }
+
+  #mayCut(log: DocumentLog): boolean {
+    return log.isUnderstood && log.isBetweenUploads && this.#mayPost(log);
+  }
+
+  /** The relay deletes only from the start of a log, so all documents are posted again first. */
+  async #rewrite(log: DocumentLog): Promise<boolean> {
+    const [{ library }, { cursor, bytes }] = [this.#options, log];
+    log.hadUnverified = false;
     const wholes = [...library.documents]
       .filter(([, { parts }]) => parts.length > 0)
       .map(([id, history]) => ({ id, part: history.whole() }));
@@ -219,9 +234,12 @@ export class Uploader {
 
   async #retire(old: DocumentLog, log: DocumentLog): Promise<boolean> {
     const { cursor, bytes } = old;
-    if (!(await this.#postAll(log, this.#detached()))) return false;
+    if (!(await this.#postDetached(log))) return false;
     await old.truncate(cursor);
     old.bytes = Math.max(0, old.bytes - bytes);
+    const { open } = this.#options;
+    if (this.#mayPost(log) && !open.isClosed && !isRetired(open, old.key))
+      writeRecord(partsOf(open.account), "RetiredLog", { id: old.key.id });
     if (!old.hadUnverified) return true;
     old.hadUnverified = false;
     return old.post({ parts: [], remaining: 0 });
@@ -234,7 +252,7 @@ export class Uploader {
   #mayEvict(): boolean {
     const { open, library, logs } = this.#options;
     const [log, { size }] = [logs.current, library];
-    const isSafe = logs.all.every(({ isUnderstood }) => isUnderstood) && this.#isKeyEscrowed();
+    const isSafe = logs.all.every(({ isUnderstood }) => isUnderstood) && this.#mayDropOldKeys();
     if (log === undefined || !this.#mayPost(log) || !isSafe || open.isClosed) return false;
     const total = logs.all.reduce((sum, { bytes }) => sum + bytes, 0);
     const isBrief = total === log.bytes && library.postedSize <= PIECE_BYTES;
@@ -254,11 +272,11 @@ export class Uploader {
   #mayRetire(): boolean {
     const { open, library, logs } = this.#options;
     const isKeyAtRelay = open.relay?.accountChannel.storedSets.isComplete === true;
-    return isKeyAtRelay && logs.isCurrent && !library.hasUnsaved && this.#isKeyEscrowed();
+    return isKeyAtRelay && logs.isCurrent && !library.hasUnsaved && this.#mayDropOldKeys();
   }
 
   /** A recovery must find the current key before the log of an old one goes. */
-  #isKeyEscrowed(): boolean {
+  #mayDropOldKeys(): boolean {
     const { open, logs } = this.#options;
     const isNeeded = logs.old.some(({ bytes }) => bytes > 0);
     if (isNeeded && !isRecoverableWith(partsOf(open.account), logs.current?.key.id ?? ""))
@@ -266,6 +284,11 @@ export class Uploader {
     const { isComplete, isRefused } = open.relay?.accountChannel.storedSets ?? {};
     // Over the quota, the escrow reaches the relay only once there is space.
     return !isNeeded || isComplete === true || isRefused === true;
+  }
+
+  async #postDetached(log: DocumentLog): Promise<boolean> {
+    this.#owesDetached = !(await this.#postAll(log, this.#detached()));
+    return !this.#owesDetached;
   }
 
   #detached(): readonly DocumentPart[] {

@@ -56,3 +56,15 @@ it("over the quota stop its own call, whose advice works", async () => {
   await world.run(laptop.network.import(file));
   expect(await laptop.read(url)).toHaveProperty("a", 1);
 });
+
+it("hold its vote up only as far as they were made before it", async () => {
+  const { world, phone } = await pair();
+  world.relay.uploadEpochs = 15;
+  phone.repo.create({ blob: noise(200_000) });
+  const removal = world.home("laptop").removeDevice("phone");
+  for (let seed = 2; seed < 14; seed += 1) {
+    phone.repo.create({ blob: noise(210_000, seed) });
+    await world.pass(10);
+  }
+  await expect(world.run(removal, 0)).resolves.toBeUndefined();
+});

@@ -70,6 +70,53 @@ describe("moveRelay", () => {
     expect(await appOn(world, "second").read(url)).toHaveProperty("a", 2);
   });
 
+  it("to a relay without space tells the guardian, and a recovered device finds the rest", async () => {
+    const { world, app } = await guarded();
+    const url = await app.create({ a: 2, blob: noise(1e6) });
+    world.relay.quotas.set(NEW, 700_000);
+    await move(world, "phone");
+    await world.pass(20);
+    expect(await world.home("bob").status()).toHaveProperty("recoverable", false);
+    world.crash("phone");
+    world.relay.quotas.clear();
+    await recoverOn(world, "phone", "second");
+    const second = appOn(world, "second");
+    await world.pass(60);
+    expect(second.network.status()).toMatchObject({
+      isCurrent: false,
+      error: { reason: "Unverified" },
+    });
+    second.network.resolveUnverified("accept");
+    await world.pass(60);
+    expect(await second.read(url)).toHaveProperty("a", 2);
+    expect(await world.home("bob").status()).toMatchObject({ recoverable: true, pending: [] });
+  });
+
+  it("to a relay with space for only the documents succeeds, and reports the quota", async () => {
+    const { world, app } = await guarded();
+    await app.create({ blob: noise(500_000) });
+    const { codec } = await logOf(world, "phone");
+    world.relay.quotas.set(NEW, world.relay.channelBytes(codec.channel) + 4000);
+    await move(world, "phone");
+    expect(world.errors).toContainEqual(expect.stringContaining("over its quota"));
+  });
+
+  it("back lets no later device accept what a removed one has written at the old relay", async () => {
+    const world = new World();
+    const home = await world.account(["laptop", "tablet"]);
+    const url = await appOn(world, "laptop").create({ a: 1 });
+    const thief = await logOf(world, "tablet");
+    await move(world, "laptop");
+    await world.run(home.removeDevice("tablet"));
+    await world.pass(60);
+    await thief.post(documentOf({ forged: true }).batch);
+    await move(world, "laptop", OLD);
+    await world.add("laptop", "desk");
+    const { network } = appOn(world, "desk");
+    await world.pass(60);
+    expect(network.status()).toMatchObject({ urls: [url], error: { reason: "Unverified" } });
+  });
+
   it("on a device that lacks the keys waits in pending for the one that has them", async () => {
     const world = new World();
     const home = await world.account(["laptop"]);
@@ -117,10 +164,49 @@ describe("Home.open with another relay", () => {
 
   it("works without the old one, and fetches its documents if it returns", async () => {
     const { world, url, app } = await unread();
+    await world.pass(10);
+    expect(await pendingOn(world, "second")).toMatchObject([{ subject: "previous relay" }]);
     world.relay.down.clear();
     await world.pass(60);
     expect(app.network.status()).toEqual({ urls: [url], isCurrent: true, unsent: 0 });
     expect(world.relay.clients(OLD)).toBe(1);
+  });
+
+  it("does not give the old one up in a short outage, however late", async () => {
+    const { world, url } = await unread();
+    await world.close("second");
+    await world.pass(40 * DAY);
+    const { network } = await reopen(world, "second");
+    await world.pass(60);
+    world.relay.down.clear();
+    await world.pass(60);
+    expect(network.status().urls).toEqual([url]);
+  });
+
+  it("reports what a device that was removed meanwhile had left at the old one", async () => {
+    const world = new World();
+    await world.account(["laptop", "phone", "tablet"]);
+    const url = await appOn(world, "phone").create({ a: 1 });
+    await world.close("laptop", "phone", "tablet");
+    world.relay.down.add(OLD);
+    for (const name of ["laptop", "tablet"]) await world.open(name, { relay: `ws://${NEW}` });
+    await world.pass(60);
+    await world.run(world.home("laptop").lost("phone"));
+    const { network } = appOn(world, "laptop");
+    world.relay.down.clear();
+    await world.until(() => network.status().error?.reason === "Unverified", 120);
+    network.resolveUnverified("accept");
+    expect(network.status().urls).toEqual([url]);
+  });
+
+  it("opens although the list of former relays is damaged", async () => {
+    const { world } = await unread();
+    await world.close("second");
+    const backup = world.backup("second");
+    backup.folders.get("/aura/keys")?.get("/aura/keys/former-relays.sealed")?.fill(0, 40, 44);
+    world.restore("second", backup, { isImage: true });
+    await world.open("second");
+    expect(world.errors).toEqual([expect.stringContaining("former-relays.sealed is damaged")]);
   });
 
   it("stops trying the old one after 30 days", async () => {

@@ -1,7 +1,18 @@
 /** A removed device's changes in a restored relay. */
 import { expect, it } from "vitest";
 import { World } from "../../device/world/world.ts";
-import { appOn, guarded, noise, pendingOn, recoverOn, reopen } from "./apps.ts";
+import { PieceCodec } from "../../../../hosts/device/home/documents/pieces.ts";
+import {
+  appOn,
+  documentOf,
+  guarded,
+  logOf,
+  noise,
+  pair,
+  pendingOn,
+  recoverOn,
+  reopen,
+} from "./apps.ts";
 
 it.each([false, true])(
   "return to a recovered device that found the relay empty (restart: %s)",
@@ -80,4 +91,34 @@ it("that a snapshot holds raise no question", async () => {
   await world.pass(60);
   expect(network.status()).toEqual({ urls: [url], isCurrent: true, unsent: 0 });
   expect(world.device("laptop").errors).toEqual([]);
+});
+
+it("of an unknown device are discarded for all devices by one", async () => {
+  const { world, laptop, phone } = await pair();
+  const url = await laptop.create({ a: 1 });
+  const { post, key, device } = await logOf(world, "phone");
+  await post(documentOf({ b: 2 }).batch, new PieceCodec(key, { ...device, id: "stranger" }));
+  await world.until(() => phone.network.status().error?.reason === "Unverified", 60);
+  laptop.network.resolveUnverified("discard");
+  await world.pass(60);
+  expect(phone.network.status()).toEqual({ urls: [url], isCurrent: true, unsent: 0 });
+});
+
+it("are not accepted by a recovered device that has removed their author itself", async () => {
+  const { world, url } = await guarded();
+  await recoverOn(world, "phone", "second");
+  await appOn(world, "second").flush();
+  await world.add("second", "tablet");
+  const thief = await logOf(world, "tablet");
+  await world.close("second");
+  await reopen(world, "second");
+  const restore = world.relay.backup();
+  await world.run(world.home("second").removeDevice("tablet"));
+  await world.pass(60);
+  await world.close("second", "tablet");
+  restore();
+  await thief.post(documentOf({ forged: true }).batch);
+  const { network } = await reopen(world, "second");
+  await world.pass(60);
+  expect(network.status()).toMatchObject({ urls: [url], error: { reason: "Unverified" } });
 });

@@ -1,0 +1,133 @@
+/** A connection to a relay that the account has left, on which the device only reads documents. */
+import type { NegotiatedClient } from "../../../wire/log-client.ts";
+import type { FormerRelay } from "../../disk/former-relays.ts";
+import { connectClient } from "../../network/connect.ts";
+import type { OpenDevice } from "../lifecycle.ts";
+import { relayAccess } from "../platform.ts";
+import type { Positions } from "./journal.ts";
+import type { KeyRing } from "./key-ring.ts";
+import type { DocumentLibrary } from "./library.ts";
+import { DocumentLog } from "./log.ts";
+
+/** Epochs of silence after which the relay counts as unreachable: at first, and once it has answered. */
+const [FIRST_PAGE_WAIT, NEXT_PAGE_WAIT] = [5, 60];
+/** It is taken to be gone after this much silence, so long after the move. */
+const [LAST_WAIT, GONE_AFTER] = [600, 30 * 86_400];
+
+export interface VisitOptions {
+  readonly open: OpenDevice;
+  readonly library: DocumentLibrary;
+  readonly keys: KeyRing;
+  readonly wake: (epoch?: number) => void;
+  readonly onPage: () => void;
+}
+
+export class FormerVisit {
+  /** With the `id` of an `UncopiedRelay`, if it is one. */
+  readonly relay: FormerRelay & { readonly id?: string };
+  readonly #options: VisitOptions;
+  /** The cursors of another relay only make the device read from the start. */
+  readonly #positions: Positions["logs"];
+  readonly #logs = new Map<string, DocumentLog>();
+  readonly #connecting: Promise<unknown>;
+  #client: NegotiatedClient | undefined;
+  #hasAnswered = false;
+  #heardAt: number;
+  /** Since when the current relay has been connected. Silence before that may be the device's own. */
+  #onlineAt = Infinity;
+  readonly #stop: (() => void) | undefined;
+
+  constructor(relay: FormerVisit["relay"], options: VisitOptions) {
+    const { open, library, wake } = options;
+    const ignore = (): void => undefined;
+    const access = { ...relayAccess(open.options, open.storage.disk), onError: ignore };
+    [this.relay, this.#options, this.#positions] = [relay, options, library.positions.logs];
+    this.#heardAt = open.time.epoch();
+    this.#stop = open.relay?.client.logs?.()?.onConnect(() => void (this.#onlineAt = Infinity));
+    this.#connecting = connectClient(relay.url, access).then((client) => {
+      this.#client = client;
+      client.onFallback?.(() => wake());
+      return wake();
+    }, ignore);
+  }
+
+  get all(): readonly DocumentLog[] {
+    return [...this.#logs.values()];
+  }
+
+  /** An Automerge sync server has no logs. */
+  get isAtEnd(): boolean {
+    if (this.#client === undefined) return false;
+    return this.#client.logs?.() === undefined || this.all.every(({ isCurrent }) => isCurrent);
+  }
+
+  get isSilent(): boolean {
+    return !this.isAtEnd && this.#now >= this.#silentAt;
+  }
+
+  /** A relay that accepts no connection may be gone for good, so it holds the device up only just after the move. */
+  get isReading(): boolean {
+    const isNew = this.#now < this.relay.leftAt + FIRST_PAGE_WAIT || this.relay.id !== undefined;
+    return (isNew || this.#client?.isConnected() === true) && !this.isAtEnd && !this.isSilent;
+  }
+
+  get isGone(): boolean {
+    return !this.isAtEnd && this.#now >= this.#goneAt;
+  }
+
+  /**
+   * Returns whether the library got a part.
+   *
+   * @param mayRead whether the membership is up to date
+   */
+  update(mayRead: boolean): boolean {
+    const { library, wake } = this.#options;
+    let isAdded = false;
+    this.#follow();
+    if (mayRead) this.#onlineAt = Math.min(this.#onlineAt, this.#now);
+    for (const log of mayRead ? this.all : [])
+      log.read({ onPart: (one) => void (isAdded = !!library.add(one, "relay") || isAdded) });
+    for (const epoch of [this.#silentAt, this.#goneAt]) if (epoch > this.#now) wake(epoch);
+    return isAdded;
+  }
+
+  async close(): Promise<void> {
+    this.#stop?.();
+    for (const log of this.all) log.close();
+    await this.#connecting;
+    await this.#client?.close().catch(this.#options.open.options.onError);
+  }
+
+  get #now(): number {
+    return this.#options.open.time.epoch();
+  }
+
+  get #silentAt(): number {
+    return this.#heardAt + (this.#hasAnswered ? NEXT_PAGE_WAIT : FIRST_PAGE_WAIT);
+  }
+
+  get #goneAt(): number {
+    return Math.max(this.#heardAt, this.#onlineAt, this.relay.leftAt + GONE_AFTER) + LAST_WAIT;
+  }
+
+  #follow(): void {
+    const { open, keys, wake } = this.#options;
+    const logs = this.#client?.logs?.();
+    if (logs === undefined) return;
+    const onPage = (): void => {
+      [this.#heardAt, this.#hasAnswered] = [this.#now, true];
+      this.#options.onPage();
+    };
+    const lacksFence = (id: string): boolean => !this.relay.removed.includes(id);
+    for (const key of keys.all) {
+      const [before, position] = [this.#logs.get(key.id), this.#positions[key.id]];
+      if (before?.needsRereading === false) continue;
+      before?.close();
+      this.#heardAt = this.#now;
+      this.#logs.set(
+        key.id,
+        new DocumentLog({ open, key, logs, position, wake, onPage, lacksFence }),
+      );
+    }
+  }
+}
