@@ -59,6 +59,12 @@ export async function importDocuments(
 /** Brings what the relay and the `Repo`s have into the library, as far as they answer. */
 async function catchUp({ open, repos, sync }: AccountDocuments): Promise<void> {
   open.requireOpen();
+  if (open.ledger.state.member(open.device.id)?.kind === "guardian")
+    throw open.error(
+      "InvalidState",
+      "a guardian has no documents",
+      "Export and import them on one of the account's devices",
+    );
   // Not `isCurrent`, which can wait for the user's decision or for a device that is offline.
   await sync.whileProgressing(() => sync.hasRead && !sync.keys.isAwaited, { signal: open.closing });
   await repos.collect();

@@ -241,6 +241,7 @@ describe("status", () => {
     const friend = appOn(world, "friend");
     await expect(friend.find(url)).rejects.toThrow("unavailable");
     await expect(friend.flush()).rejects.toThrow("a guardian has no keys");
+    await expect(friend.network.export()).rejects.toThrow("a guardian has no documents");
     expect(world.device("friend").errors).toEqual([friend.network.status().error]);
   });
 });
