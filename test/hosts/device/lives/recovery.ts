@@ -54,7 +54,9 @@ export function prospectOf(life: Life, witness: string, status: HomeStatus): Pro
     guardians,
     secrets: model.secrets.filter(({ readers }) => readers.has(witness)),
     isContested: model.isChanging || status.pending.some(({ kind }) => kind === "guardians"),
-    sessionEpoch: life.home(witness).account.agent.ledger.state.sessionEpoch,
+    // A device with a fault may have told nobody of its last revocation.
+    sessionEpoch: life.home(life.hasFault(witness) ? (guardians[0] ?? witness) : witness).account
+      .agent.ledger.state.sessionEpoch,
   };
 }
 
