@@ -21,10 +21,10 @@ export interface AuthorsOptions {
 /** Epochs for the votes of a removal to arrive after its fence. Without them, the fence is of a fork. */
 const VOTES_WAIT = 15;
 
-/** Whether a present device has carried over all that counted in this key's log. It spares later devices the need to have seen the fence. */
+/** Whether a device has carried over all that counted in this key's log. It spares later devices the need to have seen the fence. */
 export function isRetired({ account }: OpenDevice, key: DataKey): boolean {
   const notes = readRecords(partsOf(account), "RetiredLog");
-  return notes.some(({ id, isByVoter }) => id === key.id && isByVoter);
+  return notes.some(({ id }) => id === key.id);
 }
 
 export class LogAuthors {

@@ -8,7 +8,7 @@ import { HOUR } from "../../world/world.ts";
 import { call } from "../calls.ts";
 import type { Life } from "../life.ts";
 import { allOf } from "../prediction.ts";
-import { observe } from "./invariants.ts";
+import { acceptWhereAdvised, observe } from "./invariants.ts";
 import { DELETED, covers, shows } from "./model.ts";
 import type { Edit } from "./model.ts";
 
@@ -119,6 +119,7 @@ export async function readAll(life: Life, id: string): Promise<readonly (Note | 
 export async function checkReturned(life: Life, id: string): Promise<void> {
   const model = life.model.documents;
   if (!life.hasRepo(id)) return;
+  await acceptWhereAdvised(life);
   const isDeleted = (url: AutomergeUrl): boolean =>
     model.edits.some((one) => one.url === url && one.field === DELETED);
   for (const url of model.urls.filter((one) => !isDeleted(one))) {
