@@ -10,6 +10,9 @@ export interface Batch {
   readonly remaining?: number | undefined;
 }
 
+/** As `remaining`: until the next such batch, documents may be missing from the start of the log. Version 0.2 ignores it. */
+export const EVICTING: number = Number.MAX_SAFE_INTEGER;
+
 const schema = record<Batch>({
   parts: list(documentPart),
   remaining: optional(integer({ min: 0 })),

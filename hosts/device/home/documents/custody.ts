@@ -152,14 +152,19 @@ export class DocumentCustody {
     const now = this.#open.time.epoch();
     const hasUnsent = library.unsent().length > 0;
     const hasNoLogs = !obstacles.mayRead && library.documents.size > 0;
-    const isAtRisk = (hasUnsent && logs.mayHaveLost) || hasNoLogs;
+    const isEvicting = logs.isEvicting || logs.current?.isEvictedByOther === true;
+    const isAtRisk = isEvicting || (hasUnsent && logs.mayHaveLost) || hasNoLogs;
     this.#showAt = hasUnsent ? (this.#showAt ?? now + SHOW_AFTER) : undefined;
     const isLate = now >= (this.#showAt ?? Infinity);
     if (hasUnsent && !isLate) sync.alarm.set(this.#showAt);
     const isUnanswered =
       former.isUnanswered && (sync.editors !== undefined || library.documents.size > 0);
     const isShown =
-      isAtRisk || isUnanswered || isLate || (obstacles.mayRead && error !== undefined);
+      isAtRisk ||
+      isUnanswered ||
+      sync.hasSkipped ||
+      isLate ||
+      (obstacles.mayRead && error !== undefined);
     const work = {
       kind: "documents",
       subject: hasUnsent ? "unsent changes" : former.isUnanswered ? PREVIOUS : "sync",

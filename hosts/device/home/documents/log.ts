@@ -10,7 +10,7 @@ import type { DataKey } from "../../account/secrets/data-keys.ts";
 import { Assembly } from "./assembly.ts";
 import { LogAuthors } from "./authors.ts";
 import type { AuthorsOptions } from "./authors.ts";
-import { decodeBatch, isAnnouncement } from "./batch.ts";
+import { EVICTING, decodeBatch, isAnnouncement } from "./batch.ts";
 import type { Batch } from "./batch.ts";
 import type { LogPosition } from "./journal.ts";
 import type { DocumentPart } from "./part.ts";
@@ -56,6 +56,8 @@ export class DocumentLog {
   unverified: DocumentPart[] = [];
   /** Whether other devices may be asking their users about changes in this log. */
   hadUnverified = false;
+  /** Whether another device is deleting messages that this one has read, before it has replaced them all. */
+  isEvictedByOther = false;
   /** Absent until `index` has been called. */
   segments: Segment[] | undefined;
   /** Counts the gaps and reconnections, after which an acknowledged message may be gone. */
@@ -70,7 +72,8 @@ export class DocumentLog {
   readonly #stop: readonly (() => void)[];
   #assembly = new Assembly();
   #isAtEnd = false;
-  #wasCurrent = false;
+  /** False on the first way from the start to the end, which sees the log as it is. */
+  #hasReadBefore: boolean;
   #unverifiedAssembly = new Assembly();
   /** Whether a message of a later release may count, although a removed device may have written it. */
   #hasSkipped = false;
@@ -81,6 +84,7 @@ export class DocumentLog {
     const { open, key, logs, position, wake, onPage } = options;
     [this.#options, this.key, this.logs] = [options, key, logs];
     [this.cursor, this.bytes] = [position?.cursor ?? "", position?.bytes ?? 0];
+    this.#hasReadBefore = this.cursor !== "";
     this.#authors = new LogAuthors(options);
     this.#codec = new PieceCodec(key, open.device);
     this.#stop = [
@@ -122,7 +126,8 @@ export class DocumentLog {
   /** The start of the log, if the next reading has to judge its messages again. */
   get position(): LogPosition {
     const { fenced, canResume } = this.#authors;
-    const { cursor, bytes } = canResume && this.isUnderstood ? this : { cursor: "", bytes: 0 };
+    const { cursor, bytes } =
+      canResume && this.isUnderstood && !this.isEvictedByOther ? this : { cursor: "", bytes: 0 };
     return { cursor, bytes, fenced };
   }
 
@@ -153,7 +158,7 @@ export class DocumentLog {
       }
       this.#pages.shift();
       this.cursor = page.cursor;
-      this.#wasCurrent ||= page.isCurrent;
+      this.#hasReadBefore ||= page.isCurrent;
     }
     this.#progress.notify();
   }
@@ -219,6 +224,7 @@ export class DocumentLog {
     [this.#assembly, this.#unverifiedAssembly, this.bytes] = [new Assembly(), new Assembly(), 0];
     [this.unverified, this.segments] = [[], undefined];
     [this.#hasSkipped, this.outdated] = [false, undefined];
+    [this.#hasReadBefore, this.isEvictedByOther] = [false, false];
     this.#authors.restart();
     this.interruptions += 1;
   }
@@ -257,8 +263,10 @@ export class DocumentLog {
     if (piece.author !== device.id) this.lastForeignAt = time.epoch();
     const batch = decodeBatch(bytes);
     if (batch === undefined) return undefined;
+    if (batch.remaining !== undefined && piece.author !== device.id)
+      this.isEvictedByOther = batch.remaining === EVICTING && this.#hasReadBefore;
     // Another device has decided on the changes, and deleted them. The next reading shows whether any are left.
-    if (batch.remaining !== undefined && this.unverified.length > 0 && this.#wasCurrent) {
+    if (batch.remaining !== undefined && this.unverified.length > 0 && this.#hasReadBefore) {
       this.close();
       this.#options.wake();
     }

@@ -3,6 +3,7 @@ import type { ProtocolError } from "../../../../dsl/errors.ts";
 import { partsOf } from "../../account/device.ts";
 import type { DataKey } from "../../account/secrets/data-keys.ts";
 import type { OpenDevice } from "../lifecycle.ts";
+import { Eviction } from "./eviction.ts";
 import type { Positions } from "./journal.ts";
 import { rewound } from "./library.ts";
 import type { DocumentLibrary } from "./library.ts";
@@ -22,12 +23,12 @@ export class DocumentLogs {
   isSurveying = false;
   /** Whether the unsent changes may include some that a relay had acknowledged. After a restart, that is unknown. */
   mayHaveLost: boolean;
+  isEvicting = false;
   readonly #options: LogsOptions;
   readonly #open: OpenDevice;
   readonly #library: DocumentLibrary;
   readonly #logs = new Map<string, DocumentLog>();
   #currentId: string;
-  #isErasing = false;
   #hasReadOthers = false;
 
   constructor(options: LogsOptions) {
@@ -72,14 +73,13 @@ export class DocumentLogs {
   /** Nothing while reading could not resume at the cursors. */
   get positions(): Positions | undefined {
     const canResume = this.all.every((log) => log.isBetweenUploads);
-    return canResume && !this.#isErasing && !this.all.some((log) => log.needsRereading)
+    return canResume && !this.isEvicting && !this.all.some((log) => log.needsRereading)
       ? this.#positions()
       : undefined;
   }
 
   /** Follows new keys and a move of the relay, and applies what has arrived. */
   update(keys: readonly DataKey[], currentIds: readonly string[]): void {
-    if (this.#isErasing) return;
     const [id] = keys
       .map((key) => key.id)
       .filter((one) => currentIds.includes(one))
@@ -100,21 +100,36 @@ export class DocumentLogs {
   }
 
   /**
-   * Deletes all that the device has read, and reads each log from its start. That is saved first: a cursor behind the
-   * deleted messages would show no gap after a crash.
+   * Returns whether the relay has all that it had. If not, or after a crash, the device reads each log from its start,
+   * because a cursor behind the deleted messages would show no gap.
    */
-  async erase(): Promise<void> {
-    [this.#isErasing, this.mayHaveLost] = [true, true];
+  async evict(current: DocumentLog): Promise<boolean> {
+    const [open, logs] = [this.#open, [...this.old, current]];
+    let isWhole = false;
+    for (const log of logs) if (log.segments === undefined) await log.index();
     try {
-      this.#library.forgetPosted();
       this.#library.save(rewound(this.#positions()));
+      this.isEvicting = true;
       this.#options.wake();
-      await this.#open.storage.disk.settle();
-      await Promise.all(this.all.map((log) => log.truncate(log.cursor)));
+      await open.storage.disk.settle();
+      const mayStop = (): boolean => open.closing.aborted;
+      isWhole = await new Eviction(this.#library, current, () => this.current === current).run(
+        logs,
+        mayStop,
+      );
+      return isWhole;
     } finally {
-      this.#isErasing = false;
-      this.close();
+      if (this.isEvicting && !isWhole) this.readAgain();
+      [this.isEvicting, current.segments] = [false, undefined];
     }
+  }
+
+  /** Finds out afresh what the relay has. */
+  readAgain(): void {
+    this.mayHaveLost = true;
+    this.#library.forgetPosted();
+    this.close();
+    this.#options.wake();
   }
 
   #positions(): Positions {
@@ -136,7 +151,10 @@ export class DocumentLogs {
     this.mayHaveLost ||= before !== undefined && before.logs !== logs;
     if (key.id !== this.#currentId) return;
     if (!isResumed) this.#survey();
-    else if (position?.cursor === "") this.#library.forgetPosted();
+    else if (position?.cursor === "") {
+      this.#library.forgetPosted();
+      this.mayHaveLost = true;
+    }
   }
 
   /** A device that a recovery has added may have found the relay empty only because its database was lost. */

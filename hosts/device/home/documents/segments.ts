@@ -8,6 +8,8 @@ import type { PieceCodec } from "./pieces.ts";
 export interface Segment {
   /** Its end. */
   readonly cursor: string;
+  /** Whether it begins in the middle of an upload. */
+  readonly isContinuation: boolean;
   bytes: number;
   /** The documents of the uploads that begin in it. */
   readonly ids: Set<string>;
@@ -17,7 +19,7 @@ export function segmentsOf(pages: readonly LogPage[], codec: PieceCodec): Segmen
   const assembly = new Assembly();
   const starts = new Map<string, Segment>();
   return pages.map(({ cursor, messages }) => {
-    const segment: Segment = { cursor, bytes: 0, ids: new Set() };
+    const segment: Segment = { cursor, isContinuation: !assembly.isIdle, bytes: 0, ids: new Set() };
     for (const message of messages) {
       const opened = codec.open(message);
       segment.bytes += storedSize(message);

@@ -84,9 +84,13 @@ export class DocumentSync {
     return this.logs.isCurrent && !this.former.isReading;
   }
 
+  get hasSkipped(): boolean {
+    return this.#watched.some(({ isUnderstood }) => !isUnderstood);
+  }
+
   /** Whether the library had all the account's documents when the device was last connected. */
   get isCurrent(): boolean {
-    const isWhole = this.keys.isComplete && this.#watched.every(({ isUnderstood }) => isUnderstood);
+    const isWhole = this.keys.isComplete && !this.hasSkipped;
     return this.hasRead && isWhole && (this.former.error ?? this.obstacles.error) === undefined;
   }
 
@@ -213,10 +217,10 @@ export class DocumentSync {
     const [{ clock }, { library, uploader, editors }] = [this.#open, this];
     try {
       await editors?.collect();
-      this.stepNow();
+      const refusal = this.stepNow();
       const isOver = (): boolean =>
         (library.unsent().length === 0 && !uploader.isBusy) ||
-        (this.obstacles.error ?? uploader.error) !== undefined ||
+        (this.obstacles.error ?? refusal()) !== undefined ||
         this.#isOffline;
       const deadline = { time: clock, epoch: clock.epoch() + CLOSE_WAIT_MS };
       if (editors !== undefined) await waitUntil(isOver, { watch: this.steps.watch, deadline });

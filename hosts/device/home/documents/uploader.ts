@@ -19,6 +19,7 @@ import { PIECE_BYTES } from "./pieces.ts";
 const SLACK_BYTES = 32 * 1024;
 /** The size of a batch once the relay has refused one. */
 const LAST_BYTES = 4096;
+const MAX_DISTURBED = 3;
 /** The following are in epochs. */
 const MAX_RETRY = 30;
 /** After a survey, each online device waits this much longer than the one before it, which may post the same. */
@@ -48,7 +49,7 @@ export class Uploader {
   #hold: { readonly end: number; pieces: number } | undefined;
   /** Until the relay has everything, another eviction gains nothing unless the documents have shrunk. */
   #sizeAtEviction = Infinity;
-  #isOwnGap = false;
+  #disturbedEvictions = 0;
   /** The library does not track which detached parts the relay has, so a survey posts them all. */
   #owesDetached = false;
   /** Whether the relay has refused a batch since space was last freed. */
@@ -71,6 +72,10 @@ export class Uploader {
     if (this.error !== undefined && library.unsent().length === 0)
       [this.error, this.#isFull] = [undefined, false];
     if (this.isBusy || log === undefined || !this.#mayPost(log)) return;
+    if (log.isEvictedByOther) {
+      const givesUpAt = log.lastForeignAt + MAX_HOLD;
+      return open.time.epoch() < givesUpAt ? wake(givesUpAt) : logs.readAgain();
+    }
     this.#holdBack(log);
     if (open.time.epoch() < this.#notBefore) return wake(this.#notBefore);
     const task = this.#nextTask(log);
@@ -100,7 +105,7 @@ export class Uploader {
     const { open, library, logs, reconcile } = this.#options;
     const now = open.time.epoch();
     const unsent = library.unsent();
-    if (logs.isSurveying && unsent.length > 0 && !this.#isOwnGap) {
+    if (logs.isSurveying && unsent.length > 0) {
       const { voters } = open.ledger.state.constitution;
       const online = onlineMembers(partsOf(open.account));
       const rank = voters.filter(({ id }) => id < open.device.id && online.includes(id)).length;
@@ -110,7 +115,7 @@ export class Uploader {
         if (library.documents.get(id)?.postedHeads.length !== 0) reconcile(id);
     }
     this.#owesDetached ||= logs.isSurveying && this.#detached().length > 0;
-    if (logs.isSurveying) [logs.isSurveying, this.#isOwnGap] = [false, false];
+    logs.isSurveying = false;
     const hold = this.#hold;
     if (hold === undefined || now < this.#notBefore) return;
     const isOtherPosting = !log.isBetweenUploads && log.foreignPieces > hold.pieces;
@@ -246,7 +251,7 @@ export class Uploader {
   }
 
   /**
-   * Over the quota, there is no space to post a replacement first. The logs are deleted all the same if all documents are
+   * Over the quota, there is no space to post a replacement first. The logs are rewritten all the same if all documents are
    * sure to fit in their place, and either one message restores what they held or the application has removed documents.
    */
   #mayEvict(): boolean {
@@ -254,6 +259,7 @@ export class Uploader {
     const [log, { size }] = [logs.current, library];
     const isSafe = logs.all.every(({ isUnderstood }) => isUnderstood) && this.#mayDropOldKeys();
     if (log === undefined || !this.#mayPost(log) || !isSafe || open.isClosed) return false;
+    if (log.isEvictedByOther) return false;
     const total = logs.all.reduce((sum, { bytes }) => sum + bytes, 0);
     const isBrief = total === log.bytes && library.postedSize <= PIECE_BYTES;
     const isAsked = [...library.documents.values()].some(({ isRemoved }) => isRemoved);
@@ -262,9 +268,14 @@ export class Uploader {
   }
 
   async #evict(): Promise<boolean> {
-    const { library, logs } = this.#options;
-    [this.#sizeAtEviction, this.#isOwnGap] = [library.size, true];
-    await logs.erase();
+    const { open, library, logs } = this.#options;
+    const [log, { size }] = [logs.current, library];
+    if (log === undefined) return false;
+    const isWhole = await logs.evict(log);
+    open.relay?.accountChannel.storedSets.flush();
+    // The waste of one that was disturbed is worth a few more.
+    this.#disturbedEvictions = isWhole ? 0 : this.#disturbedEvictions + 1;
+    if (isWhole || this.#disturbedEvictions >= MAX_DISTURBED) this.#sizeAtEviction = size;
     return true;
   }
 

@@ -170,13 +170,14 @@ describe("after remove, over the quota", () => {
   it("a device that crashes when it has deleted the log posts everything at its next start", async () => {
     const { world, laptop, removed, kept } = await full();
     await world.close("phone");
-    const { logs, codec } = await logOf(world, "laptop");
-    const stop = logs.read(codec.channel, "", ({ isGap }) => {
-      if (isGap) world.crash("laptop");
-    });
+    const { onTruncate } = world.relay;
+    world.relay.onTruncate = (_host, _channel, truncate) => {
+      truncate();
+      world.crash("laptop");
+    };
     for (const url of removed) laptop.network.remove(url);
     await world.until(() => world.device("laptop").home === undefined, 120);
-    stop();
+    world.relay.onTruncate = onTruncate;
     await (await reopen(world, "laptop")).flush();
     await world.open("phone");
     expect(await urlsAtRelay(world)).toEqual(kept);

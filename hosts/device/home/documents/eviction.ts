@@ -1,0 +1,90 @@
+/**
+ * Rewrites the logs when the quota has no space for a second copy. It deletes them one segment at a time, and posts that
+ * segment's documents again: beforehand if they fit, and otherwise as soon as they do. So the relay lacks only a few at any time.
+ */
+import { ProtocolError } from "../../../../dsl/errors.ts";
+import { batches } from "../../../../runtime/ledger/sync/batches.ts";
+import { EVICTING } from "./batch.ts";
+import type { Batch } from "./batch.ts";
+import type { DocumentLibrary } from "./library.ts";
+import type { DocumentLog } from "./log.ts";
+import { sizeOf } from "./part.ts";
+import type { DocumentPart } from "./part.ts";
+import { PIECE_BYTES } from "./pieces.ts";
+
+/** What encoding and the relay add to a batch, at most. */
+const OVERHEAD = { factor: 1.005, bytes: 4096 };
+const BATCH_BYTES = 64 * 1024;
+
+export class Eviction {
+  readonly #library: DocumentLibrary;
+  readonly #log: DocumentLog;
+  readonly #isCurrent: () => boolean;
+  readonly #seen = new Set<string>();
+  readonly #due: DocumentPart[] = [];
+  /** The space that has been freed and not used again. */
+  #free = 0;
+  #isAnnounced = false;
+
+  /** @param isCurrent whether `log` is still the one to post to */
+  constructor(library: DocumentLibrary, log: DocumentLog, isCurrent: () => boolean) {
+    [this.#library, this.#log, this.#isCurrent] = [library, log, isCurrent];
+  }
+
+  /**
+   * Returns whether the relay has all the documents that it had before.
+   *
+   * @param logs indexed, with the current one last
+   * @param mayStop asked whenever nothing is missing
+   */
+  async run(logs: readonly DocumentLog[], mayStop: () => boolean): Promise<boolean> {
+    const { interruptions } = this.#log;
+    const all = logs.flatMap((log) => (log.segments ?? []).map((one) => [log, one] as const));
+    for (const [log, { cursor, bytes, ids }] of all) {
+      if (this.#due.length === 0 && mayStop()) break;
+      for (const id of ids) this.#require(id);
+      await this.#postDue(false);
+      const isUndisturbed = this.#isCurrent() && this.#log.interruptions === interruptions;
+      if (!isUndisturbed || !log.isUnderstood) return false;
+      await log.truncate(cursor);
+      log.segments?.shift();
+      log.bytes = Math.max(0, log.bytes - bytes);
+      this.#free += bytes;
+      await this.#postDue(mayStop() && log.segments?.[0]?.isContinuation !== true);
+    }
+    await this.#postDue(true);
+    return this.#due.length === 0 && this.#post({ parts: [], remaining: this.#log.bytes });
+  }
+
+  #require(id: string): void {
+    const history = this.#library.documents.get(id);
+    if (history === undefined || this.#seen.has(id)) return;
+    this.#seen.add(id);
+    if (history.parts.length > 0) this.#due.push({ id, part: history.whole() });
+    for (const part of history.detached) this.#due.push({ id, part });
+  }
+
+  /** A refused batch of several pieces wastes space, so it waits until it is sure to fit, or this is its last chance. */
+  async #postDue(isLast: boolean): Promise<void> {
+    this.#isAnnounced ||= await this.#post({ parts: [], remaining: EVICTING });
+    for (const parts of batches(this.#due, Infinity, BATCH_BYTES, ({ part }) => sizeOf([part]))) {
+      const size = sizeOf(parts.map(({ part }) => part)) * OVERHEAD.factor + OVERHEAD.bytes;
+      if (!isLast && size > Math.max(this.#free, PIECE_BYTES)) return;
+      if (!(await this.#post({ parts }))) return;
+      this.#due.splice(0, parts.length);
+    }
+  }
+
+  async #post(batch: Batch): Promise<boolean> {
+    const { bytes } = this.#log;
+    try {
+      const isPosted = this.#isCurrent() && (await this.#log.post(batch));
+      this.#free = Math.max(0, this.#free - (this.#log.bytes - bytes));
+      return isPosted;
+    } catch (error) {
+      if (!(error instanceof ProtocolError) || error.code !== "Storage") throw error;
+      this.#free = 0;
+      return false;
+    }
+  }
+}

@@ -1,0 +1,75 @@
+/** A full quota, after the user has removed the last of twelve documents. */
+import assert from "node:assert/strict";
+import { describe, expect, it } from "vitest";
+import { appOn, guarded, noise, recoverOn, reopen } from "./apps.ts";
+
+async function evicting(size: number, hasLaptop = false) {
+  const { world, app } = await guarded();
+  if (hasLaptop) await world.add("phone", "laptop");
+  const urls = [];
+  world.relay.pageBytes = 64 * 1024;
+  for (let seed = 1; seed <= 12; seed += 1)
+    urls.push(await app.create({ blob: noise(size, seed) }));
+  if (hasLaptop) await appOn(world, "laptop").flush();
+  await world.pass(60);
+  world.relay.quota = world.relay.storedBytes() + 5000;
+  app.repo.create({ blob: noise(20_000) });
+  await expect(app.flush()).rejects.toThrow("over its quota");
+  app.network.remove(urls.pop() ?? assert.fail());
+  return { world, app, urls };
+}
+
+type Scene = Awaited<ReturnType<typeof evicting>>;
+
+/** Runs the action just after the fourth deletion. */
+async function midway({ world }: Scene, action: () => void) {
+  let count = 0;
+  world.relay.onTruncate = (_host, _channel, truncate) => {
+    truncate();
+    if ((count += 1) === 4) action();
+  };
+  await world.until(() => count >= 4, 60);
+}
+
+async function lostInRecovery({ world, urls }: Scene) {
+  for (const name of ["phone", "laptop"]) world.crash(name);
+  world.relay.quota = Infinity;
+  await recoverOn(world, "phone", "new");
+  const app = appOn(world, "new");
+  await app.flush();
+  return urls.filter((url) => !app.network.status().urls.includes(url));
+}
+
+describe.each([150_000, 300_000, 400_000])("with documents of %i bytes", (size) => {
+  it("a device that closes in the middle leaves all at the relay", async () => {
+    const scene = await evicting(size);
+    await midway(scene, () => void scene.world.home("phone").close());
+    await scene.world.close("phone");
+    expect(await lostInRecovery(scene)).toEqual([]);
+  });
+
+  it("a device that is lost in the middle says so before, and takes at most three with it", async () => {
+    const scene = await evicting(size);
+    const home = scene.world.home("phone");
+    await midway(scene, () => scene.world.offline("phone"));
+    expect(await home.status()).toHaveProperty("recoverable", false);
+    expect((await lostInRecovery(scene)).length).toBeLessThanOrEqual(3);
+  });
+});
+
+it.each(["itself", "another device"])("a crash in the middle is repaired by %s", async (who) => {
+  const scene = await evicting(300_000, who !== "itself");
+  await midway(scene, () => scene.world.crash("phone"));
+  if (who === "itself") await reopen(scene.world, "phone");
+  await scene.world.pass(300);
+  expect(await lostInRecovery(scene)).toEqual([]);
+});
+
+it("two devices that both lack space get it", async () => {
+  const scene = await evicting(300_000, true);
+  const laptop = appOn(scene.world, "laptop");
+  scene.urls.push(laptop.repo.create({ blob: noise(30_000) }).url);
+  await scene.world.pass(300);
+  for (const app of [scene.app, laptop]) await app.flush();
+  expect(await lostInRecovery(scene)).toEqual([]);
+});
