@@ -2,7 +2,9 @@
 import { equalBytes } from "../../../../runtime/crypto/hash.ts";
 import { Notifier } from "../../../../runtime/time/notifier.ts";
 import { waitUntil } from "../../../../runtime/time/wait-until.ts";
-import { dueSharing } from "../../account/key-change/targets.ts";
+import type { KeyContext } from "../../account/key-change/context.ts";
+import type { Escrow } from "../../account/secrets/escrow.ts";
+import { dueSharing, isLost } from "../../account/key-change/targets.ts";
 import { voterIds } from "../../account/calls.ts";
 import { partsOf } from "../../account/device.ts";
 import { SECRETS_SESSION, readRecords } from "../../account/secret-records.ts";
@@ -21,6 +23,7 @@ export class KeyRing {
   readonly close: () => void;
   readonly #open: OpenDevice;
   readonly #wake: (epoch?: number) => void;
+  #loads = 0;
   #missing = "";
   #isExpected = true;
   #missingSince = -Infinity;
@@ -54,6 +57,7 @@ export class KeyRing {
 
   async #load(): Promise<void> {
     const { account, time, ledger, device } = this.#open;
+    const load = (this.#loads += 1);
     this.all = await partsOf(account).dataKeys.all();
     const context = partsOf(account);
     const held = new Set(this.all.map(({ id }) => id));
@@ -64,7 +68,11 @@ export class KeyRing {
         .map(({ id, author }) => ({ id, to: author })),
       ...readRecords(context, "WrappedDataKey").filter(({ to }) => voters.includes(to)),
     ].filter(({ id }) => !held.has(id));
-    const escrowed = readRecords(context, "EscrowedDataKey").filter(({ id }) => !held.has(id));
+    const escrowed = await openable(
+      context,
+      readRecords(context, "EscrowedDataKey").filter(({ id }) => !held.has(id)),
+    );
+    if (load !== this.#loads) return;
     // After a recovery, an escrow opens once its key has been reshared, which can take days.
     const awaitsResharing = ledger.state.constitution.keys.some(
       ({ keyset, groupKey }) =>
@@ -78,6 +86,19 @@ export class KeyRing {
     if (missing !== this.#missing) [this.#missing, this.#missingSince] = [missing, time.epoch()];
     this.#wake();
   }
+}
+
+/** Leaves out the escrows to a key that was lost with its devices. */
+async function openable(
+  context: KeyContext,
+  escrows: readonly Escrow[],
+): Promise<readonly Escrow[]> {
+  if (escrows.length === 0) return [];
+  const keys = [
+    ...context.ledger.state.constitution.keys.filter(({ keyset }) => !isLost(context, keyset)),
+    ...(await context.shares.all()).map(({ publicPackage }) => publicPackage),
+  ];
+  return escrows.filter((one) => keys.some(({ groupKey }) => equalBytes(groupKey, one.groupKey)));
 }
 
 /** The device's keys, once those that are on their way have had time to arrive. */
