@@ -66,7 +66,8 @@ export class Eviction {
 
   /** A refused batch of several pieces wastes space, so it waits until it is sure to fit, or this is its last chance. */
   async #postDue(isLast: boolean): Promise<void> {
-    this.#isAnnounced ||= await this.#post({ parts: [], remaining: EVICTING });
+    if (!this.#isAnnounced)
+      this.#isAnnounced = await this.#post({ parts: [], remaining: EVICTING });
     for (const parts of batches(this.#due, Infinity, BATCH_BYTES, ({ part }) => sizeOf([part]))) {
       const size = sizeOf(parts.map(({ part }) => part)) * OVERHEAD.factor + OVERHEAD.bytes;
       if (!isLast && size > Math.max(this.#free, PIECE_BYTES)) return;

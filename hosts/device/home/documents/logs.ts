@@ -2,6 +2,7 @@
 import type { ProtocolError } from "../../../../dsl/errors.ts";
 import { partsOf } from "../../account/device.ts";
 import type { DataKey } from "../../account/secrets/data-keys.ts";
+import { isRecoverableWith } from "../../account/secrets/escrow-steps.ts";
 import type { OpenDevice } from "../lifecycle.ts";
 import { Eviction } from "./eviction.ts";
 import type { Positions } from "./journal.ts";
@@ -16,6 +17,9 @@ interface LogsOptions {
   readonly onPage: () => void;
 }
 
+/** Follows the id in `Positions.current` while `keepsOld` holds. */
+const WITH_OLD = " and earlier";
+
 export class DocumentLogs {
   /** Absent between a removal and the arrival of the next key. */
   current: DocumentLog | undefined;
@@ -24,6 +28,11 @@ export class DocumentLogs {
   /** Whether the unsent changes may include some that a relay had acknowledged. After a restart, that is unknown. */
   mayHaveLost: boolean;
   isEvicting = false;
+  /**
+   * After `replaceKey`, the old logs stay until the guardians can recover the current key, which may take months. What
+   * they hold counts as posted meanwhile, so that the account needs no space for a second copy.
+   */
+  keepsOld: boolean;
   readonly #options: LogsOptions;
   readonly #open: OpenDevice;
   readonly #library: DocumentLibrary;
@@ -35,7 +44,8 @@ export class DocumentLogs {
     const { open, library } = options;
     [this.#options, this.#open, this.#library] = [options, open, library];
     this.mayHaveLost = library.unsent().length > 0;
-    this.#currentId = library.positions.current;
+    this.#currentId = library.positions.current.replace(WITH_OLD, "");
+    this.keepsOld = library.positions.current.endsWith(WITH_OLD);
   }
 
   get all(): readonly DocumentLog[] {
@@ -84,7 +94,9 @@ export class DocumentLogs {
       .map((key) => key.id)
       .filter((one) => currentIds.includes(one))
       .toSorted();
-    const isNew = id !== undefined && id !== this.#currentId;
+    const keptOld = this.keepsOld;
+    if (id !== undefined) this.keepsOld = this.#canRelyOnOld(id);
+    const isNew = id !== undefined && !this.keepsOld && (keptOld || id !== this.#currentId);
     this.#currentId = id ?? this.#currentId;
     for (const key of keys) this.#follow(key, isNew && key.id === id);
     this.current = id === undefined ? undefined : this.#logs.get(id);
@@ -132,9 +144,21 @@ export class DocumentLogs {
     this.#options.wake();
   }
 
+  /** A removed device could delete a log that has its fence. */
+  #canRelyOnOld(id: string): boolean {
+    const isExposed = ({ bytes, position }: DocumentLog): boolean =>
+      bytes > 0 && position.fenced.length > 0;
+    return !isRecoverableWith(partsOf(this.#open.account), id) && !this.all.some(isExposed);
+  }
+
   #positions(): Positions {
-    const open = Object.fromEntries(this.all.map(({ key, position }) => [key.id, position]));
-    return { logs: { ...this.#library.positions.logs, ...open }, current: this.#currentId };
+    // A saved start means that the log has to be surveyed again, which one that never had a message does not.
+    const used = this.all.filter(
+      ({ key, cursor }) => cursor !== "" || key.id in this.#library.positions.logs,
+    );
+    const open = Object.fromEntries(used.map(({ key, position }) => [key.id, position]));
+    const current = this.#currentId + (this.keepsOld ? WITH_OLD : "");
+    return { logs: { ...this.#library.positions.logs, ...open }, current };
   }
 
   #follow(key: DataKey, isFromStart: boolean): void {
@@ -149,7 +173,7 @@ export class DocumentLogs {
     const isBlank = (id: string): boolean => this.#isBlank(id);
     this.#logs.set(key.id, new DocumentLog({ ...this.#options, key, logs, position, isBlank }));
     this.mayHaveLost ||= before !== undefined && before.logs !== logs;
-    if (key.id !== this.#currentId) return;
+    if (key.id !== this.#currentId && !this.keepsOld) return;
     if (!isResumed) this.#survey();
     else if (position?.cursor === "") {
       this.#library.forgetPosted();
@@ -169,7 +193,7 @@ export class DocumentLogs {
   }
 
   #read(log: DocumentLog): void {
-    const isCurrent = log.key.id === this.#currentId;
+    const isCurrent = log.key.id === this.#currentId || this.keepsOld;
     log.read({
       onGap: () => {
         this.mayHaveLost = true;

@@ -149,7 +149,8 @@ export class Uploader {
       if (error instanceof ProtocolError && code === "Storage") {
         this.#isFull = !(await this.#makeSpace().catch(() => false));
         if (!this.#isFull) return;
-        if (this.#options.library.unsent().length > 0) this.error ??= overQuota(open, error);
+        if (this.#options.library.unsent().length > 0)
+          this.error ??= overQuota(open, error, this.#awaitsGuardians());
         this.refusals += 1;
       } else if (code !== "Aborted") open.options.onError(error);
     }
@@ -163,7 +164,7 @@ export class Uploader {
    */
   async #postUnsent(log: DocumentLog): Promise<boolean> {
     const { open, library, logs } = this.#options;
-    const isMoving = logs.old.some(({ bytes }) => bytes > 0);
+    const isMoving = !logs.keepsOld && logs.old.some(({ bytes }) => bytes > 0);
     const indexed = logs.old.flatMap(({ segments = [] }) =>
       segments.flatMap(({ ids }) => [...ids]),
     );
@@ -290,11 +291,16 @@ export class Uploader {
   #mayDropOldKeys(): boolean {
     const { open, logs } = this.#options;
     const isNeeded = logs.old.some(({ bytes }) => bytes > 0);
-    if (isNeeded && !isRecoverableWith(partsOf(open.account), logs.current?.key.id ?? ""))
-      return false;
+    if (this.#awaitsGuardians()) return false;
     const { isComplete, isRefused } = open.relay?.accountChannel.storedSets ?? {};
     // Over the quota, the escrow reaches the relay only once there is space.
     return !isNeeded || isComplete === true || isRefused === true;
+  }
+
+  #awaitsGuardians(): boolean {
+    const { open, logs } = this.#options;
+    if (logs.old.every(({ bytes }) => bytes === 0)) return false;
+    return logs.keepsOld || !isRecoverableWith(partsOf(open.account), logs.current?.key.id ?? "");
   }
 
   async #postDetached(log: DocumentLog): Promise<boolean> {
@@ -316,12 +322,17 @@ export class Uploader {
   }
 }
 
-function overQuota(open: OpenDevice, cause: ProtocolError): ProtocolError {
+function overQuota(
+  open: OpenDevice,
+  cause: ProtocolError,
+  awaitsGuardians: boolean,
+): ProtocolError {
+  const first = awaitsGuardians ? "bring the guardians online for their new shares and " : "";
   return new ProtocolError({
     code: "Storage",
     reason: "LimitExceeded",
     what: "documents are not syncing: the account is over its quota at the relay",
-    todo: "Ask the relay's operator to raise the quota, or remove documents. This device keeps the changes and sends them when there is space",
+    todo: `Ask the relay's operator to raise the quota, or ${first}remove documents. This device keeps the changes and sends them when there is space`,
     where: { device: open.device.id },
     cause,
   });
