@@ -74,6 +74,5 @@ export interface Collection {
 export const collections: Readonly<Record<string, Collection>> = {
   "300 documents": { count: 300, hasStorage: false },
   "3,000 documents": { count: 3000, hasStorage: false },
-  "300 documents with storage": { count: 300, hasStorage: true },
   "3,000 documents with storage": { count: 3000, hasStorage: true },
 };
