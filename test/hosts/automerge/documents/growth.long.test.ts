@@ -1,6 +1,7 @@
 /** The work for one document does not depend on the number of others. */
 import { afterEach, expect, it, vi } from "vitest";
 import { MESSAGES_PER_TURN } from "../../../../hosts/automerge/documents/paced-port.ts";
+import { requireHome } from "../../../../hosts/automerge/documents/require-home.ts";
 import { PartHistory } from "../../../../hosts/device/home/documents/history.ts";
 import { pair, reopen } from "./apps.ts";
 
@@ -29,15 +30,27 @@ it("an edit visits no other document on either device", async () => {
   expect(new Set(spies.flatMap(({ mock }): unknown[] => mock.contexts)).size).toBe(2);
 });
 
-it("a burst of documents is saved by close, and found with one message each", async () => {
+it("a burst of documents is taken whole by flush, and found with one message each", async () => {
   const { world, laptop } = await pair();
   await laptop.flush();
+  // A busy turn outlasts the fixed wait for a Repo's changes.
+  const { clock } = requireHome(world.home("laptop"), "the test");
+  const schedule = clock.at.bind(clock);
+  const slowTurns = vi
+    .spyOn(clock, "at")
+    .mockImplementation((epoch, callback, order) =>
+      schedule(epoch + Math.ceil(1000 / (clock.epochMs ?? 1000)), callback, order),
+    );
   const answers = vi.fn<() => void>();
   laptop.network.on("message", answers);
   const notes = Array.from({ length: MANY }, (_, at) => ({ at }));
   const urls = notes.map((note) => laptop.repo.create(note).url);
   await new Promise((resolve) => setImmediate(resolve));
   expect(answers).toHaveBeenCalledTimes(MESSAGES_PER_TURN);
+  slowTurns.mockRestore();
+  // A cancelled flush takes the changes, and does not wait for the relay.
+  await world.run(laptop.network.flush({ signal: AbortSignal.abort() }).catch(() => undefined));
+  expect(laptop.network.status().urls).toHaveLength(MANY);
   await world.close("laptop");
   await world.close("phone");
   const phone = await reopen(world, "phone");
