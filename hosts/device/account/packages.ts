@@ -19,14 +19,16 @@ import { equalBytes, labelled, toHex } from "../../../runtime/crypto/hash.ts";
 import { getOrMake } from "../../../runtime/get-or-make.ts";
 import { membersOf, rolesPlayedBy } from "../../../runtime/event/session.ts";
 import { show } from "../../../runtime/event/show.ts";
+import { devicesEver } from "../../../runtime/ledger/kept-notes.ts";
 import { noteType } from "../../../runtime/ledger/notes.ts";
 import { bytes, deviceId, integer, list, record } from "../../../runtime/schema.ts";
+import { encode } from "../../../runtime/value/cbor.ts";
 import { onClose } from "./context.ts";
 import type { AccountContext } from "./context.ts";
 import type { DueWork } from "./reconcile.ts";
 import { SessionLog } from "./session-log.ts";
 import type { LoggedSession } from "./session-log.ts";
-import { guardiansOf, withoutFormer } from "./sharing.ts";
+import { guardiansOf, idsOf, withoutFormer } from "./sharing.ts";
 
 interface GuardianRecord {
   readonly certificate: PackageCertificate;
@@ -129,7 +131,8 @@ export class Packages {
   ofGuardians(keyset: string): GuardianPackage | undefined {
     const { keys } = this.#context;
     return this.#allOfGuardians()
-      .filter((one) => one.keyset === keyset && (this.isOfCurrentKey(one) || this.#wasKey(one)))
+      .filter((one) => one.keyset === keyset)
+      .filter((one) => this.isOfCurrentKey(one) || (this.#wasKey(one) && this.#isVouched(one)))
       .toSorted((a, b) => keys.ageOf(b) - keys.ageOf(a))
       .at(-1);
   }
@@ -174,6 +177,16 @@ export class Packages {
     const { keyset, members, commitments } = shared;
     if (this.#recorded(packageHash(shared)) === undefined)
       deviceRecords.write(this.#context, { keyset, members, commitments });
+  }
+
+  /** The thief of a replaced key can certify any package of it, so a device must have recorded it or led its dealing. */
+  #isVouched({ recordedBy, certificate }: GuardianPackage): boolean {
+    const devices = idsOf(devicesEver(this.#context.ledger));
+    if (devices.some((id) => recordedBy.has(id))) return true;
+    const session = this.resharings.get(certificate.session);
+    const dealt =
+      session && devices.includes(session.leader) ? this.#certificateOf(session) : undefined;
+    return dealt !== undefined && equalBytes(encode(dealt), encode(certificate));
   }
 
   #wasKey({ keyset, groupKey }: PublicPackage): boolean {
@@ -300,13 +313,16 @@ export class Packages {
         add(current.id, () => missingShares.write(this.#context, { id: current.id }));
     }
     for (const shared of this.#allOfGuardians()) {
-      if (!this.isOfCurrentKey(shared) && shared !== this.ofGuardians(shared.keyset)) continue;
+      const isLatest = shared === this.ofGuardians(shared.keyset);
+      if (!this.isOfCurrentKey(shared) && !isLatest) continue;
       const { certificate, serial, excluded, recordedBy } = shared;
       const cast = this.resharings.get(certificate.session)?.participants ?? {};
       const isWitness = shared.members.includes(device.id)
         ? !recordedBy.has(device.id)
         : recordedBy.size === 0 && rolesPlayedBy(cast, device.id).length > 0;
-      if (isWitness)
+      const voters = idsOf(ledger.state.constitution.voters);
+      const lacksVoter = recordedBy.size > 0 && voters.every((id) => !recordedBy.has(id));
+      if (isWitness || (isLatest && lacksVoter && voters.includes(device.id)))
         add(shared.id, () =>
           guardianRecords.write(this.#context, { certificate, serial, excluded }),
         );

@@ -2,6 +2,13 @@
 import { afterEach, expect, it, vi } from "vitest";
 import { partsOf } from "../../../../hosts/device/account/device.ts";
 import { readRecords, secretNotes } from "../../../../hosts/device/account/secret-records.ts";
+import { certifiedPackage, describedPackage } from "../../../../protocols/resharing/certificate.ts";
+import { shareStatement } from "../../../../protocols/resharing/checks.ts";
+import { seededEntropy } from "../../../../runtime/crypto/entropy.ts";
+import { proveFactor } from "../../../../runtime/crypto/factor-proof.ts";
+import { scalars } from "../../../../runtime/crypto/ristretto.ts";
+import { noteType } from "../../../../runtime/ledger/notes.ts";
+import { anything } from "../../../../runtime/schema.ts";
 import { equalBytes, toHex } from "../../../../runtime/crypto/hash.ts";
 import { found } from "../../../runtime/stage.ts";
 import { DAY } from "../world/world.ts";
@@ -165,4 +172,30 @@ it("names a device of version 0.2, which keeps the old data key and would not fo
   vi.restoreAllMocks();
   await recover(w, ["phone"], "next");
   expect(await isExposed(w, "laptop", stolen)).toBe(false);
+});
+
+it.each([
+  ["dkd", GUARDIANS],
+  ["sig", undefined],
+])("lets no guardian with the replaced %s key deal itself a share", async (keyset, members) => {
+  const w = await Scene.create(["phone"], GUARDIANS);
+  const phone = w.home("phone");
+  for (const name of ["dkd", "sig"]) await w.run(phone.makeKey(name, of(1, "phone")));
+  await w.run(phone.entrust("dkd", of(2, ...GUARDIANS)));
+  const { secret, publicPackage } = found(await phone.account.key(keyset));
+  const [factor, { account, groupKey }] = [scalars.fromBytes(secret), publicPackage];
+  await w.close("cy", "di");
+  await w.run(phone.replaceKey(keyset));
+  const description = { keyset, members: ["bob"], commitments: [groupKey] };
+  const statement = shareStatement("00", "bob", found(describedPackage(account, description)));
+  const proofs = [proveFactor(factor, statement, seededEntropy(1, "proof"))];
+  const certificate = { ...description, session: "00", proofs };
+  expect(certifiedPackage(account, certificate)).toBeDefined();
+  const record = { certificate, serial: 2 ** 50, excluded: [] };
+  noteType("keys", "RecordGuardianPackage", anything()).write(w.on("bob").agent, record);
+  const { packages } = partsOf(phone.account);
+  // A guardian that cheats would not report its share as missing.
+  vi.spyOn(packages, "holdersOf").mockImplementation((shared) => shared.members);
+  await w.pass(60);
+  expect(packages.held(keyset)?.members).toEqual(members);
 });
