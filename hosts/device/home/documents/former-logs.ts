@@ -8,7 +8,7 @@ import type { OpenDevice } from "../lifecycle.ts";
 import { FormerVisit } from "./former-visit.ts";
 import type { VisitOptions } from "./former-visit.ts";
 import type { DocumentLog } from "./log.ts";
-import { noteFetched, uncopiedRelays } from "./uncopied-relays.ts";
+import { adoptUncopied, noteFetched, uncopiedRelays } from "./uncopied-relays.ts";
 
 export function relaysToRead(open: OpenDevice): readonly FormerVisit["relay"][] {
   const uncopied = uncopiedRelays(open);
@@ -67,12 +67,14 @@ export class FormerLogs {
    */
   forgetRead(isSent: () => boolean): void {
     const { open } = this.#options;
+    const mayWrite = open.catchUp === undefined && !open.isClosed;
+    if (mayWrite && this.#visits.size > 0) adoptUncopied(open);
     for (const visit of this.#all) {
       const { relay, all, isAtEnd, isGone } = visit;
       const isRead = isAtEnd && (relay.isCopied || all.every(({ isUnderstood }) => isUnderstood));
       if (!isRead && !isGone) continue;
       if (relay.id !== undefined) {
-        if (!isSent() || open.catchUp !== undefined || open.isClosed) continue;
+        if (!isSent() || !mayWrite) continue;
         noteFetched(open, relay.id);
       }
       open.storage.formerRelays.delete(relay.url);

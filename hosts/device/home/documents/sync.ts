@@ -180,7 +180,8 @@ export class DocumentSync {
     library.compact();
     this.#save();
     const isSent = (): boolean =>
-      library.documents.size === 0 || (logs.isCurrent && library.unsent().length === 0);
+      library.documents.size === 0 ||
+      (logs.isCurrent && !logs.keepsOld && library.unsent().length === 0);
     const hasKeys = keys.isComplete && keys.all.length > 0;
     if (!library.hasUnsaved && hasKeys && logs.knowsMembers)
       this.#writing(() => former.forgetRead(isSent));

@@ -92,6 +92,26 @@ describe("moveRelay", () => {
     expect(await world.home("bob").status()).toMatchObject({ recoverable: true, pending: [] });
   });
 
+  it("to a relay without space stays pending after its device is removed and the mailbox has expired", async () => {
+    const { world, app } = await guarded();
+    await world.add("phone", "laptop");
+    await app.create({ blob: noise(3e6) });
+    await world.close("bob");
+    world.relay.quotas.set(NEW, 2.6e6);
+    await move(world, "phone");
+    await world.pass(60);
+    await world.run(world.home("phone").reshare("dkd", { members: ["laptop"], threshold: 1 }));
+    await world.run(world.home("laptop").removeDevice("phone"));
+    await world.close("phone");
+    world.relay.quotas.set(NEW, 2.9e6);
+    await world.pass(120);
+    world.crash("laptop");
+    await world.pass(40 * DAY);
+    await world.open("bob");
+    await world.pass(60);
+    expect(await pendingOn(world, "bob")).toMatchObject([{ subject: "previous relay" }]);
+  });
+
   it("to a relay with space for only the documents succeeds, and reports the quota", async () => {
     const { world, app } = await guarded();
     await app.create({ blob: noise(500_000) });
