@@ -1,6 +1,6 @@
 /**
  * Rewrites the logs when the quota has no space for a second copy. It deletes them one segment at a time, and posts that
- * segment's documents again: beforehand if they fit, and otherwise as soon as they do. So the relay lacks only a few at any time.
+ * segment's changes again: beforehand if they fit, and otherwise as soon as they do. So the relay lacks only a few at any time.
  */
 import { ProtocolError } from "../../../../dsl/errors.ts";
 import { batches } from "../../../../runtime/ledger/sync/batches.ts";
@@ -9,7 +9,7 @@ import type { Batch } from "./batch.ts";
 import type { DocumentLibrary } from "./library.ts";
 import type { DocumentLog } from "./log.ts";
 import { sizeOf } from "./part.ts";
-import type { DocumentPart } from "./part.ts";
+import type { DocumentPart, Part } from "./part.ts";
 import { PIECE_BYTES } from "./pieces.ts";
 
 /** What encoding and the relay add to a batch, at most. */
@@ -20,7 +20,7 @@ export class Eviction {
   readonly #library: DocumentLibrary;
   readonly #log: DocumentLog;
   readonly #isCurrent: () => boolean;
-  readonly #seen = new Set<string>();
+  readonly #seen = new Set<Part>();
   readonly #due: DocumentPart[] = [];
   /** The space that has been freed and not used again. */
   #free = 0;
@@ -40,9 +40,9 @@ export class Eviction {
   async run(logs: readonly DocumentLog[], mayStop: () => boolean): Promise<boolean> {
     const { interruptions } = this.#log;
     const all = logs.flatMap((log) => (log.segments ?? []).map((one) => [log, one] as const));
-    for (const [log, { cursor, bytes, ids }] of all) {
+    for (const [log, { cursor, bytes, documents }] of all) {
       if (this.#due.length === 0 && mayStop()) break;
-      for (const id of ids) this.#require(id);
+      for (const [id, heads] of documents) this.#require(id, heads);
       await this.#postDue(false);
       const isUndisturbed = this.#isCurrent() && this.#log.interruptions === interruptions;
       if (!isUndisturbed || !log.isUnderstood) return false;
@@ -56,12 +56,16 @@ export class Eviction {
     return this.#due.length === 0 && this.#post({ parts: [], remaining: this.#log.bytes });
   }
 
-  #require(id: string): void {
-    const history = this.#library.documents.get(id);
-    if (history === undefined || this.#seen.has(id)) return;
-    this.#seen.add(id);
-    if (history.parts.length > 0) this.#due.push({ id, part: history.whole() });
-    for (const part of history.detached) this.#due.push({ id, part });
+  /** The parts come from the library, because a log also holds messages that do not count. */
+  #require(id: string, heads: readonly string[]): void {
+    const { parts = [], detached = [] } = this.#library.documents.get(id) ?? {};
+    const places = heads.map((hash) => parts.findIndex((part) => part.heads.includes(hash)));
+    // Each part follows those that it needs, and any may hide a head that none names.
+    const count = places.includes(-1) ? parts.length : Math.max(...places) + 1;
+    for (const part of [...parts.slice(0, count), ...detached]) {
+      if (!this.#seen.has(part)) this.#due.push({ id, part });
+      this.#seen.add(part);
+    }
   }
 
   /** A refused batch of several pieces wastes space, so it waits until it is sure to fit, or this is its last chance. */

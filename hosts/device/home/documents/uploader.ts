@@ -166,7 +166,7 @@ export class Uploader {
     const { open, library, logs } = this.#options;
     const isMoving = !logs.keepsOld && logs.old.some(({ bytes }) => bytes > 0);
     const indexed = logs.old.flatMap(({ segments = [] }) =>
-      segments.flatMap(({ ids }) => [...ids]),
+      segments.flatMap(({ documents }) => [...documents.keys()]),
     );
     const unsent = [...new Set([...indexed, ...library.unsent()])].flatMap((id) => {
       const history = library.documents.get(id);
@@ -199,7 +199,7 @@ export class Uploader {
     let isTrimmed = false;
     for (const old of logs.old) {
       const { segments = [] } = old;
-      const end = segments.findIndex(({ ids }) => [...ids].some(isNeeded));
+      const end = segments.findIndex(({ documents }) => [...documents.keys()].some(isNeeded));
       const count = end < 0 ? segments.length : end;
       if (count === 0 || !old.isUnderstood || !this.#mayRetire()) continue;
       const gone = segments.splice(0, count);
@@ -283,8 +283,13 @@ export class Uploader {
   /** Whether the current log can stand in for the old ones, even if this device is lost. */
   #mayRetire(): boolean {
     const { open, library, logs } = this.#options;
-    const isKeyAtRelay = open.relay?.accountChannel.storedSets.isComplete === true;
-    return isKeyAtRelay && logs.isCurrent && !library.hasUnsaved && this.#mayDropOldKeys();
+    const { packages, recoverySet } = partsOf(open.account);
+    const isKeyKept =
+      open.relay?.accountChannel.storedSets.isComplete === true ||
+      open.ledger.state.constitution.keys
+        .flatMap(({ keyset }) => packages.recoverable(keyset) ?? [])
+        .some((shared) => recoverySet.isAcknowledgedFor(shared));
+    return isKeyKept && logs.isCurrent && !library.hasUnsaved && this.#mayDropOldKeys();
   }
 
   /** A recovery must find the current key before the log of an old one goes. */

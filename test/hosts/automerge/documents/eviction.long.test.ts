@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { describe, expect, it } from "vitest";
 import { appOn, guarded, noise, recoverOn, reopen } from "./apps.ts";
+import type { Note } from "./apps.ts";
 
 async function evicting(size: number, hasLaptop = false) {
   const { world, app } = await guarded();
@@ -72,4 +73,23 @@ it("two devices that both lack space get it", async () => {
   await scene.world.pass(300);
   for (const app of [scene.app, laptop]) await app.flush();
   expect(await lostInRecovery(scene)).toEqual([]);
+});
+
+it("a device that is lost in the middle takes few notes with it if their edits are interleaved", async () => {
+  const { world, app } = await guarded();
+  const handles = Array.from({ length: 40 }, () => app.repo.create<Note>({}));
+  world.relay.pageBytes = 64 * 1024;
+  for (let round = 0; round < 6; round += 1)
+    for (const [at, { url }] of handles.entries())
+      await app.edit(url, { [round]: noise(4096, 100 * round + at) });
+  await world.pass(60);
+  world.relay.quota = world.relay.storedBytes() + 5000;
+  app.repo.create({ blob: noise(20_000) });
+  const urls = handles.map(({ url }) => url);
+  for (const url of urls.splice(30)) app.network.remove(url);
+  await midway({ world, app, urls }, () => world.crash("phone"));
+  expect(await lostInRecovery({ world, app, urls })).toEqual([]);
+  const [recovered, counts] = [appOn(world, "new"), new Array<number>()];
+  for (const url of urls) counts.push(Object.keys(await recovered.read(url)).length);
+  expect(counts.filter((count) => count === 6).length).toBeGreaterThanOrEqual(14);
 });
