@@ -146,9 +146,9 @@ export class DocumentLogs {
 
   /** A removed device could delete a log that has its fence. */
   #canRelyOnOld(id: string): boolean {
-    const isExposed = ({ bytes, position }: DocumentLog): boolean =>
-      bytes > 0 && position.fenced.length > 0;
-    return !isRecoverableWith(partsOf(this.#open.account), id) && !this.all.some(isExposed);
+    if (isRecoverableWith(partsOf(this.#open.account), id)) return false;
+    const positions = Object.values(this.#positions().logs);
+    return positions.every(({ bytes, fenced }) => bytes === 0 || fenced.length === 0);
   }
 
   #positions(): Positions {
