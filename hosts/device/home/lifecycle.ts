@@ -10,12 +10,14 @@ import { offerNext } from "../../../runtime/session/sealing/one-time-keys.ts";
 import { drive } from "../../../runtime/task.ts";
 import { Notifier } from "../../../runtime/time/notifier.ts";
 import { waitUntil } from "../../../runtime/time/wait-until.ts";
+import type { NegotiatedClient } from "../../wire/log-client.ts";
 import { voterIds } from "../account/calls.ts";
 import type { AccountContext } from "../account/context.ts";
 import { AccountDevice, partsOf } from "../account/device.ts";
 import { afterRestoring } from "../account/recovery-set/lost-history.ts";
 import { guardiansOf } from "../account/sharing.ts";
 import { mayHaveStarted } from "../disk/storage.ts";
+import { connectClient } from "../network/connect.ts";
 import type { DeviceNetwork } from "../network/network.ts";
 import type { RelayConnection } from "../network/relay.ts";
 import type { ChannelState } from "../network/channel/account-channel.ts";
@@ -25,7 +27,7 @@ import { downloadRelayClient } from "./downloads.ts";
 import type { HomeOptions } from "./options.ts";
 import { closeAll, openNetwork, openRelay, openStorage } from "./parts.ts";
 import type { Closers, Storage } from "./parts.ts";
-import { platformOf } from "./platform.ts";
+import { platformOf, relayAccess } from "./platform.ts";
 import { isCopy, stampFolder, voidStamp } from "./stamp.ts";
 import type { ProtocolErrorReason } from "../../../dsl/errors.ts";
 
@@ -290,6 +292,11 @@ export class OpenDevice {
     this.notify();
     await this.#announce();
     await this.storage.disk.settle();
+  }
+
+  /** A connection of the caller's own, to any relay. */
+  connectTo(url: string, onError: (error: unknown) => void): Promise<NegotiatedClient> {
+    return connectClient(url, { ...relayAccess(this.options, this.storage.disk), onError });
   }
 
   /** Adds a part that closes before the storage does. */

@@ -5,14 +5,12 @@ import type { NegotiatedClient } from "../../wire/log-client.ts";
 import { PEER_WAIT } from "../account/calls.ts";
 import { partsOf } from "../account/device.ts";
 import type { RelayConnection } from "../network/account-relay.ts";
-import { connectClient } from "../network/connect.ts";
 import { readAddress } from "../transport/pasted.ts";
 import { copyLogs } from "./documents/copy.ts";
 import { custodyOf } from "./documents/custody.ts";
 import { availableKeys } from "./documents/key-ring.ts";
 import { noteUncopied } from "./documents/uncopied-relays.ts";
 import type { OpenDevice } from "./lifecycle.ts";
-import { relayAccess } from "./platform.ts";
 import { moveNotes } from "../account/recovery-set/recovery-set.ts";
 
 /** Epochs that each step may take. */
@@ -178,13 +176,10 @@ class RelayMove {
     [one, other]: readonly [string, string],
     work: (one: NegotiatedClient, other: NegotiatedClient, errors: unknown[]) => Promise<Result>,
   ): Promise<Result> {
-    const { options, storage } = this.#open;
     const errors: unknown[] = [];
-    const access = {
-      ...relayAccess(options, storage.disk),
-      onError: (error: unknown): void => void errors.push(error),
-    };
-    const clients = [await connectClient(one, access), await connectClient(other, access)] as const;
+    const connect = (url: string): Promise<NegotiatedClient> =>
+      this.#open.connectTo(url, (error) => void errors.push(error));
+    const clients = [await connect(one), await connect(other)] as const;
     try {
       return await work(...clients, errors);
     } finally {

@@ -1,9 +1,7 @@
 /** A connection to a relay that the account has left, on which the device only reads documents. */
 import type { NegotiatedClient } from "../../../wire/log-client.ts";
 import type { FormerRelay } from "../../disk/former-relays.ts";
-import { connectClient } from "../../network/connect.ts";
 import type { OpenDevice } from "../lifecycle.ts";
-import { relayAccess } from "../platform.ts";
 import type { Positions } from "./journal.ts";
 import type { KeyRing } from "./key-ring.ts";
 import type { DocumentLibrary } from "./library.ts";
@@ -40,11 +38,10 @@ export class FormerVisit {
   constructor(relay: FormerVisit["relay"], options: VisitOptions) {
     const { open, library, wake } = options;
     const ignore = (): void => undefined;
-    const access = { ...relayAccess(open.options, open.storage.disk), onError: ignore };
     [this.relay, this.#options, this.#positions] = [relay, options, library.positions.logs];
     this.#heardAt = open.time.epoch();
     this.#stop = open.relay?.client.logs?.()?.onConnect(() => void (this.#onlineAt = Infinity));
-    this.#connecting = connectClient(relay.url, access).then((client) => {
+    this.#connecting = open.connectTo(relay.url, ignore).then((client) => {
       this.#client = client;
       client.onFallback?.(() => wake());
       return wake();
