@@ -363,13 +363,26 @@ export class Packages {
       )
         continue;
       if (old.threshold === 1 && this.#isReceivingAlone()) continue;
-      const isSuperseded = this.isOfCurrentKey(old)
-        ? Math.min(...current.recordedBy.values()) > (old.recordedBy.get(device.id) ?? Infinity)
-        : this.#wasKey(old);
+      const isSuperseded =
+        this.isOfCurrentKey(old) &&
+        Math.min(...current.recordedBy.values()) > (old.recordedBy.get(device.id) ?? Infinity);
       if (isSuperseded && (await shares.of(old.hash)) !== undefined)
         work.push({ subject: toHex(old.hash), waitingFor: [], run: () => shares.erase(old.hash) });
     }
-    return work;
+    return [...work, ...(await this.#replacedShares())];
+  }
+
+  /** A guardian's shares of replaced keys, once the guardians hold the current one. An unfinished dealing leaves one without a package. */
+  async #replacedShares(): Promise<readonly DueWork[]> {
+    const { device, shares, ledger, keys } = this.#context;
+    if (!guardiansOf(ledger).includes(device.id)) return [];
+    const isObsolete = (key: Pick<PublicPackage, "keyset" | "groupKey">): boolean =>
+      keys.isReplaced(key) && (this.recoverable(key.keyset)?.recordedBy.size ?? 0) > 0;
+    if (!earlierKeys(ledger.state).some(isObsolete)) return [];
+    return (await shares.all())
+      .filter(({ publicPackage }) => isObsolete(publicPackage))
+      .map(({ publicPackage }) => packageHash(publicPackage))
+      .map((hash) => ({ subject: toHex(hash), waitingFor: [], run: () => shares.erase(hash) }));
   }
 }
 

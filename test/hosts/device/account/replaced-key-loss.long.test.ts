@@ -199,3 +199,18 @@ it.each([
   await w.pass(60);
   expect(packages.held(keyset)?.members).toEqual(members);
 });
+
+it("erases the share of an unfinished dealing once its key is replaced", async () => {
+  const { w, phone } = await entrusted();
+  await w.run(phone.replaceKey("dkd"));
+  await w.visit("bob", "cy", "di");
+  await w.open("bob");
+  await w.pass(40);
+  expect(await w.on("bob").shares.all()).toHaveLength(2);
+  await w.run(phone.replaceKey("dkd"));
+  for (const id of ["cy", "di"]) await w.open(id);
+  await w.pass(15 * DAY);
+  await w.settle();
+  const held = (await w.on("bob").shares.all()).map(({ publicPackage }) => publicPackage.groupKey);
+  expect(held).toEqual([found(phone.constitution.keys[0]).groupKey]);
+});
