@@ -189,6 +189,9 @@ function checkReports(life: Life): void {
       if (!(error instanceof ProtocolError) || error.blamed.length > 0) throw error;
       const isPredicted =
         life.model.failedInviters.has(id) ||
+        // The user of a device with a fault answers this question later.
+        (error.reason === "Unverified" &&
+          life.model.documents.edits.some((edit) => edit.isAtRelay && !edit.holders.has(id))) ||
         (error.code === "Storage" &&
           error.what.includes("restored") &&
           life.machine(id).backup !== undefined) ||
