@@ -1,6 +1,7 @@
 /** A client's connection to the server. It gives up once the server no longer keeps the session. */
 import { ProtocolError } from "../../dsl/errors.ts";
 import { printable } from "../../runtime/event/show.ts";
+import { backoff } from "../../runtime/time/backoff.ts";
 import type { TimeSource } from "../../runtime/time/time-source.ts";
 import { ReconnectingSocket } from "../wire/reconnecting-socket.ts";
 import type { ConnectionLoss } from "../wire/reconnecting-socket.ts";
@@ -57,8 +58,10 @@ export class ClientSocket {
       // The server is silent while it authenticates. The handshake has a time limit of its own.
       patience: () => (this.#heardAt === -Infinity && this.isOpen ? Infinity : PATIENCE),
       // The server acts without a lost client after a few seconds, and the client may have cancelled meanwhile.
-      backoff: (failures) =>
-        Math.min(failures, time.epoch() < this.#heardAt + EAGER_SECONDS ? 1 : MAX_RETRY_SECONDS),
+      backoff: (failures) => {
+        const max = time.epoch() < this.#heardAt + EAGER_SECONDS ? 1 : MAX_RETRY_SECONDS;
+        return failures === 0 ? 0 : backoff(failures - 1, { first: 1, max });
+      },
       greeting: () => writeFrame(greeting()),
       ping,
       onMessage: (bytes, reply) => this.#receive(bytes, reply),

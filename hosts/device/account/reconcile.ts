@@ -8,6 +8,7 @@ import { present } from "../../../dsl/present.ts";
 import { openedStep, recordStep } from "../../../runtime/event/record.ts";
 import { FORMAT_SESSION } from "../../../runtime/ledger/format-support.ts";
 import type { Ledger, TimeSource } from "../../../runtime/index.ts";
+import { backoff } from "../../../runtime/time/backoff.ts";
 import { Notifier } from "../../../runtime/time/notifier.ts";
 import { waitUntil } from "../../../runtime/time/wait-until.ts";
 
@@ -56,8 +57,7 @@ interface Attempts {
 }
 
 /** Backoff, in epochs. */
-const FIRST_RETRY = 4;
-const LONGEST_RETRY = 86_400;
+const RETRY = { first: 4, max: 86_400, factor: 4 };
 
 export class Reconciler {
   readonly #options: ReconcilerOptions;
@@ -211,7 +211,7 @@ export class Reconciler {
       const isOrdinary = error instanceof ProtocolError && error.code !== "Storage";
       if (!isOrdinary) this.#report(error);
     }
-    const delay = Math.min(FIRST_RETRY * 4 ** attempts.count++, LONGEST_RETRY);
+    const delay = backoff(attempts.count++, RETRY);
     attempts.retryAt = this.#options.time.epoch() + delay;
     attempts.isRunning = false;
     this.wake();

@@ -1,5 +1,6 @@
 /** A device's connections to the inboxes of its contacts. All sessions with one contact share one. */
 import { getOrMake } from "../../../runtime/get-or-make.ts";
+import { backoff } from "../../../runtime/time/backoff.ts";
 import { connectClient } from "../network/connect.ts";
 import type { NegotiatedClient } from "../../wire/log-client.ts";
 import type { RelayAccess } from "../transport/place.ts";
@@ -11,8 +12,8 @@ export interface InboxUser {
 }
 
 /** Seconds until an unreachable relay is dialled again, if nothing new waits to be sent to it. */
-export function patientPause(failures: number): number {
-  return Math.min(5 * 2 ** failures, 600);
+export function patientPause(failures: number, max = 600): number {
+  return backoff(failures, { first: 5, max });
 }
 
 export class InboxConnection {

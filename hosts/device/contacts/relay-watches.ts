@@ -87,7 +87,7 @@ class RelayWatch {
   }
 
   /** The next attempt is at another inbox, because this one's token may have been revoked. */
-  #pause(seconds = Math.min(patientPause(this.#failures++), LONGEST_PAUSE)): void {
+  #pause(seconds = patientPause(this.#failures++, LONGEST_PAUSE)): void {
     const { time } = this.#options;
     void this.stop();
     this.#connectedAt = -Infinity;

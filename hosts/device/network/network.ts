@@ -12,6 +12,7 @@ import type { Channel } from "../../../runtime/ledger/sync/channel.ts";
 import { Inbox } from "../../../runtime/ledger/sync/inbox.ts";
 import { replicate } from "../../../runtime/ledger/sync/replicator.ts";
 import { secureChannel } from "../../../runtime/ledger/sync/secure-channel.ts";
+import { backoff } from "../../../runtime/time/backoff.ts";
 import type { TimeSource } from "../../../runtime/time/time-source.ts";
 import type { Signals } from "./data-channel.ts";
 import { ADDRESS, APPLICATION, DIGEST, FLUSHED, LEDGER, Line, SAME, SIGNAL } from "./line.ts";
@@ -241,13 +242,14 @@ export class DeviceNetwork {
   #announce(peer: string, line: Line): void {
     const { address, time } = this.#options;
     if (address === undefined) return;
-    let [pause, dueAt] = [ANNOUNCE_AFTER, 0];
+    let sent = 0;
+    let dueAt = 0;
     let cancel: () => void;
     const run = (): void => {
       cancel = time.at(time.epoch() + ANNOUNCE_AFTER, run);
-      if (this.wayTo(peer) === "direct") [pause, dueAt] = [ANNOUNCE_AFTER, 0];
-      else if (time.epoch() >= dueAt) {
-        [pause, dueAt] = [Math.min(2 * pause, ANNOUNCE_EVERY), time.epoch() + pause];
+      if (this.wayTo(peer) === "direct") sent = 0;
+      else if (sent === 0 || time.epoch() >= dueAt) {
+        dueAt = time.epoch() + backoff(sent++, { first: ANNOUNCE_AFTER, max: ANNOUNCE_EVERY });
         line.send(ADDRESS, utf8ToBytes(address));
       }
     };

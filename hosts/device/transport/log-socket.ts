@@ -2,6 +2,7 @@
 import type { RandomBytes } from "../../../dsl/action.ts";
 import { toHex } from "../../../runtime/crypto/hash.ts";
 import { newerFormat } from "../../../runtime/format.ts";
+import { backoff } from "../../../runtime/time/backoff.ts";
 import type { TimeSource } from "../../../runtime/time/time-source.ts";
 import { Assembler } from "../../wire/pieces.ts";
 import { ReconnectingSocket } from "../../wire/reconnecting-socket.ts";
@@ -39,7 +40,7 @@ const INTERVAL_MS = 5000;
 /** In intervals. A link may stall for `ANSWER_WITHIN` and lose nothing, whereas closing it loses the messages on their way. */
 const [PING_EVERY, WATCHED_PING_EVERY, ANSWER_WITHIN] = [2, 5, 4];
 const [CONNECT_PATIENCE, MIN_PATIENCE, MAX_PATIENCE] = [4, 6, 96];
-const [MIN_RETRY_MS, MAX_RETRY_MS] = [100, 4000];
+const RETRY_MS = { first: 100, max: 4000 };
 const REPORT_AFTER_MS = 15_000;
 const SILENT_AFTER_MS = 1000;
 const OPTIONS = { maxPayload: MAX_WIRE_BYTES, perMessageDeflate: false, closeTimeout: 1000 };
@@ -104,12 +105,7 @@ export class LogSocket {
         this.state === "open"
           ? Math.max(this.#patience, this.#askedIn + ANSWER_WITHIN)
           : CONNECT_PATIENCE,
-      backoff: (failures) => {
-        const [jitter = 0] = random(1);
-        return Math.ceil(
-          Math.min(MIN_RETRY_MS * 2 ** failures, MAX_RETRY_MS) * (0.5 + jitter / 512),
-        );
-      },
+      backoff: (failures) => backoff(failures, { ...RETRY_MS, jitter: random }),
       greeting: () =>
         encodeFrame({
           type: "join",

@@ -3,6 +3,7 @@ import type { ProtocolError } from "../../../dsl/errors.ts";
 import { callAuthor } from "../../interpreter/instruction.ts";
 import { stored } from "../../task.ts";
 import type { Task } from "../../task.ts";
+import { backoff } from "../../time/backoff.ts";
 import { Notifier } from "../../time/notifier.ts";
 import { abortWatch } from "../../wait/aborts.ts";
 import { answerOf } from "../../wait/user-function.ts";
@@ -284,7 +285,7 @@ export class Compensation implements Undoer {
       if (isLast) return false;
       // A host forgets a session that is not busy, but a device that closes must not wait for the next attempt.
       this.#setBusy(this.#isHosted);
-      const pause = this.#after(Math.min(2 ** (attempt - 1), MAX_PAUSE));
+      const pause = this.#after(backoff(attempt - 1, { first: 1, max: MAX_PAUSE }));
       yield* this.#wait(() => !this.#queue.has(key), pause);
       this.#setBusy(true);
     }

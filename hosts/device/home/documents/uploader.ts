@@ -1,6 +1,7 @@
 /** Posts what the relay lacks, and deletes there what is superseded. */
 import { ProtocolError } from "../../../../dsl/errors.ts";
 import { batches } from "../../../../runtime/ledger/sync/batches.ts";
+import { backoff } from "../../../../runtime/time/backoff.ts";
 import { onlineMembers } from "../../account/context.ts";
 import { partsOf } from "../../account/device.ts";
 import { isRecoverableWith } from "../../account/secrets/escrow-steps.ts";
@@ -154,7 +155,7 @@ export class Uploader {
         this.refusals += 1;
       } else if (code !== "Aborted") open.options.onError(error);
     }
-    this.#notBefore = open.time.epoch() + Math.min(2 ** this.#failures, MAX_RETRY);
+    this.#notBefore = open.time.epoch() + backoff(this.#failures, { first: 1, max: MAX_RETRY });
     this.#failures += 1;
   }
 

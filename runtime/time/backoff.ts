@@ -1,0 +1,22 @@
+/** Capped exponential backoff. */
+
+interface BackoffPolicy {
+  /** The first pause. It sets the unit of `max` and of the result. */
+  readonly first: number;
+  readonly max: number;
+  /** Each pause is this many times the last. Default: 2. */
+  readonly factor?: number;
+  /** A source of random bytes. Shortens each pause by up to half, so that clients that failed together spread out. */
+  readonly jitter?: (length: number) => Uint8Array;
+}
+
+/** The pause before a retry, given the number of retries before it. */
+export function backoff(
+  retries: number,
+  { first, max, factor = 2, jitter }: BackoffPolicy,
+): number {
+  const pause = Math.min(first * factor ** retries, max);
+  if (jitter === undefined) return pause;
+  const [byte = 0] = jitter(1);
+  return Math.ceil(pause * (0.5 + byte / 512));
+}
