@@ -1,4 +1,7 @@
 /** The events that a device's relay or server holds for it, and that it has not applied yet. */
+import type { SessionState } from "../account/sessions.ts";
+
+export type BacklogScope = Pick<SessionState, "id" | "participants">;
 
 /** While there are such events, the device offers no invitation, starts no action and lets no wait time out. */
 export interface Backlog {
@@ -6,4 +9,6 @@ export interface Backlog {
   isUnread(): boolean;
   /** Calls back when `isUnread` may have changed. Returns how to unsubscribe. */
   watch(wake: () => void): () => void;
+  /** The part that concerns one session, if the host can tell. On such a part, it adds a session that the first calls. */
+  of?(session: BacklogScope): Backlog;
 }

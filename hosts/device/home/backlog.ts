@@ -2,19 +2,28 @@
 import type { MemoryLedger } from "../../../runtime/ledger/memory.ts";
 import { Notifier } from "../../../runtime/time/notifier.ts";
 import type { TimeSource } from "../../../runtime/time/time-source.ts";
-import { RelayBacklog } from "../network/backlog.ts";
+import type { Backlog, BacklogScope } from "../../../runtime/wait/backlog.ts";
+import { FRESH, RelayBacklog } from "../network/backlog.ts";
+import type { DeviceNetwork } from "../network/network.ts";
 import type { RelayConnection } from "../network/relay.ts";
 import { inSeconds } from "../../wire/seconds.ts";
 
 /** Seconds to wait for a missing event, and then until the next such wait: a gap can stay for good. */
 const [GAP_WAIT, GAP_PAUSE] = [5, 60];
 
-export class AccountBacklog {
+type Peers = Pick<DeviceNetwork, "wayTo" | "readFrom">;
+
+export class AccountBacklog implements Backlog {
   /** Absent while the device opens, and in an account without a relay. */
   relay: RelayBacklog | undefined;
   readonly #changes = new Notifier();
   readonly watch: Notifier["watch"] = this.#changes.watch;
   readonly #clock: TimeSource;
+  readonly #ledger: MemoryLedger;
+  readonly #self: string;
+  readonly #peers: Peers;
+  /** By direct peer, the time in milliseconds up to which this device has its events. */
+  readonly #readUntil = new Map<string, number>();
   /** Events that a later one has overtaken, as when a peer's live push arrives during the first synchronization. */
   readonly #missing = new Set<string>();
   readonly #unsubscribe: () => void;
@@ -22,7 +31,10 @@ export class AccountBacklog {
   #ignoresGapsUntil = -Infinity;
   #isOpening = true;
 
-  constructor(ledger: MemoryLedger, clock: TimeSource) {
+  constructor(ledger: MemoryLedger, clock: TimeSource, self: string, peers: Peers) {
+    this.#ledger = ledger;
+    this.#self = self;
+    this.#peers = peers;
     this.#clock = clock;
     this.#unsubscribe = ledger.subscribe(({ hash, previous }) => {
       if (previous !== undefined && ledger.lacks(previous)) this.#expect(previous);
@@ -32,6 +44,15 @@ export class AccountBacklog {
 
   isUnread(): boolean {
     return this.#isOpening || this.relay?.isUnread() === true || this.#missing.size > 0;
+  }
+
+  /** A session need not wait for a stalled relay once its devices have been read directly. */
+  of(...sessions: readonly BacklogScope[]): Backlog {
+    return {
+      isUnread: () => this.isUnread() && !this.#isReadDirectly(sessions),
+      watch: this.watch,
+      of: (called) => this.of(...sessions, called),
+    };
   }
 
   follow(relay: RelayConnection | undefined): void {
@@ -44,6 +65,33 @@ export class AccountBacklog {
     this.#unsubscribe();
     this.relay?.close();
     this.#forgetGaps();
+  }
+
+  #isReadDirectly(sessions: readonly BacklogScope[]): boolean {
+    if (this.relay?.isStalled !== true || this.#missing.size > 0) return false;
+    const peers = sessions.flatMap((session) => this.#activePeers(session));
+    return peers.length > 0 && !peers.map((peer) => this.#hasRead(peer)).includes(false);
+  }
+
+  /** Leaves out an unreachable device that has written nothing in the session, such as an offline member of a family. */
+  #activePeers({ id: session, participants }: BacklogScope): readonly string[] {
+    return Object.values(participants)
+      .flat()
+      .filter((id) => id !== this.#self)
+      .filter(
+        (id) => this.#peers.wayTo(id) === "direct" || this.#ledger.nextNonce(id, session) > 0,
+      );
+  }
+
+  /** Asks the peer, if its last answer is too old. */
+  #hasRead(peer: string): boolean {
+    const now = this.#clock.epoch() * (this.#clock.epochMs ?? 1000);
+    if (now - (this.#readUntil.get(peer) ?? -Infinity) < FRESH) return true;
+    this.#peers.readFrom(peer, () => {
+      this.#readUntil.set(peer, now);
+      this.#changes.notify();
+    });
+    return false;
   }
 
   #expect(hash: string): void {

@@ -84,7 +84,7 @@ export class OpenDevice {
     this.time = options.time;
     this.clock = platformOf(options).clock;
     this.#closers = closers;
-    this.#backlog = new AccountBacklog(this.ledger, this.clock);
+    this.#backlog = new AccountBacklog(this.ledger, this.clock, this.device.id, network);
     closers.unshift(() => this.#backlog.close());
     this.ledger.guard = {
       beforeAppend: () => {

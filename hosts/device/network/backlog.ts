@@ -19,10 +19,12 @@ export interface BacklogSource {
 }
 
 /** All times are in milliseconds. An answer of the relay counts for this long. */
-const FRESH = 1000;
+export const FRESH = 1000;
 const [TICK, OFFLINE_TICK] = [250, 5000];
 /** A timer that is this late shows that the process was suspended. */
 const LATE = 2000;
+/** After this much silence, direct peers can answer in place of the relay. */
+const STALLED_AFTER = 500;
 const REVIVE_AFTER = 3000;
 /** The longest silence: without a connection, with one, and after a piece of a longer backlog. */
 const PATIENCE = { unreachable: 5000, silent: 10_000, piece: 20_000 };
@@ -35,6 +37,7 @@ interface Waiting {
   total: number;
   silence: number;
   hasPieces: boolean;
+  isStalled: boolean;
   /** Whether the relay was asked during this wait. */
   isChecked: boolean;
   /** Each happens once in a wait, so that the wait ends. */
@@ -59,7 +62,7 @@ export class RelayBacklog {
 
   /**
    * @param source its first read counts as a check
-   * @param onRead called when `isUnread` may have become false
+   * @param onRead called when `isUnread` may have become false, and repeatedly while the relay is stalled
    * @param group the backlogs that the device waits for together
    */
   constructor(
@@ -80,8 +83,14 @@ export class RelayBacklog {
     const isStale = this.#now() - this.#checkedAt >= FRESH;
     if (isStale) this.#source.check();
     if (!this.#source.isBehind()) return false;
-    this.#wait({ isChecked: isStale, mayRevive: this.#source.isConnected() });
+    const isConnected = this.#source.isConnected();
+    this.#wait({ isChecked: isStale, mayRevive: isConnected }, !isConnected);
     return true;
+  }
+
+  /** Whether the device waits for a relay that is disconnected or silent. */
+  get isStalled(): boolean {
+    return this.#state.kind === "waiting" && this.#state.isStalled;
   }
 
   /** Call when the source may no longer be behind. */
@@ -101,7 +110,12 @@ export class RelayBacklog {
     if (this.#state.kind === "gave-up" && this.#state.isEndless) return;
     if (this.#state.kind === "gave-up") this.#wait({ isChecked: false, mayRevive: false });
     if (this.#state.kind === "waiting")
-      Object.assign(this.#state, { silence: 0, hasPieces: true, mayRevive: false });
+      Object.assign(this.#state, {
+        silence: 0,
+        hasPieces: true,
+        isStalled: false,
+        mayRevive: false,
+      });
   }
 
   /** Call for each new connection: earlier answers no longer count. */
@@ -126,8 +140,8 @@ export class RelayBacklog {
     if (state.kind !== "waiting") this.#onRead();
   }
 
-  #wait(how: Pick<Waiting, "isChecked" | "mayRevive">): void {
-    const counts = { total: 0, silence: 0, hasPieces: false, mayRestart: true };
+  #wait(how: Pick<Waiting, "isChecked" | "mayRevive">, isStalled = false): void {
+    const counts = { total: 0, silence: 0, hasPieces: false, isStalled, mayRestart: true };
     const state: Waiting = { kind: "waiting", since: this.#now(), ...counts, ...how };
     this.#enter(state);
     this.#setTimer(TICK, () => this.#tick(state));
@@ -139,6 +153,7 @@ export class RelayBacklog {
     const elapsed = this.#now() - this.#timer.setAt;
     state.total += elapsed;
     state.silence = this.#source.isCongested?.() === true ? 0 : state.silence + elapsed;
+    state.isStalled ||= state.silence >= STALLED_AFTER;
     if (state.mayRevive && state.silence >= REVIVE_AFTER) {
       [state.mayRevive, state.silence] = [false, 0];
       this.#source.revive();
@@ -147,8 +162,9 @@ export class RelayBacklog {
     const patience = PATIENCE[state.hasPieces ? "piece" : wasConnected ? "silent" : "unreachable"];
     const isEndless = state.total >= LONGEST;
     if (isEndless || state.silence >= patience)
-      this.#enter({ kind: "gave-up", wasConnected, isEndless });
-    else this.#setTimer(TICK, () => this.#tick(state));
+      return this.#enter({ kind: "gave-up", wasConnected, isEndless });
+    this.#setTimer(TICK, () => this.#tick(state));
+    if (state.isStalled) this.#onRead();
   }
 
   /** Time spent suspended is not the relay's silence, and an answer from before it is out of date. */

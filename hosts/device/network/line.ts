@@ -17,6 +17,9 @@ export interface WatchedChannel extends Channel {
 /** What a message is about: its first byte says it. Version 0.2 and earlier ignore those above 5. */
 export const [LEDGER, APPLICATION, ADDRESS, SIGNAL, DIGEST, SAME, FLUSHED] = [0, 1, 2, 3, 6, 7, 9];
 const [PING, PONG, PIECE] = [4, 5, 8];
+/** Unlike a `PONG`, an `ECHOED` is never sent unasked. */
+const ECHO = 10;
+const ECHOED = 11;
 
 /** A direct line is pinged so often, in epochs, and closed after so many pings without a word. `Meeting` watches the others. */
 const PING_EVERY = 2;
@@ -48,6 +51,7 @@ export class Line {
   #heardAt: number;
   #awaitsAnswer = false;
   #unanswered = 0;
+  #onEchoed: (() => void) | undefined;
   #cancelTimer: (() => void) | undefined;
 
   constructor(options: LineOptions) {
@@ -62,7 +66,7 @@ export class Line {
   }
 
   send(kind: number, content: Uint8Array = new Uint8Array()): void {
-    if (kind !== PONG && kind !== SAME) this.#awaitsAnswer = true;
+    if (kind !== PONG && kind !== SAME && kind !== ECHOED) this.#awaitsAnswer = true;
     if (kind !== PING) this.probe(2);
     if (kind === APPLICATION && this.isModern && this.#isStale())
       return void this.held.push(content.slice());
@@ -70,6 +74,16 @@ export class Line {
     if (!this.isModern || content.length <= PIECE_BYTES) return this.channel.send(message);
     for (const piece of piecesOf(message, PIECE_BYTES))
       this.channel.send(concatBytes(Uint8Array.of(PIECE), piece));
+  }
+
+  get isInRoundTrip(): boolean {
+    return this.#onEchoed !== undefined;
+  }
+
+  /** Calls back once everything that the peer has sent until now has arrived. One call at a time. */
+  roundTrip(onAnswer: () => void): void {
+    this.#onEchoed = onAnswer;
+    this.send(ECHO);
   }
 
   /** Gives a stale line so many pings to answer. */
@@ -102,6 +116,12 @@ export class Line {
     this.isModern ||= bytes[0] === DIGEST;
     if (isPongDue) this.send(PONG);
     for (const content of this.held.splice(0)) this.send(APPLICATION, content);
+    if (bytes[0] === ECHO) return this.send(ECHOED);
+    if (bytes[0] === ECHOED) {
+      const onEchoed = this.#onEchoed;
+      this.#onEchoed = undefined;
+      return onEchoed?.();
+    }
     const message = bytes[0] === PIECE ? this.#assembler.add(bytes.subarray(1)) : bytes;
     if (message !== undefined) this.#options.onMessage(message[0], message.subarray(1));
   }

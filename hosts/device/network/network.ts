@@ -162,6 +162,21 @@ export class DeviceNetwork {
       }
   }
 
+  /**
+   * Calls back if a round trip shows that this ledger has the events that the peer has written until now. A line carries new
+   * events in order, so it is enough that the two ledgers were equal once.
+   *
+   * @internal
+   */
+  readFrom(peer: string, onRead: () => void): void {
+    const line = this.#lines.get(peer)?.[0];
+    if (line === undefined || !isDirect(line) || line.isInRoundTrip) return;
+    if (!this.#agreed.has(line)) line.send(DIGEST, this.#digest());
+    line.roundTrip(() => {
+      if (this.#agreed.has(line)) onRead();
+    });
+  }
+
   /** Closes all connections and accepts no new ones. */
   close(): void {
     this.#isClosed = true;

@@ -148,7 +148,7 @@ export class Invitations<Params, Who extends Participants, Device, Result, Actio
       for (;;) {
         if (signal?.aborted === true || off?.reason instanceof ProtocolError) return;
         const changed = new Promise<void>((resolve) => (wake = resolve));
-        const invitation = backlog?.isUnread() === true ? undefined : await this.#first();
+        const invitation = await this.#first();
         if (invitation === undefined) {
           await changed;
           continue;
@@ -167,13 +167,15 @@ export class Invitations<Params, Who extends Participants, Device, Result, Actio
 
   /** The first invitation that has not been yielded. An interrupted role can resume even if its peers have completed. */
   async #first(): Promise<Invitation<Params, Who, Device, Result, Actions> | undefined> {
-    const { ledger, isPlaying, storedInputsOf } = this.#options;
+    const { ledger, isPlaying, storedInputsOf, backlog } = this.#options;
+    const isUnread = backlog?.isUnread() === true;
     for (const session of recentSessions(ledger)) {
       const { id, status } = session;
       const undoes = this.#undoes(id);
       // A session that ended while its invitation was being answered is offered again.
       const name = undoes ? `${id} undo` : id;
       if (this.#yielded.has(name) || isPlaying(id)) continue;
+      if (isUnread && backlog.of?.(session).isUnread() !== false) continue;
       const isFailed = status === "Aborted" || status === "TimedOut";
       if ((isFailed && !undoes) || !this.#invitationTo(session)) continue;
       this.#yielded.add(name);

@@ -149,7 +149,9 @@ function roleEnv(options: DriverOptions, secret: RoleSecret, caller: RoleEnv | u
         off,
       }),
     ledger,
-    backlog: isAlone ? undefined : options.backlog,
+    backlog: isAlone
+      ? undefined
+      : ((caller?.backlog ?? options.backlog)?.of?.(session) ?? options.backlog),
     past: new CausalPast(ledger),
     monitor: new SessionMonitor({
       session,

@@ -155,7 +155,10 @@ it("an event that has overtaken another holds sessions back until that arrives, 
     const place = { nonce, ...present({ previous: events.at(-1)?.hash }) };
     events.push(forge(alice, session, `Say${nonce}`, Said, { text: "" }, place));
   }
-  const backlog = new AccountBacklog(ledger, time);
+  const backlog = new AccountBacklog(ledger, time, "bob", {
+    wayTo: () => undefined,
+    readFrom: () => {},
+  });
   backlog.follow(undefined);
   const isUnreadAfter = (at: number): boolean => {
     ledger.receive(
