@@ -9,6 +9,7 @@ import { RelayChannel } from "../../hosts/device/network/channel/relay-channel.t
 import { startRelay } from "../../hosts/relay/server.ts";
 import { accepted } from "../../dsl/index.ts";
 import { KeptShares, readOffer } from "../../protocols/index.ts";
+import { readRecords } from "../../runtime/ledger/store/record-file.ts";
 import { encode } from "../../runtime/value/cbor.ts";
 import { signEvent } from "../../runtime/event/envelope.ts";
 import type { EventBody } from "../../runtime/event/envelope.ts";
@@ -25,7 +26,7 @@ import {
 } from "../../runtime/index.ts";
 import { readLedger } from "../../runtime/node.ts";
 import { SimulatedDisk } from "../../runtime/simulator/world/disk.ts";
-import { encodeRecord, readRecords } from "../../runtime/ledger/store/record.ts";
+import { encodeRecord } from "../../runtime/ledger/store/record.ts";
 import { secureChannel } from "../../runtime/ledger/sync/secure-channel.ts";
 import { MemoryRelay } from "../hosts/device/world/relay.ts";
 import { World } from "../hosts/device/world/world.ts";

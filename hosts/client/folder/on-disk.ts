@@ -1,10 +1,9 @@
 /** A client session in Node: a subfolder with a lock, and one file of checksummed records. */
 import { fileError } from "../../../dsl/file-error.ts";
-import { concatBytes } from "../../../runtime/crypto/hash.ts";
-import { newerFormat } from "../../../runtime/format.ts";
-import { writeWhole } from "../../../runtime/platform/files.ts";
+import { joinBytes } from "../../../runtime/crypto/hash.ts";
+import { RecordFile } from "../../../runtime/ledger/store/record-file.ts";
 import { fs, needed } from "../../../runtime/platform/node-host.ts";
-import { encodeRecord, hasNewerRecord, readRecords } from "../../../runtime/ledger/store/record.ts";
+import { encodeRecord } from "../../../runtime/ledger/store/record.ts";
 import { lockFolder, nodeFileAccess as files } from "../../../runtime/platform/node/index.ts";
 import { UNUSED_MS, alreadyOpen, damaged } from "./log.ts";
 import type { SessionLog } from "./log.ts";
@@ -20,13 +19,19 @@ export async function openDiskLog(given: string, key: string): Promise<SessionLo
   try {
     files.makeFolder(own);
     const release = (unlock = lockFolder(own, (holder) => alreadyOpen(holder, given)));
-    const records = readLog(folder, key);
+    const file = new RecordFile(files, own, LOG);
+    const found = files.list(own).includes(LOG)
+      ? file.recover(`the stored ${key} in ${folder}`)
+      : undefined;
+    if (found?.isDamaged === true) throw damaged(folder, key);
     removeUnused(folder, lastUse(own));
     return {
-      records,
+      records: found?.payloads ?? [],
       write: async (added, isReplacement) => {
         try {
-          write(own, added, isReplacement);
+          const bytes = joinBytes(added.map((record) => encodeRecord("state", record)));
+          if (isReplacement) file.replace(bytes);
+          else file.append(bytes);
         } catch (error) {
           throw unusable(error);
         }
@@ -37,28 +42,6 @@ export async function openDiskLog(given: string, key: string): Promise<SessionLo
     unlock?.();
     throw unusable(error);
   }
-}
-
-/** Cuts off a record that a crash left unfinished. Nothing depended on it yet. */
-function readLog(folder: string, key: string): readonly Uint8Array[] {
-  const own = `${folder}/${key}`;
-  if (!files.list(own).includes(LOG)) return [];
-  const bytes = files.read(`${own}/${LOG}`);
-  if (hasNewerRecord(bytes)) throw newerFormat(`the stored ${key} in ${folder}`);
-  const reading = readRecords(bytes);
-  const records = reading.records.map(({ payload }) => payload);
-  const isCut = reading.torn || reading.zeroFilledAt !== undefined;
-  // The first record is never appended, so no crash cuts it.
-  if (records.length === 0 || (reading.damaged > 0 && !isCut)) throw damaged(folder, key);
-  if (isCut) write(own, records, true);
-  return records;
-}
-
-function write(own: string, records: readonly Uint8Array[], isReplacement: boolean): void {
-  const bytes = concatBytes(...records.map((record) => encodeRecord("state", record)));
-  if (isReplacement) return writeWhole(files, own, LOG, bytes);
-  files.append(`${own}/${LOG}`, bytes);
-  files.sync(`${own}/${LOG}`);
 }
 
 function remove(own: string, unlock: () => void): void {

@@ -4,11 +4,10 @@ import type { RandomBytes } from "../../../dsl/action.ts";
 import { ProtocolError } from "../../../dsl/errors.ts";
 import { joinBytes, utf8ToBytes } from "../../../runtime/crypto/hash.ts";
 import { openAtRest, sealAtRest } from "../../../runtime/crypto/vault.ts";
+import { RecordFile } from "../../../runtime/ledger/store/record-file.ts";
 import { encode } from "../../../runtime/value/cbor.ts";
-import { newerFormat } from "../../../runtime/format.ts";
-import { writeWhole } from "../../../runtime/platform/files.ts";
 import type { Files } from "../../../runtime/platform/files.ts";
-import { encodeRecord, hasNewerRecord, readRecords } from "../../../runtime/ledger/store/record.ts";
+import { encodeRecord } from "../../../runtime/ledger/store/record.ts";
 import { stored } from "../disk/storage.ts";
 import { VERSION, readAs } from "../../wire/encoding.ts";
 import { droppedShape } from "../../wire/ledger.ts";
@@ -55,24 +54,19 @@ export class SessionFiles {
 
   read(shelf: Shelf, tag: string): StoredSession {
     return this.#in(shelf, tag, (folder) => {
-      const path = `${folder}/${tag}`;
-      const bytes = this.#files.read(path);
-      if (hasNewerRecord(bytes)) throw newerFormat(path);
-      const { records, damaged, torn, zeroFilledAt } = readRecords(bytes);
-      // Nothing was sent that rests on a write that a power cut interrupted.
-      const isCutShort = torn || zeroFilledAt !== undefined;
-      const [first, ...events] = records.map(({ payload }) =>
+      const file = new RecordFile(this.#files, folder, tag);
+      const { payloads, isDamaged } = file.recover();
+      const [first, ...events] = payloads.map((payload) =>
         openAtRest(payload, this.#key, utf8ToBytes(tag)),
       );
-      const header = first && readAs(headerShape, first, path);
+      const header = first && readAs(headerShape, first, file.path);
       if (header === undefined)
         throw new ProtocolError({
           code: "Storage",
-          what: `${path} is damaged`,
+          what: `${file.path} is damaged`,
           todo: "Delete the file, and ask another party for the session's receipt",
         });
-      if (isCutShort) this.write(shelf, { ...header, events });
-      return { ...header, events, isDamaged: damaged > 0 && !isCutShort };
+      return { ...header, events, isDamaged };
     });
   }
 
@@ -82,14 +76,13 @@ export class SessionFiles {
       encode({ version: VERSION, charter, since, ...(dropped && { dropped }) }),
       ...events,
     ]);
-    this.#in(shelf, tag, (folder) => writeWhole(this.#files, folder, tag, bytes));
+    this.#in(shelf, tag, (folder) => new RecordFile(this.#files, folder, tag).replace(bytes));
   }
 
   append(tag: string, events: readonly Uint8Array[]): void {
-    this.#in("open", tag, (folder) => {
-      this.#files.append(`${folder}/${tag}`, this.#records(tag, events));
-      this.#files.sync(`${folder}/${tag}`);
-    });
+    this.#in("open", tag, (folder) =>
+      new RecordFile(this.#files, folder, tag).append(this.#records(tag, events)),
+    );
   }
 
   removeOpen(tag: string): void {

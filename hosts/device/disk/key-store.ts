@@ -6,6 +6,7 @@
 import { ProtocolError } from "../../../dsl/errors.ts";
 import { toHex, utf8ToBytes } from "../../../runtime/crypto/hash.ts";
 import { openAtRest, sealAtRest } from "../../../runtime/crypto/vault.ts";
+import { RecordFile } from "../../../runtime/ledger/store/record-file.ts";
 import { nodeFileAccess } from "../../../runtime/platform/node/index.ts";
 import { decode, encode } from "../../../runtime/value/cbor.ts";
 import type { CborValue } from "../../../runtime/value/cbor.ts";
@@ -233,7 +234,8 @@ export class KeyStore {
 
   #append(name: string, before: string, added: string, isSynced: boolean): void {
     const { folder, random } = this.#options;
-    const [path, end] = [`${folder}/${fileOf(name)}`, this.#logEnds.get(name)];
+    const file = new RecordFile(this.#files, folder, fileOf(name));
+    const end = this.#logEnds.get(name);
     let records = end?.length === before.length ? end.records : 0;
     const seal = (text: string): Uint8Array =>
       sealLogRecord({ name, key: this.#vaultKey() }, records++, utf8ToBytes(text), random);
@@ -243,8 +245,8 @@ export class KeyStore {
       this.#writeFile(writeWhole, name, seal(before + added));
     } else
       this.#do(`cannot save ${name} in ${folder}`, () => {
-        if (added !== "") this.#files.append(path, seal(added));
-        if (isSynced) this.#files.sync(path);
+        if (added !== "") file.appendUnsynced(seal(added));
+        if (isSynced) file.sync();
       });
     this.#logEnds.set(name, { length: before.length + added.length, records });
   }

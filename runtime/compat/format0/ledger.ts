@@ -5,10 +5,11 @@ import { accountRoster } from "../../account/authority.ts";
 import { eventHash } from "../../event/envelope.ts";
 import { MemoryLedger } from "../../ledger/memory.ts";
 import type { FileProblem, FolderContents } from "../../ledger/store/contents.ts";
+import { damageOf } from "../../ledger/store/contents.ts";
 import type { Files } from "../../platform/files.ts";
 import { kindOf } from "../../ledger/store/names.ts";
 import { nodeFiles } from "../../platform/node-files.ts";
-import { readRecords } from "../../ledger/store/record.ts";
+import { readRecords } from "../../ledger/store/record-file.ts";
 import type { StoredRecord } from "../../ledger/store/record.ts";
 import type { Recovered } from "../../ledger/store/recover.ts";
 import {
@@ -68,11 +69,10 @@ export function format0LedgerIn(folder: string, files: Files): Format0Ledger | u
   if (origin === undefined) return undefined;
   const problems: FileProblem[] = [];
   const records = names.flatMap((file) => {
-    const reading = readRecords(files.read(`${folder}/${file}`));
-    if (reading.torn)
-      problems.push({ file, fault: "Torn", detail: "the file ends in the middle of a record" });
-    if (reading.damaged > 0)
-      problems.push({ file, fault: "Damaged", detail: `${reading.damaged} bytes` });
+    const bytes = files.read(`${folder}/${file}`);
+    const reading = readRecords(bytes);
+    const damage = damageOf(reading, bytes);
+    if (damage !== undefined) problems.push({ file, ...damage });
     return reading.records;
   });
   const all = <Value>(

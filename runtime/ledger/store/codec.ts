@@ -4,14 +4,8 @@ import { ProtocolError } from "../../../dsl/errors.ts";
 import { concatBytes, fromHex, labelled, toHex } from "../../crypto/hash.ts";
 import { openAtRest, sealAtRest } from "../../crypto/vault.ts";
 import { newerFormat } from "../../format.ts";
-import {
-  RECORD_KINDS,
-  type RecordReading,
-  type StoredRecord,
-  encodeRecord,
-  hasNewerRecord,
-  readRecords,
-} from "./record.ts";
+import { type RecordReading, readRecords } from "./record-file.ts";
+import { RECORD_KINDS, type StoredRecord, encodeRecord, hasNewerRecord } from "./record.ts";
 
 export interface LedgerKeys {
   /** Encrypts new records. Without it they are plaintext. */
@@ -54,7 +48,8 @@ export class RecordCodec {
   /** @throws ProtocolError `Storage` for a record under an unknown key, `Outdated` for a newer one */
   read(path: string, bytes: Uint8Array): RecordReading {
     const reading = readRecords(bytes);
-    if (reading.damaged > 0 && hasNewerRecord(bytes)) throw newerFormat(path);
+    if ((reading.damaged > 0 || reading.torn?.hasZeros === true) && hasNewerRecord(bytes))
+      throw newerFormat(path);
     return { ...reading, records: reading.records.map((record) => this.#decrypt(path, record)) };
   }
 

@@ -6,7 +6,8 @@ import { EVENT_LIMITS, type SignedEvent, readEvent } from "../../event/envelope.
 import { beginsDocument, readDocument } from "../sync/document.ts";
 import type { Files } from "../../platform/files.ts";
 import { STATE_FILE, eventsFile, incarnationOf, kindOf, sessionOf } from "./names.ts";
-import { type RecordReading, type StoredRecord, beginsRecord } from "./record.ts";
+import type { RecordReading } from "./record-file.ts";
+import { type StoredRecord, beginsRecord } from "./record.ts";
 import { type Origin, type StoredState, readClosed, readLogOrigin, readState } from "./schema.ts";
 import { RecordCodec } from "./codec.ts";
 import { refuseNewerFolder } from "./folder-format.ts";
@@ -115,6 +116,7 @@ export function readFolder(
   return { state, events, documents, problems, incarnation };
 }
 
+const CUT_SHORT = { fault: "Torn", detail: "the file ends in the middle of a record" } as const;
 const FAILED_WRITE = { fault: "Torn", detail: "a failed write, which is ignored" } as const;
 
 /** A state is written whenever files of events are. */
@@ -155,15 +157,20 @@ function readFile(
   const content = contentOf(folder, file, reading, bytes.length);
   return {
     ...content,
-    zeroFilledAt: reading.zeroFilledAt,
-    problem: damageOf(reading, bytes) ?? misplacementOf(file, content),
+    zeroFilledAt: reading.torn?.hasZeros === true ? reading.torn.at : undefined,
+    problem:
+      (bytes.length === 0 ? CUT_SHORT : damageOf(reading, bytes)) ?? misplacementOf(file, content),
   };
 }
 
-function damageOf({ damaged, torn }: RecordReading, bytes: Uint8Array): FileReading["problem"] {
-  if (torn || bytes.length === 0)
-    return { fault: "Torn", detail: "the file ends in the middle of a record" };
-  return damaged === 0 ? undefined : { fault: "Damaged", detail: `${damaged} bytes` };
+/** Zeros count as damage here. Only the state file can show that nothing was stored in their place. */
+export function damageOf(
+  { damaged, torn }: RecordReading,
+  bytes: Uint8Array,
+): FileReading["problem"] {
+  if (torn?.hasZeros === false) return CUT_SHORT;
+  const lost = torn === undefined ? damaged : bytes.length - torn.at;
+  return lost === 0 ? undefined : { fault: "Damaged", detail: `${lost} bytes` };
 }
 
 /** Everything readable, whatever the name of the file promises. */

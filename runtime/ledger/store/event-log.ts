@@ -8,6 +8,7 @@ import { eventsFile } from "./names.ts";
 import { plainConstitution } from "../../account/constitution.ts";
 import type { AccountRoster } from "../../account/authority.ts";
 import type { RecordCodec } from "./codec.ts";
+import { RecordFile } from "./record-file.ts";
 import { type FileLength, type Origin, encodeClosed, encodeOrigin } from "./schema.ts";
 
 /** Where a file of events ends and the next begins. */
@@ -27,7 +28,7 @@ export class EventLog {
   #parts = 0;
   #bytes = 0;
   /** Nothing is known of what a failed write left: nothing follows it, and the next file says so. */
-  #usable = false;
+  #current: RecordFile | undefined;
   readonly #failed = new Set<string>();
   #closed = false;
 
@@ -69,7 +70,7 @@ export class EventLog {
 
   /** The next write begins a new file. */
   rotate(): void {
-    this.#usable = false;
+    this.#current = undefined;
   }
 
   /** These files are about to be removed. */
@@ -89,30 +90,27 @@ export class EventLog {
         todo: "open it again",
       });
     }
-    if (!this.#usable || this.#bytes >= FULL_BYTES) this.#begin();
-    const file = eventsFile(this.#origin.incarnation, this.#parts - 1);
-    const path = `${this.#folder}/${file}`;
-    this.#usable = false;
-    this.#failed.add(file);
-    this.#files.append(path, bytes);
-    this.#files.sync(path);
-    this.#failed.delete(file);
-    this.#usable = true;
+    if (this.#bytes >= FULL_BYTES) this.rotate();
+    const file = this.#current ?? this.#begin();
+    this.#current = undefined;
+    this.#failed.add(file.name);
+    file.append(bytes);
+    this.#failed.delete(file.name);
+    this.#current = file;
     this.#bytes += bytes.length;
-    this.#written.set(file, this.#bytes);
+    this.#written.set(file.name, this.#bytes);
   }
 
-  #begin(): void {
-    const file = eventsFile(this.#origin.incarnation, this.#parts);
-    const path = `${this.#folder}/${file}`;
+  #begin(): RecordFile {
+    const name = eventsFile(this.#origin.incarnation, this.#parts);
+    const file = new RecordFile(this.#files, this.#folder, name);
     const origin = { ...this.#origin, part: this.#parts, cut: this.cut() };
     const bytes = this.#codec.encode("origin", encodeOrigin(origin));
     this.#parts += 1;
-    this.#files.create(path, bytes);
-    this.#files.sync(path);
-    this.#files.syncFolder(this.#folder);
+    file.create(bytes);
     this.#bytes = bytes.length;
-    this.#written.set(file, bytes.length);
+    this.#written.set(name, bytes.length);
+    return file;
   }
 }
 

@@ -24,16 +24,6 @@ export interface StoredRecord {
   readonly payload: Uint8Array;
 }
 
-export interface RecordReading {
-  readonly records: readonly StoredRecord[];
-  /** Bytes that are in no record, whole or torn. */
-  readonly damaged: number;
-  /** Whether the file ends within a record, as it does when the writing was cut short. */
-  readonly torn: boolean;
-  /** Where the only damage starts, if it is part of a record followed by zeros. A power cut can leave a file so. */
-  readonly zeroFilledAt?: number;
-}
-
 /** "aur", then 0xa0 plus the version of the framing. Later versions keep the size of the header and its length field. */
 const MAGIC = Uint8Array.of(0x61, 0x75, 0x72, 0xa1);
 const CHECK_BYTES = 16;
@@ -54,32 +44,6 @@ export function encodeRecord(kind: RecordKind, payload: Uint8Array): Uint8Array 
 /** Whether the bytes begin as a file of records does. */
 export function beginsRecord(bytes: Uint8Array): boolean {
   return hasMagic(bytes, 0);
-}
-
-/** Reads every whole record, also those after damaged ones. */
-export function readRecords(bytes: Uint8Array): RecordReading {
-  const records: StoredRecord[] = [];
-  let [damaged, at] = [0, 0];
-  while (at < bytes.length) {
-    const record = recordAt(bytes, at);
-    if (record !== undefined) {
-      records.push(record);
-      at += HEADER_BYTES + record.payload.length;
-      continue;
-    }
-    const next = nextRecord(bytes, at + 1);
-    if (next === undefined && damaged === 0 && isPrefix(bytes.subarray(at))) {
-      return { records, damaged, torn: true };
-    }
-    if (next === undefined && damaged === 0) {
-      const written = bytes.subarray(at, bytes.findLastIndex((byte) => byte !== 0) + 1);
-      if (isPrefix(written))
-        return { records, damaged: bytes.length - at, torn: false, zeroFilledAt: at };
-    }
-    damaged += (next ?? bytes.length) - at;
-    at = next ?? bytes.length;
-  }
-  return { records, damaged, torn: false };
 }
 
 /** Whether the file has a record of a later version or an unknown kind, as opposed to one with a damaged header. */
@@ -105,7 +69,7 @@ export function hasNewerRecord(bytes: Uint8Array): boolean {
   return false;
 }
 
-function recordAt(bytes: Uint8Array, at: number): StoredRecord | undefined {
+export function recordAt(bytes: Uint8Array, at: number): StoredRecord | undefined {
   if (!hasMagic(bytes, at) || at + HEADER_BYTES > bytes.length) return undefined;
   const kind = RECORD_KINDS[bytes[at + 4] ?? RECORD_KINDS.length];
   const length = lengthAt(bytes, at);
@@ -116,7 +80,7 @@ function recordAt(bytes: Uint8Array, at: number): StoredRecord | undefined {
   return equalBytes(check, checksum(kind, payload)) ? { kind, payload } : undefined;
 }
 
-function nextRecord(bytes: Uint8Array, from: number): number | undefined {
+export function nextRecord(bytes: Uint8Array, from: number): number | undefined {
   for (let at = bytes.indexOf(MAGIC[0] ?? 0, from); at >= 0;) {
     if (recordAt(bytes, at) !== undefined) return at;
     at = bytes.indexOf(MAGIC[0] ?? 0, at + 1);
@@ -125,7 +89,7 @@ function nextRecord(bytes: Uint8Array, from: number): number | undefined {
 }
 
 /** Whether these bytes are how a record could begin that is longer than they are. */
-function isPrefix(rest: Uint8Array): boolean {
+export function isPrefix(rest: Uint8Array): boolean {
   if (rest.length < HEADER_BYTES) return rest.every((byte, at) => at >= 4 || byte === MAGIC[at]);
   return hasMagic(rest, 0) && HEADER_BYTES + lengthAt(rest, 0) > rest.length;
 }

@@ -4,6 +4,7 @@ import { hkdf } from "../../../../runtime/crypto/kdf.ts";
 import { refuseNewerSealed, sealAtRest } from "../../../../runtime/crypto/vault.ts";
 import type { Device } from "../../../../runtime/event/device.ts";
 import { FORMAT, refuseNewer } from "../../../../runtime/format.ts";
+import { RecordFile } from "../../../../runtime/ledger/store/record-file.ts";
 import {
   fits,
   integer,
@@ -15,7 +16,6 @@ import {
   text,
 } from "../../../../runtime/schema.ts";
 import type { Schema } from "../../../../runtime/schema.ts";
-import { writeWhole } from "../../../../runtime/platform/files.ts";
 import type { Files } from "../../../../runtime/platform/files.ts";
 import { encode } from "../../../../runtime/value/cbor.ts";
 import { stored } from "../../disk/storage.ts";
@@ -76,6 +76,7 @@ export class DocumentJournal {
   readonly path: string;
   /** Nothing if the file is missing or may end in half a record. The next write must then replace it. */
   size: number | undefined;
+  readonly #file: RecordFile;
   readonly #files: Files;
   readonly #folder: string;
   readonly #device: Device;
@@ -84,12 +85,13 @@ export class DocumentJournal {
   /** The key is derived from the device's identity, so a passphrase protects it, and every backup has it. */
   constructor(files: Files, folder: string, device: Device) {
     [this.#files, this.#folder, this.#device] = [files, folder, device];
-    this.path = `${folder}/${FILE}`;
+    this.#file = new RecordFile(files, folder, FILE);
+    this.path = this.#file.path;
     this.#key = hkdf(device.signing.secretKey, "aura/documents/journal/v1", device.id, 32);
   }
 
   /**
-   * Leaves out what a crash has torn off the end.
+   * Leaves out what a crash has torn off the end. These records have no header or checksum, so only decryption can tell.
    *
    * @throws ProtocolError `Storage` if the file cannot be read, `Outdated` if a newer release wrote it
    */
@@ -119,16 +121,13 @@ export class DocumentJournal {
   /** @throws ProtocolError `Storage` */
   append(added: JournalRecord): void {
     const [bytes, before = 0] = [this.#seal(added), this.size];
-    this.#write(before + bytes.length, () => {
-      this.#files.append(this.path, bytes);
-      this.#files.sync(this.path);
-    });
+    this.#write(before + bytes.length, () => this.#file.append(bytes));
   }
 
   /** @throws ProtocolError `Storage` */
   replace(records: readonly JournalRecord[]): void {
     const bytes = joinBytes(records.map((one) => this.#seal(one)));
-    this.#write(bytes.length, () => writeWhole(this.#files, this.#folder, FILE, bytes));
+    this.#write(bytes.length, () => this.#file.replace(bytes));
   }
 
   #write(size: number, write: () => void): void {

@@ -2,9 +2,10 @@
 import { describe, expect, it, vi } from "vitest";
 import { KeyStore } from "../../../../hosts/device/disk/key-store.ts";
 import { seededEntropy } from "../../../../runtime/crypto/entropy.ts";
+import { readRecords } from "../../../../runtime/ledger/store/record-file.ts";
 import { Journal } from "../../../../runtime/session/journal/journal.ts";
 import { SimulatedDisk } from "../../../../runtime/simulator/world/disk.ts";
-import { encodeRecord, readRecords } from "../../../../runtime/ledger/store/record.ts";
+import { encodeRecord } from "../../../../runtime/ledger/store/record.ts";
 import { drive } from "../../../../runtime/task.ts";
 
 const PAGE = "keys/role-journal-0.sealed";

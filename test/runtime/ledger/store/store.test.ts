@@ -5,8 +5,9 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, describe, expect, test } from "vitest";
 
+import { readRecords } from "../../../../runtime/ledger/store/record-file.ts";
 import { encode, readCbor } from "../../../../runtime/value/cbor.ts";
-import { encodeRecord, readRecords } from "../../../../runtime/ledger/store/record.ts";
+import { encodeRecord } from "../../../../runtime/ledger/store/record.ts";
 import { replicate } from "../../../../runtime/ledger/sync/replicator.ts";
 import { openFolder, openLedger } from "../../../../runtime/ledger/store/open.ts";
 import { inProcessChannel } from "../../../../runtime/ledger/sync/channel.ts";

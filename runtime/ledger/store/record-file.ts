@@ -1,0 +1,124 @@
+/** An append-only file of records: how it is written, and how a tail that a crash has torn is told from damage. */
+import { newerFormat } from "../../format.ts";
+import { writeWhole } from "../../platform/files.ts";
+import type { FileAccess } from "../../platform/files.ts";
+import { HEADER_BYTES, hasNewerRecord, isPrefix, nextRecord, recordAt } from "./record.ts";
+import type { StoredRecord } from "./record.ts";
+
+/** The unit in which a disk writes, in any order until the flush. */
+const SECTOR_BYTES = 512;
+
+export interface RecordReading {
+  readonly records: readonly StoredRecord[];
+  /** Bytes that no interrupted append explains. */
+  readonly damaged: number;
+  /** Where an interrupted append begins, if the file has no other fault. A power cut can leave zeros in its place. */
+  readonly torn?: { readonly at: number; readonly hasZeros: boolean };
+}
+
+/**
+ * Reads every whole record, also those after damaged ones.
+ *
+ * @param defersSync whether the writer may append one record after another that it has not flushed. Both can then be torn
+ */
+export function readRecords(bytes: Uint8Array, defersSync = false): RecordReading {
+  const records: StoredRecord[] = [];
+  let fault: { readonly at: number; readonly index: number } | undefined;
+  let damaged = 0;
+  for (let at = 0; at < bytes.length;) {
+    const record = recordAt(bytes, at);
+    if (record !== undefined) {
+      records.push(record);
+      at += HEADER_BYTES + record.payload.length;
+      continue;
+    }
+    fault ??= { at, index: records.length };
+    const next = nextRecord(bytes, at + 1) ?? bytes.length;
+    damaged += next - at;
+    at = next;
+  }
+  if (fault === undefined) return { records, damaged };
+  const { at, index } = fault;
+  const later = records.length - index;
+  const isShort = later === 0 && isPrefix(bytes.subarray(at));
+  const isTorn =
+    isShort ||
+    (later === 0 && isPrefix(bytes.subarray(at, bytes.findLastIndex((byte) => byte !== 0) + 1))) ||
+    (defersSync && later <= 1 && hasUnwrittenSector(bytes, at));
+  return isTorn
+    ? { records: records.slice(0, index), damaged: 0, torn: { at, hasZeros: !isShort } }
+    : { records, damaged };
+}
+
+function hasUnwrittenSector(bytes: Uint8Array, from: number): boolean {
+  for (let at = from - (from % SECTOR_BYTES); at < bytes.length; at += SECTOR_BYTES)
+    if (bytes.subarray(Math.max(at, from), at + SECTOR_BYTES).every((byte) => byte === 0))
+      return true;
+  return false;
+}
+
+/**
+ * Takes encoded records. A write that returns survives a power cut. One that throws may have left a torn tail, so
+ * replace or recover the file before the next append.
+ */
+export class RecordFile {
+  readonly name: string;
+  readonly path: string;
+  readonly #files: FileAccess;
+  readonly #folder: string;
+
+  constructor(files: FileAccess, folder: string, name: string) {
+    this.name = name;
+    this.path = `${folder}/${name}`;
+    this.#files = files;
+    this.#folder = folder;
+  }
+
+  /**
+   * Reads a file that `replace` began, and cuts off a torn tail, on which nothing can depend yet. A damaged file stays
+   * as it is.
+   *
+   * @throws ProtocolError `Outdated` if a newer release wrote it
+   */
+  recover(description = this.path): {
+    readonly payloads: readonly Uint8Array[];
+    readonly isDamaged: boolean;
+  } {
+    const bytes = this.#files.read(this.path);
+    if (hasNewerRecord(bytes)) throw newerFormat(description);
+    const reading = readRecords(bytes);
+    const isDamaged = !isSound(reading);
+    if (reading.torn !== undefined && !isDamaged) this.replace(bytes.slice(0, reading.torn.at));
+    return { payloads: reading.records.map(({ payload }) => payload), isDamaged };
+  }
+
+  /** Throws if the file exists. Unlike `replace`, a crash can tear it. */
+  create(records: Uint8Array): void {
+    this.#files.create(this.path, records);
+    this.sync();
+    this.#files.syncFolder(this.#folder);
+  }
+
+  replace(records: Uint8Array): void {
+    writeWhole(this.#files, this.#folder, this.name, records);
+  }
+
+  append(records: Uint8Array): void {
+    this.appendUnsynced(records);
+    this.sync();
+  }
+
+  /** Durable only after `sync`. Read such a file with `defersSync`. */
+  appendUnsynced(record: Uint8Array): void {
+    this.#files.append(this.path, record);
+  }
+
+  sync(): void {
+    this.#files.sync(this.path);
+  }
+}
+
+/** Whether a crash explains every fault of a file whose first record was written atomically. */
+export function isSound({ records, damaged }: RecordReading): boolean {
+  return records.length > 0 && damaged === 0;
+}
