@@ -2,7 +2,7 @@
 import { relative } from "node:path";
 import type { CommandHost } from "../codegen/command.ts";
 import type { AnyProtocol } from "../runtime/session/parties/requirements.ts";
-import { bindRoles, unattended } from "../runtime/session/open/passed-actions.ts";
+import { bindRoles, unattended } from "../runtime/session/host/passed-actions.ts";
 import { loadActions, trialBeside } from "./load.ts";
 import { actionsInAll, actionsOfTrial, openRoles, requirePassed } from "./passed.ts";
 import type { ActionsByRole } from "./passed.ts";

@@ -7,7 +7,7 @@ export type {
   PromptingRun,
   SessionRun,
   Starting,
-} from "./session/open/session-runner.ts";
+} from "./session/host/run.ts";
 export type { Orphan } from "./session/journal/orphan.ts";
 export { ask } from "./session/actions/ask.ts";
 export type { Prompt } from "../dsl/prompt.ts";

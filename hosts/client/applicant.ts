@@ -6,7 +6,7 @@ import type { Device } from "../../runtime/event/device.ts";
 import { memorySecrets } from "../../runtime/event/erasable.ts";
 import type { AnyProtocol } from "../../runtime/session/parties/requirements.ts";
 import { withSealingSecret } from "../../runtime/session/parties/sealing.ts";
-import { bindRoles } from "../../runtime/session/open/passed-actions.ts";
+import { bindRoles } from "../../runtime/session/host/passed-actions.ts";
 import { isSealed } from "../../runtime/session/sealing/offers.ts";
 import type { ClientOptions } from "./options.ts";
 import type { Identity, StoredSession } from "./folder/session.ts";

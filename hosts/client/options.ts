@@ -6,7 +6,7 @@ import type { OrphanHandlers } from "../../runtime/session/journal/orphan.ts";
 import type { Progress } from "../../runtime/session/observe/progress.ts";
 import type { Observer } from "../../runtime/session/observe/notices.ts";
 import { requireParams } from "../../runtime/session/open/arguments.ts";
-import { bindRoles, ownActions } from "../../runtime/session/open/passed-actions.ts";
+import { bindRoles, ownActions } from "../../runtime/session/host/passed-actions.ts";
 import type { TimeSource } from "../../runtime/time/time-source.ts";
 import { wallClock } from "../../runtime/time/wall-clock.ts";
 import { inSeconds } from "../wire/seconds.ts";

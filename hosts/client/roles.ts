@@ -4,13 +4,16 @@ import type { SignedEvent } from "../../runtime/event/envelope.ts";
 import { completedStep } from "../../runtime/event/record.ts";
 import { readOrigin } from "../../runtime/event/session.ts";
 import type { Session } from "../../runtime/event/session.ts";
+import type { HostOptions } from "../../runtime/session/host/session-host.ts";
+import { SessionHost } from "../../runtime/session/host/session-host.ts";
+import { PRESETS } from "../../runtime/session/journal/hosting.ts";
+import type { ServerRule } from "../../runtime/session/journal/hosting.ts";
 import type { AnyProtocol } from "../../runtime/session/parties/requirements.ts";
 import { abortCauseOf } from "../../runtime/session/finish/abort-record.ts";
 import type { Notice } from "../../runtime/session/observe/notices.ts";
 import type { Progress } from "../../runtime/session/observe/progress.ts";
-import { bindRoles } from "../../runtime/session/open/passed-actions.ts";
-import { SessionRunner } from "../../runtime/session/open/session-runner.ts";
-import type { SessionRun } from "../../runtime/session/open/session-runner.ts";
+import { bindRoles } from "../../runtime/session/host/passed-actions.ts";
+import type { SessionRun } from "../../runtime/session/host/run.ts";
 import { PartyLedger, countsOf } from "../wire/ledger.ts";
 import type { ClientOptions } from "./options.ts";
 import type { StoredSession } from "./folder/session.ts";
@@ -35,9 +38,7 @@ interface ClientRolesOptions {
   readonly off: AbortSignal;
   /** Whether the server may have events that cannot be fetched now. */
   readonly isOffline: () => boolean;
-  readonly isInDoubt: () => boolean;
-  /** The server has ended the session, and has said that it has no result. */
-  readonly isRefused: () => boolean;
+  readonly serverState: NonNullable<ServerRule["serverState"]>;
   readonly observe: (notice: Notice) => void;
   /** Resolves when the server has completed. The answers of `once` actions are orphans unless it does. */
   readonly save: () => Promise<void>;
@@ -45,7 +46,7 @@ interface ClientRolesOptions {
 
 export class ClientRoles {
   readonly party: PartyLedger;
-  readonly runner: SessionRunner;
+  readonly host: SessionHost;
   /** With the params as the application reads them. */
   readonly session: Session;
   readonly roster: Roster;
@@ -77,7 +78,7 @@ export class ClientRoles {
     const params = versions?.paramsFor(session.params, readOrigin(session.origin)?.params);
     this.session = { ...session, params: params ?? session.params };
     this.reportWait = options.room === undefined ? undefined : reportWaits(options.progress, link);
-    this.runner = new SessionRunner({
+    const own: HostOptions = {
       device,
       ledger: party.ledger,
       time: options.time,
@@ -88,15 +89,11 @@ export class ClientRoles {
         isUnread: () =>
           link.backlog.isUnread() || (stored !== undefined && isOffline() && this.isOverdue),
       },
-      isInDoubt: given.isInDoubt,
-      server: SERVER,
-      isServerDone: () => link.isPeerDone || given.isRefused(),
-      keepsDeadlines: stored !== undefined,
-      // Only a paused session stays in the folder.
-      get isVolatile() {
-        return !off.aborted;
-      },
       observe: (notice) => this.#observe(notice),
+    };
+    this.host = new SessionHost(own, {
+      rule: { decider: "server", server: SERVER, serverState: given.serverState },
+      settings: stored === undefined ? PRESETS.memory : PRESETS.folder,
     });
   }
 
@@ -160,7 +157,7 @@ export class ClientRoles {
     const params = version === protocol ? undefined : this.session.params;
     const actions =
       protocol.versions?.actionsFor(version.scripts, options.actions, params) ?? options.actions;
-    return (this.run = this.runner.play(version, this.#opened, {
+    return (this.run = this.host.play(version, this.#opened, {
       inputs,
       actions,
       onOrphan,

@@ -95,7 +95,7 @@ export class ClientSession {
       if (this.#stored !== undefined)
         await this.#stored.close(
           !this.#pausing.signal.aborted && !isUntouched,
-          this.#roles?.runner.effects,
+          this.#roles?.host.settlement,
         );
     }
   }
@@ -210,7 +210,7 @@ export class ClientSession {
     const mayHaveActed =
       roles?.party.session !== undefined &&
       (this.#hasEffects !== false ||
-        roles.runner.effects.hasBegun ||
+        roles.host.settlement.hasBegun ||
         (hasOthersActions && hasOnceStep(Object.values(this.#protocol.scripts))));
     const isExplained = this.#cancelTimer !== undefined;
     return finalError(isExplained ? thrown : (this.#failure ?? thrown), mayHaveActed);
@@ -336,8 +336,10 @@ export class ClientSession {
       stored,
       off: this.#pausing.signal,
       isOffline: () => !this.#isOnline && !this.#isClosed,
-      isInDoubt: () => this.#isInDoubt(),
-      isRefused: () => this.#isRefused,
+      serverState: () => {
+        if (link.isPeerDone || this.#isRefused) return "stopped";
+        return this.#isInDoubt() ? "unknown" : undefined;
+      },
       observe: (notice) => this.#observe(notice),
       save: async () => {
         this.#isSaving = true;
@@ -385,10 +387,9 @@ export class ClientSession {
   #isInDoubt(): boolean {
     const [failure, hasEffects] = [this.#failure, this.#hasEffects !== false];
     const isStored = this.#welcome?.isDurable === true || this.#stored?.roster !== undefined;
-    if (failure === undefined)
-      return hasEffects && !this.#link.isPeerDone && (this.#isSaving || !this.#isOnline);
+    if (failure === undefined) return hasEffects && (this.#isSaving || !this.#isOnline);
     const isUnknown = finalError(failure, hasEffects).reason === "OutcomeUnknown";
-    return isUnknown && !this.#isRefused && (this.#isSaving || isStored);
+    return isUnknown && (this.#isSaving || isStored);
   }
 
   /** Whether this side can finish alone. */

@@ -7,7 +7,7 @@ import { labelled, sha256Hex, toHex } from "../../runtime/crypto/hash.ts";
 import { systemEntropy as random } from "../../runtime/crypto/system-entropy.ts";
 import { parsedParams } from "../../runtime/origin/params.ts";
 import type { AnyProtocol } from "../../runtime/session/parties/requirements.ts";
-import { fieldOf } from "../../runtime/session/open/passed-actions.ts";
+import { fieldOf } from "../../runtime/session/host/passed-actions.ts";
 import { versionsOf } from "../../runtime/session/open/versions.ts";
 import { isSealed } from "../../runtime/session/sealing/offers.ts";
 import { canonicalText, sameValue } from "../../runtime/value/canonical.ts";

@@ -3,7 +3,7 @@ import { ProtocolError } from "../../dsl/errors.ts";
 import { getOrMake } from "../../runtime/get-or-make.ts";
 import { requireAccountless } from "../../runtime/session/parties/requirements.ts";
 import type { AnyProtocol } from "../../runtime/session/parties/requirements.ts";
-import { requireCode } from "../../runtime/session/open/passed-actions.ts";
+import { requireCode } from "../../runtime/session/host/passed-actions.ts";
 import { versionsOf } from "../../runtime/session/open/versions.ts";
 import { epochsOf } from "../../runtime/time/durations.ts";
 import type { TimeSource } from "../../runtime/time/time-source.ts";

@@ -12,7 +12,7 @@ import type { Session } from "../../runtime/event/session.ts";
 import { fits } from "../../runtime/schema.ts";
 import type { DeviceAgent } from "../../runtime/session/open/agent.ts";
 import { answerInvitations } from "../../runtime/session/open/answer-invitations.ts";
-import type { SessionRun } from "../../runtime/session/open/session-runner.ts";
+import type { SessionRun } from "../../runtime/session/host/run.ts";
 import { DRAFT_PATIENCE } from "../../runtime/session/send/draft-approval.ts";
 import type { DraftVerdict } from "../../runtime/session/send/draft-approval.ts";
 import type { Group } from "../../runtime/session/send/group.ts";

@@ -8,7 +8,7 @@ import type { AccountRoster } from "../../runtime/account/authority.ts";
 import { openSession } from "../../runtime/origin/new-session.ts";
 import type { Session } from "../../runtime/event/session.ts";
 import { requirePace } from "../../runtime/session/open/arguments.ts";
-import type { SessionRun } from "../../runtime/session/open/session-runner.ts";
+import type { SessionRun } from "../../runtime/session/host/run.ts";
 import { aboutKey } from "../shared-key.ts";
 import type { KeyShare, PublicPackage } from "../shared-key.ts";
 import type { SigningDevice, SigningParams } from "./context.ts";

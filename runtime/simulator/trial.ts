@@ -12,7 +12,7 @@ import type { AccountKeeper } from "../membership/keeper.ts";
 import type { ScriptsByRole } from "../monitor/local-types.ts";
 import type { TimeSource } from "../time/time-source.ts";
 import type { FactsOf, ResultOf } from "../session/run/outcome-type.ts";
-import { bindRoles, unattended } from "../session/open/passed-actions.ts";
+import { bindRoles, unattended } from "../session/host/passed-actions.ts";
 import type { ActionsOfScripts, InputsOf, ParamsOf } from "./needs-type.ts";
 
 /** The world that a session begins in. */
@@ -57,6 +57,8 @@ export interface TrialFor<Scripts extends ScriptsByRole> {
   readonly scripts: Scripts;
   /** The participants share no account: the session gets a private ledger. */
   readonly parties?: boolean;
+  /** The device that acts as `serve` does, with the others as its clients: its end decides what is undone. It implies `parties`. */
+  readonly server?: string;
   /** After so many iterations of a stream, the session is cancelled. Defaults to 20, or to 1,000 if the stream has an exit. */
   readonly streamIterations?: number;
   /** Called once a session. */

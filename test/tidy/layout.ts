@@ -11,6 +11,7 @@ const SESSION = "runtime/session/";
 const stages = [
   "parties",
   "open",
+  "host",
   "run",
   "undo",
   "finish",

@@ -4,25 +4,25 @@ import { ProtocolError } from "../../../dsl/errors.ts";
 import { sha256Hex } from "../../../runtime/crypto/hash.ts";
 import type { Device } from "../../../runtime/event/device.ts";
 import type { ErasableSecrets } from "../../../runtime/event/erasable.ts";
-import { Effects } from "../../../runtime/session/journal/effects.ts";
-import { eraseRole } from "../../../runtime/session/journal/erase.ts";
+import { SessionHost } from "../../../runtime/session/host/session-host.ts";
+import type { Settlement } from "../../../runtime/session/host/settlement.ts";
+import { sessionOn } from "../../../runtime/session/journal/erase.ts";
+import { PRESETS } from "../../../runtime/session/journal/hosting.ts";
 import type { AnyProtocol } from "../../../runtime/session/parties/requirements.ts";
-import { drive } from "../../../runtime/task.ts";
 import type { SignedEvent } from "../../../runtime/event/envelope.ts";
-import { openedStep, readRecord } from "../../../runtime/event/record.ts";
-import { abortUnknownVersion } from "../../../runtime/session/open/unknown-abort.ts";
 import { WriteBehind } from "../../../runtime/platform/write-behind.ts";
 import { Notifier } from "../../../runtime/time/notifier.ts";
 import type { TimeSource } from "../../../runtime/time/time-source.ts";
 import { waitUntil } from "../../../runtime/time/wait-until.ts";
 import { canonicalText } from "../../../runtime/value/canonical.ts";
 import { encode } from "../../../runtime/value/cbor.ts";
+import { SERVER } from "../../wire/roles.ts";
 import { VERSION, binary, readAs } from "../../wire/encoding.ts";
 import { PartyLedger, droppedShape } from "../../wire/ledger.ts";
 import type { Dropped } from "../../wire/ledger.ts";
+import { secondAfter } from "../../wire/seconds.ts";
 import { cancelled } from "../errors.ts";
 import type { ClientOptions } from "../options.ts";
-import { hasUndo, undone } from "./undo.ts";
 import { readFrame, writeFrame } from "../../wire/web-frames.ts";
 import type { Frame } from "../../wire/web-frames.ts";
 import { alreadyOpen, damaged, stillUndoing } from "./log.ts";
@@ -65,6 +65,9 @@ const identityShape = v.object({
 });
 /** The log is rewritten when replaced values take more than this, and more than the current ones. */
 const MAX_WASTE = 256 * 1024;
+
+/** An action that has not answered by then no longer holds the folder. Compensation waits as long for it. */
+const ACTION_SECONDS = 30;
 
 /** The sessions that this process or page is running. */
 const holders = new Map<string, Holder>();
@@ -197,7 +200,7 @@ export class StoredSession {
   /** Aborts a session whose version the client lacks, and reports its `once` actions. Returns all of the client's events. */
   async decline(
     { device, version }: { readonly device: Omit<Device, "id">; readonly version: AnyProtocol },
-    { roles, time, onOrphan }: ClientOptions,
+    { time, onOrphan }: ClientOptions,
   ): Promise<readonly SignedEvent[]> {
     const { roster, welcome } = this;
     if (roster === undefined || welcome === undefined) return [];
@@ -207,15 +210,14 @@ export class StoredSession {
     for (const bytes of this.events) party.restore(bytes);
     party.dropped = this.dropped;
     const [{ ledger }, [script]] = [party, Object.values(version.scripts)];
-    const [opened] = ledger
-      .events({ session: party.session?.id ?? "", step: openedStep })
-      .map(readRecord);
-    if (opened?.kind !== "opened" || script === undefined) return [];
-    const session = { ...opened.session, account: ledger.account, origin: opened.origin };
-    const own = { device: { ...device, id: welcome.client }, ledger, time };
-    abortUnknownVersion({ ...own, session }, script);
-    const effects = new Effects({ onOrphan });
-    for (const role of roles) await drive(eraseRole({ ...own, effects }, session.id, role));
+    const session = sessionOn(ledger, party.session?.id ?? "");
+    if (session === undefined || script === undefined) return [];
+    const host = new SessionHost(
+      { device: { ...device, id: welcome.client }, ledger, time, onOrphan },
+      { rule: { decider: "server", server: SERVER }, settings: PRESETS.folder },
+    );
+    host.settlement.endJoining();
+    await host.declineVersion(session, script);
     return party.events.filter(({ author }) => author === welcome.client);
   }
 
@@ -223,10 +225,11 @@ export class StoredSession {
    * Finishes writing, and releases the lock. Never rejects. If steps are left to undo, it does the rest in the background,
    * after them, so that the next run continues if this process stops first.
    */
-  async close(isRemoved: boolean, effects?: Effects): Promise<void> {
-    if (isRemoved && effects !== undefined && hasUndo(effects)) {
+  async close(isRemoved: boolean, settlement?: Settlement): Promise<void> {
+    if (isRemoved && settlement?.hasUndo === true) {
       this.isUndoing = true;
-      void undone(effects, this.#time).then((isDone) => this.close(isDone));
+      const deadline = { time: this.#time, epoch: secondAfter(this.#time, ACTION_SECONDS) };
+      void settlement.drain({ deadline }).then((isDone) => this.close(isDone));
       return this.#writing.settle().catch(() => undefined);
     }
     this.#isClosed = true;

@@ -108,7 +108,10 @@ export class AccountDevice {
     const nonces = new NonceVault({ marks: options.marks, random: device.random });
     const keys = new AccountKeys({ device: device.id, ledger, time, shares, signal });
     const group = countersigning({ key: () => keys.present("sig"), nonces, onError, signal });
-    const agent = new DeviceAgent({ ...options, off: signal, group, hasBuiltIns: true });
+    // The answers of built-in protocols hold key shares. They have no `once` step.
+    const onOrphan: typeof options.onOrphan =
+      options.onOrphan && ((orphan) => (orphan.once ? options.onOrphan?.(orphan) : undefined));
+    const agent = new DeviceAgent({ ...options, off: signal, group, onOrphan });
     const approve = (proposal: Proposal, asking: Asking): Promise<boolean | Verdict> =>
       this.#keyChanges.consent.toVote(proposal, asking);
     const keeper = new AccountKeeper({ device, ledger, time, approve, onError });

@@ -4,9 +4,7 @@ import { present } from "../../../dsl/present.ts";
 import { CONTINUED } from "../../../runtime/event/continued.ts";
 import { rolesPlayedBy } from "../../../runtime/event/session.ts";
 import { DeviceAgent } from "../../../runtime/session/open/agent.ts";
-import { eraseRole } from "../../../runtime/session/journal/erase.ts";
 import { hasEnded } from "../../../runtime/session/journal/secret.ts";
-import { drive } from "../../../runtime/task.ts";
 import { relayOf } from "../../wire/inbox-address.ts";
 import type { Card } from "./card.ts";
 import { PATIENCE_SECONDS } from "./context.ts";
@@ -70,9 +68,9 @@ export class OpenSession {
       if (type === CONTINUED) void Promise.resolve().then(() => this.#dropPassed());
       this.update();
     });
-    const { effects } = this.agent;
-    effects.changes.watch(() => {
-      if (!this.#isHeld || effects.hasUnhandled) return;
+    const { settlement } = this.agent.host;
+    settlement.watch(() => {
+      if (!this.#isHeld || settlement.hasUnhandled) return;
       this.#isHeld = false;
       this.update();
     });
@@ -163,8 +161,9 @@ export class OpenSession {
   archive(): void {
     this.#stop();
     for (const outbox of this.#outboxes.values()) void outbox.close();
-    this.agent.effects.endJoining();
-    this.#eraseRoles().catch(this.#context.onError);
+    const { settlement } = this.agent.host;
+    settlement.endJoining();
+    settlement.settle(this.stored.charter.session).catch(this.#context.onError);
     this.stored.archive();
     this.#onArchived();
   }
@@ -187,7 +186,7 @@ export class OpenSession {
     this.#cancelTimer?.();
   }
 
-  #roles(id: string = this.#context.device.id): readonly string[] {
+  #roles(id: string): readonly string[] {
     return rolesPlayedBy(this.stored.party.session?.participants ?? {}, id);
   }
 
@@ -233,14 +232,6 @@ export class OpenSession {
     return isSource && first <= lastDue(this.stored, id, to);
   }
 
-  /** Reports the orphans in the roles' journals, and erases those. */
-  async #eraseRoles(): Promise<void> {
-    const { device, ledger, effects } = this.agent;
-    const { session } = this.stored.charter;
-    const erase = (role: string) => drive(eraseRole({ device, ledger, effects }, session, role));
-    await Promise.all(this.#roles().map(erase));
-  }
-
   #isOver(): boolean {
     return this.stored.isAborted || this.#hasEnded(this.#context.device.id);
   }
@@ -249,6 +240,7 @@ export class OpenSession {
     const { time, device, onError } = this.#context;
     const { since, party } = this.stored;
     const { events } = party;
+    const { settlement } = this.agent.host;
     this.#isChecking = true;
     // A run writes its first event before it has a `result`.
     await Promise.resolve();
@@ -257,14 +249,14 @@ export class OpenSession {
     const isOver = this.#isOver();
     if ((isOver || this.#isExpired()) && !this.signal.aborted) {
       // A restart looks only at open sessions, so this one stays open until its orphans are reported.
-      await this.#eraseRoles().catch(onError);
-      await this.agent.effects.drained();
+      await settlement.settle(this.stored.charter.session).catch(onError);
+      await settlement.drain();
     }
     this.#isChecking = false;
     // A role may have started or ended meanwhile.
     if (this.agent.playing.length > 0 || isOver !== this.#isOver()) return this.#check();
     this.#cancelTimer?.();
-    this.#isHeld = this.agent.effects.hasUnhandled;
+    this.#isHeld = settlement.hasUnhandled;
     if (this.signal.aborted || this.#isHeld) return;
     if (!isOver && !this.isUnsolicited) return;
     const deadline =

@@ -8,7 +8,7 @@ import type { Device } from "../../../runtime/event/device.ts";
 import { openSession } from "../../../runtime/origin/new-session.ts";
 import type { Session } from "../../../runtime/event/session.ts";
 import { Progress } from "../../../runtime/session/observe/progress.ts";
-import type { PromptingRun } from "../../../runtime/session/open/session-runner.ts";
+import type { PromptingRun } from "../../../runtime/session/host/run.ts";
 import {
   openingParams,
   requirePace,

@@ -1,7 +1,7 @@
 /** A device's sessions with contacts: loads them, and routes inbox messages to them. */
 import { ProtocolError } from "../../../dsl/errors.ts";
 import { equalBytes } from "../../../runtime/crypto/hash.ts";
-import type { Effects } from "../../../runtime/session/journal/effects.ts";
+import type { Settlement } from "../../../runtime/session/host/settlement.ts";
 import type { ContactsContext } from "./context.ts";
 import { LateAnswers } from "./late-answers.ts";
 import { charterIn, eventsIn, readMessage, requestIn } from "./messages.ts";
@@ -26,7 +26,7 @@ export class Sessions {
   /** By tag, oldest first. */
   readonly open: Map<string, OpenSession> = new Map();
   /** Also of archived sessions, while one of their actions is running. */
-  readonly effects: Set<Effects> = new Set();
+  readonly settlements: Set<Settlement> = new Set();
   readonly #options: SessionsOptions;
   readonly #lateAnswers: LateAnswers;
   /** Open sessions that a newer release wrote, by tag. */
@@ -64,15 +64,11 @@ export class Sessions {
   add(stored: StoredPartyLedger): OpenSession {
     const session = new OpenSession(this.#options, stored, () => {
       this.open.delete(stored.tag);
-      void effects.drained().then(() => this.effects.delete(effects));
+      void settlement.drain().then(() => this.settlements.delete(settlement));
     });
-    const { effects } = session.agent;
-    const remind = effects.onLeftToUndo;
-    effects.onLeftToUndo = (role) => {
-      remind?.(role);
-      this.#options.onInvitation(session);
-    };
-    this.effects.add(effects);
+    const { settlement } = session.agent.host;
+    settlement.onAwaitingUndo(() => this.#options.onInvitation(session));
+    this.settlements.add(settlement);
     this.open.set(stored.tag, session);
     return session;
   }

@@ -15,10 +15,10 @@ import type {
   PromptingRun,
   Starting,
 } from "../../../runtime/index.ts";
-import type { Effects } from "../../../runtime/session/journal/effects.ts";
+import type { Settlement } from "../../../runtime/session/host/settlement.ts";
 import { reportOrphan } from "../../../runtime/session/journal/orphan.ts";
 import { requireRoles } from "../../../runtime/session/open/arguments.ts";
-import { fieldOf, requireActions } from "../../../runtime/session/open/passed-actions.ts";
+import { fieldOf, requireActions } from "../../../runtime/session/host/passed-actions.ts";
 import { Notifier } from "../../../runtime/time/notifier.ts";
 import { openWithContacts, pendingRun } from "../contacts/opening.ts";
 import type { OpenDevice } from "./lifecycle.ts";
@@ -107,8 +107,8 @@ export class Contacts {
     });
   }
 
-  get effects(): readonly Effects[] {
-    return [...this.#sessions.effects];
+  get settlements(): readonly Settlement[] {
+    return [...this.#sessions.settlements];
   }
 
   /** Reopens the inboxes and sessions, if the device has ever given out a card. */

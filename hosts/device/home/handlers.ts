@@ -11,8 +11,9 @@ import { peerText } from "../../../runtime/event/peer-text.ts";
 import { mayUndo } from "../../../runtime/session/finish/late-abort.ts";
 import { answerInvitations } from "../../../runtime/session/open/answer-invitations.ts";
 import { requireProtocol } from "../../../runtime/session/open/arguments.ts";
-import { fieldOf } from "../../../runtime/session/open/passed-actions.ts";
-import type { PromptingRun } from "../../../runtime/session/open/session-runner.ts";
+import { fieldOf } from "../../../runtime/session/host/passed-actions.ts";
+import type { PromptingRun } from "../../../runtime/session/host/run.ts";
+import { refusePrompts } from "../../../runtime/session/open/joining.ts";
 import { askWhileWanted } from "../account/asking.ts";
 import type { OpenDevice } from "./lifecycle.ts";
 import type { FromContact } from "../contacts/card.ts";
@@ -154,7 +155,8 @@ export class Handlers {
       if (listed.length > 0 && unlisted !== undefined && resumed !== true)
         return agent.decline(invitation, `it has no actions for the role ${unlisted}`);
       const { onOrphan = this.#open.options.onOrphan } = answer;
-      const joining = { ...answer, onOrphan, isUnattended: answer.onRun === undefined };
+      if (answer.onRun === undefined) refusePrompts(invitation, answer);
+      const joining = { ...answer, onOrphan };
       run = agent.join(invitation, withContact<Inputs, Result, Actions>(joining, invitation));
       // A peer with steps to undo waits for this role's end without a deadline.
       const { scripts } = invitation.protocol;

@@ -12,7 +12,7 @@ import type {
   Receipt,
   Starting,
 } from "../../../runtime/index.ts";
-import type { PromptingRun } from "../../../runtime/session/open/session-runner.ts";
+import type { PromptingRun } from "../../../runtime/session/host/run.ts";
 import { makeReceipt } from "../../../runtime/receipt/make.ts";
 import type { ApprovalOptions, CallOptions } from "../account/calls.ts";
 import type { AccountDevice } from "../account/device.ts";
@@ -37,7 +37,7 @@ import type { DeviceInvitation } from "../network/invitation.ts";
 import type { DeviceNetwork } from "../network/network.ts";
 import { downloadEncryption } from "./downloads.ts";
 import { custodyOf } from "./documents/custody.ts";
-import { closeTimeoutMs, drainEffects } from "./drain.ts";
+import { closeHosts } from "../../../runtime/session/host/close.ts";
 import { requireAdoptable, watchForks } from "./forks.ts";
 import { Handlers } from "./handlers.ts";
 import type { Handler } from "./handlers.ts";
@@ -47,7 +47,7 @@ import { OpenDevice, openDevices } from "./lifecycle.ts";
 import { Losses } from "./lost.ts";
 import type { LostOptions } from "./lost.ts";
 import { moveRelay } from "./move-relay.ts";
-import { defaultTime } from "./options.ts";
+import { closeTimeoutMs, defaultTime } from "./options.ts";
 import type { OpenHomeOptions } from "./options.ts";
 import { closeAll } from "./parts.ts";
 import { Starts } from "./starts.ts";
@@ -402,10 +402,10 @@ export class Home {
     if (this.#closing !== undefined) return this.#closing;
     const open = this.#open;
     const ms = closeTimeoutMs(open.options);
-    const effects = () => [this.account.agent.effects, ...this.#contacts.effects];
+    const hosts = () => [this.account.agent.host.settlement, ...this.#contacts.settlements];
     // Set first, because a handler's signal can call `close` again.
     this.#closing = closeAll([
-      () => drainEffects(effects, ms, [open.time, open.clock]),
+      () => closeHosts(hosts, ms, [open.time, open.clock]),
       () => this.#starts.retry(),
       () => this.#invitations.close(),
       () => open.close(),

@@ -1,10 +1,8 @@
 /** An open device: it starts its parts, catches up after a restore, adopts rosters and closes. */
 import { ProtocolError } from "../../../dsl/errors.ts";
 import type { AccountRoster, SignedEvent, TimeSource } from "../../../runtime/index.ts";
-import { recentSessions } from "../../../runtime/ledger/live.ts";
 import { endorsements } from "../../../runtime/membership/endorsement.ts";
 import { VotingMemory } from "../../../runtime/membership/voting-memory.ts";
-import { eraseLeftOver } from "../../../runtime/session/journal/erase.ts";
 import { reportOrphan } from "../../../runtime/session/journal/orphan.ts";
 import { offerNext } from "../../../runtime/session/sealing/one-time-keys.ts";
 import { drive } from "../../../runtime/task.ts";
@@ -316,14 +314,11 @@ export class OpenDevice {
 
   /** Reports the orphans of sessions that expired while the device was closed, for which no abort may ever arrive. */
   async #eraseExpired(): Promise<void> {
-    const { device, ledger, time, closing } = this;
+    const { closing } = this;
     const backlog = this.#backlog;
     await waitUntil(() => !backlog.isUnread(), { watch: backlog.watch, signal: closing });
     if (closing.aborted || this.catchUp !== undefined) return;
-    const expired = recentSessions(ledger)
-      .filter(({ status, expires = Infinity }) => status === "TimedOut" || expires <= time.epoch())
-      .map((session) => ({ ...session, status: "TimedOut" as const }));
-    await drive(eraseLeftOver({ device, ledger, effects: this.account.agent.effects }, expired));
+    await this.account.agent.host.settlement.settleExpired();
   }
 
   /** A backup from this run is then detected even if it is restored in place. */

@@ -3,6 +3,7 @@ import type { Awaitable } from "../../../dsl/action.ts";
 import type { Duration } from "../../../dsl/duration.ts";
 import { wallClock } from "../../../runtime/index.ts";
 import type { Observer, Orphan, TimeSource } from "../../../runtime/index.ts";
+import { epochsOf } from "../../../runtime/time/durations.ts";
 import type { Policy } from "../account/options.ts";
 import type { IceServer } from "../network/data-channel.ts";
 import type { FromContact } from "../contacts/card.ts";
@@ -73,4 +74,9 @@ export const DAY = 86_400;
 
 export function defaultTime(): TimeSource {
   return wallClock({ epochMs: 1000 });
+}
+
+/** @throws ProtocolError `InvalidInput` for an invalid duration */
+export function closeTimeoutMs({ closeTimeout = "10s", time }: HomeOptions): number {
+  return epochsOf("closeTimeout", closeTimeout, time, { min: 0 }) * (time.epochMs ?? 1000);
 }

@@ -22,10 +22,10 @@ import { CHANNEL_KEY_BYTES } from "../transport/place.ts";
 import { DeviceNetwork } from "../network/network.ts";
 import { connectRelay } from "../network/relay.ts";
 import type { RelayConnection } from "../network/relay.ts";
-import { closeTimeoutMs } from "./drain.ts";
 import { readAccount, saveAccount, storeOf, upgradeAccount } from "./folder.ts";
 import type { Belonging } from "./folder.ts";
 import type { HomeOptions } from "./options.ts";
+import { closeTimeoutMs } from "./options.ts";
 import { platformOf, relayAccess } from "./platform.ts";
 import {
   enableLedgerEncryption,

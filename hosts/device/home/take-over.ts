@@ -1,7 +1,7 @@
 /** Hands a device over to another tab that has asked for it. */
 import { ProtocolError } from "../../../dsl/errors.ts";
-import { closeTimeoutMs } from "./drain.ts";
 import type { OpenDevice } from "./lifecycle.ts";
+import { closeTimeoutMs } from "./options.ts";
 
 export function takenOver(): ProtocolError {
   return new ProtocolError({

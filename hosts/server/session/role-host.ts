@@ -2,7 +2,7 @@
 import { ProtocolError } from "../../../dsl/errors.ts";
 import { systemEntropy as random } from "../../../runtime/crypto/system-entropy.ts";
 import { withSealingSecret } from "../../../runtime/session/parties/sealing.ts";
-import type { Pause, WakeCondition } from "../../../runtime/task.ts";
+import type { WakeCondition } from "../../../runtime/task.ts";
 import { Notifier } from "../../../runtime/time/notifier.ts";
 import { nowOf } from "../../../runtime/time/time-source.ts";
 import { secondAfter } from "../../wire/seconds.ts";
@@ -36,8 +36,6 @@ const [MIN_RETRY_SECONDS, MAX_RETRY_SECONDS] = [60, 24 * 60 * 60];
 export class RoleHost {
   readonly #options: RoleHostOptions;
   readonly #released = new Notifier();
-  /** Why each of the server's running roles waits. */
-  readonly #pauses = new Map<string, Pause>();
   #role: ServerRole | undefined;
   #playing: Promise<void> | undefined;
   #stage: "absent" | "playing" | "played" | "concluding" = "absent";
@@ -90,7 +88,7 @@ export class RoleHost {
     const isRetried = context.opening !== undefined && !log.secrets.isEmpty;
     if (this.#stage === "played") return isRetried ? this.#retryAt : undefined;
     if (ending !== undefined) return 0;
-    const pauses = [...this.#pauses.values()];
+    const pauses = this.#role?.pauses ?? [];
     if (pauses.length === 0 || pauses.some((pause) => !pause.wake || pause.isAsking)) return 0;
     const first = Math.min(
       ...this.#conditions().map((each) => (isLocal(each) ? 0 : each.epoch + 1)),
@@ -135,7 +133,7 @@ export class RoleHost {
   }
 
   #conditions(): readonly WakeCondition[] {
-    return [...this.#pauses.values()].flatMap(({ wake }) => wake?.() ?? []);
+    return (this.#role?.pauses ?? []).flatMap(({ wake }) => wake?.() ?? []);
   }
 
   #start(head: Head): void {
@@ -164,13 +162,7 @@ export class RoleHost {
         log.update((now) => (now.wasJoined === true ? now : { ...now, wasJoined: true })),
       beginSave: () => this.#beginSave(),
       onChange,
-      onPause: (name, pause) => {
-        if (pause === undefined) this.#pauses.delete(name);
-        else this.#pauses.set(name, pause);
-        onChange();
-      },
     });
-    role.effects.changes.watch(onChange);
     [this.#role, this.#stage] = [role, "playing"];
     this.#playing = this.#play(role, head);
   }

@@ -10,17 +10,24 @@ import { rolesPlayedBy } from "../../../runtime/event/session.ts";
 import type { Ledger } from "../../../runtime/ledger/ledger.ts";
 import { makeReceipt } from "../../../runtime/receipt/make.ts";
 import { abortCauseOf } from "../../../runtime/session/finish/abort-record.ts";
-import type { Effects } from "../../../runtime/session/journal/effects.ts";
-import { eraseLeftOver } from "../../../runtime/session/journal/erase.ts";
+import { SessionHost } from "../../../runtime/session/host/session-host.ts";
+import type { HostOptions } from "../../../runtime/session/host/session-host.ts";
+import type { Settlement } from "../../../runtime/session/host/settlement.ts";
+import { PRESETS } from "../../../runtime/session/journal/hosting.ts";
 import { reportOrphan } from "../../../runtime/session/journal/orphan.ts";
 import type { Orphan } from "../../../runtime/session/journal/orphan.ts";
 import { hasEnded } from "../../../runtime/session/journal/secret.ts";
 import type { Notice } from "../../../runtime/session/observe/notices.ts";
-import { DeviceAgent } from "../../../runtime/session/open/agent.ts";
-import type { AgentOptions } from "../../../runtime/session/open/agent.ts";
+import { Progress } from "../../../runtime/session/observe/progress.ts";
 import type { Invitation } from "../../../runtime/session/open/invitations.ts";
+import {
+  declineOn,
+  invitationsOn,
+  joinOn,
+  refusePrompts,
+} from "../../../runtime/session/open/joining.ts";
 import { Cancellation, cancelRun, cancelled } from "../../../runtime/session/run/cancel.ts";
-import { drive } from "../../../runtime/task.ts";
+import type { Pause } from "../../../runtime/task.ts";
 import type { TimeSource } from "../../../runtime/time/time-source.ts";
 import { waitUntil } from "../../../runtime/time/wait-until.ts";
 import { sameValue } from "../../../runtime/value/canonical.ts";
@@ -32,7 +39,7 @@ import type { SessionContext } from "./context.ts";
 import type { Ending } from "../state/head.ts";
 import type { Client } from "./served-session.ts";
 
-export interface ServerRoleOptions extends Pick<AgentOptions, "onPause"> {
+export interface ServerRoleOptions {
   readonly context: SessionContext;
   readonly device: Device;
   readonly ledger: Ledger;
@@ -52,7 +59,7 @@ export interface ServerRoleOptions extends Pick<AgentOptions, "onPause"> {
   readonly onJoin: () => void;
   /** Resolves when `save` may begin, or with the ending that came first. */
   readonly beginSave: () => Promise<Ending | undefined>;
-  /** A callback has returned. */
+  /** The roles have moved on, or a callback has returned. */
   readonly onChange: () => void;
 }
 
@@ -66,7 +73,8 @@ class Reported extends Error {}
 
 export class ServerRole {
   readonly #options: ServerRoleOptions;
-  readonly #agent: DeviceAgent;
+  readonly #host: SessionHost;
+  readonly #progress = new Progress();
   readonly #reporter: Reporter;
   readonly #cancelling = new AbortController();
   readonly #abandoning = new AbortController();
@@ -77,42 +85,54 @@ export class ServerRole {
   #save: "unused" | "running" | "over" = "unused";
 
   constructor(options: ServerRoleOptions) {
-    const { context, device, ledger, time, backlog, client, stored, onPause } = options;
+    const { context, device, ledger, time, backlog, client, stored, onChange } = options;
     const { observe, onOrphan: handler } = context.settings;
-    const reporter = new Reporter(context.settings, options.onChange);
-    const onOrphan: AgentOptions["onOrphan"] =
+    const reporter = new Reporter(context.settings, onChange);
+    const onOrphan: HostOptions["onOrphan"] =
       client &&
       handler &&
       ((orphan) => reporter.track(() => handler({ ...orphan, user: client.user }, client)));
     const off = this.#off.signal;
     [this.#options, this.#reporter, this.#isInDoubt] = [options, reporter, options.mayHaveSaved];
-    this.#agent = new DeviceAgent({
+    const own: HostOptions = {
       device,
       ledger,
       time,
       backlog,
-      onPause,
-      keepsLeftovers: true,
-      ...(stored === undefined ? { isVolatile: true } : { off, stored, keepsDeadlines: true }),
+      ...(stored && { off }),
       onError: (error) => reporter.error(error, client),
-      isInDoubt: () => this.#isInDoubt,
-      server: SERVER,
       onOrphan: options.mayHaveSaved
         ? (orphan) => this.#reportAfterCut(orphan, onOrphan)
         : onOrphan,
       ...present({
         observe: observe && ((notice: Notice) => void reporter.call(() => observe(notice), client)),
       }),
+    };
+    this.#host = new SessionHost(own, {
+      rule: {
+        decider: "server",
+        server: SERVER,
+        serverState: () => (this.#isInDoubt ? "unknown" : undefined),
+      },
+      settings: stored === undefined ? PRESETS.memory : PRESETS.store,
+      flush: stored,
     });
+    this.settlement.watch(onChange);
+    this.#progress.watch(onChange);
   }
 
-  get effects(): Effects {
-    return this.#agent.effects;
+  get settlement(): Settlement {
+    return this.#host.settlement;
+  }
+
+  /** Why each of the running roles waits. */
+  get pauses(): readonly Pause[] {
+    return this.#progress.pauses;
   }
 
   /** Whether a `once` action or `save` has begun. */
   get hasActed(): boolean {
-    return this.#save !== "unused" || this.effects.hasBegun;
+    return this.#save !== "unused" || this.settlement.hasBegun;
   }
 
   get isSaving(): boolean {
@@ -125,7 +145,7 @@ export class ServerRole {
 
   /** Whether a `once` action, `save` or a callback is running. */
   get isActing(): boolean {
-    return this.effects.isBusy || this.#reporter.isBusy;
+    return this.settlement.isBusy || this.#reporter.isBusy;
   }
 
   /** No action starts after this. */
@@ -136,7 +156,7 @@ export class ServerRole {
   /** Stops waiting for the actions and the `save` that still run, and reports the orphans. */
   abandon(why: string): void {
     this.cancel("OutcomeUnknown", why);
-    this.effects.abandon();
+    this.settlement.abandon();
     this.#abandoning.abort();
   }
 
@@ -157,12 +177,12 @@ export class ServerRole {
     await waitUntil(() => !backlog.isUnread(), { watch: (wake) => backlog.watch(wake), signal });
     if (this.#off.signal.aborted || (signal.aborted && !isResumed)) return undefined;
     if (client !== undefined && isResumed && this.#hasEnded(client)) return this.finishUndo();
-    const invitations = this.#agent.invitations(context.served);
+    const invitations = invitationsOn(this.#host, context.served);
     const invitation = isResumed ? invitations.to(client?.session ?? "") : invitations.now()[0];
     if (invitation === undefined || client === undefined)
       return { reason: "Declined", why: "its params are invalid, or it was cancelled" };
     if (invitation.outdated === true && isResumed) {
-      this.#agent.decline(invitation);
+      declineOn(this.#host, invitation);
       return undefined;
     }
     const { session } = invitation;
@@ -180,28 +200,26 @@ export class ServerRole {
 
   /** Reports the orphans of a role that ended before a restart, and erases its secrets. Never rejects. */
   tidy(): Promise<void> {
-    this.effects.endJoining();
+    this.settlement.endJoining();
     return this.#erase();
   }
 
   /** Joins the session again if a role that has ended still has steps to undo. Never rejects. */
   async finishUndo(): Promise<undefined> {
     const { context, client } = this.#options;
-    this.effects.onLeftToUndo = () => undefined;
     await this.#erase();
-    if (client === undefined || this.effects.joinable.size === 0) return;
-    const invitation = this.#agent.invitations(context.served).to(client.session);
+    if (client === undefined || !this.settlement.awaitsUndo(client.session)) return;
+    const invitation = invitationsOn(this.#host, context.served).to(client.session);
     if (invitation === undefined || invitation.outdated === true) return;
     // The session's own error has been reported before. Steps that get no `undo` here go to `onOrphan`.
     await this.#join(invitation, client).catch(() => undefined);
   }
 
   async #erase(): Promise<void> {
-    const { device, ledger, client } = this.#options;
-    if (this.#off.signal.aborted) return;
-    await drive(eraseLeftOver({ device, ledger, effects: this.effects })).catch((error: unknown) =>
-      this.#reporter.error(error, client),
-    );
+    const { client } = this.#options;
+    await this.settlement.settleIfOver(client?.session ?? "").catch((error: unknown) => {
+      if (!this.#off.signal.aborted) this.#reporter.error(error, client);
+    });
   }
 
   /** Call once `play` has returned. Resolves when no action and no callback runs. */
@@ -213,12 +231,7 @@ export class ServerRole {
         () => onReceipt(makeReceipt(ledger, client.session), client),
         client,
       );
-    const [{ effects }, { signal }] = [this, this.#abandoning];
-    await waitUntil(() => !effects.isBusy, { watch: effects.changes.watch, signal });
-    // Without a store, an abandoned role still gets a moment to undo its steps.
-    const isUndoing = (): boolean =>
-      [...effects.roles].some(({ undoer }) => undoer?.isPending === true);
-    if (this.#options.stored === undefined) await waitUntil(() => !isUndoing(), effects.changes);
+    await this.settlement.drain({ signal: this.#abandoning.signal });
     await this.#reporter.idle();
   }
 
@@ -226,16 +239,18 @@ export class ServerRole {
     const joining: object = {
       inputs: await this.#option("inputs", client),
       actions: await this.#option("actions", client),
-      isUnattended: true,
       save: (result: unknown) => this.#saveResult(result, client),
     };
+    // `serve` has checked actions that are the same for all sessions.
+    if (typeof this.#options.context.settings.actions === "function")
+      refusePrompts(invitation, joining);
     if (!this.#off.signal.aborted) await this.#run(invitation, (this.#joining = joining));
   }
 
   /** A role that joins with a fired signal gets no actions, and so no `undo`. So it is cancelled after joining. */
   async #run(invitation: Invited, joining: object): Promise<void> {
     const { signal } = this.#cancelling;
-    const run = this.#agent.join(invitation, joining);
+    const run = joinOn(this.#host, invitation, { ...joining, progress: this.#progress });
     const cancel = (): void => {
       const cause: unknown = signal.reason;
       if (cause instanceof Cancellation) cancelRun(run, cause.reason, cause.detail);
@@ -312,7 +327,7 @@ export class ServerRole {
     });
   }
 
-  #reportAfterCut(orphan: Orphan, onOrphan: AgentOptions["onOrphan"]): Awaitable<void> {
+  #reportAfterCut(orphan: Orphan, onOrphan: HostOptions["onOrphan"]): Awaitable<void> {
     const onError = (error: unknown): void => this.#reporter.error(error, this.#options.client);
     if (this.#isInDoubt) return void (orphan.once && onError(doubtfulOrphan(orphan)));
     return onOrphan === undefined ? void reportOrphan(orphan, { onError }) : onOrphan(orphan);

@@ -213,7 +213,7 @@ export class ServerSession {
       if (!this.#hasActed()) this.#end({ reason: "ServerClosing", why: "it is shutting down" });
     } else if (this.#state === "resident") {
       this.#state = "closing";
-      this.#host.role?.effects.hold();
+      this.#host.role?.settlement.hold();
       this.#schedule();
     }
   }
@@ -221,7 +221,7 @@ export class ServerSession {
   /** For a shutdown that has reached its deadline. A stored session is then dropped, and its lease lapses. */
   abandon(): void {
     const why = "it shut down before the session had finished";
-    if (this.context.opening !== undefined) return this.#host.role?.effects.abandon();
+    if (this.context.opening !== undefined) return this.#host.role?.settlement.abandon();
     this.#end({ reason: "OutcomeUnknown", why });
     this.#host.role?.abandon(why);
   }

@@ -2,7 +2,7 @@
 import * as v from "valibot";
 import { ProtocolError } from "../../../dsl/errors.ts";
 import type { AnyProtocol } from "../../../runtime/session/parties/requirements.ts";
-import { fieldOf } from "../../../runtime/session/open/passed-actions.ts";
+import { fieldOf } from "../../../runtime/session/host/passed-actions.ts";
 import type { RoleSize } from "./head.ts";
 
 /** With the server, if it has a role. */

@@ -2,7 +2,7 @@
 import { ProtocolError } from "../../../dsl/errors.ts";
 import type { SessionState } from "../../account/sessions.ts";
 import type { Device } from "../../event/device.ts";
-import { completedStep, openedStep, readRecord, recordStep } from "../../event/record.ts";
+import { completedStep, openedStep, readRecord } from "../../event/record.ts";
 import { rolesPlayedBy } from "../../event/session.ts";
 import type { Session } from "../../event/session.ts";
 import type { Ledger } from "../../ledger/ledger.ts";
@@ -50,47 +50,22 @@ export function* eraseRole(eraser: Eraser, session: string, role: string): Task<
  * Erases leftover secrets: of sessions that peers aborted while this device was not running them, and of roles that
  * crashed just after their last record.
  */
-export function* eraseLeftOver(
-  eraser: Eraser,
-  sessions: readonly SessionState[] = recentSessions(eraser.ledger),
-): Task<void> {
-  const { device, ledger } = eraser;
-  for (const { id, status, participants } of sessions) {
-    const roles = rolesPlayedBy(participants, device.id);
-    const isDone = roles.every((role) => hasEnded({ ledger, device: device.id }, id, role));
-    if (!isDone && status !== "Aborted" && status !== "TimedOut") continue;
-    for (const role of roles) yield* eraseRole(eraser, id, role);
+export function* eraseLeftOver(eraser: Eraser): Task<void> {
+  for (const session of recentSessions(eraser.ledger)) {
+    if (!isOverFor(eraser, session)) continue;
+    for (const role of rolesPlayedBy(session.participants, eraser.device.id))
+      yield* eraseRole(eraser, session.id, role);
   }
 }
 
-/**
- * Erases a role's leftovers as soon as its session is aborted and the device is not running it.
- *
- * @param running the result of the device's run of a session, if it has one
- * @param acknowledge called first
- */
-export function eraseAborted(
-  eraser: Eraser,
-  running: (session: string) => Promise<unknown> | undefined,
-  acknowledge: (session: string) => void,
-): void {
-  const { ledger, off } = eraser;
-  const erase = function* (id: string): Task<void> {
-    const session = ledger.state.session(id);
-    if (session === undefined || off?.aborted === true) return;
-    if (session.status === "Aborted" && running(id) === undefined) acknowledge(id);
-    yield* eraseLeftOver(eraser, [session]);
-  };
-  // A run usually erases its own secrets, but not if its `save` fails. If erasing fails, the next start tries again.
-  const eraseAfterRun = (session: string): void =>
-    void Promise.allSettled([running(session)])
-      .then(() => drive(erase(session), off))
-      .catch(() => undefined);
-  for (const { id, status } of recentSessions(ledger)) if (status === "Aborted") eraseAfterRun(id);
-  const stop = ledger.subscribe(({ session, step }) => {
-    if (recordStep(step)?.kind === "aborted") eraseAfterRun(session);
-  });
-  off?.addEventListener("abort", stop);
+/** Whether none of the device's roles in the session can resume. */
+export function isOverFor(
+  { device, ledger }: Eraser,
+  { id, status, participants }: SessionState,
+): boolean {
+  if (status === "Aborted" || status === "TimedOut") return true;
+  const roles = rolesPlayedBy(participants, device.id);
+  return roles.every((role) => hasEnded({ ledger, device: device.id }, id, role));
 }
 
 /** A damaged journal, or one of a newer format, must not stop the erasure. */

@@ -198,14 +198,12 @@ export class RoleEffects implements TrackedRole {
 
   /** An action ended when it was no longer awaited. */
   late(call: ActionCall, end: ActionEnd, once: boolean): void {
-    const { onOrphan } = this.options;
     // An action that resumes usually throws only because its signal fired.
     const isNews = end.status === "answered" || (once && !this.#resumes);
     if (once) this.#effects.delete(call.key);
     this.#void.delete(call.key);
     if (once && this.isFinal && end.status === "answered") this.#keep(call, end.answer);
-    const isWanted = once || onOrphan !== undefined || this.device.options.hasBuiltIns !== true;
-    if (isNews && isWanted) this.#report(call, end, once, "unused");
+    if (isNews) this.#report(call, end, once, "unused");
     this.review();
   }
 
@@ -264,7 +262,7 @@ export class RoleEffects implements TrackedRole {
   }
 
   #resumesAfter(end: RoleEnd | undefined): boolean {
-    return end !== undefined && !this.isFinal && this.device.options.isVolatile !== true;
+    return end !== undefined && !this.isFinal && this.device.keepsJournals;
   }
 
   /** Once the role has stopped, reports the finished actions that neither a result nor a later run accounts for. */
@@ -292,13 +290,12 @@ export class RoleEffects implements TrackedRole {
 
   /** @param state `unused` if no result can hold the answer, and `running` if the action may still give one */
   #report(call: ActionCall, end: ActionEnd, once: boolean, state?: "unused" | "running"): void {
-    const { options } = this.device;
     const { session, role } = this.options;
     const { step, idempotencyKey } = call;
     const isRunning = state === "running";
     // The next start finishes a running action, and undoes it.
     const resumes =
-      (isRunning && call.undo !== undefined && options.isVolatile !== true) ||
+      (isRunning && call.undo !== undefined && this.device.keepsJournals) ||
       this.#resumesAfter(this.#end ?? (isRunning ? "interrupted" : undefined));
     const orphan = { session, role, step, idempotencyKey, once, resumes, ...end };
     const isUnused = state === "unused";
@@ -315,7 +312,7 @@ export class RoleEffects implements TrackedRole {
     const isFinal = orphan.once && !orphan.resumes;
     const report = (): Awaitable<boolean> => reportOrphan(orphan, { ...options, onOrphan });
     // Nothing is undone for an end that a crash could still take back.
-    const stored = isFinal ? options.stored?.() : undefined;
+    const stored = isFinal ? this.device.hosting.flush?.() : undefined;
     this.#track(
       andThen(stored?.then(report, () => false) ?? report(), (isHandled) => {
         this.#hasHandlerFailed ||= orphan.once && !isHandled;

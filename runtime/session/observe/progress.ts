@@ -42,8 +42,13 @@ export class Progress implements RunProgress {
   }
 
   get waits(): readonly WakeCondition[] {
-    const conditions = [...this.#pauses.values()].flatMap((pause) => pause?.wake?.() ?? []);
+    const conditions = this.pauses.flatMap((pause) => pause.wake?.() ?? []);
     return conditions.filter(({ kind, from }) => kind !== "EpochReached" && from.length > 0);
+  }
+
+  /** Why each running role waits. */
+  get pauses(): readonly Pause[] {
+    return [...this.#pauses.values()].filter((pause) => pause !== undefined);
   }
 
   /** The members of a run. */

@@ -7,8 +7,6 @@ import type { Participants } from "../../../dsl/role.ts";
 import { scriptsUnder } from "../../compat/scripts.ts";
 import type { Device } from "../../event/device.ts";
 import type { GroupEvent } from "../../event/group-signed.ts";
-import { peerText } from "../../event/peer-text.ts";
-import { readOrigin } from "../../event/session.ts";
 import type { Session } from "../../event/session.ts";
 import { advertiseFormat } from "../../ledger/format-support.ts";
 import type { Ledger } from "../../ledger/ledger.ts";
@@ -19,11 +17,11 @@ import { drive } from "../../task.ts";
 import { deadlineOf } from "../../time/durations.ts";
 import type { TimeSource } from "../../time/time-source.ts";
 import { waitUntil } from "../../time/wait-until.ts";
-import type { Effects, TrackedRole } from "../journal/effects.ts";
-import { eraseAborted } from "../journal/erase.ts";
+import type { HostOptions } from "../host/session-host.ts";
+import { SessionHost } from "../host/session-host.ts";
+import type { EndedSession } from "../host/settlement.ts";
+import { deviceHosting } from "../journal/hosting.ts";
 import { tellError } from "../journal/orphan.ts";
-import { storedInputsOf } from "../journal/secret.ts";
-import { Cancellation } from "../run/cancel.ts";
 import { epochLengthFor } from "../run/epoch-length.ts";
 import { offeredBy, sealingKeysFor } from "../sealing/offers.ts";
 import { offerKey, renewKey } from "../sealing/one-time-keys.ts";
@@ -31,87 +29,62 @@ import { Drafts } from "../send/draft-approval.ts";
 import type { DraftVerdict } from "../send/draft-approval.ts";
 import { groupKeyFor } from "../send/group.ts";
 import type { Group } from "../send/group.ts";
-import { acknowledgeAbort } from "./acknowledge.ts";
-import {
-  openingParams,
-  requirePace,
-  requireParams,
-  requireProtocol,
-  requireRoles,
-} from "./arguments.ts";
-import { declineUnknownVersion } from "./decline.ts";
+import { openingParams, requirePace, requireProtocol, requireRoles } from "./arguments.ts";
 import { Invitations } from "./invitations.ts";
 import type { Invitation } from "./invitations.ts";
-import { fieldOf } from "./passed-actions.ts";
-import { SessionRunner } from "./session-runner.ts";
-import type {
-  Joining,
-  OutcomesByRole,
-  RunnerOptions,
-  PromptingRun,
-  Starting,
-} from "./session-runner.ts";
+import type { Joining, OutcomesByRole, PromptingRun, Starting } from "../host/run.ts";
+import { declineOn, invitationsOn, joinOn } from "./joining.ts";
 import { ServedVersions, versionsOf } from "./versions.ts";
 
-export interface AgentOptions extends RunnerOptions {
+export interface AgentOptions extends HostOptions {
   /** Makes the signer for events whose authorization is `"threshold"`, for example with `countersigning`. */
   readonly group?: (agent: DeviceAgent) => Group;
-  /** @internal The caller erases what aborted sessions leave, after it has let their roles undo their effects. */
-  readonly keepsLeftovers?: boolean;
 }
 
 /** Runs sessions for one device of an account. Applications usually use `Home`, which wraps it. */
 export class DeviceAgent {
   readonly #options: AgentOptions;
-  readonly #runner: SessionRunner;
+  /** @internal */
+  readonly host: SessionHost;
   readonly #drafts = new Drafts();
   readonly #versions = new ServedVersions();
   #followsAborts = false;
 
   constructor(options: AgentOptions) {
     this.#options = options;
-    this.#runner = new SessionRunner(options, { drafts: this.#drafts, renewKey });
-    if (options.keepsLeftovers !== true) this.effects.onLeftToUndo = (role) => this.#remind(role);
+    this.host = new SessionHost(options, deviceHosting(options.off), {
+      drafts: this.#drafts,
+      renewKey,
+    });
+    this.host.settlement.onAwaitingUndo((session) => this.#remind(session));
     advertiseFormat(options.device, options.ledger, options.off);
-    this.#runner.group = options.group?.(this);
+    this.host.group = options.group?.(this);
     if ((options.onOrphan ?? options.onError) !== undefined) this.#followAborts();
   }
 
   /** An agent without handlers and listeners leaves the orphans to another agent of its device. */
   #followAborts(): void {
-    if (this.#followsAborts || this.#options.keepsLeftovers === true) return;
+    if (this.#followsAborts) return;
     this.#followsAborts = true;
-    eraseAborted(
-      this.#holder,
-      (session) => this.#runner.playing.get(session)?.result,
-      (session) => acknowledgeAbort(this.#options, session),
-    );
+    this.host.settlement.followAborts();
   }
 
   /** Tells the application if it does not join a session that has steps to undo. */
-  #remind(role: TrackedRole): void {
+  #remind({ id, protocol }: EndedSession): void {
     const { time, off } = this.#options;
-    const { id, protocol } = role.options.session;
     const error = new ProtocolError({
       code: "Aborted",
       reason: "Orphaned",
       what: `session ${id} has ended, and has steps to undo`,
       todo: `Handle the invitations to ${protocol}, and join this one with its inputs and actions`,
     });
-    const { roles, changes } = this.effects;
+    const { settlement } = this.host;
     const deadline = { time, epoch: time.epoch() + 10 };
-    void waitUntil(() => !roles.has(role), { watch: changes.watch, deadline, signal: off }).then(
-      (isJoined) => isJoined || off?.aborted === true || tellError(error, this.#options),
-    );
-  }
-
-  /** @internal */
-  get effects(): Effects {
-    return this.#runner.effects;
-  }
-
-  get #holder(): AgentOptions & { readonly effects: Effects } {
-    return { ...this.#options, effects: this.effects };
+    void waitUntil(() => !settlement.awaitsUndo(id), {
+      watch: settlement.watch,
+      deadline,
+      signal: off,
+    }).then((isJoined) => isJoined || off?.aborted === true || tellError(error, this.#options));
   }
 
   get device(): Device {
@@ -128,7 +101,7 @@ export class DeviceAgent {
 
   /** The sessions that this device is running. */
   get playing(): readonly PromptingRun<unknown>[] {
-    return [...this.#runner.playing.values()];
+    return [...this.host.playing.values()];
   }
 
   /**
@@ -146,8 +119,10 @@ export class DeviceAgent {
    *
    * @throws ProtocolError `NotAdmitted` if the device is not a member of the account
    */
-  offerSealingKey(): Promise<void> {
-    return drive(offerKey(this.#holder), this.#options.off);
+  async offerSealingKey(): Promise<void> {
+    const { off } = this.#options;
+    await drive(this.host.settlement.settleEnded(), off);
+    await drive(offerKey(this.#options), off);
   }
 
   /** Waits until the sealing keys of these devices have arrived. */
@@ -185,7 +160,7 @@ export class DeviceAgent {
       sealingKeys: sealingKeysFor(Object.values(protocol.scripts), participants, ledger),
       groupKey: groupKeyFor(Object.values(protocol.scripts), ledger.state.constitution),
     });
-    return this.#runner.play<Params, Who, Inputs, Result, Actions>(protocol, session, starting);
+    return this.host.play<Params, Who, Inputs, Result, Actions>(protocol, session, starting);
   }
 
   /**
@@ -195,28 +170,12 @@ export class DeviceAgent {
   invitations<Params, Who extends Participants, Inputs, Result, Actions = unknown>(
     protocol: Protocol<Params, Who, Inputs, Result, unknown, Actions>,
   ): Invitations<Params, Who, Inputs, Result, Actions> {
-    const { ledger, device } = this.#options;
     const versions = versionsOf(protocol);
     this.#versions.add(versions);
     this.#followAborts();
-    return new Invitations(protocol, {
-      ledger,
-      device: device.id,
-      off: this.#options.off,
-      backlog: this.#options.backlog,
-      effects: this.effects,
-      isPlaying: (session) => this.#runner.playing.has(session),
-      isServedElsewhere: (digest) => this.#versions.isServedElsewhere(digest, versions),
-      storedInputsOf: (session) => drive(storedInputsOf(device, session)),
-      refuse: (invitation, reason) => {
-        try {
-          this.decline(invitation, reason);
-        } catch (error) {
-          // No device can start a session with such params, so none is waiting.
-          if (!(error instanceof ProtocolError)) throw error;
-        }
-      },
-    });
+    return invitationsOn(this.host, protocol, (digest) =>
+      this.#versions.isServedElsewhere(digest, versions),
+    );
   }
 
   /**
@@ -229,18 +188,7 @@ export class DeviceAgent {
     invitation: Invitation<Params, Who, Inputs, Result, Actions>,
     joining: NoInfer<Joining<Inputs, Result, unknown, Actions>>,
   ): PromptingRun<Result, PromptsIn<Actions>, ValuesIn<Actions>> {
-    requireAwaited(invitation, this.device.id);
-    requireSameVersion(invitation, this.device.id);
-    const { protocol, session } = invitation;
-    requireParams(protocol, readOrigin(session.origin)?.params);
-    const { earlier } = invitation;
-    if (earlier === undefined) return this.#runner.play(protocol, session, joining);
-    const actions = earlier.versions.actionsFor(
-      protocol.scripts,
-      fieldOf(joining, "actions"),
-      session.params,
-    );
-    return this.#runner.play(protocol, earlier.session, { ...joining, actions });
+    return joinOn(this.host, invitation, joining);
   }
 
   /**
@@ -254,16 +202,7 @@ export class DeviceAgent {
     invitation: Invitation<Params, Who, Inputs, Result, Actions>,
     reason?: string,
   ): void {
-    requireAwaited(invitation, this.device.id);
-    const { protocol, session } = invitation;
-    const [script] = Object.values(protocol.scripts);
-    if (session.digest !== protocol.digest && script !== undefined) {
-      this.#runner.requireFreeRole(session);
-      return declineUnknownVersion({ ...this.#holder, session }, script, reason);
-    }
-    this.#runner.play<Params, Who, Inputs, Result>(protocol, session, {
-      signal: AbortSignal.abort(new Cancellation("Declined", reason)),
-    });
+    declineOn(this.host, invitation, reason);
   }
 
   /**
@@ -282,35 +221,6 @@ export class DeviceAgent {
     signal?: AbortSignal,
   ): Promise<OutcomesByRole<Scripts>> {
     const matching = scriptsUnder(scripts, session.digest);
-    return this.#runner.run(session, matching, inputs, signal === undefined ? {} : { signal });
+    return this.host.run(session, matching, inputs, signal === undefined ? {} : { signal });
   }
-}
-
-function requireAwaited(invitation: object, device: string): void {
-  if ("then" in invitation) {
-    throw new ProtocolError({
-      code: "InvalidInput",
-      what: "expected an invitation, but got a promise",
-      todo: "Write await before next()",
-      where: { device },
-    });
-  }
-}
-
-function requireSameVersion(
-  invitation: {
-    readonly protocol: { readonly name: string; readonly digest: string };
-    readonly session: Session;
-    readonly from: string;
-  },
-  device: string,
-): void {
-  const { protocol, session, from } = invitation;
-  if (session.digest === protocol.digest) return;
-  throw new ProtocolError({
-    code: "Outdated",
-    what: `${from} has another version of ${protocol.name}: ${peerText(session.digest)}, and this device has ${protocol.digest}`,
-    todo: "Decline the invitation and update the older device, or serve that version too with aura freeze and withVersions",
-    where: { protocol: protocol.name, device },
-  });
 }

@@ -13,7 +13,7 @@ import type { Ledger } from "../../ledger/ledger.ts";
 import { recentSessions } from "../../ledger/live.ts";
 import { withParsedParams } from "../../origin/params.ts";
 import type { Backlog } from "../../wait/backlog.ts";
-import type { Effects } from "../journal/effects.ts";
+import type { Settlement } from "../host/settlement.ts";
 import type { RestoredInputs } from "../journal/inputs.ts";
 import { hasEnded } from "../journal/secret.ts";
 import { paramsFault } from "./arguments.ts";
@@ -65,7 +65,7 @@ export interface InvitationsOptions<
   readonly off?: AbortSignal | undefined;
   readonly backlog?: Backlog | undefined;
   /** @internal */
-  readonly effects?: Effects;
+  readonly settlement?: Settlement;
   /** Whether the device is running the session. */
   readonly isPlaying: (session: string) => boolean;
   /** Whether another listener of the agent serves this version. */
@@ -140,10 +140,7 @@ export class Invitations<Params, Who extends Participants, Device, Result, Actio
       if (step === openedStep) wake();
     });
     const unwatch = backlog?.watch(end);
-    const { effects } = this.#options;
-    const unfollow = effects?.changes.watch(() => {
-      if (effects.joinable.size > 0) wake();
-    });
+    const unfollow = this.#options.settlement?.onAwaitingUndo(end);
     try {
       for (;;) {
         if (signal?.aborted === true || off?.reason instanceof ProtocolError) return;
@@ -189,7 +186,7 @@ export class Invitations<Params, Who extends Participants, Device, Result, Actio
   }
 
   #undoes(session: string): boolean {
-    return this.#options.effects?.isJoinable(session) === true;
+    return this.#options.settlement?.awaitsUndo(session) === true;
   }
 
   /** Whether it is too late to join. */

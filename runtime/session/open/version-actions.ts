@@ -4,7 +4,7 @@ import { allNodes } from "../../../dsl/projection/script.ts";
 import type { Script } from "../../../dsl/projection/script.ts";
 import type { ScriptsByRole } from "../../monitor/local-types.ts";
 import { isAsk } from "../actions/asking.ts";
-import { fieldOf, isWait, passedField } from "./passed-actions.ts";
+import { fieldOf, isWait, passedField } from "../host/passed-actions.ts";
 
 const PARTS: ReadonlySet<string> = new Set(["run", "accept", "undo"]);
 

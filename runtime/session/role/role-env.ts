@@ -13,6 +13,7 @@ import type { SessionMonitor } from "../../monitor/monitor.ts";
 import type { TimeSource } from "../../time/time-source.ts";
 import type { Backlog } from "../../wait/backlog.ts";
 import type { KeepDeadline } from "../journal/deadlines.ts";
+import type { Hosting } from "../journal/hosting.ts";
 import type { RoleEffects } from "../journal/role-effects.ts";
 import type { RoleSecret } from "../journal/secret.ts";
 import type { CausalPast } from "./causal-past.ts";
@@ -30,6 +31,7 @@ export interface RoleEnv {
   readonly inputs: unknown;
   readonly secret: RoleSecret;
   readonly effects: RoleEffects;
+  readonly hosting: Hosting;
   readonly ledger: Ledger;
   readonly backlog: Backlog | undefined;
   readonly past: CausalPast;

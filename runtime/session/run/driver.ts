@@ -45,7 +45,7 @@ export function* scriptTask<const S extends Script>(
   given: RoleOptions & { readonly script: S },
   caller?: Stages,
 ): Task<Outcome<S>> {
-  const options = { effects: new Effects({}), ...given, renewKey };
+  const options = { effects: new Effects({ off: given.off }), ...given, renewKey };
   const { digest } = options.session;
   const script = scriptUnder<S>(options.script, digest);
   const all = options.scripts && { scripts: scriptsUnder(options.scripts, digest) };
@@ -90,7 +90,7 @@ export function* roleTask<const S extends Script>(
 function* playUndoable(options: DriverOptions, secret: RoleSecret): Task<unknown> {
   const named = nameSteps(options.script);
   const stages = openStages({ ...options, script: named.script }, secret);
-  return yield* withUndo(stages, named, options, (error) => play(stages, error));
+  return yield* withUndo(stages, named, options.off, (error) => play(stages, error));
 }
 
 /** @param error ends the role before its first step */

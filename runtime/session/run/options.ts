@@ -48,14 +48,10 @@ export interface RoleOptions {
   readonly progress?: Progress;
   /** @internal */
   readonly backlog?: Backlog | undefined;
-  /** @internal */
-  readonly keepsDeadlines?: boolean | undefined;
   /** No required wait times out before this epoch: see `Joining.untilExpiry`. */
   readonly waitUntil?: number | undefined;
   /** Epochs that a vetoer stays for an overdue sleeper. The simulator shortens it, since idle epochs cost heartbeats. */
   readonly maxVetoStay?: number;
-  /** @internal Epochs that a simulated role waits for the decision about its `undo`. It then also ends only after that. */
-  readonly maxDoubt?: number;
   /** For a nested session, how its caller called it. */
   readonly call?: CallSite;
 }

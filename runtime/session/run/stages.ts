@@ -125,7 +125,8 @@ function endEffects({ env, records, abort }: Stages): void {
 
 function roleEnv(options: DriverOptions, secret: RoleSecret, caller: RoleEnv | undefined): RoleEnv {
   const { session, script, scripts = { [script.role]: script }, device, inputs, ledger } = options;
-  const { effects = new Effects({}), onOrphan, off } = options;
+  const { onOrphan, off, effects = new Effects({ off }) } = options;
+  const { hosting } = effects;
   // Only another device could have ended the session.
   const isAlone = Object.values(session.participants)
     .flat()
@@ -148,6 +149,7 @@ function roleEnv(options: DriverOptions, secret: RoleSecret, caller: RoleEnv | u
         onOrphan,
         off,
       }),
+    hosting,
     ledger,
     backlog: isAlone
       ? undefined
@@ -164,7 +166,7 @@ function roleEnv(options: DriverOptions, secret: RoleSecret, caller: RoleEnv | u
     time: clockFrom(options.time, lastEpoch(ledger, device.id, session.id)),
     minDeadline: options.waitUntil,
     keepDeadline:
-      options.keepsDeadlines === true
+      hosting.settings.deadlines === "kept"
         ? journalledDeadlines(journal, session.id)
         : (_, proposed) => proposed,
     call: options.call,

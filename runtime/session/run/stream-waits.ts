@@ -136,7 +136,7 @@ export function* awaitPeers(
   }
   const since = nowOf(time);
   // Only a simulated role gives up on a required device.
-  yield* wait(true, since + (base.options.maxDoubt ?? Infinity));
+  yield* wait(true, since + (base.env.hosting.settings.maxDoubt ?? Infinity));
   if (missing(false).length === 0) return;
   yield* wait(false, keepDeadline("peers", since + PATIENCE * (session.pace ?? 1)));
 }

@@ -12,7 +12,6 @@ import { factEvent } from "../../membership/propose.ts";
 import { settled } from "../../task.ts";
 import type { Task } from "../../task.ts";
 import type { TimeSource } from "../../time/time-source.ts";
-import { eraseLeftOver } from "../journal/erase.ts";
 import type { Eraser } from "../journal/erase.ts";
 import { hasOpenRole } from "../journal/secret.ts";
 import { lastEpoch } from "../role/written.ts";
@@ -29,7 +28,6 @@ export interface Keyholder extends Eraser {
  */
 export function* offerKey(holder: Keyholder): Task<void> {
   const { device, ledger } = holder;
-  yield* eraseLeftOver(holder);
   const [latest] = offeredBy(ledger, device.id);
   const isUsable =
     latest !== undefined &&

@@ -15,7 +15,7 @@ import { tellError } from "../journal/orphan.ts";
 import type { Orphan } from "../journal/orphan.ts";
 import type { Site, Undoable, Undoer } from "../journal/undo.ts";
 import { Conditions } from "./conditions.ts";
-import { isServer } from "./decision.ts";
+import { isServer, serverState } from "./decision.ts";
 import { Verdicts } from "./verdicts.ts";
 import { completedElsewhere, inDoubt, undoFailed, unsettled } from "./reports.ts";
 import { Sites } from "./sites.ts";
@@ -25,14 +25,6 @@ import type { UndoableStep } from "./steps.ts";
 const [ANSWER_WITHIN, ACTION_WITHIN, MAX_PAUSE] = [2, 30, 3600];
 /** Seconds: for the decision to reach a web client, for an `undo` or a repeated action to answer, and for a server that shuts down to undo. */
 const [SERVER_WITHIN, UNDO_WITHIN, SHUTDOWN_WITHIN] = [10, 600, 1];
-/** For a device that does not stay open. The pauses between them double from a second. */
-const ATTEMPTS = 3;
-
-export interface CompensationOptions {
-  readonly off?: AbortSignal | undefined;
-  /** Epochs after which a simulated role stops waiting for the decision. */
-  readonly maxDoubt?: number | undefined;
-}
 
 export class Compensation implements Undoer {
   isBusy = false;
@@ -42,7 +34,7 @@ export class Compensation implements Undoer {
   remark: ProtocolError | undefined;
   readonly #role: Finishing;
   readonly #steps: ReadonlyMap<string, UndoableStep>;
-  readonly #options: CompensationOptions;
+  readonly #off: AbortSignal | undefined;
   readonly #sites: Sites;
   readonly #queue = new Map<string, Undoable>();
   /** The queue's steps, oldest first. It is sorted again after the queue has grown. */
@@ -58,9 +50,11 @@ export class Compensation implements Undoer {
   constructor(
     role: Finishing,
     steps: ReadonlyMap<string, UndoableStep>,
-    options: CompensationOptions,
+    off: AbortSignal | undefined,
   ) {
-    [this.#role, this.#steps, this.#options] = [role, steps, options];
+    this.#role = role;
+    this.#steps = steps;
+    this.#off = off;
     this.#sites = new Sites(role.env);
     this.#conditions = new Conditions(role, this.#sites, () => this.changed());
     this.#verdicts = new Verdicts(role, this.#sites, this.#conditions);
@@ -72,7 +66,7 @@ export class Compensation implements Undoer {
 
   /** The role is a server's or a client's, whose host does not keep a session for long after its end. */
   get #isHosted(): boolean {
-    return this.#role.env.effects.device.options.server !== undefined;
+    return this.#role.env.hosting.rule.decider === "server";
   }
 
   intend(key: string, site: Site): void {
@@ -92,8 +86,7 @@ export class Compensation implements Undoer {
 
   take(undoable: Undoable): boolean {
     const { key, undo } = undoable.call;
-    const { options } = this.#role.env.effects.device;
-    if (!undoable.isUnused && !this.#verdicts.isDecided && options.isInDoubt?.() === true)
+    if (!undoable.isUnused && !this.#verdicts.isDecided && serverState(this.#role) === "unknown")
       return false;
     if (!this.#steps.has(String(undo)) || !this.#sites.has(key) || this.#isAbandoned) return false;
     if (this.#isStopped) return (this.isUnfinished = true);
@@ -112,7 +105,7 @@ export class Compensation implements Undoer {
 
   abandon(): void {
     const { effects, time } = this.#role.env;
-    if (effects.device.options.isVolatile !== true || this.#isStopped) return;
+    if (effects.device.keepsJournals || this.#isStopped) return;
     const stop = (): void => {
       this.#isAbandoned = true;
       for (const key of this.#queue.keys()) this.#pass(key);
@@ -124,10 +117,10 @@ export class Compensation implements Undoer {
 
   /** Runs until the role has stopped and nothing is left to undo. */
   *work(): Task<void> {
-    const { effects } = this.#role.env;
+    const { effects, hosting } = this.#role.env;
     // A simulated session does not stay for an action that never answers.
     const isOver = (): boolean =>
-      effects.hasStopped && (!effects.isActing || this.#options.maxDoubt !== undefined);
+      effects.hasStopped && (!effects.isActing || hosting.settings.maxDoubt !== undefined);
     try {
       for (;;) {
         const isQuiet = (): boolean => !effects.isActing || this.#cancelShutdown !== undefined;
@@ -230,7 +223,7 @@ export class Compensation implements Undoer {
   /** Returns false if a simulated role stays in doubt. */
   *#await(): Task<boolean> {
     const { env } = this.#role;
-    const { maxDoubt = Infinity } = this.#options;
+    const { maxDoubt = Infinity } = env.hosting.settings;
     const isOver = (): boolean => this.#latestDecided() !== undefined;
     this.#setBusy(false);
     yield* env.secret.journal.flush();
@@ -263,8 +256,7 @@ export class Compensation implements Undoer {
       this.#pass(key, orphan);
       return true;
     }
-    const { isVolatile } = this.#role.env.effects.device.options;
-    const isEndless = this.#options.off !== undefined && !this.#isHosted;
+    const { effects, hosting } = this.#role.env;
     for (let attempt = 1; this.#queue.has(key); attempt += 1) {
       const run = (signal: () => AbortSignal): unknown => {
         const context = this.#sites.contextAt(key, signal, { [orphan.step]: orphan.answer });
@@ -279,9 +271,9 @@ export class Compensation implements Undoer {
         this.#role.notices.tell(orphan.step, { kind: "computed", undone: true });
         break;
       }
-      const isLast = !isEndless && attempt >= ATTEMPTS;
+      const isLast = attempt >= hosting.settings.undoAttempts;
       const cause = end.status === "threw" ? end.error : end.over;
-      this.#tell(undoFailed(orphan, cause, !isLast || isVolatile !== true));
+      this.#tell(undoFailed(orphan, cause, !isLast || effects.device.keepsJournals));
       if (isLast) return false;
       // A host forgets a session that is not busy, but a device that closes must not wait for the next attempt.
       this.#setBusy(this.#isHosted);
@@ -311,7 +303,7 @@ export class Compensation implements Undoer {
   /** Returns whether the journal keeps this step and the earlier ones for the next start. */
   #giveUp(key: string): boolean {
     const { effects } = this.#role.env;
-    const isKept = effects.device.options.isVolatile !== true;
+    const isKept = effects.device.keepsJournals;
     if (!isKept) this.#pass(key);
     return isKept;
   }
@@ -341,7 +333,7 @@ export class Compensation implements Undoer {
 
   /** Never ends by itself. Of the role's signals, only the device's shutdown still applies. */
   #watch(label: string): Watch<never, never> {
-    const { off } = this.#options;
+    const off = this.#off;
     const watch = abortWatch(this.#role.abort.waitAt(label));
     return { ...watch, signals: off === undefined ? [] : [off], check: () => undefined };
   }

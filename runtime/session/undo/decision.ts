@@ -10,7 +10,7 @@ import { abortedStep, completedStep, confirmedStep } from "../../event/record.ts
 import { membersOf } from "../../event/session.ts";
 import { abortCauseOf } from "../finish/abort-record.ts";
 import type { Finishing } from "../finish/complete.ts";
-import { remainingAfter } from "./remaining.ts";
+import { remainingAfter } from "../finish/remaining.ts";
 
 export type Decision = "keep" | "undo";
 
@@ -94,18 +94,23 @@ export function missingOf(standings: readonly Standing[]): readonly string[] {
 
 /** The roles of the session's server. If it has any, their end decides. */
 export function serverRoles({ env }: Role): readonly string[] {
-  const { server } = env.effects.device.options;
+  const { server } = env.hosting.rule;
   const { participants } = env.session;
   return Object.keys(participants).filter((role) => participants[role] === server);
 }
 
 export function isServer({ env }: Role): boolean {
-  return env.device.id === env.effects.device.options.server;
+  return env.device.id === env.hosting.rule.server;
+}
+
+export function serverState({ env }: Role): "stopped" | "unknown" | undefined {
+  const { rule } = env.hosting;
+  return rule.decider === "server" ? rule.serverState?.() : undefined;
 }
 
 /** Whether a client holds the abort that decides its session. */
 export function hasServerAborted(role: Role): boolean {
-  const { server = "" } = role.env.effects.device.options;
+  const { server = "" } = role.env.hosting.rule;
   const hasAbort = serverRoles(role).some(
     (name) => standingOf(role, name, server).abort !== undefined,
   );
@@ -113,13 +118,13 @@ export function hasServerAborted(role: Role): boolean {
 }
 
 export function serverDecision(role: Role): Decision | undefined {
-  const { server = "", isServerDone } = role.env.effects.device.options;
+  const { server = "" } = role.env.hosting.rule;
   const ends = serverRoles(role).map((name) => standingOf(role, name, server));
   const reasons = ends.flatMap(({ abort }) => (abort ? [abortCauseOf(abort)?.reason] : []));
   // The server has cut off a `save` that may still succeed.
   if (reasons.includes("OutcomeUnknown")) return undefined;
   if (ends.every(({ completion }) => completion !== undefined)) return "keep";
-  return reasons.length > 0 || isServerDone?.() === true ? "undo" : undefined;
+  return reasons.length > 0 || serverState(role) === "stopped" ? "undo" : undefined;
 }
 
 function hasEnded({ abort, completion }: Standing): boolean {

@@ -8,7 +8,6 @@ import type { Finishing } from "../finish/complete.ts";
 import { tellError } from "../journal/orphan.ts";
 import { placeOf } from "../role/role-env.ts";
 import { Compensation } from "./compensation.ts";
-import type { CompensationOptions } from "./compensation.ts";
 import { isServer, ownRecord, serverRoles } from "./decision.ts";
 import { abortOf, hold, holdServer } from "./hold.ts";
 import type { NamedScript } from "./steps.ts";
@@ -22,12 +21,12 @@ import type { NamedScript } from "./steps.ts";
 export function* withUndo<Result>(
   role: Finishing,
   { steps }: NamedScript,
-  options: CompensationOptions,
+  off: AbortSignal | undefined,
   play: (error: ProtocolError | undefined) => Task<Result>,
 ): Task<Result> {
   const { effects } = role.env;
-  const { off, maxDoubt } = options;
-  const compensation = (effects.undoer = new Compensation(role, steps, options));
+  const { maxDoubt } = role.env.hosting.settings;
+  const compensation = (effects.undoer = new Compensation(role, steps, off));
   if (serverRoles(role).length === 0) role.hold = (label) => hold(role, label, maxDoubt);
   else if (isServer(role)) role.hold = (label) => holdServer(role, label);
   if (maxDoubt === undefined) {

@@ -6,13 +6,14 @@ import type { Session } from "../../event/session.ts";
 import type { Ledger } from "../../ledger/ledger.ts";
 import type { AccountKeeper } from "../../membership/keeper.ts";
 import type { TimeSource } from "../../time/time-source.ts";
-import { bindRoles } from "../../session/open/passed-actions.ts";
+import { bindRoles } from "../../session/host/passed-actions.ts";
 import { hasGroupSteps } from "../../session/send/group.ts";
 import { requireAccountless } from "../../session/parties/requirements.ts";
 import { PARTY_KEY } from "../../session/parties/roster.ts";
 import { isSealed, sealingKeysFor } from "../../session/sealing/offers.ts";
 import { participantsOf } from "../trial.ts";
 import type { Setting, Trial } from "../trial.ts";
+import { unknownDevice } from "./device.ts";
 import { simulatedGroupKey } from "./group.ts";
 import { privateRoster } from "./parties.ts";
 import type { PrivateRoster } from "./parties.ts";
@@ -21,6 +22,7 @@ export interface Begun {
   readonly session: Session;
   /** Present between parties. */
   readonly between?: PrivateRoster;
+  readonly server?: string | undefined;
   readonly inputs: (device: Device, time: TimeSource, keeper: AccountKeeper) => unknown;
   readonly cancels: (device: Device) => number | undefined;
 }
@@ -48,7 +50,10 @@ export async function beginTrial(trial: Trial, setting: Setting, ledger?: Ledger
   const { inputs = () => ({}), cancels = () => undefined } = begun;
   const [script] = Object.values(scripts);
   if (script === undefined) throw new TypeError("a trial needs at least one script");
-  if (trial.parties === true) {
+  const { server } = trial;
+  const ids = devices.map(({ id }) => id);
+  if (server !== undefined && !ids.includes(server)) throw unknownDevice(server, ids);
+  if (trial.parties === true || server !== undefined) {
     requireAccountless({ name: script.protocol, scripts });
     const players = devices.filter(({ id }) => Object.values(participants).flat().includes(id));
     const between = await privateRoster(players, scripts);
@@ -61,6 +66,7 @@ export async function beginTrial(trial: Trial, setting: Setting, ledger?: Ledger
       inputs,
       cancels,
       between,
+      server,
     };
   }
   const sealingKeys = ledger && sealingKeysFor(Object.values(scripts), participants, ledger);

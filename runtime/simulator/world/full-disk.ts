@@ -7,6 +7,8 @@ import type { RoleOptions } from "../../session/run/options.ts";
 import type { Task } from "../../task.ts";
 import type { SimulatedDisk } from "./disk.ts";
 
+type Options = RoleOptions & { readonly maxDoubt: number };
+
 /**
  * Nothing is undone before the roles' ends are stored. So a role that has aborted on a full disk records that once there
  * is space, undoes its steps and ends with its first error. A role that was only finishing resumes. Either ends with its
@@ -14,7 +16,7 @@ import type { SimulatedDisk } from "./disk.ts";
  */
 export function* outlastingFullDisk<Result>(
   disk: SimulatedDisk,
-  options: RoleOptions,
+  options: Options,
   play: (observe: Observer) => Task<Result>,
 ): Task<Result> {
   const { ledger, device, session, script } = options;
@@ -48,7 +50,7 @@ function isAboutUndo({ reason }: ProtocolError): boolean {
 /** Returns false if the disk is still full after `maxDoubt` epochs. */
 function* awaitSpace(
   disk: SimulatedDisk,
-  { time, maxDoubt = 0 }: RoleOptions,
+  { time, maxDoubt }: Options,
   step: string,
 ): Task<boolean> {
   const since = time.epoch();

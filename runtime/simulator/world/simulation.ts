@@ -3,7 +3,6 @@
  * of the ledger, on a network that has its faults. What runs on them is what runs on real devices.
  */
 import { ProtocolError } from "../../../dsl/errors.ts";
-import { present } from "../../../dsl/present.ts";
 import type { Script } from "../../../dsl/projection/script.ts";
 import type { AccountRoster } from "../../account/authority.ts";
 import { seededEntropy } from "../../crypto/entropy.ts";
@@ -12,14 +11,8 @@ import { memorySecrets } from "../../event/erasable.ts";
 import type { ErasableSecrets } from "../../event/erasable.ts";
 import { membersOf } from "../../event/session.ts";
 import type { Session } from "../../event/session.ts";
+import { getOrMake } from "../../get-or-make.ts";
 import { keepSecret } from "../../membership/voting-memory.ts";
-import type { ScriptsByRole } from "../../monitor/local-types.ts";
-import { withSealingSecret } from "../../session/parties/sealing.ts";
-import { Effects } from "../../session/journal/effects.ts";
-import type { Orphan } from "../../session/journal/orphan.ts";
-import type { Observer } from "../../session/observe/notices.ts";
-import { eraseRoleSecrets, scriptTask } from "../../session/run/driver.ts";
-import type { RoleOptions } from "../../session/run/options.ts";
 import type { Outcome } from "../../session/run/outcome-type.ts";
 import { isSealed } from "../../session/sealing/offers.ts";
 import { offerKey } from "../../session/sealing/one-time-keys.ts";
@@ -30,26 +23,22 @@ import { aMoment, drive } from "../../task.ts";
 import type { Task } from "../../task.ts";
 import type { End, Trial } from "../trial.ts";
 import { beginTrial } from "./begin-trial.ts";
-import type { Begun } from "./begin-trial.ts";
-import { acknowledgeCalls } from "./acknowledge.ts";
 import { Chance } from "./chance.ts";
 import { SimulatedDevice, unknownDevice } from "./device.ts";
 import { SimulatedDisk } from "./disk.ts";
 import { SimulatedGroup } from "./group.ts";
+import type { HostHooks } from "./host.ts";
+import { SimulatedHost } from "./host.ts";
 import { keysOf, rosterOf, votesOf } from "./keys.ts";
 import { SimulatedNetwork } from "./network.ts";
 import type { NetworkOptions, NetworkStats } from "./network.ts";
-import { sealingSecretOf } from "./parties.ts";
-import { outlastingFullDisk } from "./full-disk.ts";
 import { SimulatedRole } from "./role.ts";
 import type { Waiter } from "./role.ts";
 import { SimulatedTimeSource, SimulationScheduler } from "./scheduler.ts";
 import type { Strategy } from "./scheduler.ts";
 import { strategies } from "./strategies.ts";
-import { withStreamsCut } from "./streams.ts";
-import { hasStream, hasUndoSteps } from "../../monitor/local-types.ts";
 
-export interface SimulationOptions {
+export interface SimulationOptions extends HostHooks {
   /** Decides what happens first: `in-order` where not given. */
   readonly strategy?: Strategy;
   readonly network?: NetworkOptions;
@@ -67,28 +56,14 @@ export interface SimulationOptions {
   readonly patience?: (isOver: () => void) => () => void;
   /** Told of each secret that a device draws for a session. */
   readonly drawn?: (device: string, secret: Uint8Array) => void;
-  /** Told of all that the roles do. */
-  readonly notice?: Observer;
-  /** Receives each action whose answer is in no result. By default they are ignored. */
-  readonly onOrphan?: (orphan: Orphan, device: string) => void;
-  /** @internal Receives what a device reports outside the result of a role. */
-  readonly onError?: (error: ProtocolError, device: string) => void;
   /**
    * Time passes while any function of the user runs, not only one that has read its signal. The functions must then
    * wait on their device's clock alone.
    */
   readonly slowFunctions?: boolean;
-  /** @internal Replaces options of a role, each time that it starts. */
-  readonly roleOptions?: (options: RoleOptions) => Partial<RoleOptions>;
   /** The script that a device runs for one of its roles: another than the given one where it errs. */
   readonly scriptOf?: (script: Script, device: SimulatedDevice, session: Session) => Script;
 }
-
-type Part = Begun & {
-  readonly script: Script;
-  readonly scripts: ScriptsByRole;
-  readonly streamIterations: number | undefined;
-};
 
 interface Link {
   ends: readonly [SimulatedDevice, SimulatedDevice];
@@ -234,11 +209,16 @@ export class Simulation {
       const ledger = ledgers.get(begun.session.id) ?? first.device.ledger;
       announce({ session: begun.session, device: keys, ledger, time });
     }
-    const group = new SimulatedGroup(setting.threshold);
-    const { scripts, streamIterations } = trial;
-    return parts.map(({ device, script }) =>
-      this.#play(device, { script, scripts, streamIterations, ...begun }, group),
-    );
+    const part = { ...trial, ...begun, group: new SimulatedGroup(setting.threshold) };
+    const hosts = new Map<SimulatedDevice, SimulatedHost>();
+    return parts.map(({ device, script }) => {
+      const host = getOrMake(
+        hosts,
+        device,
+        () => new SimulatedHost(device, part, this.scheduler, this.#options),
+      );
+      return this.#play(device, host, script);
+    });
   }
 
   /** Each device offers a key that it can be sealed to, and all have heard of it. */
@@ -374,81 +354,16 @@ export class Simulation {
     return new SimulatedDevice({ keys, roster, time, disk });
   }
 
-  /** The options of a role in the device's present process. */
-  #optionsOf(device: SimulatedDevice, part: Part, inputs: unknown): RoleOptions {
-    const { keys, time, ledgers, ledger: account } = device;
-    const { notice: observe, onOrphan, onError, roleOptions } = this.#options;
-    // A restart replaces the ledger: what happens in a process that has crashed reaches nobody.
-    const isAlive = (): boolean =>
-      device.state !== "off" && device.disk?.hasPower !== false && device.ledger === account;
-    const options = {
-      time,
-      ...part,
-      device: part.between === undefined ? keys : withSealingSecret(keys, sealingSecretOf(keys.id)),
-      inputs,
-      ledger: ledgers.get(part.session.id) ?? account,
-      maxVetoStay: 600,
-      maxDoubt: 300,
-      effects: new Effects({
-        onOrphan: (orphan) => void (isAlive() && onOrphan?.(orphan, device.id)),
-        onError: (error) => void (isAlive() && onError?.(error, device.id)),
-      }),
-      ...present({ observe }),
-    };
-    return roleOptions === undefined ? options : { ...options, ...roleOptions(options) };
-  }
-
-  #acknowledge(device: SimulatedDevice, options: RoleOptions): void {
-    const { ledger } = device;
-    const isIdle = (): boolean => device.ledger === ledger && device.roles.every(({ end }) => end);
-    acknowledgeCalls(options, (work) => {
-      const run = (): void => device.act(() => void (isIdle() && work()));
-      this.scheduler.plan({ kind: "resume", actor: device.id }, run);
-    });
-  }
-
-  /** Runs a role once, in the device's present process. */
-  *#attempt(
-    device: SimulatedDevice,
-    part: Part,
-    own: Partial<RoleOptions> & { readonly signal: AbortSignal },
-  ): Task<Outcome> {
-    const options = this.#optionsOf(
-      device,
-      part,
-      part.inputs(device.keys, device.time, device.keeper),
-    );
-    const role = { ...options, ...own };
-    try {
-      return yield* scriptTask(
-        hasStream(part.script) ? withStreamsCut(role, part.streamIterations) : role,
-      );
-    } finally {
-      this.#acknowledge(device, options);
-    }
-  }
-
-  #play(device: SimulatedDevice, given: Part, group: SimulatedGroup): SimulatedRole {
+  #play(device: SimulatedDevice, host: SimulatedHost, given: Script): SimulatedRole {
     const { keys, time } = device;
     const { scriptOf, slowFunctions } = this.#options;
-    const script = scriptOf?.(given.script, device, given.session) ?? given.script;
-    const part = { ...given, script };
-    const optionsOf = (): RoleOptions => this.#optionsOf(device, part, undefined);
-    const attempt = (signal: AbortSignal, own?: Partial<RoleOptions>): Task<Outcome> =>
-      this.#attempt(device, part, { signal, group, drafts: group.draftsOf(device.id), ...own });
-    const play = (signal: AbortSignal): Task<Outcome> =>
-      device.disk !== undefined && Object.values(part.scripts).some(hasUndoSteps)
-        ? outlastingFullDisk(device.disk, optionsOf(), (observe) => attempt(signal, { observe }))
-        : attempt(signal);
+    const { part } = host;
+    const script = scriptOf?.(given, device, part.session) ?? given;
+    const play = (signal: AbortSignal): Task<Outcome> => host.play(script, signal);
     const { scheduler } = this;
     const played = new SimulatedRole({ device: device.id, role: script.role }, play, {
       isSlow: slowFunctions === true,
-      // If erasing fails, the next start tries again.
-      cleanUp: () => {
-        const options = optionsOf();
-        drive(eraseRoleSecrets(options)).catch(() => undefined);
-        this.#acknowledge(device, options);
-      },
+      cleanUp: () => host.settle(script),
       hasPower: () => device.disk?.hasPower ?? true,
       resume: (run) => {
         scheduler.plan({ kind: "resume", actor: device.id }, () => device.act(run));

@@ -4,7 +4,7 @@ import type { SignedEvent } from "../../../runtime/event/envelope.ts";
 import type { ErasableSecrets } from "../../../runtime/event/erasable.ts";
 import { recordStep } from "../../../runtime/event/record.ts";
 import type { Session } from "../../../runtime/event/session.ts";
-import { Effects } from "../../../runtime/session/journal/effects.ts";
+import type { SessionHost } from "../../../runtime/session/host/session-host.ts";
 import type { RoleOptions } from "../../../runtime/session/run/options.ts";
 import { Simulation, trialOf } from "../../../runtime/simulator/index.ts";
 import { Chance } from "../../../runtime/simulator/world/chance.ts";
@@ -35,7 +35,6 @@ const [FAULTS_END, SETTLED] = [60, 1500];
 /** One start of a device's application. */
 interface Process {
   readonly off: AbortController;
-  readonly effects: Effects;
   readonly user: User;
 }
 
@@ -57,6 +56,7 @@ export class SimulatedRun {
   readonly #seed: number;
   readonly #chance: Chance;
   readonly #world: Simulation;
+  readonly #sessionHosts = new Map<string, SessionHost>();
   readonly #hosts = new Map<string, Host>();
   /** The points at which a fault begins. A point is a notice, a journal write, or the start or end of a function. */
   readonly #faultsAt: ReadonlySet<number>;
@@ -84,6 +84,7 @@ export class SimulatedRun {
           this.witness.callFailed(device, session);
         this.#point();
       },
+      onHost: (host) => void this.#sessionHosts.set(host.options.device.id, host),
       roleOptions: (options) => this.#startProcess(options),
     });
   }
@@ -112,7 +113,7 @@ export class SimulatedRun {
       if (end !== undefined) this.witness.ended(place.device);
       if (end !== undefined && end.error === undefined) this.witness.gotResult(place.device);
     }
-    for (const { process } of this.#hosts.values()) process?.effects.abandon();
+    for (const { settlement } of this.#sessionHosts.values()) settlement.abandon();
     return [...outliving, ...this.witness.violations()];
   }
 
@@ -141,19 +142,16 @@ export class SimulatedRun {
       onPoint: () => this.#point(),
     });
     const off = new AbortController();
-    const effects = new Effects({
-      // A process that was closed is still there to hear of a late answer.
-      onOrphan: (orphan) => {
-        if (!user.isDead) witness.orphaned(keys.id, orphan);
-      },
-    });
-    host.process = { off, effects, user };
+    host.process = { off, user };
     return {
       session: { ...session, ...expiring },
       device: { ...keys, erasable: this.#journalStore(host, keys.erasable) },
       inputs: { user },
       off: off.signal,
-      effects,
+      // A process that was closed is still there to hear of a late answer.
+      onOrphan: (orphan) => {
+        if (!user.isDead) witness.orphaned(keys.id, orphan);
+      },
       backlog: { isUnread: () => host.isReading, watch: host.changes.watch },
       save: async () => {
         try {

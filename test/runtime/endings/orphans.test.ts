@@ -2,6 +2,8 @@
 import { inspect } from "node:util";
 import { describe, expect, it, vi } from "vitest";
 import type { ProtocolError } from "../../../dsl/errors.ts";
+import { AccountDevice } from "../../../hosts/device/account/device.ts";
+import { memoryMarks } from "../../../protocols/index.ts";
 import { DeviceAgent } from "../../../runtime/index.ts";
 import type { Orphan } from "../../../runtime/index.ts";
 import { compute, fork, hear, protocolOf, say, scriptOf, sleep } from "../scripts.ts";
@@ -80,11 +82,27 @@ it("reports an error that comes late, but not one that fails the role", async ()
   expect(await stateOf(timely.run)).toMatchObject({ cause: "timed out" });
 });
 
-it("gives the late answer of another action to onOrphan alone, and not that of a built-in protocol", async () => {
+it("gives an account's onOrphan no late answer without once, which could be a built-in protocol's", async () => {
+  const share = deferred();
+  const world = shopWorld(
+    checkout([once("Charge", () => "ch_1"), compute("Share", () => share.promise)]),
+    {},
+    ({ group: _, ...options }) =>
+      new AccountDevice({ ...options, marks: memoryMarks(), onError: () => undefined }).agent,
+  );
+  const order = world.order();
+  await world.join();
+  order.cancel();
+  await settle();
+  share.resolve("secret");
+  await settle();
+  expect(world.orphans).toMatchObject([{ answer: "ch_1" }]);
+});
+
+it("gives the late answer of another action to onOrphan alone", async () => {
   const errors: unknown[] = [];
   const runs = [
     await charging({}, compute),
-    await charging({ hasBuiltIns: true }, compute),
     await charging({ onOrphan: undefined, onError: (error) => errors.push(error) }, compute),
   ];
   for (const { order } of runs) order.cancel();
@@ -93,7 +111,6 @@ it("gives the late answer of another action to onOrphan alone, and not that of a
   await settle();
   expect(runs.map(({ world }) => world.orphans)).toMatchObject([
     [{ once: false, answer: "seen" }],
-    [],
     [],
   ]);
   expect(errors).toEqual([]);

@@ -79,7 +79,11 @@ function twoDevices() {
   return { near, far, time };
 }
 
-export function shopWorld(protocol: ReturnType<typeof checkout>, more: Partial<AgentOptions> = {}) {
+export function shopWorld(
+  protocol: ReturnType<typeof checkout>,
+  more: Partial<AgentOptions> = {},
+  agentOf = (options: AgentOptions) => new DeviceAgent(options),
+) {
   const { near, far, time } = twoDevices();
   const changes = new Notifier();
   const orphans: Orphan[] = [];
@@ -87,7 +91,7 @@ export function shopWorld(protocol: ReturnType<typeof checkout>, more: Partial<A
   let [isOnline, isUnread] = [true, false];
   const backlog = { isUnread: () => isUnread, watch: changes.watch };
   const onOrphan = (orphan: Orphan) => void orphans.push(orphan);
-  const open = () => new DeviceAgent({ ...far, off: off.signal, backlog, onOrphan, ...more });
+  const open = () => agentOf({ ...far, off: off.signal, backlog, onOrphan, ...more });
   /** The customer's events that the shop does not have yet. */
   const waiting: SignedEvent[] = [];
   near.ledger.subscribe((event) => {

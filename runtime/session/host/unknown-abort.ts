@@ -13,13 +13,12 @@ import type { Participant } from "../send/write.ts";
 
 /**
  * @param script of another version. Its abort event names the record, which peers of earlier releases require
- * @returns the roles that had not ended yet
  */
 export function abortUnknownVersion(
   participant: Participant,
   script: Script,
   reason?: string,
-): readonly string[] {
+): void {
   const { session, device, ledger } = participant;
   const what = reason === undefined ? UNKNOWN_VERSION : `${UNKNOWN_VERSION}: ${reason}`;
   const refusal = new ProtocolError({ code: "Outdated", reason: "Declined", what, todo: "" });
@@ -33,5 +32,4 @@ export function abortUnknownVersion(
       payload: abortRecord(refusal, []),
       place: { protocol: session.protocol, role, device: device.id },
     });
-  return roles;
 }

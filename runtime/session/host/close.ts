@@ -1,21 +1,14 @@
 /** Lets the side effects that are running finish before a device closes. */
-import type { Effects } from "../../../runtime/session/journal/effects.ts";
-import { aMoment } from "../../../runtime/task.ts";
-import { epochsOf } from "../../../runtime/time/durations.ts";
-import type { TimeSource } from "../../../runtime/time/time-source.ts";
-import type { HomeOptions } from "./options.ts";
-
-/** @throws ProtocolError `InvalidInput` for an invalid duration */
-export function closeTimeoutMs({ closeTimeout = "10s", time }: HomeOptions): number {
-  return epochsOf("closeTimeout", closeTimeout, time, { min: 0 }) * (time.epochMs ?? 1000);
-}
+import { aMoment } from "../../task.ts";
+import type { TimeSource } from "../../time/time-source.ts";
+import type { Settlement } from "./settlement.ts";
 
 /**
  * @param all called again later, because sessions with contacts come and go
  * @param clocks the first to reach the limit ends the wait
  */
-export async function drainEffects(
-  all: () => readonly Effects[],
+export async function closeHosts(
+  all: () => readonly Settlement[],
   ms: number,
   clocks: readonly TimeSource[],
 ): Promise<void> {
@@ -27,13 +20,13 @@ export async function drainEffects(
       cancels.push(clock.at(clock.epoch() + Math.ceil(ms / (clock.epochMs ?? 1000)) + 1, end));
   });
   for (;;) {
-    for (const effects of all()) effects.hold();
+    for (const each of all()) each.hold();
     // A role that was just cancelled writes its abort, and one that has its answer sends it.
     await aMoment();
     const busy = all().filter(({ isBusy }) => isBusy);
     if (isOver || busy.length === 0) break;
-    await Promise.race([over, Promise.all(busy.map((effects) => effects.drained()))]);
+    await Promise.race([over, Promise.all(busy.map((each) => each.drain()))]);
   }
   for (const cancel of cancels) cancel();
-  for (const effects of all()) effects.abandon();
+  for (const each of all()) each.abandon();
 }

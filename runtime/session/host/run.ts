@@ -1,0 +1,89 @@
+/** The options and the handle of one device's part in a session. */
+import type { Awaitable } from "../../../dsl/action.ts";
+import type { Duration } from "../../../dsl/duration.ts";
+import type { PassingSome } from "../../../dsl/passing.ts";
+import type { Prompt, Values } from "../../../dsl/prompt.ts";
+import type { Session } from "../../event/session.ts";
+import type { ScriptsByRole } from "../../monitor/local-types.ts";
+import type { Orphan } from "../journal/orphan.ts";
+import type { Notice } from "../observe/notices.ts";
+import { Progress } from "../observe/progress.ts";
+import type { FollowedRun } from "../observe/progress.ts";
+import type { Outcome } from "../run/outcome-type.ts";
+
+/** The outcomes of the roles that a device played. */
+export type OutcomesByRole<Scripts extends ScriptsByRole> = {
+  readonly [Role in keyof Scripts]?: Outcome<Scripts[Role]>;
+};
+
+/** This device's options for a session. `About` is what `onOrphan` learns beside the orphan. */
+export type Joining<Inputs, Result, About = unknown, Actions = unknown> = {
+  /** Cancels this device's roles. A string reason is written to the ledger, where every participant can read it. */
+  readonly signal?: AbortSignal;
+  /**
+   * Stores the result before this device completes its roles. If the device stops before completing and joins again, it
+   * is called again with the same result.
+   */
+  readonly save?: (result: Result) => Awaitable<void>;
+  /**
+   * Receives each action of this session whose answer is in no result: a `once` action if the session fails, and any
+   * action that answers when it is no longer awaited. It replaces the device's `onOrphan` for this run.
+   */
+  readonly onOrphan?: ((orphan: Orphan & About) => Awaitable<void>) | undefined;
+  /**
+   * In a session with `expires`, waits for required events until then, whatever the steps' `within`. Unlike `pace`, it
+   * lengthens no `wait` step. At the end, this device does not wait for devices that never took part.
+   */
+  readonly untilExpiry?: boolean;
+} & (unknown extends Inputs
+  ? { readonly inputs?: undefined }
+  : {
+      /** This device's private inputs, of the choreography's `device` type. They are never sent. */
+      readonly inputs: Inputs;
+    }) &
+  PassingSome<Actions>;
+
+export type RunOptions<Result> = Pick<
+  Joining<unknown, Result>,
+  "signal" | "save" | "onOrphan" | "untilExpiry"
+> & {
+  readonly inputs?: unknown;
+  readonly actions?: unknown;
+  /** Of a run that was handed out before its session began. Its maker ends it. */
+  readonly progress?: Progress | undefined;
+};
+
+/** The options of a new session: its params, its participants, and this device's own options. */
+export type Starting<Params, Who, Inputs, Result, Actions = unknown> = Joining<
+  Inputs,
+  Result,
+  unknown,
+  Actions
+> & {
+  readonly participants: Who;
+  /** When every unfinished role aborts: a duration from now such as `"1h"`, or an epoch (not a count of epochs). By default, never. */
+  readonly expires?: number | Duration;
+  /**
+   * Multiplies every wait and deadline, for devices that are seldom online together. For example, 3600 turns seconds
+   * into hours.
+   */
+  readonly pace?: number;
+} & (object extends Params ? { readonly params?: Params } : { readonly params: Params });
+
+/** A session that this device is running. */
+export interface SessionRun<Result> extends Pick<FollowedRun, "events"> {
+  readonly session: Session;
+  /**
+   * The session's result, the same on all devices. It rejects with a `ProtocolError` that gives the step, the cause and
+   * any blame.
+   */
+  readonly result: Promise<Result>;
+  /** The most recent notice. */
+  readonly latest: () => Notice | undefined;
+  /** Aborts this device's roles. The reason is written to the ledger, where every participant can read it. */
+  readonly cancel: (reason?: string) => void;
+}
+
+/** What `start` and `join` return: a {@link SessionRun} with its prompts. */
+export interface PromptingRun<Result, Asked = Prompt, Known = Values>
+  extends SessionRun<Result>, FollowedRun<Asked, Known> {}

@@ -1,0 +1,174 @@
+/** Brings each side effect of a host to its end: waits for those that run, has those of ended sessions undone or reported, and erases their journals. */
+import { recordStep } from "../../event/record.ts";
+import { rolesPlayedBy } from "../../event/session.ts";
+import { recentSessions } from "../../ledger/live.ts";
+import type { Task } from "../../task.ts";
+import { drive } from "../../task.ts";
+import type { Notifier } from "../../time/notifier.ts";
+import type { WaitOptions } from "../../time/wait-until.ts";
+import { waitUntil } from "../../time/wait-until.ts";
+import type { Effects, TrackedRole } from "../journal/effects.ts";
+import type { Eraser } from "../journal/erase.ts";
+import { eraseLeftOver, eraseRole, isOverFor } from "../journal/erase.ts";
+import type { Participant } from "../send/write.ts";
+import { acknowledgeAbort } from "./acknowledge.ts";
+
+type Owner = Omit<Participant, "session"> & Pick<Eraser, "off">;
+export type EndedSession = TrackedRole["options"]["session"];
+
+export class Settlement {
+  /** Calls back when any of this object's state may have changed. */
+  readonly watch: Notifier["watch"];
+  readonly #owner: Owner;
+  readonly #effects: Effects;
+  readonly #running: (session: string) => Promise<unknown> | undefined;
+  readonly #undoListeners = new Set<(session: EndedSession) => void>();
+
+  /** @param running the result of the host's run of a session, if it has one */
+  constructor(
+    owner: Owner,
+    effects: Effects,
+    running: (session: string) => Promise<unknown> | undefined,
+  ) {
+    this.#owner = owner;
+    this.#effects = effects;
+    this.#running = running;
+    this.watch = effects.changes.watch;
+    effects.onLeftToUndo = ({ options }) => {
+      for (const listener of this.#undoListeners) listener(options.session);
+    };
+  }
+
+  /** Whether a `once` action has ever begun. */
+  get hasBegun(): boolean {
+    return this.#effects.hasBegun;
+  }
+
+  /** Whether a `once` action, `save`, `undo` or `onOrphan` is running, or an answer is not journalled yet. */
+  get isBusy(): boolean {
+    return this.#some(({ isBusy }) => isBusy);
+  }
+
+  /** Whether there is a step that may have to be undone. */
+  get hasUndo(): boolean {
+    return this.#some(({ hasUndo }) => hasUndo);
+  }
+
+  /** Whether a journal is kept for the next start. */
+  get hasUnhandled(): boolean {
+    return this.#some(({ isUnhandled }) => isUnhandled);
+  }
+
+  /** Whether the session has ended, and must be joined again to run its `undo` functions. */
+  awaitsUndo(session: string): boolean {
+    return this.#effects.isJoinable(session);
+  }
+
+  /** Calls back when that becomes true of a session. Returns how to unsubscribe. */
+  onAwaitingUndo(listener: (session: EndedSession) => void): () => void {
+    this.#undoListeners.add(listener);
+    return () => void this.#undoListeners.delete(listener);
+  }
+
+  /** No session is joined again from now on, so settling one gives its steps to `onOrphan`. */
+  endJoining(): void {
+    this.#effects.endJoining();
+  }
+
+  /** For a session that never resumes here: reports its orphans and erases its secrets, unless it has steps to undo. */
+  settle(session: string): Promise<void> {
+    return drive(this.#erase(session));
+  }
+
+  /** Settles the session if the ledger shows that it never resumes here. */
+  async settleIfOver(session: string): Promise<void> {
+    const { ledger, off } = this.#owner;
+    const state = ledger.state.session(session);
+    if (state !== undefined && off?.aborted !== true && isOverFor(this.#owner, state))
+      await drive(this.#erase(session), off);
+  }
+
+  /** Settles all sessions that are over, including those of roles that crashed just after their last record. */
+  settleEnded(): Task<void> {
+    return eraseLeftOver({ ...this.#owner, effects: this.#effects });
+  }
+
+  /** No abort may ever arrive for a session that has expired. */
+  async settleExpired(): Promise<void> {
+    const { ledger, time } = this.#owner;
+    for (const { id, status, expires = Infinity } of recentSessions(ledger))
+      if (status === "TimedOut" || expires <= time.epoch()) await this.settle(id);
+  }
+
+  /**
+   * Settles each aborted session, now and from now on, and records the end of its roles for peers that ask for it.
+   *
+   * @param later runs the work once the session is not running
+   */
+  followAborts(
+    later = (session: string, work: () => void): void => this.#afterRun(session, work),
+  ): void {
+    const { ledger, off } = this.#owner;
+    // If a write fails, the next start tries again.
+    const follow = (id: string): void =>
+      later(id, () => void this.#settleAborted(id).catch(() => undefined));
+    for (const { id, status } of recentSessions(ledger)) if (status === "Aborted") follow(id);
+    const stop = ledger.subscribe(({ session, step }) => {
+      if (recordStep(step)?.kind === "aborted") follow(session);
+    });
+    off?.addEventListener("abort", stop);
+  }
+
+  /** Starts no further `once` action. The roles wait there until they are stopped. */
+  hold(): void {
+    this.#effects.isHeld = true;
+  }
+
+  /** Reports the running `once` actions as unknown, for a process that may exit now. A later answer is reported too. */
+  abandon(): void {
+    for (const role of this.#effects.roles) role.abandon();
+  }
+
+  /**
+   * Waits until nothing is busy. Past the limit, it waits only for an `undo` that no later start would run.
+   *
+   * @returns false if steps are left to undo
+   */
+  async drain(limit: Omit<WaitOptions, "watch"> = {}): Promise<boolean> {
+    const { watch } = this;
+    await waitUntil(() => !this.isBusy, { ...limit, watch });
+    if (!this.#effects.keepsJournals)
+      await waitUntil(() => !this.#some(({ undoer }) => undoer?.isPending), { watch });
+    return !this.#some(({ undoer }) => undoer?.isUnfinished);
+  }
+
+  #some(test: (role: TrackedRole) => boolean | undefined): boolean {
+    return [...this.#effects.roles].some(test);
+  }
+
+  /** A run usually erases its own secrets, but not if its `save` fails. */
+  #afterRun(session: string, work: () => void): void {
+    void Promise.allSettled([this.#running(session)]).then(work);
+  }
+
+  async #settleAborted(id: string): Promise<void> {
+    const { ledger, off } = this.#owner;
+    if (off?.aborted === true) return;
+    if (ledger.state.session(id)?.status === "Aborted" && this.#running(id) === undefined)
+      acknowledgeAbort(this.#owner, id);
+    await this.settleIfOver(id);
+  }
+
+  *#erase(id: string): Task<void> {
+    const { device, ledger, off } = this.#owner;
+    // A session is also settled as it is archived, after its host was paused.
+    const eraser = {
+      device,
+      ledger,
+      effects: this.#effects,
+      ...(off?.aborted === false && { off }),
+    };
+    const { participants = {} } = ledger.state.session(id) ?? {};
+    for (const role of rolesPlayedBy(participants, device.id)) yield* eraseRole(eraser, id, role);
+  }
+}

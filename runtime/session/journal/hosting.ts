@@ -1,0 +1,55 @@
+/** All that differs between hosts. `docs/side-effects.md` has a row for each setting. */
+
+/** The server's end decides whether side effects are kept. In a room where it has no role, the clients' records do. */
+export interface ServerRule {
+  readonly decider: "server";
+  /** The server's id among the participants. */
+  readonly server: string;
+  /**
+   * What this host knows of the server's roles beyond the ledger: that they have stopped, perhaps without a record, or that
+   * they may have saved a result of which no record will arrive.
+   */
+  readonly serverState?: () => "stopped" | "unknown" | undefined;
+  /** On the server: whether this client has no connection. */
+  readonly isOffline?: (client: string) => boolean;
+}
+
+export type OutcomeRule = ServerRule | { readonly decider: "peers"; readonly server?: undefined };
+
+export const PEERS: OutcomeRule = { decider: "peers" };
+
+export interface HostSettings {
+  /** When the journal of a role that has stopped stays for the next start. Otherwise the role reports all of its effects. */
+  readonly journals: "kept" | "keptIfPaused" | "lost";
+  /** What a restart does to the deadline of a wait. */
+  readonly deadlines: "kept" | "restarted";
+  /** Calls of a failing `undo` in one run of its role. */
+  readonly undoAttempts: number;
+  /** Epochs after which a role stops waiting for the outcome. Such a role also ends only after its `undo`. */
+  readonly maxDoubt?: number;
+}
+
+export const PRESETS = {
+  /** An account's sessions, and those with contacts. */
+  device: { journals: "kept", deadlines: "restarted", undoAttempts: Infinity },
+  /** A `DeviceAgent` that cannot be closed must not keep its process alive. */
+  agent: { journals: "kept", deadlines: "restarted", undoAttempts: 3 },
+  /** `serve` with a store. */
+  store: { journals: "kept", deadlines: "kept", undoAttempts: 3 },
+  /** `connect` with a folder. */
+  folder: { journals: "keptIfPaused", deadlines: "kept", undoAttempts: 3 },
+  /** `serve` and `connect` without storage. */
+  memory: { journals: "lost", deadlines: "restarted", undoAttempts: 3 },
+} as const satisfies Readonly<Record<string, HostSettings>>;
+
+export interface Hosting {
+  readonly rule: OutcomeRule;
+  readonly settings: HostSettings;
+  /** For storage that becomes durable later. Resolves when all writes so far are, and rejects if they never will be. */
+  readonly flush?: (() => Promise<void>) | undefined;
+}
+
+/** For a device among peers. */
+export function deviceHosting(off: AbortSignal | undefined): Hosting {
+  return { rule: PEERS, settings: off === undefined ? PRESETS.agent : PRESETS.device };
+}

@@ -1,0 +1,121 @@
+/** Lists, joins and declines the sessions that others have opened. `DeviceAgent` documents these. */
+import { ProtocolError } from "../../../dsl/errors.ts";
+import type { PromptsIn, ValuesIn } from "../../../dsl/prompt.ts";
+import type { Protocol } from "../../../dsl/protocol.ts";
+import type { Participants } from "../../../dsl/role.ts";
+import { peerText } from "../../event/peer-text.ts";
+import type { Session } from "../../event/session.ts";
+import { readOrigin } from "../../event/session.ts";
+import { drive } from "../../task.ts";
+import { bindRoles, fieldOf, ownActions, unattended } from "../host/passed-actions.ts";
+import type { PromptingRun, RunOptions } from "../host/run.ts";
+import type { SessionHost } from "../host/session-host.ts";
+import { storedInputsOf } from "../journal/secret.ts";
+import { Cancellation } from "../run/cancel.ts";
+import { requireParams } from "./arguments.ts";
+import type { Invitation } from "./invitations.ts";
+import { Invitations } from "./invitations.ts";
+
+export function invitationsOn<Params, Who extends Participants, Inputs, Result, Actions = unknown>(
+  host: SessionHost,
+  protocol: Protocol<Params, Who, Inputs, Result, unknown, Actions>,
+  isServedElsewhere: (digest: string) => boolean = () => false,
+): Invitations<Params, Who, Inputs, Result, Actions> {
+  const { ledger, device, off, backlog } = host.options;
+  return new Invitations(protocol, {
+    ledger,
+    device: device.id,
+    off,
+    backlog,
+    settlement: host.settlement,
+    isPlaying: (session) => host.playing.has(session),
+    isServedElsewhere,
+    storedInputsOf: (session) => drive(storedInputsOf(device, session)),
+    refuse: (invitation, reason) => {
+      try {
+        declineOn(host, invitation, reason);
+      } catch (error) {
+        // No device can start a session with such params, so none is waiting.
+        if (!(error instanceof ProtocolError)) throw error;
+      }
+    },
+  });
+}
+
+export function joinOn<Params, Who extends Participants, Inputs, Result, Actions = unknown>(
+  host: SessionHost,
+  invitation: Invitation<Params, Who, Inputs, Result, Actions>,
+  joining: NoInfer<RunOptions<Result>>,
+): PromptingRun<Result, PromptsIn<Actions>, ValuesIn<Actions>> {
+  requireAwaited(invitation, host.options.device.id);
+  requireSameVersion(invitation, host.options.device.id);
+  const { protocol, session } = invitation;
+  requireParams(protocol, readOrigin(session.origin)?.params);
+  const { earlier } = invitation;
+  if (earlier === undefined) return host.play(protocol, session, joining);
+  const actions = earlier.versions.actionsFor(
+    protocol.scripts,
+    fieldOf(joining, "actions"),
+    session.params,
+  );
+  return host.play(protocol, earlier.session, { ...joining, actions });
+}
+
+export function declineOn<Params, Who extends Participants, Inputs, Result, Actions = unknown>(
+  host: SessionHost,
+  invitation: Invitation<Params, Who, Inputs, Result, Actions>,
+  reason?: string,
+): void {
+  requireAwaited(invitation, host.options.device.id);
+  const { protocol, session } = invitation;
+  const [script] = Object.values(protocol.scripts);
+  if (session.digest !== protocol.digest && script !== undefined) {
+    // If erasing fails, the next start tries again.
+    return void host.declineVersion(session, script, reason).catch(() => undefined);
+  }
+  host.play<Params, Who, Inputs, Result>(protocol, session, {
+    signal: AbortSignal.abort(new Cancellation("Declined", reason)),
+  });
+}
+
+/**
+ * For a run whose prompts nobody reads.
+ *
+ * @throws ProtocolError `InvalidInput` if an action is `ask`, or the actions do not fit
+ */
+export function refusePrompts<Params, Who extends Participants, Inputs, Result, Actions = unknown>(
+  { protocol, roles, earlier }: Invitation<Params, Who, Inputs, Result, Actions>,
+  joining: object,
+): void {
+  const actions = ownActions({ ...protocol, ...earlier }, fieldOf(joining, "actions"));
+  unattended(bindRoles(protocol.scripts, roles, actions));
+}
+
+function requireAwaited(invitation: object, device: string): void {
+  if ("then" in invitation) {
+    throw new ProtocolError({
+      code: "InvalidInput",
+      what: "expected an invitation, but got a promise",
+      todo: "Write await before next()",
+      where: { device },
+    });
+  }
+}
+
+function requireSameVersion(
+  invitation: {
+    readonly protocol: { readonly name: string; readonly digest: string };
+    readonly session: Session;
+    readonly from: string;
+  },
+  device: string,
+): void {
+  const { protocol, session, from } = invitation;
+  if (session.digest === protocol.digest) return;
+  throw new ProtocolError({
+    code: "Outdated",
+    what: `${from} has another version of ${protocol.name}: ${peerText(session.digest)}, and this device has ${protocol.digest}`,
+    todo: "Decline the invitation and update the older device, or serve that version too with aura freeze and withVersions",
+    where: { protocol: protocol.name, device },
+  });
+}

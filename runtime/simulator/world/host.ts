@@ -1,0 +1,176 @@
+/** A simulated device's part in one session. Each process of the device runs it on a `SessionHost` of its own. */
+import type { ProtocolError } from "../../../dsl/errors.ts";
+import { present } from "../../../dsl/present.ts";
+import type { Script } from "../../../dsl/projection/script.ts";
+import { getOrMake } from "../../get-or-make.ts";
+import type { Ledger } from "../../ledger/ledger.ts";
+import { hasStream, hasUndoSteps } from "../../monitor/local-types.ts";
+import type { HostOptions } from "../../session/host/session-host.ts";
+import { SessionHost } from "../../session/host/session-host.ts";
+import type { Hosting } from "../../session/journal/hosting.ts";
+import { PEERS, PRESETS } from "../../session/journal/hosting.ts";
+import type { Orphan, OrphanHandlers } from "../../session/journal/orphan.ts";
+import type { Observer } from "../../session/observe/notices.ts";
+import { withSealingSecret } from "../../session/parties/sealing.ts";
+import type { RoleOptions } from "../../session/run/options.ts";
+import type { Outcome } from "../../session/run/outcome-type.ts";
+import type { Task } from "../../task.ts";
+import type { Trial } from "../trial.ts";
+import type { Begun } from "./begin-trial.ts";
+import type { SimulatedDevice } from "./device.ts";
+import { outlastingFullDisk } from "./full-disk.ts";
+import type { SimulatedGroup } from "./group.ts";
+import { sealingSecretOf } from "./parties.ts";
+import type { SimulationScheduler } from "./scheduler.ts";
+import { withStreamsCut } from "./streams.ts";
+
+export interface HostHooks {
+  /** Told of all that the roles do. */
+  readonly notice?: Observer;
+  /** Receives each action whose answer is in no result. By default they are ignored. */
+  readonly onOrphan?: (orphan: Orphan, device: string) => void;
+  /** @internal Receives what a device reports outside the result of a role. */
+  readonly onError?: (error: ProtocolError, device: string) => void;
+  /** @internal Replaces options of a role, each time that it starts. */
+  readonly roleOptions?: (options: RoleOptions) => Partial<RoleOptions>;
+  /** @internal Told of each process's host. */
+  readonly onHost?: (host: SessionHost) => void;
+}
+
+export type Part = Begun &
+  Pick<Trial, "scripts" | "streamIterations"> & { readonly group: SimulatedGroup };
+
+/** Epochs. A simulation must end, and idle epochs cost heartbeats. */
+const MAX_DOUBT = 300;
+const MAX_VETO_STAY = 600;
+
+export class SimulatedHost {
+  readonly part: Part;
+  readonly #device: SimulatedDevice;
+  readonly #scheduler: SimulationScheduler;
+  readonly #hooks: HostHooks;
+  /** By the account's ledger, which a restart replaces. */
+  readonly #hosts = new WeakMap<Ledger, SessionHost>();
+
+  constructor(
+    device: SimulatedDevice,
+    part: Part,
+    scheduler: SimulationScheduler,
+    hooks: HostHooks,
+  ) {
+    this.part = part;
+    this.#device = device;
+    this.#scheduler = scheduler;
+    this.#hooks = hooks;
+  }
+
+  /** Starts or resumes a role. */
+  play(script: Script, signal: AbortSignal): Task<Outcome> {
+    const { disk } = this.#device;
+    if (disk === undefined || !this.#hasUndo) return this.#attempt(script, { signal });
+    const options = { ...this.#optionsOf(script, undefined), maxDoubt: MAX_DOUBT };
+    return outlastingFullDisk(disk, options, (observe) =>
+      this.#attempt(script, { signal, observe }),
+    );
+  }
+
+  /** Does what a device does at its start for a role that ended earlier. */
+  settle(script: Script): void {
+    const host = this.#hostFor(this.#optionsOf(script, undefined));
+    // If erasing fails, the next start tries again.
+    if (this.#isIdle) host.settlement.settleIfOver(this.part.session.id).catch(() => undefined);
+    this.#followCalls(host);
+  }
+
+  get #hasUndo(): boolean {
+    return Object.values(this.part.scripts).some(hasUndoSteps);
+  }
+
+  get #isIdle(): boolean {
+    return this.#device.roles.every(({ end }) => end !== undefined);
+  }
+
+  *#attempt(
+    script: Script,
+    own: Partial<RoleOptions> & { readonly signal: AbortSignal },
+  ): Task<Outcome> {
+    const { id, keys, time, keeper } = this.#device;
+    const { inputs, group, streamIterations } = this.part;
+    const options = this.#optionsOf(script, inputs(keys, time, keeper));
+    const host = this.#hostFor(options);
+    const role = { ...options, group, drafts: group.draftsOf(id), ...own };
+    try {
+      return yield* host.task(hasStream(script) ? withStreamsCut(role, streamIterations) : role);
+    } finally {
+      this.#followCalls(host);
+    }
+  }
+
+  #optionsOf(script: Script, inputs: unknown): RoleOptions {
+    const { notice: observe, roleOptions } = this.#hooks;
+    const { session, scripts } = this.part;
+    const options = {
+      ...placeIn(this.#device, this.part),
+      session,
+      script,
+      scripts,
+      inputs,
+      maxVetoStay: MAX_VETO_STAY,
+      ...present({ observe }),
+    };
+    return { ...options, ...roleOptions?.(options) };
+  }
+
+  #hostFor(options: RoleOptions): SessionHost {
+    const device = this.#device;
+    const { id, ledger } = device;
+    const { onOrphan, onError, onHost } = this.#hooks;
+    // What happens in a process that has crashed reaches nobody.
+    const isAlive = (): boolean =>
+      device.state !== "off" && device.disk?.hasPower !== false && device.ledger === ledger;
+    const handlers: OrphanHandlers = {
+      onOrphan: (orphan) => void (isAlive() && onOrphan?.(orphan, id)),
+      onError: (error) => void (isAlive() && onError?.(error, id)),
+    };
+    return getOrMake(this.#hosts, ledger, () => {
+      const { rule, settings } = hostingIn(device, this.part);
+      const host = new SessionHost(
+        { ...handlers, ...options },
+        { rule, settings: { ...settings, maxDoubt: MAX_DOUBT } },
+      );
+      host.settlement.endJoining();
+      onHost?.(host);
+      return host;
+    });
+  }
+
+  /** Once its roles have ended, the device records their abort in the calls that they never entered. */
+  #followCalls(host: SessionHost): void {
+    if (!this.#hasUndo) return;
+    const device = this.#device;
+    const { ledger } = device;
+    host.settlement.followAborts((session, work) => {
+      const run = (): void => void (device.ledger === ledger && this.#isIdle && work());
+      if (session !== this.part.session.id)
+        this.#scheduler.plan({ kind: "resume", actor: device.id }, () => device.act(run));
+    });
+  }
+}
+
+/** The keys, ledger and clock that the device's present process has for the session. */
+export function placeIn(
+  { keys, time, ledgers, ledger }: SimulatedDevice,
+  { session, between }: Begun,
+): Pick<HostOptions, "device" | "ledger" | "time"> {
+  const device = between === undefined ? keys : withSealingSecret(keys, sealingSecretOf(keys.id));
+  return { device, ledger: ledgers.get(session.id) ?? ledger, time };
+}
+
+/** A simulated server has a store, and its clients have folders. */
+export function hostingIn({ id }: SimulatedDevice, { server }: Begun): Hosting {
+  if (server === undefined) return { rule: PEERS, settings: PRESETS.agent };
+  return {
+    rule: { decider: "server", server },
+    settings: id === server ? PRESETS.store : PRESETS.folder,
+  };
+}
