@@ -9,6 +9,7 @@ import type { AbortPayload, NoPayload, PayloadSchema, StandardSchema } from "../
 import type { Blame } from "../dsl/errors.ts";
 import type { Secret, WithPlainSecrets } from "../dsl/secret.ts";
 import { secretSchema } from "./value/secret-schema.ts";
+import { pure } from "./value/varying.ts";
 
 export type { Secret };
 
@@ -74,12 +75,13 @@ export function list<Item>(
 export function table<Value>(value: Schema<Value>): Schema<Readonly<Record<string, Value>>> {
   const item = valibot(value);
   // Valibot's `record` drops the keys `constructor`, `prototype` and `__proto__`.
-  return v.pipe(
+  const schema = v.pipe(
     v.custom<object>((input) => typeof input === "object" && input !== null, "not an object"),
     v.transform((input) => new Map<string, unknown>(Object.entries(input))),
     v.map(v.string(), item),
     v.transform((fields) => Object.fromEntries(fields)),
   );
+  return pure(schema, value);
 }
 
 export function optional<Value>(value: Schema<Value>): Schema<Value | undefined> {
@@ -105,7 +107,7 @@ export function text({ max = Infinity, matches = /^/ }: TextLimits = {}): Schema
     if (!dataset.typed || dataset.value.search(matches) >= 0) return;
     addIssue({ expected: `${matches}`, message: `does not match ${matches}` });
   });
-  return v.pipe(v.string(), v.maxLength(max), matching);
+  return pure(v.pipe(v.string(), v.maxLength(max), matching));
 }
 
 export function number({ min = -Infinity, max = Infinity }: Range = {}): Schema<number> {
@@ -133,7 +135,7 @@ export function bytes(length: number | Range = {}): Schema<Uint8Array> {
   const { min = 0, max = Infinity } =
     typeof length === "number" ? { min: length, max: length } : length;
   return v.pipe(
-    v.custom<Uint8Array>((value) => value instanceof Uint8Array, "not bytes"),
+    pure(v.custom<Uint8Array>((value) => value instanceof Uint8Array, "not bytes")),
     v.minLength(min),
     v.maxLength(max),
   );

@@ -45,7 +45,10 @@ export async function applicantFor(
     sealingKey: isSealed(Object.values(version.scripts))
       ? await sealingKeyOf(sealingSecret)
       : undefined,
-    params: room === undefined || params === undefined ? undefined : encodeParams(version, params),
+    params:
+      room === undefined || params === undefined
+        ? undefined
+        : (stored?.roster?.params ?? encodeParams(version, params)),
     isDurable: stored && true,
   });
   const erasable = stored?.erasable ?? memorySecrets();

@@ -48,13 +48,13 @@ export function checked(
 ): Omit<ClientOptions, "progress"> {
   if (![protocol, options].every(Boolean))
     throw invalid("an argument is missing", "Call connect(protocol, { url, role })");
-  const { credential, room, folder, params, signal = cancel } = options;
+  const { credential, room, folder, signal = cancel } = options;
   const url = String(options.url).trim().replace(/^http/i, "ws").replace(/#.*/, "");
   const roles = [...new Set([options.role].flat())].toSorted();
   requireAccountless(protocol);
   otherRoles(protocol, roles, room !== undefined);
   bindRoles(protocol.scripts, roles, ownActions(protocol, options.actions));
-  if (room === undefined || params !== undefined) requireParams(protocol, params ?? {});
+  if (folder === undefined) requireNewParams(protocol, options);
   if (!/^wss?:/i.test(url) || !URL.canParse(url))
     throw invalid(
       "invalid server URL",
@@ -65,6 +65,11 @@ export function checked(
   requireText("folder", folder, 1, 4096);
   const time = inSeconds(options.time ?? wallClock({ epochMs: 1000 }));
   return { ...options, url, roles, time, signal: AbortSignal.any([cancel, signal]) };
+}
+
+/** Not for a session in a folder, whose params have been accepted. */
+export function requireNewParams(protocol: AnyProtocol, { room, params }: GivenOptions): void {
+  if (room === undefined || params !== undefined) requireParams(protocol, params ?? {});
 }
 
 function requireText(name: string, text: unknown, min: number, max: number): void {

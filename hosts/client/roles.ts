@@ -73,7 +73,12 @@ export class ClientRoles {
     this.#offerKept();
     const counts = Object.values(countsOf(party.events, party.dropped?.counts));
     link.received = counts.reduce((sum, count) => sum + count, 0) - link.offered;
-    const session = (this.#opened = sessionOf(version, party.ledger, roster));
+    const session = (this.#opened = sessionOf(
+      version,
+      party.ledger,
+      roster,
+      stored?.roster !== undefined,
+    ));
     const versions = version === protocol ? undefined : protocol.versions;
     const params = versions?.paramsFor(session.params, readOrigin(session.origin)?.params);
     this.session = { ...session, params: params ?? session.params };

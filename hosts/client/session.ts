@@ -19,6 +19,7 @@ import { applicantFor, versionOf } from "./applicant.ts";
 import type { Applicant } from "./applicant.ts";
 import { cancelled, finalError, invalid, invalidMessage, noRooms, otherVersion } from "./errors.ts";
 import { paused, refused, resumable, slowHandshake, unfinished } from "./errors.ts";
+import { requireNewParams } from "./options.ts";
 import type { ClientOptions } from "./options.ts";
 import { ClientRoles } from "./roles.ts";
 import { isValidRoster, pairRoster } from "./roster.ts";
@@ -182,6 +183,7 @@ export class ClientSession {
     });
     this.#welcome = this.#stored.welcome;
     this.#hasEffects = this.#welcome?.hasEffects;
+    if (this.#stored.roster === undefined) requireNewParams(this.#protocol, this.#options);
   }
 
   async #play(): Promise<unknown> {

@@ -5,7 +5,7 @@ import { EVENT_LIMITS } from "../../runtime/event/envelope.ts";
 import type { Session } from "../../runtime/event/session.ts";
 import type { Ledger } from "../../runtime/ledger/ledger.ts";
 import { openWired } from "../../runtime/origin/new-session.ts";
-import { paramsToWire } from "../../runtime/origin/params.ts";
+import { joinedParams, paramsToWire } from "../../runtime/origin/params.ts";
 import type { ScriptHead } from "../../runtime/origin/params.ts";
 import type { AnyProtocol } from "../../runtime/session/parties/requirements.ts";
 import { openingParams } from "../../runtime/session/open/arguments.ts";
@@ -43,9 +43,15 @@ export function castOf(
  * The session's id covers the params and each party's roles and keys, so parties that compare it compare those.
  *
  * @param ledger of the roster's parties
+ * @param isJoined whether this party has accepted the params before
  * @throws ProtocolError `InvalidInput` for params that the schema refuses
  */
-export function sessionOf(protocol: AnyProtocol, ledger: Ledger, roster: Roster): Session {
+export function sessionOf(
+  protocol: AnyProtocol,
+  ledger: Ledger,
+  roster: Roster,
+  isJoined = false,
+): Session {
   const participants = castOf(protocol, roster.parties);
   const keys = roster.parties.map(({ sealingKey = "" }) => sealingKey);
   const spec = {
@@ -55,7 +61,7 @@ export function sessionOf(protocol: AnyProtocol, ledger: Ledger, roster: Roster)
     nonce: labelled("aura/web/opening/v1", ...keys),
     sealingKeys: sealingKeysFor(Object.values(protocol.scripts), participants, ledger),
   };
-  return openWired(spec, decodeParams(roster.params));
+  return openWired(spec, decodeParams(roster.params), isJoined ? joinedParams : undefined);
 }
 
 export function headOf({ name, digest, scripts }: AnyProtocol): ScriptHead {

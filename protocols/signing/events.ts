@@ -2,6 +2,7 @@
 import { event } from "../../dsl/index.ts";
 import type { Schema } from "../../runtime/schema.ts";
 import { abortPayload, bytes, deviceId, list, record, where } from "../../runtime/schema.ts";
+import { pure } from "../../runtime/value/varying.ts";
 
 /** Commits a signer to two nonces. */
 export interface CommitNonces {
@@ -35,10 +36,8 @@ export interface ShareSignature {
 export const ShareSignature = event(
   "ShareSignature",
   record<ShareSignature>({
-    share: where(
-      bytes(),
-      ({ length }) => length === 32 || length === 0,
-      "neither 32 bytes nor none",
+    share: pure(
+      where(bytes(), ({ length }) => length === 32 || length === 0, "neither 32 bytes nor none"),
     ),
   }),
   "device",

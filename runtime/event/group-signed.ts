@@ -11,6 +11,7 @@ import { encode } from "../value/cbor.ts";
 import type { SignedEvent } from "./envelope.ts";
 import { validatePayload } from "./record.ts";
 import type { Validation } from "./record.ts";
+import type { Parser } from "../value/parse.ts";
 
 /** An event as the group signs it: `payload` is what its author says. */
 export type GroupEvent = Pick<
@@ -54,11 +55,11 @@ export function draftOf(says: unknown): GroupSigned {
 }
 
 /** What an event of this type says, whether or not the group has signed it where it should. */
-export function readPayload(type: AnyEvent, payload: unknown): Validation {
-  if (type.authorization === "device") return validatePayload(type, payload);
+export function readPayload(type: AnyEvent, payload: unknown, parser?: Parser): Validation {
+  if (type.authorization === "device") return validatePayload(type, payload, parser);
   const parsed = v.safeParse(wire, payload);
   return parsed.success
-    ? validatePayload(type, parsed.output.says)
+    ? validatePayload(type, parsed.output.says, parser)
     : { issue: "it does not have the form of an event that the group signs" };
 }
 
@@ -72,8 +73,9 @@ export function readSigned(
   type: AnyEvent,
   event: GroupEvent,
   groupKey: Uint8Array | undefined,
+  parser?: Parser,
 ): Validation {
-  const reading = readPayload(type, event.payload);
+  const reading = readPayload(type, event.payload, parser);
   if (isRefused(reading) || type.authorization === "device") return reading;
   const { says, group } = v.parse(wire, event.payload);
   const bytes = groupEventBytes({ ...event, payload: says });

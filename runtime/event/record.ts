@@ -166,6 +166,10 @@ const MALFORMED = Object.freeze({ kind: "malformed" } as const);
 export type Validation = { readonly value: unknown } | (Unparsed & { readonly code?: "NotSigned" });
 
 /** Reads a payload in wire form: decodes it and parses it once, by the event's schema. */
-export function validatePayload(type: Pick<AnyEvent, "schema">, payload: unknown): Validation {
-  return parse(type.schema, fromWire(payload));
+export function validatePayload(
+  type: Pick<AnyEvent, "schema">,
+  payload: unknown,
+  parser = parse,
+): Validation {
+  return parser(type.schema, fromWire(payload));
 }

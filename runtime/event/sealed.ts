@@ -13,6 +13,7 @@ import { encode, readCbor } from "../value/cbor.ts";
 import { validatePayload } from "./record.ts";
 import type { Validation } from "./record.ts";
 import type { Session } from "./session.ts";
+import type { Parser } from "../value/parse.ts";
 
 const info = "aura/send/v1";
 export const SEALED_LIMITS = Object.freeze({ maxBytes: 32 * 1024, maxDepth: 16 });
@@ -73,6 +74,7 @@ export async function openPayload(
   place: SealedPlace,
   device: Device,
   onWire?: (payload: unknown) => void,
+  parser?: Parser,
 ): Promise<Validation> {
   const parsed = v.safeParse(wire, payload);
   if (!parsed.success || parsed.output.to !== device.id) {
@@ -94,7 +96,9 @@ export async function openPayload(
     const plaintext = await open(secret, { info, aad: aadOf(place), sealed });
     const reading = readCbor(plaintext, SEALED_LIMITS);
     if (reading.ok) onWire?.(reading.value);
-    return reading.ok ? validatePayload(place.event, reading.value) : { issue: reading.detail };
+    return reading.ok
+      ? validatePayload(place.event, reading.value, parser)
+      : { issue: reading.detail };
   } catch (error) {
     if (!(error instanceof ProtocolError) || error.code !== "Rejected") throw error;
     return { issue: error.what };

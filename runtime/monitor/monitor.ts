@@ -47,6 +47,7 @@ import type { Breach, Conformance } from "./rules.ts";
 import { worldOf } from "./seen-world.ts";
 import { follow, inSlot, slotKey, together, unseen } from "./seen.ts";
 import type { Mark, Point, Seen } from "./seen.ts";
+import type { Parser } from "../value/parse.ts";
 
 export interface MonitorOptions {
   readonly session: Pick<Session, "id" | "participants" | "params" | "groupKey" | "segment">;
@@ -58,6 +59,8 @@ export interface MonitorOptions {
   readonly self?: string;
   /** The session was read from the ledger, where its params are withheld. */
   readonly lacksParams?: boolean;
+  /** @internal Reads a payload as this device did before a restart. */
+  readonly parserOf?: (event: SignedEvent) => Parser;
 }
 
 /** Where an author stands in one of its roles. */
@@ -408,8 +411,8 @@ export class SessionMonitor {
       return { code: "WrongReceiver", what };
     }
     const validity = meant.map((node) => {
-      const type = node.sealedTo === undefined ? node.event : sealedEvent(node.event);
-      return readSigned(type, event, groupKey);
+      if (node.sealedTo !== undefined) return readSigned(sealedEvent(node.event), event, groupKey);
+      return readSigned(node.event, event, groupKey, this.#options.parserOf?.(event));
     });
     if (!validity.every(isRefused)) return undefined;
     const [fault] = validity.flatMap((each) => ("issue" in each ? [each] : []));

@@ -8,19 +8,21 @@ import { membersOf } from "../event/session.ts";
 import type { Pinnable } from "../interpreter/instruction.ts";
 import { isRefused } from "../value/parse.ts";
 import type { Breach, Conformance } from "./rules.ts";
+import type { Parser } from "../value/parse.ts";
 
 /** What pins are judged by. */
 export interface PinWorld {
   readonly session: Pick<Session, "participants">;
   readonly get: (hash: string) => SignedEvent | undefined;
   readonly judge: (event: SignedEvent) => Conformance;
+  readonly parserOf?: ((event: SignedEvent) => Parser) | undefined;
 }
 
 /** What is wrong with a pin: it names a quorum of the collect, as its author had seen it; else `undefined`. */
 export function pinBreach(
   pin: SignedEvent,
   { collect, atLeast }: Pinnable,
-  { session, get, judge }: PinWorld,
+  { session, get, judge, parserOf }: PinWorld,
 ): Breach | undefined {
   const hashes = hashesIn(pin.payload);
   const seen = seenOf(pin, new Set(hashes), get);
@@ -30,7 +32,7 @@ export function pinBreach(
     const event = seen.get(hash);
     if (event === undefined) return breach("it names an event that its author had not seen");
     const { author } = event;
-    const isPart = members.includes(author) && isContribution(event, collect);
+    const isPart = members.includes(author) && isContribution(event, collect, parserOf?.(event));
     if (!isPart) return breach(`it names an event outside this '${collect.label}'`, hash);
     if (authors.has(author)) return breach(`it names two events of ${author}`, hash);
     if (judge(event).status !== "conforms") {
@@ -50,11 +52,11 @@ function breach(what: string, ...contradicts: readonly string[]): Breach {
 export function pinnedBy(
   payload: unknown,
   { collect }: Pinnable,
-  get: PinWorld["get"],
+  { get, parserOf }: Pick<PinWorld, "get" | "parserOf">,
 ): readonly SignedEvent[] {
   return hashesIn(payload)
     .flatMap((hash) => get(hash) ?? [])
-    .filter((event) => isContribution(event, collect))
+    .filter((event) => isContribution(event, collect, parserOf?.(event)))
     .sort((a, b) => (a.author < b.author ? -1 : 1));
 }
 
@@ -66,9 +68,10 @@ function hashesIn(payload: unknown): readonly string[] {
 function isContribution(
   { step, iteration, type, payload }: SignedEvent,
   { label, event, ...collect }: Pinnable["collect"],
+  parser: Parser | undefined,
 ): boolean {
   if (step !== label || iteration !== collect.iteration || type !== event.name) return false;
-  return !isRefused(readPayload(event, payload));
+  return !isRefused(readPayload(event, payload, parser));
 }
 
 /** Those of the events that the author of `pin` had seen: the latest first, for a pin follows what it names. */

@@ -7,6 +7,7 @@ import { encode } from "../value/cbor.ts";
 import { fromWire } from "../value/wire.ts";
 import { paramsToWire, parsedParams } from "./params.ts";
 import type { ScriptHead } from "./params.ts";
+import type { Parser } from "../value/parse.ts";
 
 /** A call of a nested choreography. */
 export interface Calling {
@@ -29,9 +30,18 @@ export interface Calling {
  * @throws ProtocolError `InvalidState` if a role has no device, or a family plays a single-device role
  */
 export function childSession(parent: Session, calling: Calling): Session {
+  return wiredChild(parent, calling, paramsToWire(calling.script, calling.params, true));
+}
+
+/** Like {@link childSession}, with the params in their wire form. */
+export function wiredChild(
+  parent: Session,
+  calling: Calling,
+  wire: unknown,
+  parser?: Parser,
+): Session {
   const { label, iteration, script, families, member } = calling;
-  const wire = paramsToWire(script, calling.params, true);
-  const params = parsedParams(script, fromWire(wire));
+  const params = parsedParams(script, fromWire(wire), parser);
   const { protocol, digest } = script;
   const participants = Object.fromEntries(
     Object.entries(calling.roles).map(([role, from]) => [

@@ -11,6 +11,7 @@ import type { CborValue } from "../value/cbor.ts";
 import { fromWire } from "../value/wire.ts";
 import { paramsToWire, parsedParams } from "./params.ts";
 import type { ScriptHead } from "./params.ts";
+import type { Parser } from "../value/parse.ts";
 
 export interface SessionSpec {
   /** The account and its current members. */
@@ -44,10 +45,14 @@ export function openSession(spec: SessionSpec): Session {
 }
 
 /** Like {@link openSession}, with the params in their wire form. */
-export function openWired(spec: Omit<SessionSpec, "params">, wire: CborValue): Session {
+export function openWired(
+  spec: Omit<SessionSpec, "params">,
+  wire: CborValue,
+  parser?: Parser,
+): Session {
   const { roster, script, nonce } = spec;
   const [params, participants] = [
-    parsedParams(script, fromWire(wire)),
+    parsedParams(script, fromWire(wire), parser),
     detached(spec.participants),
   ];
   checkParticipants(participants, roster, script.protocol);

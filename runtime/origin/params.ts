@@ -8,8 +8,8 @@ import { readOrigin } from "../event/session.ts";
 import type { Session } from "../event/session.ts";
 import type { CborValue } from "../value/cbor.ts";
 import { exposed } from "../value/outgoing.ts";
-import { parse } from "../value/parse.ts";
-import type { Parsed, Unparsed } from "../value/parse.ts";
+import { parse, parseAccepted } from "../value/parse.ts";
+import type { Parsed, Parser, Unparsed } from "../value/parse.ts";
 import { mutableCopy } from "../value/plain.ts";
 import { secretsIn } from "../value/secret.ts";
 
@@ -37,29 +37,36 @@ export function paramsToWire(script: ScriptHead, params: unknown, isShared = fal
  *
  * @throws ProtocolError `InvalidInput` for params that the schema refuses
  */
-export function parsedParams(script: ScriptHead, decoded: unknown): unknown {
+export function parsedParams(script: ScriptHead, decoded: unknown, parser?: Parser): unknown {
   const schema = rulesFor(script).parsesParams ? script.params : undefined;
-  const parsed = parseParams(schema, decoded);
+  const parsed = parseParams(schema, decoded, parser);
   if ("issue" in parsed) throw invalidParams(script, parsed);
   return detached(parsed.value);
 }
 
 /** Params are public, so they hold no secret, whichever format encodes them. */
-export function parseParams(schema: Script["params"], params: unknown): Parsed {
-  const parsed = parse(schema, mutableCopy(params));
+export function parseParams(schema: Script["params"], params: unknown, parser = parse): Parsed {
+  const parsed = parser(schema, mutableCopy(params));
   const [path] = "value" in parsed ? secretsIn(parsed.value).values() : [];
   return path === undefined ? parsed : exposed(path);
 }
+
+/** For a session that this device has joined. If the schema gives no output any more, the params are as they were sent. */
+export const joinedParams: Parser = (schema, value) => {
+  const parsed = parseAccepted(schema, mutableCopy(value));
+  return "value" in parsed ? parsed : { value };
+};
 
 /** The session with its params parsed from its origin. Params that the schema refuses stay, so that it can be declined. */
 export function withParsedParams<S extends Pick<Session, "digest" | "params" | "origin">>(
   session: S,
   script: ScriptHead | undefined,
+  parser?: Parser,
 ): S {
   if (script?.params === undefined) return session;
   try {
     const head = { ...script, digest: session.digest };
-    return { ...session, params: parsedParams(head, readOrigin(session.origin)?.params) };
+    return { ...session, params: parsedParams(head, readOrigin(session.origin)?.params, parser) };
   } catch (error) {
     if (error instanceof ProtocolError) return session;
     throw error;

@@ -8,6 +8,9 @@ import { fieldName, mutableCopy } from "./plain.ts";
 
 export type Parsed = { readonly value: unknown } | Unparsed;
 
+/** {@link parse}, or a function that stands in for it. */
+export type Parser = typeof parse;
+
 export interface Unparsed {
   readonly issue: string;
   readonly todo?: string;
@@ -48,6 +51,28 @@ export function parse(schema: PayloadSchema<unknown> | undefined, value: unknown
   }
 }
 
+/** For a value that the schema has accepted before. If it now refuses, its output without the refinements, where it can give that. */
+export function parseAccepted(schema: PayloadSchema<unknown> | undefined, value: unknown): Parsed {
+  const parsed = parse(schema, mutableCopy(value));
+  if (schema === undefined || "value" in parsed) return parsed;
+  const retry = (): Parsed => parse(withoutChecks(schema), value);
+  const pending = parsed.pending?.then((late) => ("value" in late ? late : awaited(retry())));
+  return pending === undefined ? retry() : { ...parsed, pending };
+}
+
+/** Zod 4 can skip its checks, and Valibot marks an output that has only failed those as `typed`. */
+function withoutChecks({ _zod: zod, "~standard": standard }: MaybeZod): MaybeZod {
+  if (zod?.version?.major === 4) {
+    const run: typeof zod.run = (input) => zod.run(input, { async: true, skipChecks: true });
+    return { "~standard": standard, _zod: { version: zod.version, run } };
+  }
+  const typed = (result: SchemaResult<unknown>): SchemaResult<unknown> =>
+    Reflect.get(result, "typed") === true ? { value: Reflect.get(result, "value") } : result;
+  return {
+    "~standard": { ...standard, validate: (value) => andThen(standard.validate(value), typed) },
+  };
+}
+
 /** The final result, also of an asynchronous validator. */
 export function awaited(parsed: Parsed): Awaitable<Parsed> {
   return "issue" in parsed ? (parsed.pending ?? parsed) : parsed;
@@ -73,7 +98,10 @@ interface ZodResult {
 interface MaybeZod extends PayloadSchema<unknown> {
   readonly _zod?: {
     readonly version?: { readonly major: number };
-    readonly run: (input: ZodResult, context: { async: true }) => Awaitable<ZodResult>;
+    readonly run: (
+      input: ZodResult,
+      context: { async: true; skipChecks?: true },
+    ) => Awaitable<ZodResult>;
   };
 }
 

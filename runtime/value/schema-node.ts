@@ -20,6 +20,8 @@ export interface SchemaNode {
   readonly fields: ReadonlyMap<string, Schema>;
   /** The schema of all other fields or items. */
   readonly rest: Schema | undefined;
+  /** The schema of a record's keys. */
+  readonly key: Schema | undefined;
   /** The later stages of a pipe, each with the part of the pipe before it. */
   readonly stages: readonly (readonly [Schema, Schema])[];
 }
@@ -74,6 +76,7 @@ function read(schema: Schema): SchemaNode {
       "catchall",
       isBrand ? "" : "type",
     )[0],
+    key: all("key", "keyType")[0],
     stages: [all("in", "out"), ...valibotStages(items)].flatMap(([before, stage]) =>
       before && stage ? [[before, stage]] : [],
     ),
@@ -108,7 +111,7 @@ function isSchema(value: unknown): value is Schema {
   return "~standard" in Object(value);
 }
 
-function fieldOf(owner: unknown, name: string): unknown {
+export function fieldOf(owner: unknown, name: string): unknown {
   return Reflect.get(Object(owner), name);
 }
 

@@ -3,7 +3,7 @@ import { present } from "../../../dsl/present.ts";
 import { openedStep, readRecord } from "../../../runtime/event/record.ts";
 import { readOrigin } from "../../../runtime/event/session.ts";
 import type { Ledger } from "../../../runtime/ledger/ledger.ts";
-import { withParsedParams } from "../../../runtime/origin/params.ts";
+import { joinedParams, withParsedParams } from "../../../runtime/origin/params.ts";
 import { restore } from "../../../runtime/value/snapshot.ts";
 import { vacancies } from "../state/gathering.ts";
 import { SERVER } from "../../wire/roles.ts";
@@ -19,7 +19,7 @@ type Users = ReadonlyMap<string, unknown>;
 /** The argument of the application's callbacks. Nothing, unless the ledger has the session's opening. */
 export function clientOf(
   { served, protocol, users: known }: SessionContext,
-  { session: id = "", seats, room }: Head,
+  { session: id = "", seats, room, wasJoined }: Head,
   ledger: Ledger,
 ): Client | undefined {
   const [record] = ledger.events({ session: id, step: openedStep }).map(readRecord);
@@ -30,7 +30,11 @@ export function clientOf(
     params: own,
     participants,
     digest,
-  } = withParsedParams({ ...record.session, origin }, script);
+  } = withParsedParams(
+    { ...record.session, origin },
+    script,
+    wasJoined === true || room !== undefined ? joinedParams : undefined,
+  );
   const versions = protocol === undefined || digest === served.digest ? undefined : served.versions;
   const params = versions === undefined ? own : versions.paramsFor(own, readOrigin(origin)?.params);
   const users = seats.map((seat) => [seat.id, userOf(seat, known)] as const);

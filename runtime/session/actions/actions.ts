@@ -20,19 +20,24 @@ import { stored } from "../../task.ts";
 import type { Task } from "../../task.ts";
 import { canonicalText } from "../../value/canonical.ts";
 import { restore, snapshotOf } from "../../value/snapshot.ts";
+import { mayVary } from "../../value/varying.ts";
 import { answerOf } from "../../wait/user-function.ts";
 import type { Watch } from "../../wait/watch.ts";
+import { replayOf } from "../journal/replay.ts";
+import type { Replay } from "../journal/replay.ts";
 import type { ActionCall } from "../journal/undo.ts";
 import type { Notices } from "../observe/notices.ts";
 import { placeOf } from "../role/role-env.ts";
 import type { RoleEnv } from "../role/role-env.ts";
 import { branchWritten, contributionState } from "../role/written.ts";
 import { EncodedPayload, encodePayload } from "../send/payload.ts";
+import { readBack } from "../send/send.ts";
 import { actionContext, commonContext, idempotencyKeyOf } from "./action-context.ts";
 import { isAsk } from "./asking.ts";
 import type { Audience, Question } from "./asking.ts";
 import { rethrowOwn } from "./own-error.ts";
 import { watchReads } from "./reads.ts";
+import { rerunAction } from "./rerun.ts";
 
 type Compute = Extract<Instruction, { readonly kind: "Compute" }>;
 
@@ -98,6 +103,32 @@ export class Actions {
     return { kind: "Computed", value };
   }
 
+  /** Calls a function again whose answer the caller has from the journal. */
+  *repeat(step: Compute, replay: Replay): Task<InstructionResult> {
+    try {
+      const answer = yield* this.#rerun(step, this.#nameCall(step), replay, false);
+      return { kind: "Computed", value: answer?.value };
+    } catch (error) {
+      if (error instanceof ProtocolError) return { kind: "Failed", error };
+      throw error;
+    }
+  }
+
+  *#rerun(
+    step: Compute,
+    call: string,
+    replay: Replay,
+    isWritten: boolean,
+  ): Task<Answer | undefined> {
+    const env = this.#env;
+    const { label } = step;
+    yield* this.#hooks.mayAct(label, false);
+    const watch = this.#hooks.waits.answerWatch(label, undefined, isWritten);
+    const answer = yield* rerunAction({ env, replay, label }, this.#caller(step, call), watch);
+    if (answer === undefined) env.computed.derived.add(label);
+    return answer;
+  }
+
   /** Unique within the role's session, and the same in every replay. */
   #nameCall({ purpose, label, writes, to = "" }: Compute): string {
     const name = `${purpose} ${label}`;
@@ -146,6 +177,11 @@ export class Actions {
     // An action that is not called again may have read anything.
     if (earlier !== undefined && once === true) this.#env.computed.derived.add(label);
     if (earlier !== undefined && (once === true || purpose === "branch")) return earlier;
+    const replay = earlier && replayOf(secret);
+    if (replay !== undefined) {
+      yield* this.#rerun(step, call, replay, state === "written");
+      return earlier;
+    }
     if (once === true) {
       secret.requireJournal();
       yield* this.#hooks.mayAct(label, true);
@@ -156,7 +192,7 @@ export class Actions {
     if (once === true || effects.device.hasNewAnswer) yield* stored(effects.device.stored());
     // A shared computation has no access to the device. A `once` action is checked again, because the flush takes time.
     if (once === true || isCommon !== true) yield* this.#hooks.mayAct(label, once === true);
-    const answer = yield* this.#call(step, call, state === "written", earlier !== undefined);
+    const answer = yield* this.#call(step, call, state === "written");
     if (earlier !== undefined || answer === undefined) return earlier;
     if (!isJournalled(step)) return answer;
     if (writes === undefined)
@@ -212,28 +248,14 @@ export class Actions {
     return written && { value: new EncodedPayload(written.payload) };
   }
 
-  *#call(
-    step: Compute,
-    call: string,
-    isWritten: boolean,
-    isReplay: boolean,
-  ): Task<Answer | undefined> {
-    const { label, action, to, open, isCommon, facts, turns } = step;
-    const known = { facts, turns, call };
-    const receiver = to === undefined ? {} : { to };
-    const run = (signal: () => AbortSignal): unknown =>
-      callAuthor(
-        action,
-        isCommon === true
-          ? commonContext(this.#env, known)
-          : this.#watched(step, actionContext(this.#env, known, signal, receiver)),
-      );
+  *#call(step: Compute, call: string, isWritten: boolean): Task<Answer | undefined> {
+    const { label, open, isCommon } = step;
     const { effects } = this.#env;
     const watch = this.#hooks.waits.answerWatch(label, open, isWritten);
     const effect = step.once === true ? this.#effectOf(step, call) : undefined;
     if (effect !== undefined) effects.began(effect);
-    const end = yield* answerOf(run, watch, (late) => {
-      if (effect !== undefined || !(isReplay || isCommon === true))
+    const end = yield* answerOf(this.#caller(step, call), watch, (late) => {
+      if (effect !== undefined || isCommon !== true)
         effects.late(effect ?? this.#effectOf(step, call), late, effect !== undefined);
     });
     if (effect !== undefined && end.status !== "over") {
@@ -248,6 +270,19 @@ export class Actions {
     return undefined;
   }
 
+  #caller(step: Compute, call: string): (signal: () => AbortSignal) => unknown {
+    const { action, to, isCommon, facts, turns } = step;
+    const known = { facts, turns, call };
+    const receiver = to === undefined ? {} : { to };
+    return (signal) =>
+      callAuthor(
+        action,
+        isCommon === true
+          ? commonContext(this.#env, known)
+          : this.#watched(step, actionContext(this.#env, known, signal, receiver)),
+      );
+  }
+
   /** A role's own value that follows from a computed one differs whenever that one does. */
   #watched({ label, isAgreed }: Compute, context: Facts): Facts {
     const { labels, derived } = this.#env.computed;
@@ -256,7 +291,7 @@ export class Actions {
   }
 
   *#record(
-    { label, once }: Compute,
+    { label, once, writes, to }: Compute,
     key: string,
     value: unknown,
     mayDefer?: boolean,
@@ -275,6 +310,11 @@ export class Actions {
     const entry = isPlain
       ? snapshot
       : OPAQUE + toHex(labelled("aura/journal/opaque/v1", canonicalText(value)));
+    if (writes !== undefined && mayVary(writes.event.schema)) {
+      // The schema's reading is journalled with the answer.
+      const step = to === undefined ? label : addressedStep(label, to);
+      yield* readBack({ ...writes, label, step, wire: value }, this.#env);
+    }
     const before = journal.recovered(key);
     journal.record(key, entry);
     yield* journal.flush(mayDefer);

@@ -3,7 +3,7 @@
  * wrote or received, so the deadline follows from the scripts and the ledger. It is thus the same for a choice and the
  * message that follows it, and after a restart. A peer that was busy or offline began later, and waits longer.
  */
-import { allNodes, bodiesIn } from "../../../dsl/projection/script.ts";
+import { allNodes, bodiesIn, isEventWait, isEventWrite } from "../../../dsl/projection/script.ts";
 import type { ScriptBody, ScriptNode } from "../../../dsl/projection/script.ts";
 import { labelOf } from "../../event/addressed.ts";
 import { openedStep } from "../../event/record.ts";
@@ -11,17 +11,60 @@ import { amountsOf } from "../../interpreter/amount.ts";
 import { iterationOf } from "../../interpreter/counts.ts";
 import type { InterpreterState } from "../../interpreter/instruction.ts";
 import { turnIn } from "../../interpreter/turns.ts";
+import { calledScripts, nodesWithin } from "../../monitor/local-types.ts";
+import { nowOf } from "../../time/time-source.ts";
+import type { RoleEnv } from "../role/role-env.ts";
 import type { Question } from "./asking.ts";
 
 /** A peer's wait, after the nodes that it may have performed before. */
 type Path = readonly [wait: ScriptNode, before: ScriptBody];
 
+/** Where the role stands. */
+interface Position extends Pick<Question, "env" | "callees"> {
+  readonly turn: number;
+  /** Whether the peer still waits for the events of this slot. */
+  readonly isAwaited: (label: string, iteration: number) => boolean;
+}
+
+/** For a role that is replaying, and so does not know its next message yet: the first deadline that may be ahead. */
+export function nextDeadline(env: RoleEnv): number {
+  const { ledger, session, script, scripts, device, time } = env;
+  const now = nowOf(time);
+  const nodes = allNodes(script.steps);
+  const repeated = allNodes(nodes.filter(({ instruction }) => instruction === "Loop"));
+  const own = ledger.events({ session: session.id, authors: [device.id] });
+  const sent = new Set(own.map(({ step }) => labelOf(step)));
+  const writes = nodes.filter(isEventWrite);
+  const left = writes.filter((node) => !sent.has(node.label) || repeated.includes(node));
+  const labels = left.map(({ label }) => label);
+  const position = { env, callees: () => [], turn: 0, isAwaited: () => false };
+  const ends = Object.values(scripts)
+    .flatMap(({ steps }) => pathsTo(labels, steps, []))
+    .map((path) => endOfWait(position, path));
+  // A peer may be waiting inside a call, whose session is not known yet.
+  const called = nodes.flatMap(({ label = "" }) => Object.values(calledScripts(scripts, label)));
+  const inCalls = nodesWithin(called)
+    .filter(isEventWait)
+    .map((node) => {
+      const amounts = amountsOf(node, session, 0);
+      return "what" in amounts ? Infinity : now + amounts.within;
+    });
+  return Math.min(...[...ends, ...inCalls, session.expires ?? Infinity].filter((end) => end > now));
+}
+
 /** In epochs; `Infinity` if nobody waits. */
 export function peersDeadline(question: Question): number {
   const { env, state, watch } = question;
   const labels = firstWrites(remaining(state));
+  const position: Position = {
+    env,
+    callees: question.callees,
+    turn: turnIn(state),
+    isAwaited: (label, iteration) =>
+      labels.includes(label) && iteration >= iterationOf(state.performed, "write", label),
+  };
   const byRole = Object.values(env.scripts).map(({ steps }) =>
-    pathsTo(labels, steps, []).map((path) => endOfWait(question, labels, path)),
+    pathsTo(labels, steps, []).map((path) => endOfWait(position, path)),
   );
   // At a choice, a peer waits as long as the slowest branch allows.
   const ends = byRole.flatMap((each) => (each.length === 0 ? [] : Math.max(...each)));
@@ -61,18 +104,12 @@ function pathsTo(labels: readonly string[], body: ScriptBody, earlier: ScriptBod
   });
 }
 
-function endOfWait(
-  { env, state, callees }: Question,
-  labels: readonly string[],
-  [wait, before]: Path,
-): number {
+function endOfWait({ env, callees, turn, isAwaited }: Position, [wait, before]: Path): number {
   const { ledger, session, time, call } = env;
   const passed = new Set([openedStep, ...before.map(({ label }) => label)]);
   const own = ledger.events({ session: session.id }).filter(({ step, iteration }) => {
     const label = labelOf(step);
-    const isAwaited =
-      labels.includes(label) && iteration >= iterationOf(state.performed, "write", label);
-    return passed.has(label) && !isAwaited;
+    return passed.has(label) && !isAwaited(label, iteration);
   });
   const hasCalled = before.some(({ instruction }) => instruction === "RunSubProtocol");
   const called = hasCalled ? callees().flatMap((id) => ledger.events({ session: id })) : [];
@@ -83,7 +120,7 @@ function endOfWait(
   const sleeps = before.slice(before.findLastIndex((node) => "event" in node) + 1);
   return [...sleeps.filter((node) => "epochs" in node), wait].reduce(
     (end, node) => {
-      const amounts = amountsOf(node, session, turnIn(state));
+      const amounts = amountsOf(node, session, turn);
       return "what" in amounts ? end : end + amounts.within + amounts.epochs;
     },
     start + (call?.delayAt?.(wait.label ?? "") ?? 0),

@@ -7,7 +7,7 @@ import { nodeOf } from "../../interpreter/frames.ts";
 import { callAuthor } from "../../interpreter/instruction.ts";
 import type { Action, Facts, Step } from "../../interpreter/instruction.ts";
 import { dependsOnTiming, quorumOf } from "../../interpreter/wait-rule.ts";
-import { isPromise } from "../../task.ts";
+import { andThen, isPromise } from "../../task.ts";
 import { rethrowOwn } from "./own-error.ts";
 import { watchReads } from "./reads.ts";
 
@@ -35,9 +35,17 @@ export class Views {
     // An action that is replayed from the journal is not called, and may have read anything.
     labels.add(label);
     const tracked = (context: Facts): unknown => {
-      labels.delete(label);
-      const watched = watchReads(context, labels, () => labels.add(label), true);
-      return callAuthor(action, watched);
+      let hasRead = false;
+      const onRead = (): void => {
+        hasRead = true;
+        labels.add(label);
+      };
+      const given: unknown = callAuthor(action, watchReads(context, labels, onRead, true));
+      // Nor does a call that fails on replay show what the first one read.
+      return andThen(isPromise(given) ? Promise.resolve(given) : given, (answer) => {
+        if (!hasRead) labels.delete(label);
+        return answer;
+      });
     };
     // A passed action has fields, such as the name of its `undo`.
     return Object.assign(tracked, action);

@@ -1,23 +1,20 @@
 /** Devices that compute different parameters for one call wait for each other in two sessions. */
 import { ProtocolError } from "../../../dsl/errors.ts";
 import { openedStep, readRecord } from "../../event/record.ts";
-import type { Session } from "../../event/session.ts";
-import type { Ledger } from "../../ledger/ledger.ts";
 import { recentSessions } from "../../ledger/live.ts";
 import { childSession } from "../../origin/child-session.ts";
 import type { Calling } from "../../origin/child-session.ts";
+import type { RoleEnv } from "../role/role-env.ts";
+import { calledSession } from "./called-session.ts";
 
 /**
  * If the call timed out because a peer made it with different params, an error that names that cause; otherwise
  * `error`.
  */
-export function explainTimeout(
-  error: ProtocolError,
-  call: Calling,
-  { session, ledger }: { readonly session: Session; readonly ledger: Ledger },
-): ProtocolError {
+export function explainTimeout(error: ProtocolError, call: Calling, env: RoleEnv): ProtocolError {
   if (error.code !== "Timeout") return error;
-  const own = childSession(session, call).id;
+  const { session, ledger } = env;
+  const own = calledSession(env, call).id;
   const other = recentSessions(ledger)
     .filter(({ id, protocol }) => id !== own && protocol === call.script.protocol)
     .flatMap(({ id }) => ledger.events({ session: id, step: openedStep }))

@@ -50,6 +50,8 @@ export interface RoleSecret {
   readonly derive: SecretStreams;
   /** No earlier run had stored it. */
   readonly isNew: boolean;
+  /** The role has run before, even if its secret is gone. */
+  readonly isResumed?: boolean;
   /** The device's private inputs. Once the role has acted, the original ones. */
   readonly inputs: unknown;
   readonly journal: Journal;
@@ -83,15 +85,16 @@ const INPUTS = "inputs";
 
 /** Creates the role's secret, or loads it after a restart. */
 export function* beginSecret(
-  identity: RoleIdentity & { readonly inputs: unknown },
+  identity: RoleIdentity & { readonly inputs: unknown; readonly isDeclined?: boolean | undefined },
 ): Task<RoleSecret> {
   const { device, session, script } = identity;
   const name = roleSecretName(session.id, script.role);
   const before = yield* loadRole(device, name);
   const [isNew, hasWritten] = [before === undefined, hasActed(identity)];
   const isLost = isNew && hasWritten;
-  // A new secret must not pass for the lost one after the next restart.
-  const store = isLost ? memorySecrets() : device.erasable;
+  // A new secret must not pass for the lost one after the next restart, nor a declined session for a joined one.
+  const store =
+    isLost || (isNew && identity.isDeclined === true) ? memorySecrets() : device.erasable;
   const journal = new Journal(store, name, hasStream(script));
   if (!isNew) yield* journal.recover();
   const isBound = hasWritten || journal.keys.some((key) => key.startsWith("action "));
@@ -121,7 +124,7 @@ export function* beginSecret(
     ? lostSecret(identity)
     : (...path) => deriveEntropy(secret, ...path);
   const requireJournal = isLost ? lostSecret(identity) : () => undefined;
-  return { derive, isNew, inputs, pause, journal, requireJournal };
+  return { derive, isNew, isResumed: !isNew || hasWritten, inputs, pause, journal, requireJournal };
 }
 
 function inputsIn(saved: StoredRole, journal: Journal): unknown {

@@ -11,7 +11,7 @@ import { readOrigin, rolesPlayedBy } from "../../event/session.ts";
 import type { Session } from "../../event/session.ts";
 import type { Ledger } from "../../ledger/ledger.ts";
 import { recentSessions } from "../../ledger/live.ts";
-import { withParsedParams } from "../../origin/params.ts";
+import { joinedParams, withParsedParams } from "../../origin/params.ts";
 import type { Backlog } from "../../wait/backlog.ts";
 import type { Settlement } from "../host/settlement.ts";
 import type { RestoredInputs } from "../journal/inputs.ts";
@@ -104,7 +104,7 @@ export class Invitations<Params, Who extends Participants, Device, Result, Actio
   /** @internal The invitation to a session that this device has joined before, even if it is over. */
   to(id: string): Invitation<Params, Who, Device, Result, Actions> | undefined {
     const state = this.#options.ledger.state.session(id);
-    return state && this.#invitationTo(state);
+    return state && this.#invitationTo(state, {});
   }
 
   #open(): readonly Invitation<Params, Who, Device, Result, Actions>[] {
@@ -178,9 +178,9 @@ export class Invitations<Params, Who extends Participants, Device, Result, Actio
       this.#yielded.add(name);
       const brought = await storedInputsOf(session);
       if (isPlaying(id) || (brought === undefined && this.#isClosed(session))) continue;
-      const invitation = this.#invitationTo(session, brought?.isWhole === true ? brought : {});
+      const invitation = this.#invitationTo(session, brought && (brought.isWhole ? brought : {}));
       if (invitation === undefined || this.#isServedElsewhere(invitation)) continue;
-      return brought === undefined ? invitation : { ...invitation, resumed: true };
+      return invitation;
     }
     return undefined;
   }
@@ -206,11 +206,12 @@ export class Invitations<Params, Who extends Participants, Device, Result, Actio
   #faultOf({
     protocol,
     session,
+    resumed,
   }: Invitation<Params, Who, Device, Result, Actions>): string | undefined {
     // These names appear in errors and notices.
     const names = Object.entries(session.participants).flat(2);
     if (names.some((name) => peerText(name) !== name)) return "invalid participants";
-    return session.digest === protocol.digest
+    return session.digest === protocol.digest && resumed !== true
       ? paramsFault(protocol, readOrigin(session.origin)?.params)
       : undefined;
   }
@@ -225,6 +226,7 @@ export class Invitations<Params, Who extends Participants, Device, Result, Actio
     return { session: { ...session, params }, earlier: { session, versions } };
   }
 
+  /** @param before given if this device has joined the session */
   #invitationTo(
     state: SessionState,
     before?: { readonly data?: unknown },
@@ -232,7 +234,7 @@ export class Invitations<Params, Who extends Participants, Device, Result, Actio
   // The implementation is untyped: a session with the same digest was type-checked by its opener.
   #invitationTo(
     { id, protocol, participants }: SessionState,
-    { data: inputs }: { readonly data?: unknown } = {},
+    before?: { readonly data?: unknown },
   ): object | undefined {
     const { ledger, device } = this.#options;
     const { account } = ledger;
@@ -248,14 +250,20 @@ export class Invitations<Params, Who extends Participants, Device, Result, Actio
       const from = event.author;
       const version = versionFor(this.#protocol, session.digest);
       const [script] = Object.values(version?.scripts ?? {});
-      const own = withParsedParams({ ...session, account, origin }, script);
+      const hasWritten = ledger.events({ session: id, authors: [device] }).length > 0;
+      const resumed = before !== undefined || hasWritten || undefined;
+      const own = withParsedParams(
+        { ...session, account, origin },
+        script,
+        resumed && joinedParams,
+      );
       const about = {
         from,
         roles,
         ...(version === undefined ? { session: own } : this.#shown(own)),
       };
       const outdated = version === undefined || undefined;
-      const resumed = ledger.events({ session: id, authors: [device] }).length > 0 || undefined;
+      const inputs = before?.data;
       const marks = present({ inputs, brought: inputs, outdated, resumed, undoes });
       return { protocol: version ?? this.#protocol, ...about, ...marks };
     }

@@ -50,7 +50,7 @@ export function joinOn<Params, Who extends Participants, Inputs, Result, Actions
   requireAwaited(invitation, host.options.device.id);
   requireSameVersion(invitation, host.options.device.id);
   const { protocol, session } = invitation;
-  requireParams(protocol, readOrigin(session.origin)?.params);
+  if (invitation.resumed !== true) requireParams(protocol, readOrigin(session.origin)?.params);
   const { earlier } = invitation;
   if (earlier === undefined) return host.play(protocol, session, joining);
   const actions = earlier.versions.actionsFor(

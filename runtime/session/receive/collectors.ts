@@ -1,6 +1,6 @@
 /** A role's collectors: one for each iteration of each step that it waits for. */
 import { accepted, rejected } from "../../../dsl/action.ts";
-import type { Awaitable, Contribution, Verdict } from "../../../dsl/action.ts";
+import type { AnyAccept, Awaitable, Contribution, Verdict } from "../../../dsl/action.ts";
 import { ProtocolError } from "../../../dsl/errors.ts";
 import type { Blame } from "../../../dsl/errors.ts";
 import { addressedStep, labelOf } from "../../event/addressed.ts";
@@ -19,8 +19,10 @@ import { awaited } from "../../value/parse.ts";
 import { startWithoutBlamed } from "../../wait/aborts.ts";
 import { actionContext } from "../actions/action-context.ts";
 import { watchReads } from "../actions/reads.ts";
+import { rerunCheck } from "../actions/rerun.ts";
 import type { Views } from "../actions/views.ts";
-import { lastingVerdict, pureChecks } from "../journal/verdicts.ts";
+import { replayOf } from "../journal/replay.ts";
+import { lastingVerdict, pureChecks, wasAccepted } from "../journal/verdicts.ts";
 import { placeOf } from "../role/role-env.ts";
 import type { RoleEnv } from "../role/role-env.ts";
 import { committedHashes } from "../send/computed-record.ts";
@@ -76,7 +78,7 @@ export class Collectors {
     this.#wanted.set(key, wanted);
     const existing = this.#byKey.get(key);
     if (existing !== undefined) return existing;
-    const { ledger, past, monitor, session } = this.#env;
+    const { ledger, past, monitor, session, readings } = this.#env;
     const step = this.#stepOf(wanted);
     const { iteration } = wanted;
     const options: CollectorOptions = {
@@ -90,6 +92,7 @@ export class Collectors {
       isSealed: wanted.sealed === true,
       authors: membersOf(session.participants, wanted.from),
       read: (payload, author) => this.#read(wanted, payload, author),
+      parserOf: (event) => readings.at(event),
       judge: (payload, author, hash) =>
         this.#judge(this.#wanted.get(key) ?? wanted, payload, author, hash),
       flush: () => this.#env.secret.journal.flush(),
@@ -101,6 +104,7 @@ export class Collectors {
         ? options
         : asPin(options, {
             session,
+            readings,
             place: placeOf(this.#env, wanted.label),
             pins: () => this.#wanted.get(key)?.pins ?? first,
             check: (contribution, { collect }) => this.#recheck(contribution, collect),
@@ -233,14 +237,19 @@ export class Collectors {
       type: event.name,
       payload,
     };
-    const type = sealed === undefined ? event : sealedEvent(event);
-    const reading = readSigned(type, signed, groupKey);
+    const parser = this.#env.readings.at(signed);
+    const reading =
+      sealed === undefined
+        ? readSigned(event, signed, groupKey, parser)
+        : readSigned(sealedEvent(event), signed, groupKey);
     let wire = event.authorization === "device" ? payload : saidIn(payload);
     const sealedPlace = { session, step, iteration, event, from, to: device.id };
     const parsed =
       sealed === undefined || "issue" in reading
         ? awaited(reading)
-        : openPayload(reading.value, sealedPlace, device, (each) => (wire = each)).then(awaited);
+        : openPayload(reading.value, sealedPlace, device, (each) => (wire = each), parser).then(
+            awaited,
+          );
     if (!rules.comparesResults) return parsed;
     return andThen(parsed, (valid) => {
       if ("issue" in valid) return valid;
@@ -263,8 +272,8 @@ export class Collectors {
 
   /** @param hash absent for a draft */
   #judge(wanted: Wanted, payload: unknown, author: string, hash?: string): Awaitable<Verdict> {
-    const { accept, performed, only } = wanted;
-    const { rules, computed } = this.#env;
+    const { accept, label, only } = wanted;
+    const env = this.#env;
     const equivocation = this.equivocation(wanted.label);
     if (equivocation !== undefined) throw equivocation;
     if (only !== undefined && only !== author) {
@@ -272,6 +281,23 @@ export class Collectors {
       return { accepted: false };
     }
     if (accept === undefined) return { accepted: true };
+    const run = (): Awaitable<Verdict> => this.#accept(accept, wanted, payload, author, hash);
+    if (hash === undefined || pureChecks.has(accept)) return run();
+    const { journal } = env.secret;
+    const replay = wasAccepted(journal, hash) ? replayOf(env.secret) : undefined;
+    if (replay === undefined) return lastingVerdict(journal, hash, run());
+    return andThen(rerunCheck({ env, replay, label }, run, this.#signal), () => accepted);
+  }
+
+  #accept(
+    accept: AnyAccept,
+    wanted: Wanted,
+    payload: unknown,
+    author: string,
+    hash?: string,
+  ): Awaitable<Verdict> {
+    const { performed } = wanted;
+    const { rules, computed } = this.#env;
     // Reads the wait's own iteration: a later one may have begun by the time a late event is judged.
     const written = (label: string): unknown => {
       const key = slotKey({ label, iteration: iterationOf(performed, "wait", label) - 1 });
@@ -301,7 +327,7 @@ export class Collectors {
       );
       return this.#views.judge(accept, detached(payload), watched);
     });
-    const verdict = andThen(answer, (given) => {
+    return andThen(answer, (given) => {
       if (given.accepted || given.reason === undefined) return given;
       const { isTransformed = false } = this.#payloads.get(`${slotKey(wanted)} ${author}`) ?? {};
       return andThen(this.#hashesOf(wanted, author), (hashes) => {
@@ -312,8 +338,6 @@ export class Collectors {
         return wanted.sealed === true ? withPublicReason(fair, text) : fair;
       });
     });
-    if (hash === undefined || pureChecks.has(accept)) return verdict;
-    return lastingVerdict(this.#env.secret.journal, hash, verdict);
   }
 
   /** The verdict on an event that the group is asked to sign; `undefined` if the role has not reached its step. */

@@ -13,11 +13,13 @@ import { andThen, isPromise } from "../../task.ts";
 import { startAgain, startWithoutBlamed } from "../../wait/aborts.ts";
 import { pinnedContributions } from "../role/pin-value.ts";
 import type { CollectorOptions } from "./step-collector.ts";
+import type { Readings } from "../journal/readings.ts";
 
 interface Pinning {
   /** From the latest wait. A branch that was not taken is waited for again in a later iteration. */
   readonly pins: () => Pinnable;
   readonly session: Session;
+  readonly readings: Readings;
   readonly place: ErrorPlace;
   /** This device's `accept` of the collect. */
   readonly check: (contribution: Contribution<unknown>, pins: Pinnable) => Awaitable<Verdict>;
@@ -29,9 +31,9 @@ interface Pinning {
  */
 export function asPin(
   options: CollectorOptions,
-  { pins, session, place, check }: Pinning,
+  { pins, session, readings, place, check }: Pinning,
 ): CollectorOptions {
-  const { ledger, event, monitor } = options;
+  const { ledger, event, monitor, parserOf } = options;
   const get: PinWorld["get"] = (hash) => ledger.get(hash);
   const judge: PinWorld["judge"] = (each) => monitor.judge(each);
   const require = (contribution: Contribution<unknown>): Awaitable<void> => {
@@ -47,7 +49,7 @@ export function asPin(
       judge: (pin) => {
         const verdict = judge(pin);
         if (verdict.status !== "conforms") return verdict;
-        const breach = pinBreach(pin, pins(), { session, get, judge });
+        const breach = pinBreach(pin, pins(), { session, get, judge, parserOf });
         return breach === undefined ? verdict : violation(pin, breach);
       },
     },
@@ -55,7 +57,9 @@ export function asPin(
       const valid = validatePayload(event, payload);
       return "issue" in valid
         ? valid
-        : andThen(pinnedContributions(payload, pins(), ledger), (value) => ({ value }));
+        : andThen(pinnedContributions(payload, pins(), { ledger, readings }), (value) => ({
+            value,
+          }));
     },
     judge: (value, author, hash) => {
       // No blame: honest devices of earlier releases pin whatever arrived.

@@ -17,6 +17,7 @@ import type { Task } from "../../task.ts";
 import { awaited } from "../../value/parse.ts";
 import type { Explained } from "../actions/views.ts";
 import type { CausalPast } from "../role/causal-past.ts";
+import type { Parser } from "../../value/parse.ts";
 
 /** A parsed payload. `uncounted` is set if its author reads it differently. */
 export type Reading = Validation & { readonly uncounted?: Explained | undefined };
@@ -42,6 +43,7 @@ export interface CollectorOptions {
   /** The devices that may write the step. */
   readonly authors: readonly string[];
   readonly read: Read;
+  readonly parserOf?: (event: SignedEvent) => Parser;
   readonly judge: Judge;
   /** Makes new verdicts durable. */
   readonly flush?: () => Task<void>;
@@ -208,8 +210,9 @@ export class StepCollector {
     if (own?.type !== event.name || ledger.equivocation(own).length > 0) return undefined;
     const judged = this.#firsts.get(author);
     if (judged?.event.hash === own.hash && "value" in judged) return judged.value;
-    return andThen(awaited(readPayload(event, own.payload)), (valid) =>
-      "value" in valid ? valid.value : undefined,
+    return andThen(
+      awaited(readPayload(event, own.payload, this.#options.parserOf?.(own))),
+      (valid) => ("value" in valid ? valid.value : undefined),
     );
   }
 

@@ -4,29 +4,42 @@ import { ProtocolError } from "../../../dsl/errors.ts";
 import type { SignedEvent } from "../../event/envelope.ts";
 import { readPayload } from "../../event/group-signed.ts";
 import type { Pinnable } from "../../interpreter/instruction.ts";
-import type { Ledger } from "../../ledger/ledger.ts";
 import { pinnedBy } from "../../monitor/pins.ts";
 import { allOf, andThen } from "../../task.ts";
 import { awaited } from "../../value/parse.ts";
 import { startAgain } from "../../wait/aborts.ts";
+import type { RoleEnv } from "./role-env.ts";
 
 /** @throws ProtocolError `Aborted` if an asynchronous schema refuses one on this device: a pin is adopted whole or not at all */
 export function pinnedContributions(
   pin: unknown,
   pins: Pinnable,
-  ledger: Ledger,
+  { ledger, readings }: Pick<RoleEnv, "ledger" | "readings">,
 ): Awaitable<readonly Contribution<unknown>[]> {
-  const read = ({ author, hash, payload }: SignedEvent): Awaitable<Contribution<unknown>> =>
-    andThen(awaited(readPayload(pins.collect.event, payload)), (reading) => {
-      if ("value" in reading) return Object.freeze({ author, payload: reading.value, hash });
-      const what = `the pin names an event of ${author} that this device cannot read: ${reading.issue}`;
-      throw new ProtocolError({
-        code: "Aborted",
-        reason: "Failed",
-        what,
-        todo: startAgain,
-        cause: reading.cause,
-      });
-    });
-  return allOf(pinnedBy(pin, pins, (hash) => ledger.get(hash)).map(read));
+  const read = ({
+    author,
+    step,
+    iteration,
+    hash,
+    payload,
+  }: SignedEvent): Awaitable<Contribution<unknown>> =>
+    andThen(
+      awaited(readPayload(pins.collect.event, payload, readings.at({ author, step, iteration }))),
+      (reading) => {
+        if ("value" in reading) return Object.freeze({ author, payload: reading.value, hash });
+        const what = `the pin names an event of ${author} that this device cannot read: ${reading.issue}`;
+        throw new ProtocolError({
+          code: "Aborted",
+          reason: "Failed",
+          what,
+          todo: startAgain,
+          cause: reading.cause,
+        });
+      },
+    );
+  const events = pinnedBy(pin, pins, {
+    get: (hash) => ledger.get(hash),
+    parserOf: (event) => readings.at(event),
+  });
+  return allOf(events.map(read));
 }

@@ -18,6 +18,7 @@ import type { RoleEffects } from "../journal/role-effects.ts";
 import type { RoleSecret } from "../journal/secret.ts";
 import type { CausalPast } from "./causal-past.ts";
 import type { ComputedValues } from "./computed.ts";
+import type { Readings } from "../journal/readings.ts";
 
 /** One role of one session, on one device. A call runs as a role of its own, with the caller's secret and effects. */
 export interface RoleEnv {
@@ -30,6 +31,7 @@ export interface RoleEnv {
   /** The device's private inputs, which actions get as `device`. */
   readonly inputs: unknown;
   readonly secret: RoleSecret;
+  readonly readings: Readings;
   readonly effects: RoleEffects;
   readonly hosting: Hosting;
   readonly ledger: Ledger;

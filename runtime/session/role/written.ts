@@ -23,8 +23,9 @@ export function clockFrom(time: TimeSource, epoch: number): TimeSource {
   const ahead = epoch - time.epoch();
   if (ahead <= 0) return time;
   return {
+    epochMs: time.epochMs ?? 1000,
+    ...(time.fraction && { fraction: time.fraction.bind(time) }),
     epoch: () => time.epoch() + ahead,
-    fraction: () => time.fraction?.() ?? 0,
     at: (due, callback, order) => time.at(due - ahead, callback, order),
   };
 }

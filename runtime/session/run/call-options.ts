@@ -8,6 +8,7 @@ import type { Task } from "../../task.ts";
 import { restore } from "../../value/snapshot.ts";
 import type { CallPlan, RunCallee } from "../calls/calls.ts";
 import { resumedInputs, storedInputs } from "../journal/inputs.ts";
+import { replayOf } from "../journal/replay.ts";
 import { collectCalls } from "./call-quorum.ts";
 import { MemberCall } from "./member-call.ts";
 import type { Limit, Prepare } from "./member-call.ts";
@@ -79,22 +80,22 @@ function* withInputs(
   const { session, secret } = stages.env;
   const { label, facts } = scopeOf(plan);
   const known = { facts: { ...state.facts, ...facts }, turns: state.turns };
-  const given = yield* perform(stages, {
-    kind: "Compute",
-    purpose: "inputs",
-    label,
-    action,
-    ...known,
-  });
+  const step = { kind: "Compute", purpose: "inputs", label, action, ...known } as const;
+  const key = `inputs ${session.id} ${label} ${plan.iteration}`;
+  const replay =
+    secret.journal.recovered(`whole ${key}`) === undefined ? undefined : replayOf(secret);
+  const given = yield* replay === undefined
+    ? perform(stages, step)
+    : stages.actions.repeat(step, replay);
   stages.step = node.label;
   if (given.kind === "Failed") return given;
   if (limit?.isOver() === true) return plan;
   const value = given.kind === "Computed" ? given.value : undefined;
-  const key = `inputs ${session.id} ${label} ${plan.iteration}`;
   const earlier = secret.journal.recovered(key);
   if (earlier !== undefined)
     return { ...plan, inputs: { value: resumedInputs(restore(earlier), value) } };
-  const { snapshot } = storedInputs(value);
+  const { snapshot, isWhole } = storedInputs(value);
   if (snapshot !== undefined) secret.journal.record(key, snapshot);
+  if (isWhole) secret.journal.record(`whole ${key}`, "");
   return { ...plan, inputs: { value } };
 }

@@ -11,14 +11,16 @@ import type {
 import { nodeOf } from "../../interpreter/frames.ts";
 import { isEnding, learnt, proceed, start } from "../../interpreter/interpreter.ts";
 import { calledScripts, hasStream, hasUndoSteps } from "../../monitor/local-types.ts";
-import { childSession } from "../../origin/child-session.ts";
 import { withParsedParams } from "../../origin/params.ts";
 import { sideBySide } from "../../task.ts";
 import type { Task } from "../../task.ts";
+import { mayVary } from "../../value/varying.ts";
+import { calledSession } from "../calls/called-session.ts";
 import type { CallPlan } from "../calls/calls.ts";
 import { explainTimeout } from "../calls/params-mismatch.ts";
 import { Effects } from "../journal/effects.ts";
 import { eraseRole } from "../journal/erase.ts";
+import { PARAMS, Readings } from "../journal/readings.ts";
 import { beginSecret, hasEnded, nestedSecret } from "../journal/secret.ts";
 import type { RoleSecret } from "../journal/secret.ts";
 import { isSealed } from "../sealing/offers.ts";
@@ -75,11 +77,14 @@ export function* roleTask<const S extends Script>(
   caller?: Stages,
 ): Task<Outcome<S>> {
   const { script, scripts = {} } = options;
-  const session =
-    caller === undefined ? withParsedParams(options.session, script) : options.session;
+  let session = caller === undefined ? withParsedParams(options.session, script) : options.session;
   requireRunnable([script, ...Object.values(scripts)], session);
   const secret =
     caller === undefined ? yield* beginSecret(options) : nestedSecret(caller.env.secret, options);
+  if (caller === undefined && mayVary(script.params)) {
+    session = withParsedParams(session, script, new Readings(secret, session.id).at(PARAMS));
+    yield* secret.journal.flush();
+  }
   const own = { ...options, session, inputs: secret.inputs };
   // The interpreter is untyped: the script's type says what it has learnt.
   return (yield* caller === undefined && options.isDeclined !== true && hasUndoSteps(script)
@@ -204,10 +209,11 @@ function* runCallee(stages: Stages, call: CallPlan): Task<InstructionResult> {
   if (journal.recovered(key) !== undefined) return ABSENT;
   let id: string | undefined;
   try {
-    const callee = yield* calls.callee(call, childSession(env.session, call));
+    const callee = yield* calls.callee(call, calledSession(env, call));
     const { session } = callee;
     const scripts = calledScripts(env.scripts, call.label);
     requireRunnable([script, ...Object.values(scripts)], session);
+    if (mayVary(script.params)) yield* journal.flush();
     announce({ ...env, session });
     const delayAt = (path: string): number =>
       (call.delays?.get(path) ?? 0) + (env.call?.delayAt?.(`${call.label} ${path}`) ?? 0);

@@ -5,10 +5,10 @@ import { membersOf } from "../../event/session.ts";
 import type { Session } from "../../event/session.ts";
 import { callAuthor } from "../../interpreter/instruction.ts";
 import type { Action, Facts, InstructionResult } from "../../interpreter/instruction.ts";
-import { childSession } from "../../origin/child-session.ts";
 import { isPromise } from "../../task.ts";
 import type { Task } from "../../task.ts";
 import { startAgain } from "../../wait/aborts.ts";
+import { calledSession } from "../calls/called-session.ts";
 import type { CallPlan, OpenCallee, RunCallee } from "../calls/calls.ts";
 import type { Stages } from "./stages.ts";
 
@@ -117,7 +117,7 @@ export class MemberCall {
   *#session(): Task<Session | undefined> {
     const { calls, env } = this.#stages;
     try {
-      return (yield* calls.callee(this.#plan, childSession(env.session, this.#plan))).session;
+      return (yield* calls.callee(this.#plan, calledSession(env, this.#plan))).session;
     } catch (error) {
       if (error instanceof ProtocolError) return undefined;
       throw error;

@@ -14,6 +14,7 @@ import { ResultCheck } from "../finish/result-check.ts";
 import { vetoesAgainst } from "../finish/veto.ts";
 import { journalledDeadlines } from "../journal/deadlines.ts";
 import { Effects } from "../journal/effects.ts";
+import { Readings } from "../journal/readings.ts";
 import { RoleEffects } from "../journal/role-effects.ts";
 import { hasEnded } from "../journal/secret.ts";
 import type { RoleSecret } from "../journal/secret.ts";
@@ -132,6 +133,7 @@ function roleEnv(options: DriverOptions, secret: RoleSecret, caller: RoleEnv | u
     .flat()
     .every((id) => id === device.id);
   const { journal } = secret;
+  const readings = new Readings(secret, session.id);
   return {
     session,
     script,
@@ -140,6 +142,7 @@ function roleEnv(options: DriverOptions, secret: RoleSecret, caller: RoleEnv | u
     device,
     inputs,
     secret,
+    readings,
     effects:
       caller?.effects ??
       new RoleEffects(effects, {
@@ -160,6 +163,7 @@ function roleEnv(options: DriverOptions, secret: RoleSecret, caller: RoleEnv | u
       scripts,
       get: (hash) => ledger.get(hash),
       self: device.id,
+      parserOf: (event) => readings.at(event),
     }),
     computed: new ComputedValues(script, session, caller?.computed.describer ?? new Describer()),
     // The clock may have gone back during a restart.

@@ -1,7 +1,5 @@
 /** Sends a step's payload: encodes it, seals it if it is for one device, gets the group's signature if needed, and writes it. */
 import { ProtocolError } from "../../../dsl/errors.ts";
-import type { ErrorPlace } from "../../../dsl/errors.ts";
-import type { AnyEvent } from "../../../dsl/event.ts";
 import { addressedStep } from "../../event/addressed.ts";
 import { saidIn } from "../../event/group-signed.ts";
 import { validatePayload } from "../../event/record.ts";
@@ -12,6 +10,7 @@ import { settled } from "../../task.ts";
 import type { Task } from "../../task.ts";
 import { awaited } from "../../value/parse.ts";
 import { pinnedContributions } from "../role/pin-value.ts";
+import { placeOf } from "../role/role-env.ts";
 import type { RoleEnv } from "../role/role-env.ts";
 import { writeForGroup } from "./group-write.ts";
 import type { Outlet } from "./group-write.ts";
@@ -28,8 +27,6 @@ export function* send(instruction: Write, env: RoleEnv, outlet: Outlet): Task<un
   const { wait } = outlet;
   const step = to === undefined ? label : addressedStep(label, to);
   const slot = { label, step, iteration };
-  // Nothing is sent before the answers that it depends on are durable.
-  yield* env.secret.journal.flush();
   const wire = yield* encodePayload(
     { label, event, isSealed: sealedTo !== undefined },
     payload,
@@ -45,7 +42,9 @@ export function* send(instruction: Write, env: RoleEnv, outlet: Outlet): Task<un
     : event.authorization === "device"
       ? earlier.payload
       : saidIn(earlier.payload);
-  const value = yield* readBack(event, sent, wait.place);
+  const value = yield* readBack({ label, step, iteration, event, wire: sent }, env);
+  // Nothing is sent before the answers that it depends on are durable.
+  yield* env.secret.journal.flush();
   const isTransformed =
     rules.comparesResults &&
     (computed.noteParsed(label, value, sent) || computed.normalized.has(label));
@@ -53,7 +52,7 @@ export function* send(instruction: Write, env: RoleEnv, outlet: Outlet): Task<un
     yield* commitBeforeStep(slot, isTransformed ? { value, wire } : undefined, env, outlet.writer);
   if (sealedTo === undefined) {
     yield* signAndWrite({ label, step, iteration, event, wire }, env, outlet);
-    return pins === undefined ? value : yield* settled(pinnedContributions(value, pins, ledger));
+    return pins === undefined ? value : yield* settled(pinnedContributions(value, pins, env));
   }
   const receiver = to ?? membersOf(env.session.participants, sealedTo)[0] ?? "";
   const sealed = yield* seal(wire, { step, iteration, event, to: receiver }, env, wait);
@@ -72,13 +71,18 @@ function* signAndWrite(content: StepContent, env: RoleEnv, outlet: Outlet): Task
   return yield* writeForGroup(content, env, outlet);
 }
 
-function* readBack(event: AnyEvent, wire: unknown, where: ErrorPlace): Task<unknown> {
-  const reading = yield* settled(awaited(validatePayload(event, wire)));
+/** The role's own payload, as its receivers read it. */
+export function* readBack(
+  { label, step, iteration, event, wire }: StepContent,
+  env: RoleEnv,
+): Task<unknown> {
+  const parser = env.readings.at({ author: env.device.id, step, iteration });
+  const reading = yield* settled(awaited(validatePayload(event, wire, parser)));
   if ("value" in reading) return reading.value;
   throw new ProtocolError({
     code: "InvalidState",
     what: `this device can no longer read its own ${event.name}: ${reading.issue}`,
     todo: "Make the schema depend on the payload alone, and move other checks to accept",
-    where,
+    where: placeOf(env, label),
   });
 }

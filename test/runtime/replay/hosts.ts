@@ -1,0 +1,104 @@
+/** One session of the roles `a` and `b` on each real host, on a virtual clock. `a` starts it, and is the web client. */
+import { onTestFinished } from "vitest";
+import type { PayloadSchema } from "../../../dsl/event.ts";
+import type { ScriptNode } from "../../../dsl/projection/script.ts";
+import { connect } from "../../../hosts/client/index.ts";
+import { contact, createAccount } from "../../../hosts/device/index.ts";
+import { serve } from "../../../hosts/server/index.ts";
+import type { Orphan } from "../../../runtime/index.ts";
+import { World } from "../../hosts/device/world/world.ts";
+import { temporaryFolder } from "../../hosts/relay/harness.ts";
+import { site } from "../../hosts/server/shop.ts";
+import { currentScripts } from "../agreement/play.ts";
+import { Said, protocolOf } from "../scripts.ts";
+
+type Side = "a" | "b";
+
+interface Played {
+  /** The result or the error of each side's latest run. */
+  readonly results: Partial<Record<Side, unknown>>;
+  readonly orphans: Orphan[];
+  pass(seconds: number): Promise<unknown>;
+  stop(side: Side): Promise<unknown>;
+  resume(side: Side): Promise<unknown>;
+}
+
+export type Opener = (protocol: ReturnType<typeof pair>, params?: object) => Promise<Played>;
+
+export const never = () => new Promise<never>(() => undefined);
+
+export function waits(label: string, from: string, more: object = {}): ScriptNode {
+  return { instruction: "AwaitEvent", label, from, event: Said, within: 600, ...more };
+}
+
+export function pair(
+  a: readonly ScriptNode[],
+  b: readonly ScriptNode[],
+  params?: PayloadSchema<object>,
+) {
+  return { ...protocolOf(currentScripts({ a, b }, params)), ...(params && { params }) };
+}
+
+function reports() {
+  const results: Played["results"] = {};
+  const orphans: Orphan[] = [];
+  const ended = (side: Side) => (end: unknown) => void (results[side] = end);
+  const onOrphan = (orphan: Orphan) => void (orphan.resumes || orphans.push(orphan));
+  const follow = (side: Side, { result }: { result: Promise<unknown> }) =>
+    void result.then(ended(side), ended(side));
+  return { results, orphans, ended, onOrphan, follow };
+}
+
+const homes =
+  (isAccount: boolean): Opener =>
+  async (protocol, params = {}) => {
+    const world = new World();
+    const { results, orphans, onOrphan, follow } = reports();
+    const resume = async (side: Side) =>
+      (await world.open(side, { onOrphan })).handle(protocol, () => ({
+        onRun: (run) => follow(side, run),
+      }));
+    if (isAccount) await world.account(["a", "b"]).then(() => world.close("a", "b"));
+    for (const side of ["a", "b"] as const) {
+      if (!isAccount)
+        await world.run(
+          createAccount(world.device(side).options(), side, `ws://${side}.invalid/token`),
+        );
+      await resume(side);
+    }
+    await world.settle();
+    const participants = { a: "a", b: isAccount ? "b" : contact(await world.home("b").card()) };
+    follow("a", world.home("a").start(protocol, { participants, params }));
+    return {
+      results,
+      orphans,
+      resume,
+      pass: (seconds) => world.pass(seconds),
+      stop: async (side) => world.crash(side),
+    };
+  };
+
+const web: Opener = async (protocol, params = {}) => {
+  const { network, time, pass } = site();
+  const { results, orphans, onOrphan, follow, ended } = reports();
+  const store = temporaryFolder();
+  const folder = temporaryFolder();
+  const open: Partial<Record<Side, { close(): Promise<void> }>> = {};
+  const resume = async (side: Side) => {
+    const { server, url } = network;
+    if (side === "a") {
+      const run = connect(protocol, { url, role: "a", time, folder, params, onOrphan });
+      follow("a", (open.a = run));
+      return;
+    }
+    const callbacks = { authenticate: () => true, save: ended("b"), onError: ended("b"), onOrphan };
+    await (open.b = serve(protocol, { server, role: "b", time, store, ...callbacks })).ready;
+  };
+  const stop = (side: Side, seconds = 1) => Promise.all([open[side]?.close(), pass(seconds)]);
+  onTestFinished(async () => void (await stop("a", 40).then(() => stop("b", 40))));
+  await resume("b");
+  await resume("a");
+  return { results, orphans, resume, pass, stop };
+};
+
+export const hosts = { "an account": homes(true), contacts: homes(false), "the web": web };

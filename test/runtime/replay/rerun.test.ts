@@ -1,0 +1,64 @@
+/** How long a resumed role waits for the functions whose answers it has. */
+import { expect, it } from "vitest";
+import type { ScriptNode } from "../../../dsl/projection/script.ts";
+import { deferred, shopWorld, stateOf } from "../endings/shop.ts";
+import { compute, protocolOf, say, scriptOf } from "../scripts.ts";
+import { never, waits } from "./hosts.ts";
+
+/** The shop restarts after its steps, `away` epochs into the customer's wait of 100. */
+async function restarted(replayed: readonly (() => unknown)[], away = 0) {
+  let isLater = false;
+  const steps = replayed.map((action, at): ScriptNode =>
+    compute(`Step${at}`, () => (isLater ? action() : at)),
+  );
+  const done = say("Done", ({ Step0 }: { Step0: number }) =>
+    isLater ? { text: `${Step0}` } : never(),
+  );
+  const world = shopWorld(
+    protocolOf({
+      customer: scriptOf("customer", waits("Done", "shop", { within: 100 })),
+      shop: scriptOf("shop", ...steps, done),
+    }),
+  );
+  const run = world.order();
+  await world.join();
+  await world.close();
+  await world.advance(away);
+  isLater = true;
+  world.reopen();
+  await world.join();
+  return { world, run };
+}
+
+it("keeps their order while each answers within five seconds", async () => {
+  const slow = [deferred(), deferred(), deferred(), deferred()];
+  let calls = 0;
+  const { world, run } = await restarted(
+    slow.map(
+      ({ promise }) =>
+        () => ((calls += 1), promise),
+    ),
+  );
+  for (const [at, { resolve }] of slow.entries()) {
+    await world.advance(4);
+    expect([calls, await stateOf(run)]).toEqual([at + 1, "running"]);
+    resolve("another answer");
+  }
+  expect(await run.result).toEqual({ text: "0" });
+});
+
+it("waits less than ten seconds for any number that hang, and reports no late answer", async () => {
+  const late = deferred();
+  const { world, run } = await restarted(Array.from({ length: 50 }, () => () => late.promise));
+  await world.advance(9);
+  expect(await stateOf(run)).toEqual({ text: "0" });
+  late.resolve(1);
+  await world.advance(1);
+  expect(world.orphans).toEqual([]);
+});
+
+it.each([96, 99])("meets the peer's deadline when it resumes at %i of 100", async (away) => {
+  const { world, run } = await restarted([never, never], away);
+  await world.advance(99 - away);
+  expect(await stateOf(run)).toEqual({ text: "0" });
+});
