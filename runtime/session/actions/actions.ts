@@ -197,7 +197,7 @@ export class Actions {
     if (!isJournalled(step)) return answer;
     if (writes === undefined)
       return yield* this.#record(step, key, answer.value, once === true && isCommon !== true);
-    effects.undoer?.answered(key, answer.value);
+    if (once === true) effects.answered(key, answer.value);
     // The wire form, which fixes the defaults that the schema chose.
     const wire = yield* encodePayload({ ...writes, label: step.label }, answer.value, this.#env);
     yield* this.#record(step, key, wire);
@@ -227,7 +227,7 @@ export class Actions {
       keep: (answer, journalled) => {
         if (once === true) {
           const effect = this.#intend(step, call);
-          if (step.writes !== undefined) env.effects.undoer?.answered(key, answer);
+          if (step.writes !== undefined) env.effects.answered(key, answer);
           env.effects.began(effect);
           env.effects.ended(effect, { status: "answered", answer });
         }

@@ -7,7 +7,7 @@ import type { Awaitable } from "../../../dsl/action.ts";
 import type { Session } from "../../event/session.ts";
 import { andThen, drive, isPromise } from "../../task.ts";
 import type { Task } from "../../task.ts";
-import { restore, snapshotOf } from "../../value/snapshot.ts";
+import { keepAnswer, keptAnswer } from "./answers.ts";
 import type { Effects, TrackedRole } from "./effects.ts";
 import type { Journal } from "./journal.ts";
 import { reportOrphan } from "./orphan.ts";
@@ -76,13 +76,10 @@ export class RoleEffects implements TrackedRole {
       const entry = journal.recovered(name) ?? REPORTED;
       if (!name.startsWith(PREFIX) || entry === REPORTED) continue;
       const key = name.slice(PREFIX.length);
-      const answer = journal.recovered(key);
+      const kept = keptAnswer(journal, key);
       this.#effects.set(key, {
         call: { key, ...v.parse(entryShape, JSON.parse(entry)) },
-        end:
-          answer === undefined
-            ? { status: "unknown" }
-            : { status: "answered", answer: restore(answer) },
+        end: kept === undefined ? { status: "unknown" } : { status: "answered", ...kept },
         isJournalled: true,
         wasDiscarded: journal.recovered(DISCARDED + key) !== undefined,
       });
@@ -162,6 +159,12 @@ export class RoleEffects implements TrackedRole {
     this.review();
   }
 
+  /** Call before a payload's wire form is journalled. */
+  answered(key: string, answer: unknown): void {
+    keepAnswer(this.options.journal, key, answer);
+    this.undoer?.answered(key);
+  }
+
   /** The role continues with the journalled answer, in the first of these sessions. */
   used(key: string, usedBy: readonly string[]): void {
     const effect = this.#effects.get(key);
@@ -235,8 +238,9 @@ export class RoleEffects implements TrackedRole {
   assumeUsed(): void {
     for (const [key, effect] of this.#effects) {
       const isSettled = (this.options.journal.recovered(UNSETTLED + key) ?? "") === "";
-      if (effect.end?.status === "answered" && effect.wasDiscarded !== true && isSettled)
-        effect.usedBy = [];
+      // An answer that came too late has no entry under the action's own key.
+      const wasAwaited = this.options.journal.recovered(key) !== undefined;
+      if (wasAwaited && effect.wasDiscarded !== true && isSettled) effect.usedBy = [];
     }
   }
 
@@ -316,22 +320,22 @@ export class RoleEffects implements TrackedRole {
     this.#track(
       andThen(stored?.then(report, () => false) ?? report(), (isHandled) => {
         this.#hasHandlerFailed ||= orphan.once && !isHandled;
-        if (isFinal && isHandled && !isRunning) this.#write(PREFIX + key, REPORTED);
+        if (isFinal && isHandled && !isRunning)
+          this.#write((journal) => journal.record(PREFIX + key, REPORTED));
       }),
     );
   }
 
   /** Journals an answer that came after the role's end, in case it has to be reported again. */
   #keep({ key }: ActionCall, answer: unknown): void {
-    const snapshot = snapshotOf(answer);
-    if (typeof snapshot === "string") this.#write(key, snapshot);
+    this.#write((journal) => keepAnswer(journal, key, answer));
   }
 
   /** If this fails, a later report is a repetition, or says "unknown". */
-  #write(key: string, entry: string): void {
+  #write(record: (journal: Journal) => void): void {
     const { journal, off } = this.options;
     if (off?.aborted === true) return;
-    journal.record(key, entry);
+    record(journal);
     this.#track(drive(journal.flush()).catch(() => undefined));
   }
 

@@ -40,7 +40,7 @@ export interface Undoer {
   readonly isUnfinished: boolean;
   intend(key: string, site: Site): void;
   /** For a payload. */
-  answered(key: string, answer: unknown): void;
+  answered(key: string): void;
   /** Whether the step may have to be undone although the role has a result. */
   isUnsettled(key: string): boolean;
   /** Returns false if it cannot undo the step. */

@@ -5,6 +5,7 @@ import type { Facts } from "../../interpreter/instruction.ts";
 import { stored } from "../../task.ts";
 import type { Task } from "../../task.ts";
 import { restore, snapshotOf } from "../../value/snapshot.ts";
+import { ANSWER } from "../journal/answers.ts";
 import { placeOf } from "../role/role-env.ts";
 import type { RoleEnv } from "../role/role-env.ts";
 import { segmentAround, segmentOf } from "./segment.ts";
@@ -95,7 +96,9 @@ export function* forgetBefore(
     if (at < index - 1 && undo === undefined) effects.drop(key);
   }
   yield* secret.journal.compact((key, has) => {
-    const isUndone = key.startsWith("undo ") || has(`undo at ${key.slice(key.indexOf("action "))}`);
+    const isUndone =
+      (key.startsWith("undo ") && !key.startsWith(ANSWER)) ||
+      has(`undo at ${key.slice(key.indexOf("action "))}`);
     return isUndone || (segmentAt(key) ?? index) >= index - 1;
   });
 }

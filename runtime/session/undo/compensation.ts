@@ -10,6 +10,7 @@ import { answerOf } from "../../wait/user-function.ts";
 import { waitFor } from "../../wait/watch.ts";
 import type { Watch } from "../../wait/watch.ts";
 import type { Finishing } from "../finish/complete.ts";
+import { keepAnswer } from "../journal/answers.ts";
 import type { Doubt } from "../journal/doubt.ts";
 import { tellError } from "../journal/orphan.ts";
 import type { Orphan } from "../journal/orphan.ts";
@@ -74,9 +75,8 @@ export class Compensation implements Undoer {
     this.#conditions.add(key, site);
   }
 
-  answered(key: string, answer: unknown): void {
+  answered(key: string): void {
     if (!this.#sites.has(key)) return;
-    this.#sites.keepAnswer(key, answer);
     this.#conditions.request(key, this.#sites.at(key).session);
   }
 
@@ -286,16 +286,13 @@ export class Compensation implements Undoer {
 
   /** An action that a crash cut off is finished under the same idempotency key, because `undo` needs its answer. */
   *#answered(key: string, { action }: UndoableStep, orphan: Orphan): Task<Orphan> {
-    const kept = this.#sites.answerAt(key);
-    if (kept !== undefined && orphan.status !== "threw")
-      return { ...orphan, status: "answered", ...kept };
     if (orphan.status !== "unknown") return orphan;
     const end = yield* answerOf(
       (signal) => callAuthor(action, this.#sites.contextAt(key, signal, {})),
       { ...this.#watch(orphan.step), deadline: this.#after(UNDO_WITHIN), atDeadline: () => "late" },
     );
     if (end.status !== "answered") return end.status === "threw" ? { ...orphan, ...end } : orphan;
-    this.#sites.keepAnswer(key, end.answer);
+    keepAnswer(this.#role.env.secret.journal, key, end.answer);
     yield* this.#role.env.secret.journal.flush();
     return { ...orphan, ...end };
   }

@@ -10,7 +10,8 @@ import { actionContext } from "../actions/action-context.ts";
 import type { Site } from "../journal/undo.ts";
 import type { RoleEnv } from "../role/role-env.ts";
 
-const [SITE, VALUE, ANSWER] = ["undo at ", "undo value ", "undo answer "];
+const SITE = "undo at ";
+const VALUE = "undo value ";
 
 /** The journal keys of values, by name. A value that is not plain data has no entry. */
 type References = Readonly<Record<string, string>>;
@@ -93,18 +94,6 @@ export class Sites {
       })),
     };
     secret.journal.record(SITE + key, JSON.stringify(stored));
-  }
-
-  /** The journal has a payload in its wire form, but `undo` gets what the action returned. */
-  keepAnswer(key: string, answer: unknown): void {
-    const snapshot = snapshotOf(answer);
-    if (typeof snapshot === "string") this.#env.secret.journal.record(ANSWER + key, snapshot);
-  }
-
-  /** What an earlier run has kept. */
-  answerAt(key: string): { readonly answer: unknown } | undefined {
-    const snapshot = this.#env.secret.journal.recovered(ANSWER + key);
-    return snapshot === undefined ? undefined : { answer: restore(snapshot) };
   }
 
   /** Whether this device has sent a message in the session since the action began. Steps of its calls count as sent. */

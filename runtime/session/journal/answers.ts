@@ -1,0 +1,39 @@
+/** The journal has a payload in its wire form, but `undo` and `onOrphan` get what the action returned. */
+import { isPlainObject } from "../../value/plain.ts";
+import { restore, snapshotOf } from "../../value/snapshot.ts";
+import { fromWire } from "../../value/wire.ts";
+import type { Journal } from "./journal.ts";
+
+/** Starts the key of an answer. The name is that of earlier releases, which kept one only for `undo`. */
+export const ANSWER = "undo answer ";
+/** Of an answer that is not plain data, such as a database row, the fields that are. */
+const FIELDS = "answer fields ";
+
+/** It is durable after the journal's next flush. */
+export function keepAnswer(journal: Journal, key: string, answer: unknown): void {
+  const whole = snapshotOf(answer);
+  if (typeof whole === "string") return journal.record(ANSWER + key, whole);
+  const fields = Object.entries(Object.getOwnPropertyDescriptors(answer)).flatMap(
+    ([name, { enumerable, value }]: [string, TypedPropertyDescriptor<unknown>]) =>
+      enumerable === true && value !== undefined && typeof snapshotOf(value) === "string"
+        ? [[name, value] as const]
+        : [],
+  );
+  const part = snapshotOf(Object.fromEntries(fields));
+  if (typeof part === "string") journal.record(FIELDS + key, part);
+}
+
+/** What the action returned in an earlier run. */
+export function keptAnswer(
+  journal: Journal,
+  key: string,
+): { readonly answer: unknown } | undefined {
+  const whole = journal.recovered(ANSWER + key);
+  if (whole !== undefined) return { answer: restore(whole) };
+  const entry = journal.recovered(key);
+  if (entry === undefined) return undefined;
+  if (key.split(" ")[2] !== "payload") return { answer: restore(entry) };
+  const sent = fromWire(restore(entry));
+  const fields = restore(journal.recovered(FIELDS + key) ?? "null");
+  return { answer: isPlainObject(sent) && isPlainObject(fields) ? { ...sent, ...fields } : sent };
+}
