@@ -32,6 +32,7 @@ import type { Session } from "../event/session.ts";
 import { isUnknownVersionRecord } from "../event/unknown-version.ts";
 import { VOTE, votedLabel } from "../event/vote.ts";
 import { usesParams } from "../interpreter/amount.ts";
+import { iterationOf } from "../interpreter/counts.ts";
 import { start } from "../interpreter/interpreter.ts";
 import { enterSegment, entriesOf } from "../interpreter/segment.ts";
 import { isRefused } from "../value/parse.ts";
@@ -139,6 +140,25 @@ export class SessionMonitor {
     const from = roles.flatMap(({ states = [], ended }) => (ended === undefined ? states : []));
     const world = worldOf({ session, seen, author, types: this.#types });
     return awaitedIn(from, world, session.participants);
+  }
+
+  /** @internal Whether these events and their past show that a peer's role has ended this wait. */
+  hasWaited(
+    { role, device }: { readonly role: string; readonly device: string },
+    { label, iteration }: { readonly label: string; readonly iteration: number },
+    heads: readonly SignedEvent[],
+  ): boolean {
+    const isPast = (here: LocalState): boolean =>
+      iterationOf(here.step.state.performed, "wait", label) > iteration ||
+      (here.kind === "forked" && here.blocks.some((block) => block.every(isPast)));
+    return heads.some((head) => {
+      if (this.judge(head).status === "waiting") return false;
+      const point = this.#judged.get(head.hash)?.known.get(device)?.point;
+      return (
+        point !== undefined &&
+        this.#progressAt(device, point).get(role)?.states?.every(isPast) === true
+      );
+    });
   }
 
   /** An event has been taken back. Had it been judged? Then what follows it is judged anew. */

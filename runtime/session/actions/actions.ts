@@ -16,6 +16,7 @@ import type {
   InterpreterState,
   OpenStep,
 } from "../../interpreter/instruction.ts";
+import { hasPassedSteps } from "../../monitor/local-types.ts";
 import { stored } from "../../task.ts";
 import type { Task } from "../../task.ts";
 import { canonicalText } from "../../value/canonical.ts";
@@ -38,6 +39,7 @@ import type { Audience, Question } from "./asking.ts";
 import { rethrowOwn } from "./own-error.ts";
 import { watchReads } from "./reads.ts";
 import { rerunAction } from "./rerun.ts";
+import { callOver, isCallOver, isStepOver } from "./step-over.ts";
 
 type Compute = Extract<Instruction, { readonly kind: "Compute" }>;
 
@@ -50,6 +52,8 @@ interface ActionsHooks {
       open: OpenStep | undefined,
       isWritten: boolean,
     ): Watch<unknown, unknown>;
+    hasQuorum(open: OpenStep): Task<boolean>;
+    hurry(open: OpenStep): void;
   };
   /** The role's session and its callers. */
   readonly sessions: readonly string[];
@@ -73,6 +77,8 @@ export class Actions {
   readonly #env: RoleEnv;
   readonly #hooks: ActionsHooks;
   readonly #counts = new Map<string, number>();
+  /** A `local` was left out, so the actions that could read it must not run either. */
+  #lacksLocal = false;
 
   constructor(env: RoleEnv, hooks: ActionsHooks) {
     this.#env = env;
@@ -91,7 +97,10 @@ export class Actions {
       firsts === undefined || isAgreed === true ? undefined : branchWritten(this.#env, firsts);
     const answer =
       decided === undefined ? yield* this.#answer(step, call, state) : { value: decided };
-    if (answer === undefined) return { kind: "Overtaken" };
+    if (answer === undefined)
+      return step.open === undefined
+        ? { kind: "Computed", value: undefined }
+        : { kind: "Overtaken" };
     if (step.once === true) this.#env.effects.used(this.#keyOf(call), this.#hooks.sessions);
     const { value, diverged }: Answer = answer;
     if (isAgreed === true) onAgreed(call, label, value);
@@ -184,15 +193,23 @@ export class Actions {
     }
     if (once === true) {
       secret.requireJournal();
-      yield* this.#hooks.mayAct(label, true);
+      if (!(yield* this.#mayStart(step, at))) return undefined;
       this.#intend(step, call);
       yield* secret.journal.flush();
     }
     // Neither the intent of this action nor the answer of an earlier `once` action may be lost in it.
     if (once === true || effects.device.hasNewAnswer) yield* stored(effects.device.stored());
     // A shared computation has no access to the device. A `once` action is checked again, because the flush takes time.
-    if (once === true || isCommon !== true) yield* this.#hooks.mayAct(label, once === true);
-    const answer = yield* this.#call(step, call, state === "written");
+    const unanswered = earlier === undefined ? at : undefined;
+    if ((once === true || isCommon !== true) && !(yield* this.#mayStart(step, unanswered))) {
+      if (once === true && !effects.all.has(key)) effects.drop(key);
+      return undefined;
+    }
+    const answer = yield* this.#call(
+      step,
+      call,
+      this.#watch(step, unanswered, state === "written"),
+    );
     if (earlier !== undefined || answer === undefined) return earlier;
     if (!isJournalled(step)) return answer;
     if (writes === undefined)
@@ -204,6 +221,53 @@ export class Actions {
     return { value: new EncodedPayload(wire) };
   }
 
+  /**
+   * Waits until the action may start. Returns false if its step is over.
+   *
+   * @throws ProtocolError if the session has ended
+   */
+  *#mayStart(step: Compute, state: InterpreterState | undefined): Task<boolean> {
+    const { mayAct, waits } = this.#hooks;
+    const { label, open, once = false } = step;
+    yield* mayAct(label, once);
+    if (state === undefined || !this.#isSkippable(step)) return true;
+    let hasQuorum = false;
+    if (once && open?.wait !== undefined) {
+      hasQuorum = yield* waits.hasQuorum(open);
+      yield* mayAct(label, once);
+    }
+    if (!isStepOver(this.#env, step, state, hasQuorum)) return true;
+    if (open !== undefined) waits.hurry(open);
+    else if (isCallOver(this.#env)) throw callOver(placeOf(this.#env, label));
+    else this.#lacksLocal = true;
+    return false;
+  }
+
+  /** Inline code without `once` still runs in a late role: it may keep state on `device`, as the built-in protocols do. */
+  #isSkippable({ once, action, open }: Compute): boolean {
+    if (open !== undefined && contributionState(this.#env, open) === "written") return false;
+    if (once === true || this.#lacksLocal || isAsk(action)) return true;
+    return open !== undefined && hasPassedSteps(Object.values(this.#env.scripts));
+  }
+
+  /** Ends when the answer is no longer needed. */
+  #watch(
+    step: Compute,
+    state: InterpreterState | undefined,
+    isWritten: boolean,
+  ): Watch<unknown, unknown> {
+    const { waits } = this.#hooks;
+    const { label, open } = step;
+    const watch = waits.answerWatch(label, open, isWritten);
+    if (open === undefined || state === undefined || !this.#isSkippable(step)) return watch;
+    const over = (): "over" | undefined => {
+      if (!isStepOver(this.#env, step, state)) return undefined;
+      waits.hurry(open);
+      return "over";
+    };
+    return { ...watch, check: () => watch.check() ?? over() };
+  }
+
   /** An open prompt is no side effect, so a `once` step begins only with its answer. */
   *#ask(
     step: Question["step"],
@@ -211,18 +275,18 @@ export class Actions {
     state: InterpreterState,
     isWritten: boolean,
   ): Task<Answer | undefined> {
-    const [env, { mayAct, waits, audience }] = [this.#env, this.#hooks];
-    const { label, open, once, facts, turns, to } = step;
+    const env = this.#env;
+    const { once, facts, turns, to } = step;
     const key = this.#keyOf(call);
     if (once === true) env.secret.requireJournal();
-    yield* mayAct(label, once === true);
+    if (!(yield* this.#mayStart(step, state))) return undefined;
     return yield* step.action.asks({
-      ...audience,
+      ...this.#hooks.audience,
       env,
       step,
       state,
       key,
-      watch: waits.answerWatch(label, open, isWritten),
+      watch: this.#watch(step, state, isWritten),
       context: (signal) => actionContext(env, { facts, turns, call }, signal, present({ to })),
       keep: (answer, journalled) => {
         if (once === true) {
@@ -248,10 +312,9 @@ export class Actions {
     return written && { value: new EncodedPayload(written.payload) };
   }
 
-  *#call(step: Compute, call: string, isWritten: boolean): Task<Answer | undefined> {
-    const { label, open, isCommon } = step;
+  *#call(step: Compute, call: string, watch: Watch<unknown, unknown>): Task<Answer | undefined> {
+    const { isCommon } = step;
     const { effects } = this.#env;
-    const watch = this.#hooks.waits.answerWatch(label, open, isWritten);
     const effect = step.once === true ? this.#effectOf(step, call) : undefined;
     if (effect !== undefined) effects.began(effect);
     const end = yield* answerOf(this.#caller(step, call), watch, (late) => {

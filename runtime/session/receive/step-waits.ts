@@ -41,6 +41,8 @@ export class StepWaits {
   readonly #deadlines = new Map<string, number>();
   /** How many sleeps this role has begun, by label. */
   readonly #sleeps = new Map<string, number>();
+  /** The epochs of those sleeps, and of the optional waits that ended short. Peers check that they have passed. */
+  #spent = 0;
 
   constructor(env: RoleEnv, hooks: StepWaitsHooks) {
     this.#env = env;
@@ -122,6 +124,7 @@ export class StepWaits {
     const { waitAt, vetoes, notices } = this.#hooks;
     const count = (this.#sleeps.get(label) ?? 0) + 1;
     this.#sleeps.set(label, count);
+    this.#spent += epochs;
     // The end is stored, so that a restart does not begin the sleep again.
     const deadline = yield* secret.pause(`${session.id} ${label} ${count}`, nowOf(time) + epochs);
     const wait = { ...waitAt(label), ...(veto && { aborts: () => vetoes(label, veto.by) }) };
@@ -165,6 +168,33 @@ export class StepWaits {
     const quorum = this.quorumWait(wait);
     this.#deadlines.set(slotKey(wait.wanted), quorum.deadline);
     return quorumWatch(quorum);
+  }
+
+  /** Whether the collect that this device is about to contribute to has its quorum already. */
+  *hasQuorum({ wait }: OpenStep): Task<boolean> {
+    if (wait === undefined) return false;
+    const collector = this.#hooks.collectors.of(wait.wanted);
+    yield* collector.judge();
+    return collector.count >= wait.count;
+  }
+
+  /** Call when a wait has ended with these events. */
+  ended(wait: EventsWait, { length }: Contributions): void {
+    if (length < (wait.kind === "AwaitThreshold" ? wait.count : 1)) this.#spent += wait.within;
+  }
+
+  /** The others have left the collect, so this role waits there only as long as their monitors require. */
+  hurry({ wait }: OpenStep): void {
+    if (wait?.onTimeout === undefined) return;
+    const { ledger, session, device } = this.#env;
+    const own = ledger.events({ session: session.id, authors: [device.id] });
+    // Only labels begin with a capital letter.
+    const since = own.findLast(({ step }) => /^[A-Z]/.test(step))?.epoch ?? 0;
+    const { deadline } = this.quorumWait(wait);
+    this.#deadlines.set(
+      slotKey(wait.wanted),
+      Math.min(deadline, since + this.#spent + wait.within),
+    );
   }
 
   quorumWait(instruction: EventsWait): QuorumWait {

@@ -52,6 +52,8 @@ export interface CallSite {
   /** Role of the callee → role of the caller. */
   readonly roles: Readonly<Record<string, string>>;
   readonly hasSealedParams: boolean;
+  /** The caller continues if it fails. */
+  readonly isOptional?: boolean;
   /** Epochs that the callers add to the wait for a step, because the roles enter the call at different times. */
   readonly delayAt?: (path: string) => number;
 }

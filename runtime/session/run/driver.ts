@@ -220,7 +220,7 @@ function* runCallee(stages: Stages, call: CallPlan): Task<InstructionResult> {
     const options = {
       ...stages.options,
       session,
-      call: { ...callee.call, delayAt },
+      call: { ...callee.call, delayAt, isOptional: onAbort !== undefined },
       script,
       scripts,
       time: env.time,

@@ -59,6 +59,7 @@ export function* performReturn(
 function* receive(stages: Stages, wait: EventsWait): Task<Contributions> {
   const [{ env, receiver }, { label, iteration }] = [stages, wait.wanted];
   const events = yield* receiver.receive(wait);
+  stages.waits.ended(wait, events);
   if ((wait.kind === "AwaitThreshold" || wait.onTimeout !== undefined) && isRequested(env))
     writeNote(stages, tallyStep(env.script.role, label), iteration, events);
   return events;

@@ -1,5 +1,4 @@
 /** Decides from a session's records whether any receiver has counted an optional message of this device. */
-import { allNodes } from "../../../dsl/projection/script.ts";
 import { addressedStep } from "../../event/addressed.ts";
 import { abortedStep, completedStep, confirmedStep } from "../../event/record.ts";
 import { membersOf } from "../../event/session.ts";
@@ -7,10 +6,11 @@ import { voteStep } from "../../event/vote.ts";
 import { majorityOf } from "../../interpreter/wait-rule.ts";
 import { mayReadComputed } from "../../ledger/format-support.ts";
 import { standingOf } from "../receive/votes.ts";
-import type { ScriptNode } from "../../../dsl/projection/script.ts";
 import type { SignedEvent } from "../../event/envelope.ts";
 import type { Finishing } from "../finish/complete.ts";
 import type { Site } from "../journal/undo.ts";
+import { receiversOf } from "../role/receivers.ts";
+import type { Receiver, Receivers } from "../role/receivers.ts";
 import type { RoleEnv } from "../role/role-env.ts";
 import { REQUEST, tallyStep, writeNote } from "../send/tally.ts";
 import type { Verdict } from "./decision.ts";
@@ -19,13 +19,7 @@ export interface Message {
   readonly label: string;
   readonly step: string;
   readonly iteration: number;
-  /** The roles that decide whether it counts, each with a device. Absent if it always does. */
-  readonly receivers: readonly Receiver[] | "vote" | undefined;
-}
-
-interface Receiver {
-  readonly role: string;
-  readonly device: string;
+  readonly receivers: Receivers;
 }
 
 /** The message whose payload the action computes, if any. */
@@ -37,46 +31,6 @@ export function messageOf(
   if (purpose !== "payload") return undefined;
   const step = to === undefined ? label : addressedStep(label, to);
   return { label, step, iteration: Number(iteration), receivers: receiversOf(env, label, to) };
-}
-
-function receiversOf(
-  { session: { participants }, scripts, script: own }: RoleEnv,
-  label: string,
-  to: string | undefined,
-): Message["receivers"] {
-  if (!Object.keys(participants).every((role) => role in scripts)) return undefined;
-  const nodes = Object.values(scripts).flatMap(({ role, steps }) =>
-    allNodes(steps).map((node) => ({ role, node })),
-  );
-  // A `check` can find the message at any later time.
-  if (nodes.some(({ node }) => "of" in node && node.of === label)) return undefined;
-  const waits = nodes.filter(({ node }) => node.label === label && isWait(node));
-  if (waits.length === 0 || !waits.every(({ node }) => isPartial(node))) return undefined;
-  if (waits.some(({ node }) => "failover" in node)) return "vote";
-  const isPinned = nodes.some(({ role, node }) => role === own.role && isPin(node, label));
-  const others = waits.filter(({ role }) => role !== own.role);
-  // A member nearly always counts its own contribution, so its family decides only if it has to.
-  const roles = new Set((isPinned || others.length === 0 ? waits : others).map(({ role }) => role));
-  return [...roles].flatMap((role) =>
-    membersOf(participants, role)
-      .filter((device) => (to ?? device) === device)
-      .map((device) => ({ role, device })),
-  );
-}
-
-/** With `only`, the other members of the author's family wait at the write node. */
-function isWait(node: ScriptNode): boolean {
-  if (node.instruction === "WriteToLedger") return "only" in node && "within" in node;
-  return node.instruction === "AwaitEvent" || node.instruction === "AwaitThreshold";
-}
-
-function isPartial(node: ScriptNode): boolean {
-  if ("onTimeout" in node) return true;
-  return node.instruction === "AwaitThreshold" && node.atLeast !== "all";
-}
-
-function isPin(node: ScriptNode, label: string): boolean {
-  return node.instruction === "WriteToLedger" && node.pins === label;
 }
 
 /** Writes nothing if a participant runs a release whose monitor would report the record as a fault. */

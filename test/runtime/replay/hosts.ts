@@ -1,14 +1,12 @@
 /** One session of the roles `a` and `b` on each real host, on a virtual clock. `a` starts it, and is the web client. */
-import { onTestFinished } from "vitest";
 import type { PayloadSchema } from "../../../dsl/event.ts";
 import type { ScriptNode } from "../../../dsl/projection/script.ts";
 import { connect } from "../../../hosts/client/index.ts";
 import { contact, createAccount } from "../../../hosts/device/index.ts";
-import { serve } from "../../../hosts/server/index.ts";
 import type { Orphan } from "../../../runtime/index.ts";
 import { World } from "../../hosts/device/world/world.ts";
 import { temporaryFolder } from "../../hosts/relay/harness.ts";
-import { site } from "../../hosts/server/shop.ts";
+import { Cluster } from "../../hosts/server/cluster.ts";
 import { currentScripts } from "../agreement/play.ts";
 import { Said, protocolOf } from "../scripts.ts";
 
@@ -79,26 +77,34 @@ const homes =
   };
 
 const web: Opener = async (protocol, params = {}) => {
-  const { network, time, pass } = site();
   const { results, orphans, onOrphan, follow, ended } = reports();
-  const store = temporaryFolder();
+  const cluster = await Cluster.of("SQLite", protocol, {
+    role: "b",
+    save: ended("b"),
+    onError: ended("b"),
+    onOrphan,
+  });
+  const { network, time } = cluster;
   const folder = temporaryFolder();
-  const open: Partial<Record<Side, { close(): Promise<void> }>> = {};
+  const open: Partial<Record<Side, { close(): Promise<void> }>> = { b: cluster.first };
   const resume = async (side: Side) => {
-    const { server, url } = network;
-    if (side === "a") {
-      const run = connect(protocol, { url, role: "a", time, folder, params, onOrphan });
-      follow("a", (open.a = run));
-      return;
-    }
-    const callbacks = { authenticate: () => true, save: ended("b"), onError: ended("b"), onOrphan };
-    await (open.b = serve(protocol, { server, role: "b", time, store, ...callbacks })).ready;
+    if (side === "b") open.b = await cluster.start();
+    else
+      follow(
+        "a",
+        (open.a = connect(protocol, {
+          url: network.url,
+          role: "a",
+          time,
+          folder,
+          params,
+          onOrphan,
+        })),
+      );
   };
-  const stop = (side: Side, seconds = 1) => Promise.all([open[side]?.close(), pass(seconds)]);
-  onTestFinished(async () => void (await stop("a", 40).then(() => stop("b", 40))));
-  await resume("b");
+  const stop = (side: Side) => Promise.all([open[side]?.close(), cluster.pass(1)]);
   await resume("a");
-  return { results, orphans, resume, pass, stop };
+  return { results, orphans, resume, pass: (seconds) => cluster.pass(seconds), stop };
 };
 
 export const hosts = { "an account": homes(true), contacts: homes(false), "the web": web };

@@ -1,0 +1,111 @@
+/** No action or prompt starts for a step that the ledger shows to be over. */
+import { ProtocolError } from "../../../dsl/errors.ts";
+import type { ErrorPlace } from "../../../dsl/errors.ts";
+import { allNodes, isEventWrite } from "../../../dsl/projection/script.ts";
+import type { ScriptNode } from "../../../dsl/projection/script.ts";
+import { abortedStep, completedStep, confirmedStep } from "../../event/record.ts";
+import { membersOf } from "../../event/session.ts";
+import { nodeOf, reachable } from "../../interpreter/frames.ts";
+import type { Instruction, InterpreterState } from "../../interpreter/instruction.ts";
+import { addresseesAt } from "../../interpreter/request.ts";
+import { startAgain } from "../../wait/aborts.ts";
+import { receiversOf } from "../role/receivers.ts";
+import type { Receiver } from "../role/receivers.ts";
+import type { RoleEnv } from "../role/role-env.ts";
+
+type Compute = Extract<Instruction, { readonly kind: "Compute" }>;
+
+/**
+ * Whether nobody can use the action's answer any more.
+ *
+ * @param hasQuorum whether this device's own wait for the step has its contributions already
+ */
+export function isStepOver(
+  env: RoleEnv,
+  step: Compute,
+  state: InterpreterState,
+  hasQuorum = false,
+): boolean {
+  const { label, open, purpose, isAgreed } = step;
+  if (hasQuorum || isCallOver(env)) return true;
+  if (open === undefined)
+    return purpose === "value" && isAgreed !== true && leadsNowhere(env, state);
+  const node = nodeOf(state.frames);
+  const family = node?.instruction === "WriteToLedger" ? node.toEach : undefined;
+  // A role writes to the members in order, and can only leave out all that remain.
+  const to = family === undefined ? undefined : addresseesAt(family, state).slice(state.sent);
+  return hasGoneOn(env, label, open.iteration, to);
+}
+
+/** Whether all other players have aborted an optional call. A family's aborts alone end no session. */
+export function isCallOver(env: RoleEnv): boolean {
+  if (env.call?.isOptional !== true) return false;
+  const others = playersOf(env).filter(({ role }) => role !== env.script.role);
+  return others.length > 0 && others.every((each) => hasRecord(env, each, abortedStep));
+}
+
+export function callOver(where: ErrorPlace): ProtocolError {
+  const what = "the other roles have gone on without this call";
+  return new ProtocolError({ code: "Timeout", what, todo: startAgain, where });
+}
+
+/** Whether a receiver of the optional message has continued without it, and none still waits for it. */
+function hasGoneOn(
+  env: RoleEnv,
+  label: string,
+  iteration: number,
+  to?: readonly string[],
+): boolean {
+  const { ledger, session, script, device, monitor } = env;
+  const receivers = receiversOf(env, label);
+  if (receivers === undefined) return false;
+  const others = (receivers === "vote" ? playersOf(env) : receivers)
+    .filter((each) => each.role !== script.role || each.device !== device.id)
+    .filter((each) => to?.includes(each.device) !== false);
+  const heads = ledger.heads(session.id).flatMap((hash) => ledger.get(hash) ?? []);
+  const hasPassed = (each: Receiver): boolean =>
+    hasRecord(env, each, completedStep) ||
+    hasRecord(env, each, confirmedStep) ||
+    monitor.hasWaited(each, { label, iteration }, heads);
+  // A vote has one outcome for all.
+  const isAwaited =
+    receivers !== "vote" &&
+    others.some((each) => !hasPassed(each) && !hasRecord(env, each, abortedStep));
+  return !isAwaited && others.some(hasPassed);
+}
+
+/** Whether a `local` comes just before an optional message, and only messages whose receivers have finished could read it. */
+function leadsNowhere(env: RoleEnv, { frames, outer }: InterpreterState): boolean {
+  const { body = [], index = 0 } = frames.at(-1) ?? {};
+  const end = body.findIndex(
+    (node, at) => at > index && (node.instruction !== "Compute" || node.given !== undefined),
+  );
+  const isOver = (node: ScriptNode | undefined): boolean =>
+    node !== undefined &&
+    isEventWrite(node) &&
+    node.only === undefined &&
+    hasGoneOn(env, node.label, Infinity);
+  if (outer.length > 0 || !isOver(body[end])) return false;
+  const locals = body.slice(index, end);
+  return allNodes(reachable(frames, [])).every((node) => {
+    if (isEventWrite(node)) return isOver(node);
+    if (node.instruction === "Return") return !locals.some((each) => each.label === node.label);
+    const hasCode = "action" in node || "accept" in node || "decide" in node;
+    const isShared = "given" in node && node.given !== undefined;
+    return locals.includes(node) || (!("inputs" in node) && (!hasCode || isShared));
+  });
+}
+
+function playersOf({ session: { participants } }: RoleEnv): readonly Receiver[] {
+  return Object.keys(participants).flatMap((role) =>
+    membersOf(participants, role).map((device) => ({ role, device })),
+  );
+}
+
+function hasRecord(
+  { ledger, session }: RoleEnv,
+  { role, device }: Receiver,
+  stepOf: (role: string) => string,
+): boolean {
+  return ledger.events({ session: session.id, step: stepOf(role), authors: [device] }).length > 0;
+}
