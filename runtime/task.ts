@@ -14,6 +14,8 @@ export interface Pause {
   readonly wake?: () => readonly WakeCondition[];
   /** A user's function is running meanwhile, and is waiting for input too. */
   readonly isAsking?: true;
+  /** @internal The promises of the user's functions that it waits for. */
+  readonly calls?: readonly Promise<unknown>[] | undefined;
   /** The step whose function keeps the device busy. */
   readonly acting?: ErrorPlace;
   /** It waits for a write to the device's storage, which nothing may interrupt. */
@@ -169,7 +171,9 @@ function* keep<Result>(task: Task<Result>, into: (result: Result) => void): Task
 function pauseOf(pauses: readonly Pause[], until: Pause["until"]): Pause {
   const wakes = pauses.flatMap(({ wake }) => wake ?? []);
   const acting = pauses.find((pause) => pause.acting !== undefined)?.acting;
-  if (wakes.length < pauses.length) return acting === undefined ? { until } : { until, acting };
+  const calls = pauses.flatMap((pause) => pause.calls ?? []);
+  if (wakes.length < pauses.length)
+    return acting === undefined ? { until, calls } : { until, calls, acting };
   const asking = pauses.some(({ isAsking }) => isAsking) ? ({ isAsking: true } as const) : {};
-  return { until, ...asking, wake: () => wakes.flatMap((wake) => wake()) };
+  return { until, calls, ...asking, wake: () => wakes.flatMap((wake) => wake()) };
 }

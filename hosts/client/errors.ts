@@ -2,9 +2,7 @@
 import { ProtocolError } from "../../dsl/errors.ts";
 import { reasonNamed } from "../../dsl/reasons.ts";
 import { translateRefusal } from "../../runtime/compat/abort-reasons.ts";
-import type { SignedEvent } from "../../runtime/event/envelope.ts";
 import { printable } from "../../runtime/event/show.ts";
-import { abortCauseOf } from "../../runtime/session/finish/abort-record.ts";
 import { CHECK_FIRST, CONNECT_AGAIN } from "../wire/advice.ts";
 import type { Frame } from "../wire/web-frames.ts";
 
@@ -35,18 +33,6 @@ export function refused({ code, reason, what, todo }: Frame<"refusal">): Protoco
     reason: reasonNamed(reason ?? translateRefusal(what)) ?? "Failed",
     what: printable(what),
     todo: printable(todo),
-  });
-}
-
-/** For a server that ended without a completion. One of an earlier release writes no record if `save` throws. */
-export function unfinished(serverEvents: readonly SignedEvent[]): ProtocolError {
-  const [cause] = serverEvents.flatMap((event) => abortCauseOf(event) ?? []);
-  return new ProtocolError({
-    code: "Aborted",
-    reason: cause?.reason ?? "SaveFailed",
-    detail: cause?.detail,
-    what: "the server did not complete its role",
-    todo: "See the server's onError for the cause",
   });
 }
 

@@ -1,9 +1,11 @@
 /** Runs a client's roles on the session's ledger, and answers what that ledger says of the other parties. */
+import type { ProtocolError } from "../../dsl/errors.ts";
 import type { Device } from "../../runtime/event/device.ts";
 import type { SignedEvent } from "../../runtime/event/envelope.ts";
 import { completedStep } from "../../runtime/event/record.ts";
 import { readOrigin } from "../../runtime/event/session.ts";
 import type { Session } from "../../runtime/event/session.ts";
+import { serverEnd } from "../../runtime/session/finish/served.ts";
 import type { HostOptions } from "../../runtime/session/host/session-host.ts";
 import { SessionHost } from "../../runtime/session/host/session-host.ts";
 import { PRESETS } from "../../runtime/session/journal/hosting.ts";
@@ -12,7 +14,6 @@ import type { AnyProtocol } from "../../runtime/session/parties/requirements.ts"
 import { abortCauseOf } from "../../runtime/session/finish/abort-record.ts";
 import type { Notice } from "../../runtime/session/observe/notices.ts";
 import type { Progress } from "../../runtime/session/observe/progress.ts";
-import { bindRoles } from "../../runtime/session/host/passed-actions.ts";
 import type { SessionRun } from "../../runtime/session/host/run.ts";
 import { PartyLedger, countsOf } from "../wire/ledger.ts";
 import type { ClientOptions } from "./options.ts";
@@ -20,7 +21,6 @@ import type { StoredSession } from "./folder/session.ts";
 import type { Link } from "../wire/link.ts";
 import { sessionOf } from "../wire/opening.ts";
 import type { Roster } from "../wire/opening.ts";
-import { hasOnceStep } from "../wire/roles.ts";
 import { ENDLESS_SECONDS } from "../wire/web-frames.ts";
 import type { Frame } from "../wire/web-frames.ts";
 import { SERVER } from "../wire/roles.ts";
@@ -40,8 +40,6 @@ interface ClientRolesOptions {
   readonly isOffline: () => boolean;
   readonly serverState: NonNullable<ServerRule["serverState"]>;
   readonly observe: (notice: Notice) => void;
-  /** Resolves when the server has completed. The answers of `once` actions are orphans unless it does. */
-  readonly save: () => Promise<void>;
 }
 
 export class ClientRoles {
@@ -102,6 +100,19 @@ export class ClientRoles {
     });
   }
 
+  /** The roles have nothing left to do but wait for the server. */
+  get haveReturned(): boolean {
+    return this.host.hasReturned(this.#opened);
+  }
+
+  get serverEnd(): "completed" | ProtocolError | undefined {
+    return serverEnd({
+      ledger: this.party.ledger,
+      session: this.session,
+      hosting: this.host.hosting,
+    });
+  }
+
   get isOverdue(): boolean {
     return this.#options.options.time.epoch() >= this.#deadline;
   }
@@ -157,7 +168,7 @@ export class ClientRoles {
   /** Starts or resumes the roles, unless they have been started. */
   start(): SessionRun<unknown> {
     if (this.run !== undefined) return this.run;
-    const { protocol, version, options, device, save } = this.#options;
+    const { protocol, version, options, device } = this.#options;
     const { inputs, onOrphan, signal, progress } = options;
     const params = version === protocol ? undefined : this.session.params;
     const actions =
@@ -169,7 +180,6 @@ export class ClientRoles {
       progress,
       // Roles that have completed only compute their result again, and cannot be cancelled.
       ...(!this.haveCompleted((id) => id === device.id) && { signal }),
-      ...(hasOnceStep(bindRoles(version.scripts, options.roles, actions)) && { save }),
     }));
   }
 

@@ -4,8 +4,10 @@ import { present } from "../../dsl/present.ts";
 import type { Participants } from "../../dsl/role.ts";
 import { loadSuite } from "../../runtime/crypto/hpke-load.ts";
 import { sealingKeyOf } from "../../runtime/crypto/hpke.ts";
+import { hasOnceStep } from "../../runtime/monitor/local-types.ts";
 import { awaitDownload, notDownloaded } from "../../runtime/platform/download.ts";
 import { makeFixedReceipt } from "../../runtime/receipt/make.ts";
+import { serverFailure } from "../../runtime/session/finish/served.ts";
 import type { AnyProtocol } from "../../runtime/session/parties/requirements.ts";
 import type { Receipt } from "../../runtime/receipt/receipt.ts";
 import type { Notice } from "../../runtime/session/observe/notices.ts";
@@ -18,7 +20,7 @@ import { secondAfter } from "../wire/seconds.ts";
 import { applicantFor, versionOf } from "./applicant.ts";
 import type { Applicant } from "./applicant.ts";
 import { cancelled, finalError, invalid, invalidMessage, noRooms, otherVersion } from "./errors.ts";
-import { paused, refused, resumable, slowHandshake, unfinished } from "./errors.ts";
+import { paused, refused, resumable, slowHandshake } from "./errors.ts";
 import { requireNewParams } from "./options.ts";
 import type { ClientOptions } from "./options.ts";
 import { ClientRoles } from "./roles.ts";
@@ -29,7 +31,7 @@ import type { StoredSession } from "./folder/session.ts";
 import { Link } from "../wire/link.ts";
 import { LinkBacklog } from "../wire/link-backlog.ts";
 import { encodeParams } from "../wire/opening.ts";
-import { SERVER, hasOnceStep } from "../wire/roles.ts";
+import { SERVER } from "../wire/roles.ts";
 import { FINISHED, subprotocolOf } from "../wire/web-frames.ts";
 import type { Frame } from "../wire/web-frames.ts";
 
@@ -62,8 +64,6 @@ export class ClientSession {
   #cancelTimer: (() => void) | undefined;
   /** The current connection has been admitted. */
   #isOnline = false;
-  /** The roles have nothing left to do but wait for the server. */
-  #isSaving = false;
   #isRefused = false;
   /** Every party of the room has ended its roles. */
   #isOver = false;
@@ -343,11 +343,6 @@ export class ClientSession {
         return this.#isInDoubt() ? "unknown" : undefined;
       },
       observe: (notice) => this.#observe(notice),
-      save: async () => {
-        this.#isSaving = true;
-        await this.#until(() => link.isPeerDone, this.#options.signal);
-        this.#requireServerCompleted();
-      },
     });
     if (stored?.roster === undefined) stored?.keepFrame(roster);
   }
@@ -382,16 +377,16 @@ export class ClientSession {
   /** Whether the roles are still working towards a deadline. */
   #isPlaying(): boolean {
     const isHeld = this.#stored !== undefined && this.#roles?.isOverdue === true;
-    return this.#roles !== undefined && !this.#link.isDone && !this.#isSaving && !isHeld;
+    return this.#roles !== undefined && !this.#link.isDone && !this.#roles.haveReturned && !isHeld;
   }
 
   /** Whether the server may have saved a result unseen: after this side's last step, or while it was away. */
   #isInDoubt(): boolean {
     const [failure, hasEffects] = [this.#failure, this.#hasEffects !== false];
     const isStored = this.#welcome?.isDurable === true || this.#stored?.roster !== undefined;
-    if (failure === undefined) return hasEffects && (this.#isSaving || !this.#isOnline);
+    if (failure === undefined) return hasEffects && (!this.#isOnline || this.#isClosed);
     const isUnknown = finalError(failure, hasEffects).reason === "OutcomeUnknown";
-    return isUnknown && (this.#isSaving || isStored);
+    return isUnknown && (this.#roles?.haveReturned === true || isStored);
   }
 
   /** Whether this side can finish alone. */
@@ -402,10 +397,10 @@ export class ClientSession {
   }
 
   #requireServerCompleted(): void {
-    const roles = this.#roles;
-    if (roles?.haveCompleted((id) => id === SERVER) !== false) return;
+    const end = this.#roles?.serverEnd;
+    if (end === "completed") return;
     if (!this.#link.isPeerDone) throw this.#failure ?? cancelled(this.#options.signal);
-    throw unfinished(roles.party.ledger.events({ session: roles.session.id, authors: [SERVER] }));
+    throw end ?? serverFailure();
   }
 
   /** @param isTemporary whether the server may still have the session */

@@ -1,9 +1,8 @@
 /** What the server knows of its own roles before a session begins. */
 import type { Script } from "../../dsl/projection/script.ts";
-import { hasPassedSteps } from "../../runtime/monitor/local-types.ts";
+import { hasOnceStep, hasPassedSteps } from "../../runtime/monitor/local-types.ts";
 import { bindRoles, ownActions, unattended } from "../../runtime/session/host/passed-actions.ts";
 import type { Versioned } from "../../runtime/session/host/passed-actions.ts";
-import { hasOnceStep } from "../wire/roles.ts";
 import type { Settings } from "./serve-options.ts";
 
 /**

@@ -1,7 +1,5 @@
 /** Divides a protocol's roles between a client and a server. */
 import { ProtocolError } from "../../dsl/errors.ts";
-import type { Script } from "../../dsl/projection/script.ts";
-import { nodesWithin } from "../../runtime/monitor/local-types.ts";
 import type { AnyProtocol } from "../../runtime/session/parties/requirements.ts";
 
 export const SERVER = "server";
@@ -40,8 +38,4 @@ export function otherRoles(
     todo: `${isRoom ? "Choose from these roles" : "Divide these roles between them"}: ${all.join(", ")}`,
     where: { protocol: name },
   });
-}
-
-export function hasOnceStep(scripts: readonly Script[]): boolean {
-  return nodesWithin(scripts).some((node) => "once" in node && node.once);
 }

@@ -109,3 +109,7 @@ function having(test: (node: ScriptNode) => boolean): (script: Script) => boolea
     return has;
   };
 }
+
+export function hasOnceStep(scripts: readonly Script[]): boolean {
+  return nodesWithin(scripts).some((node) => "once" in node && node.once);
+}

@@ -4,9 +4,11 @@ import type { SignedEvent } from "../event/envelope.ts";
 import type { EventFilter } from "../ledger/filter.ts";
 import type { Finishing } from "../session/finish/complete.ts";
 import { Confirmation } from "../session/finish/confirmation.ts";
-import { outlookOf, requiredRoles } from "../session/undo/decision.ts";
+import { requiredRoles } from "../session/finish/standing.ts";
+import { deviceHosting } from "../session/journal/hosting.ts";
+import { outlookOf } from "../session/undo/decision.ts";
 import type { Decision } from "../session/undo/decision.ts";
-import { hold } from "../session/undo/hold.ts";
+import { holdOf } from "../session/undo/hold.ts";
 import type { Player, WorldSetting } from "./world.ts";
 
 /** The fields of an event that the rules read. */
@@ -48,7 +50,8 @@ export class UndoRule {
   /** What the role does once its script has returned, if it has something to undo. */
   holdAt(ledger: ModelLedger): "completes" | "aborts" | "waits" {
     this.#ledger = ledger;
-    const step = hold(this.#role, "").next();
+    const step = holdOf(this.#role)?.wait("").next();
+    if (step === undefined) return "completes";
     if (step.done !== true) return "waits";
     return step.value === undefined ? "completes" : "aborts";
   }
@@ -80,12 +83,19 @@ function roleOf(
       onSelf();
       return { id: name };
     },
+    hosting: deviceHosting(undefined),
+    effects: { hasUndo: true },
     ledger: { events },
     past: { isComplete: (): boolean => true, isBefore },
     time,
   };
   const scope = { time, sessions: [], signals: [], onWaiting: (): void => undefined };
-  const role = standIn({ env, abort: { waitAt: () => scope } });
+  const role = standIn({
+    env,
+    abort: { ...scope, waitAt: () => scope },
+    callees: [],
+    records: { isLate: () => false },
+  });
   return { ...role, confirmation: new Confirmation(role.env) };
 }
 

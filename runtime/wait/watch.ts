@@ -33,6 +33,10 @@ export interface Watch<Answer, Late> extends WaitScope {
   readonly listen?: (wake: () => void) => () => void;
   /** Given while a user's function runs: whether it is computing, and not waiting for input. */
   readonly isBusy?: () => boolean;
+  /** The promise of the user's function that the role waits for. */
+  readonly call?: Promise<unknown>;
+  /** It ends with the wait of another role, so observers see only that one. */
+  readonly isPassive?: true;
   /** The remaining fields describe the wait to observers and to the simulator. */
   readonly kind: WakeCondition["kind"];
   readonly need: number;
@@ -85,10 +89,11 @@ export function* waitFor<Answer, Late>(watch: Watch<Answer, Late>): Task<Answer 
       const mustTell = isNews;
       isNews = false;
       if (mustTell) onWaiting(condition);
+      const calls = watch.call && [watch.call];
       const asking = isBusy === undefined ? {} : ({ isAsking: true } as const);
       yield isBusy?.() === true
-        ? { until, acting: watch.place }
-        : { until, ...asking, wake: () => [condition()] };
+        ? { until, calls, acting: watch.place }
+        : { until, calls, ...asking, wake: () => (watch.isPassive ? [] : [condition()]) };
     }
   } finally {
     disarm();

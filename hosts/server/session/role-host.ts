@@ -10,7 +10,7 @@ import type { LinkBacklog } from "../../wire/link-backlog.ts";
 import { castOf } from "../../wire/opening.ts";
 import { SERVER } from "../../wire/roles.ts";
 import type { SessionContext } from "./context.ts";
-import { NEVER, withEnding } from "../state/head.ts";
+import { isAway, NEVER, withEnding } from "../state/head.ts";
 import type { Ending, Head, Wait } from "../state/head.ts";
 import type { SessionLease } from "./lease.ts";
 import { clientOf } from "./served-session.ts";
@@ -160,6 +160,11 @@ export class RoleHost {
       stored: opening === undefined ? undefined : () => this.#stored(),
       onJoin: () =>
         log.update((now) => (now.wasJoined === true ? now : { ...now, wasJoined: true })),
+      isOffline: (id) =>
+        log.draft.seats.some(
+          (seat) =>
+            seat.id === id && (seat.ending !== undefined || isAway(seat, context.time.epoch())),
+        ),
       beginSave: () => this.#beginSave(),
       onChange,
     });
@@ -186,6 +191,7 @@ export class RoleHost {
     log.update((now) =>
       now.isDone ? now : { ...now, isDone: true, isAborted: isAborted || now.isAborted },
     );
+    events.closeIfOver();
     onChange();
   }
 

@@ -14,6 +14,7 @@ import { SessionHost } from "../../../runtime/session/host/session-host.ts";
 import type { HostOptions } from "../../../runtime/session/host/session-host.ts";
 import type { Settlement } from "../../../runtime/session/host/settlement.ts";
 import { PRESETS } from "../../../runtime/session/journal/hosting.ts";
+import type { ServerRule } from "../../../runtime/session/journal/hosting.ts";
 import { reportOrphan } from "../../../runtime/session/journal/orphan.ts";
 import type { Orphan } from "../../../runtime/session/journal/orphan.ts";
 import { hasEnded } from "../../../runtime/session/journal/secret.ts";
@@ -39,7 +40,7 @@ import type { SessionContext } from "./context.ts";
 import type { Ending } from "../state/head.ts";
 import type { Client } from "./served-session.ts";
 
-export interface ServerRoleOptions {
+export interface ServerRoleOptions extends Required<Pick<ServerRule, "isOffline">> {
   readonly context: SessionContext;
   readonly device: Device;
   readonly ledger: Ledger;
@@ -112,6 +113,7 @@ export class ServerRole {
       rule: {
         decider: "server",
         server: SERVER,
+        isOffline: options.isOffline,
         serverState: () => (this.#isInDoubt ? "unknown" : undefined),
       },
       settings: stored === undefined ? PRESETS.memory : PRESETS.store,
@@ -340,7 +342,8 @@ export class ServerRole {
 
   async #fail(failure: unknown, invitation: Invited, client: Client): Promise<Ending | undefined> {
     if (this.#off.signal.aborted) return undefined;
-    const isKnown = this.#hasEnded(client) || this.#cancelling.signal.aborted;
+    const isSaveFailure = failure instanceof Reported && this.#save !== "unused";
+    const isKnown = (this.#hasEnded(client) && !isSaveFailure) || this.#cancelling.signal.aborted;
     const isRoutine =
       isKnown &&
       failure instanceof ProtocolError &&

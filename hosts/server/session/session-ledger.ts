@@ -2,14 +2,17 @@
 import type { SignedEvent } from "../../../runtime/event/envelope.ts";
 import { abortedStep, recordStep } from "../../../runtime/event/record.ts";
 import type { Ledger } from "../../../runtime/ledger/ledger.ts";
+import { areStepsOver } from "../../../runtime/session/finish/served.ts";
+import { sessionOn } from "../../../runtime/session/journal/erase.ts";
 import { hasEnded } from "../../../runtime/session/journal/secret.ts";
+import { CausalPast } from "../../../runtime/session/role/causal-past.ts";
 import { PartyLedger, countsOf, readEvents } from "../../wire/ledger.ts";
 import { SERVER } from "../../wire/roles.ts";
 import { partiesOf } from "../state/gathering.ts";
 import { streamTerms } from "../state/stream-terms.ts";
 import type { Frame } from "../../wire/web-frames.ts";
 import type { SessionContext } from "./context.ts";
-import { HOLDER_SECONDS, isGathering, withSeat } from "../state/head.ts";
+import { HOLDER_SECONDS, isGathering, isOpen, withSeat } from "../state/head.ts";
 import type { Change, Ending, Head } from "../state/head.ts";
 import type { SessionLease } from "./lease.ts";
 import type { SessionReplica } from "./session-replica.ts";
@@ -126,6 +129,24 @@ export class SessionLedger {
         onEnd(seat, { reason: "Rejected", why: "the client sent an invalid message" });
   }
 
+  /** A room does not stay open for an offline client that has no step left. That client can still fetch its result. */
+  closeIfOver(): void {
+    const { log, context } = this.#options;
+    const { room, isDone, session: id = "" } = log.draft;
+    if (room === undefined || !isDone || !isOpen(log.draft) || context.protocol === undefined)
+      return;
+    const { ledger } = this;
+    const session = sessionOn(ledger, id);
+    const { scripts } = context.protocol;
+    if (
+      session === undefined ||
+      !areStepsOver({ ledger, session, scripts, past: new CausalPast(ledger) })
+    )
+      return;
+    const now = context.time.epoch();
+    log.update((head) => ({ ...head, overAt: head.overAt ?? now }));
+  }
+
   /** An abort that waits for `save` must not hold up the other clients. */
   #admitting({ events }: Frame<"events">): SessionLedger {
     if (this.#bypass !== undefined) return this.#bypass;
@@ -197,6 +218,7 @@ export class SessionLedger {
       onEnd(id, { reason: "Failed", why: "the client's role failed" });
     else if (seat.isDone !== true && (frame.isDone || ended.length === seat.roles.length))
       log.update(withSeat(id, { isDone: true }));
+    if (ended.length > 0) this.closeIfOver();
     const hasLeft = (role: string): boolean =>
       ledger.events({ session: session.id, step: abortedStep(role), authors: [id] }).length > 0;
     if (log.hasStreams && seat.abortedAt === undefined && seat.roles.every(hasLeft))

@@ -1,12 +1,12 @@
 /**
  * Completes a role whose script has returned. In order: it commits to its agreed values, waits for its peers to confirm
- * the same events and values, stays while it can veto or undo, saves the result, and writes the completion record.
+ * the same events and values, stays while it can veto or undo, waits for its host's other roles, saves the result, and writes the completion record.
  *
  * A nested session only commits. The outermost role confirms and compares for all of its calls, so that a call does not
  * delay the steps after it.
  */
 import type { Awaitable } from "../../../dsl/action.ts";
-import type { ProtocolError } from "../../../dsl/errors.ts";
+import { ProtocolError } from "../../../dsl/errors.ts";
 import {
   SessionCompleted,
   SessionConfirmed,
@@ -16,7 +16,8 @@ import {
 import type { Commitment } from "../../event/record.ts";
 import { settled } from "../../task.ts";
 import type { Task } from "../../task.ts";
-import { abortedError } from "../../wait/aborts.ts";
+import { nowOf } from "../../time/time-source.ts";
+import { abortedError, startAgain } from "../../wait/aborts.ts";
 import { waitFor } from "../../wait/watch.ts";
 import type { CallPlan } from "../calls/calls.ts";
 import type { Notices } from "../observe/notices.ts";
@@ -30,6 +31,9 @@ import type { Confirmation } from "./confirmation.ts";
 import type { EndRecords } from "./end-records.ts";
 import { COMPARE_WITHIN } from "./result-check.ts";
 import type { ResultCheck } from "./result-check.ts";
+import { awaitsCommitment, endsWithSteps, isServer } from "./served.ts";
+import type { Siblings } from "./siblings.ts";
+import { awaitSiblings } from "./siblings.ts";
 import { stayForVetoes } from "./veto.ts";
 
 /** The state of a role that its completion reads. */
@@ -45,12 +49,19 @@ export interface Finishing {
   readonly caller: Finishing | undefined;
   /** The nested sessions that have completed. */
   readonly callees: Finishing[];
-  /** Of a role with an `undo`: waits until no later step can fail. Returns the error if one does. */
-  hold?: (label: string) => Task<ProtocolError | undefined>;
-  /** The same for an optional call. It calls `confirm` before it waits. */
+  /** What the outcome rule makes the role wait for. */
+  readonly hold: () => Hold | undefined;
+  /** Of a role with an `undo` in an optional call: waits until no later step can fail. It calls `confirm` before it waits. */
   holdCall?: (label: string, confirm: () => void) => Task<ProtocolError | undefined>;
   /** Of a role with an `undo`: called before a callee's first step. */
   onCall?: (callee: Finishing, call: CallMade) => void;
+}
+
+export interface Hold {
+  /** Peers must know meanwhile that the role's script has returned. */
+  readonly needsRecord: boolean;
+  /** Returns the error if the session fails meanwhile. */
+  readonly wait: (label: string) => Task<ProtocolError | undefined>;
 }
 
 export type CallMade = Pick<CallPlan, "label" | "roles" | "onAbort" | "member">;
@@ -66,6 +77,8 @@ export interface Returned {
 export interface CompleteOptions {
   readonly save?: (result: unknown) => Awaitable<void>;
   readonly maxVetoStay?: number;
+  readonly confirmWithin?: number | undefined;
+  readonly siblings?: Siblings;
 }
 
 /**
@@ -84,14 +97,9 @@ export function* complete(
   const commitment = yield* commit(role, returned);
   // A role that is replayed after its completion keeps its result.
   if (caller === undefined && !records.isCompleted()) {
-    const hold = env.effects.hasUndo ? role.hold : undefined;
-    const error =
-      (yield* confirm(role, step, commitment, hold !== undefined)) ??
-      (yield* stay(role, step, options)) ??
-      (hold && (yield* hold(step)));
+    const error = yield* awaitOutcome(role, step, commitment, options);
     if (error !== undefined) throw abort.abort(error);
-    if (options.save !== undefined)
-      yield* save(role, commitment, () => options.save?.(returned.result));
+    if (options.save !== undefined) yield* save(role, step, () => options.save?.(returned.result));
   } else if (role.holdCall !== undefined && !records.isCompleted()) {
     const error = yield* role.holdCall(step, () => writeConfirmed(role, commitment));
     if (error !== undefined) throw abort.abort(error);
@@ -108,23 +116,60 @@ export function* complete(
   notices.tellReturned(step, [...new Set(checks.flatMap(({ results }) => results.uncompared()))]);
 }
 
-/** A web client's `save` waits for the server, and a server with an `undo` waits for the client's confirmation. */
-function* save(
+/** Waits until the role may save and complete. Returns the error if the session fails meanwhile. */
+function* awaitOutcome(
   role: Finishing,
+  label: string,
   commitment: Commitment | undefined,
-  run: () => Awaitable<void>,
-): Task<void> {
-  const { ledger, session, effects } = role.env;
-  const answer = (): void => {
-    if (isRequested(role.env) && !role.records.hasConfirmedOrEnded())
-      writeConfirmed(role, commitment);
+  options: CompleteOptions,
+): Task<ProtocolError | undefined> {
+  const { env, records } = role;
+  const { siblings, confirmWithin } = options;
+  const hold = role.hold();
+  const record = (): void => {
+    if (!records.hasConfirmedOrEnded()) writeConfirmed(role, commitment);
   };
-  const stop = ledger.subscribe(answer, { session: session.id, step: REQUEST });
+  siblings?.reach(env.script.role, "returned");
+  return (
+    (yield* confirm(role, label, commitment, hold?.needsRecord === true, confirmWithin)) ??
+    (yield* stay(role, label, options)) ??
+    (hold && (yield* answeringRequests(env, hold.wait(label), record))) ??
+    (siblings && (yield* awaitSiblings(role, siblings, label, record)))
+  );
+}
+
+/** A client waits for the server, and a server with an `undo` may in turn ask for the client's confirmation. */
+function* answeringRequests<Result>(
+  env: RoleEnv,
+  task: Task<Result>,
+  answer: () => void,
+): Task<Result> {
+  const stop = env.ledger.subscribe(answer, { session: env.session.id, step: REQUEST });
   try {
-    answer();
-    yield* settled(effects.saving(run()));
+    if (isRequested(env)) answer();
+    return yield* task;
   } finally {
     stop();
+  }
+}
+
+/** A device can try again later. A server's clients are waiting, so its role aborts. */
+function* save({ env, abort }: Finishing, label: string, run: () => Awaitable<void>): Task<void> {
+  try {
+    yield* settled(env.effects.saving(run()));
+  } catch (error) {
+    const isPaused = error instanceof ProtocolError && error.reason === "Paused";
+    if (isServer(env) && !isPaused)
+      abort.abort(
+        new ProtocolError({
+          code: "Aborted",
+          reason: "SaveFailed",
+          what: "it could not save the result",
+          todo: startAgain,
+          where: placeOf(env, label),
+        }),
+      );
+    throw error;
   }
 }
 
@@ -159,6 +204,7 @@ function* confirm(
   label: string,
   commitment: Commitment | undefined,
   isHeld: boolean,
+  within = Infinity,
 ): Task<ProtocolError | undefined> {
   const { env, records, confirmation } = role;
   const all = withCallees(role);
@@ -166,19 +212,28 @@ function* confirm(
   const early = failureOf(role, label);
   if (early !== undefined) return early;
   if (isHeld || confirmation.isDue || commitment !== undefined) writeConfirmed(role, commitment);
-  const compareBy = env.keepDeadline("compare", env.time.epoch() + COMPARE_WITHIN);
+  const compareBy = env.keepDeadline(
+    "compare",
+    env.time.epoch() + Math.min(within, COMPARE_WITHIN),
+  );
   const confirmBy = Math.max(...all.map((each) => each.confirmation.deadline));
-  const error = yield* awaitPeers(role, label, {
-    judge: () => judgeRemaining(all),
-    missing: () => all.flatMap(unconfirmed),
-    deadline: env.keepDeadline("confirm", confirmBy),
-  });
+  const error = endsWithSteps(env)
+    ? undefined
+    : yield* awaitPeers(role, label, {
+        judge: () => judgeRemaining(all),
+        missing: () => all.flatMap(unconfirmed),
+        deadline: env.keepDeadline("confirm", Math.min(confirmBy, nowOf(env.time) + within)),
+      });
   if (error !== undefined) return error;
   const checks = all.map(({ results }) => results);
   const late = yield* awaitPeers(role, label, {
     judge: () => judgeRemaining(all, checks),
     missing: () =>
-      records.finalAborts(confirmation).decided ? [] : checks.flatMap((check) => check.missing()),
+      records.finalAborts(confirmation).decided
+        ? []
+        : checks
+            .flatMap((check) => check.missing())
+            .filter((device) => !endsWithSteps(env) || awaitsCommitment(env, device)),
     // An offline peer must not turn a finished session into an expired one.
     deadline: Math.min(compareBy, (env.session.expires ?? Infinity) - 1),
   });

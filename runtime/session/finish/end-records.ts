@@ -15,18 +15,17 @@ import type { Aborts } from "../../wait/aborts.ts";
 import type { RoleEnv } from "../role/role-env.ts";
 import { abortCauseOf } from "./abort-record.ts";
 import type { Confirmation } from "./confirmation.ts";
-
-type Env = Pick<RoleEnv, "ledger" | "session" | "script" | "device" | "monitor" | "past">;
+import { endsWithSteps, isLateCancellation } from "./served.ts";
 
 export class EndRecords {
-  readonly #env: Env;
+  readonly #env: RoleEnv;
   readonly #players: ReadonlySet<string>;
   /** Cached, because every wait asks after every event. */
   #aborts: readonly SignedEvent[] | undefined;
   /** Also those whose past is incomplete. */
   #recorded: readonly SignedEvent[] | undefined;
 
-  constructor(env: Env) {
+  constructor(env: RoleEnv) {
     this.#env = env;
     const { participants } = env.session;
     this.#players = new Set(Object.values(participants).flat());
@@ -35,7 +34,9 @@ export class EndRecords {
   /** Call for each admitted event of the session. */
   take({ type, step }: SignedEvent): void {
     const isAbort = type === this.#env.script.abort.name || recordStep(step)?.kind === "aborted";
-    if (isAbort || type === SessionCompleted.name) this.invalidate();
+    // Any event can show that a cancellation came after the last step.
+    const mayBeLate = endsWithSteps(this.#env) && this.#recorded?.length !== 0;
+    if (isAbort || mayBeLate || type === SessionCompleted.name) this.invalidate();
   }
 
   /** Drops the cached aborts. */
@@ -104,8 +105,17 @@ export class EndRecords {
     return { by: [end.author], left: [], decided: true, cause: abortCauseOf(end) };
   }
 
+  /** Whether the abort came too late to end the session. */
+  isLate(abort: SignedEvent): boolean {
+    const env = this.#env;
+    const isOutermost = env.session.origin.kind === "opened";
+    return endsWithSteps(env) && isOutermost && isLateCancellation(env, abort);
+  }
+
   #validAborts(): readonly SignedEvent[] {
-    this.#aborts ??= this.#recordedAborts().filter((event) => this.#counts(event));
+    this.#aborts ??= this.#recordedAborts().filter(
+      (event) => this.#counts(event) && !this.isLate(event),
+    );
     return this.#aborts;
   }
 

@@ -7,15 +7,34 @@ export interface Remaining {
   readonly mayAct: boolean;
   /** On every path it still sends a message, or the session aborts. */
   readonly mustSend: boolean;
+  /** On some path it still sends a message. */
+  readonly maySend: boolean;
+  /** On every path it still sends a message or runs an action, outside its calls. */
+  readonly mustAct: boolean;
 }
 
-const NOTHING: Remaining = { mayAct: false, mustSend: false };
+/** What the other roles' events show of the session's course. */
+export interface Course {
+  /** The messages and calls that a role has waited for before its script returned. */
+  readonly over: ReadonlySet<string>;
+  /** Nobody has a step left in those calls either. */
+  readonly areCallsOver?: boolean;
+  /** By the label of a choice: the branches that it cannot take any more. */
+  readonly closed: ReadonlyMap<string, ReadonlySet<string>>;
+}
+
+const NOTHING: Remaining = { mayAct: false, maySend: false, mustAct: false, mustSend: false };
+const SENDING: Remaining = { mayAct: true, maySend: true, mustAct: true, mustSend: true };
 /** Leaves the other alternatives of a choice as they are. */
-const NO_PATH: Remaining = { mayAct: false, mustSend: true };
+const NO_PATH: Remaining = { ...NOTHING, mustAct: true, mustSend: true };
 
 /** @param sent the labels of the role's messages, oldest first */
-export function remainingAfter({ steps }: Script, sent: readonly string[]): Remaining {
-  const walk = new Walk(sent);
+export function remainingAfter(
+  { steps }: Script,
+  sent: readonly string[],
+  course?: Course,
+): Remaining {
+  const walk = new Walk(sent, course);
   const whole = walk.body(steps, NOTHING, new Map());
   return walk.afterLast.length === 0 ? whole : either(walk.afterLast);
 }
@@ -28,8 +47,10 @@ class Walk {
   /** One summary for each place where the last message can be written. */
   readonly afterLast: Remaining[] = [];
   readonly #sent: readonly string[];
+  readonly #course: Course | undefined;
 
-  constructor(sent: readonly string[]) {
+  constructor(sent: readonly string[], course: Course | undefined) {
+    this.#course = course;
     this.#sent = sent;
   }
 
@@ -38,27 +59,40 @@ class Walk {
   }
 
   #node(node: ScriptNode, next: Remaining, loops: Loops): Remaining {
+    const course = this.#course;
+    const isOver = course?.over.has(node.label ?? "") === true;
     switch (node.instruction) {
       case "WriteToLedger":
         if (node.label === this.#sent.at(-1)) this.afterLast.push(next);
-        return { mayAct: true, mustSend: next.mustSend || node.only === undefined };
+        if (isOver) return next;
+        return node.only === undefined ? SENDING : { ...next, mayAct: true, maySend: true };
       case "Abort":
       case "AwaitAbort":
-        return { mayAct: true, mustSend: true };
+        return isOver ? NOTHING : { ...SENDING, maySend: node.instruction === "Abort" };
+      case "RunSubProtocol":
+        // The session can succeed without an optional call.
+        if (node.onAbort !== undefined || (isOver && course?.areCallsOver === true)) return next;
+        return { ...next, mayAct: true, maySend: next.maySend || !isOver };
       case "Return":
         return NOTHING;
       case "Again":
         return loops.get(node.label) ?? NO_PATH;
-      case "Branch":
-        return either(Object.values(node.branches).map((body) => this.body(body, next, loops)));
+      case "Branch": {
+        const paths = Object.entries(node.branches).map(([name, body]) => ({
+          name,
+          rest: this.body(body, next, loops),
+        }));
+        const closed = course?.closed.get(node.label);
+        return either(paths.flatMap(({ name, rest }) => (closed?.has(name) === true ? [] : rest)));
+      }
       case "Loop": {
-        const iteration = new Walk([]).body(node.steps, next, loops);
+        const iteration = new Walk([], course).body(node.steps, next, loops);
         return this.body(node.steps, next, new Map(loops).set(node.label, iteration));
       }
       case "Fork":
         return this.#fork(Object.values(node.blocks), next, loops);
       default:
-        return { ...next, mayAct: next.mayAct || isAction(node) };
+        return isAction(node) ? { ...next, mayAct: true, mustAct: true } : next;
     }
   }
 
@@ -66,7 +100,10 @@ class Walk {
   #fork(blocks: readonly ScriptBody[], next: Remaining, loops: Loops): Remaining {
     const parts = blocks.map((block) => {
       const labels = new Set(labelsIn(block));
-      const walk = new Walk(this.#sent.filter((label) => labels.has(label)));
+      const walk = new Walk(
+        this.#sent.filter((label) => labels.has(label)),
+        this.#course,
+      );
       const whole = walk.body(block, NOTHING, loops);
       return { labels, whole, rest: walk.afterLast.length === 0 ? whole : either(walk.afterLast) };
     });
@@ -76,9 +113,8 @@ class Walk {
   }
 }
 
-/** The session can succeed without an optional call, and what everyone computes has no side effect. */
+/** What everyone computes has no side effect. */
 function isAction(node: ScriptNode): boolean {
-  if (node.instruction === "RunSubProtocol") return node.onAbort === undefined;
   if (node.instruction === "WaitEpochs") return node.vetoedBy !== undefined;
   return node.instruction === "Compute" && node.given === undefined;
 }
@@ -92,6 +128,8 @@ function labelsIn(body: ScriptBody): readonly (string | undefined)[] {
 function either(paths: readonly Remaining[]): Remaining {
   return {
     mayAct: paths.some(({ mayAct }) => mayAct),
+    maySend: paths.some(({ maySend }) => maySend),
+    mustAct: paths.every(({ mustAct }) => mustAct),
     mustSend: paths.every(({ mustSend }) => mustSend),
   };
 }
@@ -99,6 +137,8 @@ function either(paths: readonly Remaining[]): Remaining {
 function both(parts: readonly Remaining[]): Remaining {
   return {
     mayAct: parts.some(({ mayAct }) => mayAct),
+    maySend: parts.some(({ maySend }) => maySend),
+    mustAct: parts.some(({ mustAct }) => mustAct),
     mustSend: parts.some(({ mustSend }) => mustSend),
   };
 }

@@ -35,6 +35,11 @@ export type Joining<Inputs, Result, About = unknown, Actions = unknown> = {
    * lengthens no `wait` step. At the end, this device does not wait for devices that never took part.
    */
   readonly untilExpiry?: boolean;
+  /**
+   * How long this device waits after its last step for its peers to confirm that they hold the same events and values. By
+   * default, as long as those steps' `within`. If a peer is silent for longer, an equivocation can go unnoticed here.
+   */
+  readonly confirmWithin?: number | Duration;
 } & (unknown extends Inputs
   ? { readonly inputs?: undefined }
   : {
@@ -45,7 +50,7 @@ export type Joining<Inputs, Result, About = unknown, Actions = unknown> = {
 
 export type RunOptions<Result> = Pick<
   Joining<unknown, Result>,
-  "signal" | "save" | "onOrphan" | "untilExpiry"
+  "signal" | "save" | "onOrphan" | "untilExpiry" | "confirmWithin"
 > & {
   readonly inputs?: unknown;
   readonly actions?: unknown;

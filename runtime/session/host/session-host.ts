@@ -3,6 +3,7 @@
  * the simulator all run their roles here, and differ only in their storage, their delivery and their `Hosting`.
  */
 import type { Awaitable } from "../../../dsl/action.ts";
+import type { Duration } from "../../../dsl/duration.ts";
 import { ProtocolError } from "../../../dsl/errors.ts";
 import type { PromptsIn, ValuesIn } from "../../../dsl/prompt.ts";
 import type { Protocol } from "../../../dsl/protocol.ts";
@@ -11,12 +12,15 @@ import type { Participants } from "../../../dsl/role.ts";
 import type { Device } from "../../event/device.ts";
 import { rolesPlayedBy } from "../../event/session.ts";
 import type { Session } from "../../event/session.ts";
+import { getOrMake } from "../../get-or-make.ts";
 import type { Ledger } from "../../ledger/ledger.ts";
 import type { ScriptsByRole } from "../../monitor/local-types.ts";
 import { drive } from "../../task.ts";
 import type { Pause, Task } from "../../task.ts";
+import { epochsOf } from "../../time/durations.ts";
 import type { TimeSource } from "../../time/time-source.ts";
 import type { Backlog } from "../../wait/backlog.ts";
+import { Siblings } from "../finish/siblings.ts";
 import { Effects } from "../journal/effects.ts";
 import type { Hosting } from "../journal/hosting.ts";
 import type { OrphanHandlers } from "../journal/orphan.ts";
@@ -57,13 +61,16 @@ export class SessionHost {
   /** The running sessions, by id. */
   readonly playing = new Map<string, PromptingRun<unknown>>();
   readonly options: HostOptions;
+  readonly hosting: Hosting;
   /** The side effects of its roles, also of those that have ended. */
   readonly settlement: Settlement;
   readonly #effects: Effects;
   readonly #account: AccountHooks;
+  readonly #siblings = new WeakMap<Session, Siblings>();
 
   constructor(options: HostOptions, hosting: Hosting, account: AccountHooks = {}) {
     this.options = options;
+    this.hosting = hosting;
     this.#account = account;
     this.#effects = new Effects(options, hosting);
     this.settlement = new Settlement(options, this.#effects, (id) => this.playing.get(id)?.result);
@@ -71,7 +78,16 @@ export class SessionHost {
 
   /** One role as a task, for a scheduler that drives each role itself. It erases the role's secrets at its end. */
   task(role: RoleOptions): Task<Outcome> {
-    return scriptTask({ ...role, effects: this.#effects });
+    const siblings = getOrMake(this.#siblings, role.session, () => new Siblings());
+    return siblings.follow(
+      role.script.role,
+      scriptTask({ ...role, effects: this.#effects, siblings }),
+    );
+  }
+
+  /** Whether the scripts of this device's roles have returned, so that they only wait for the outcome. */
+  hasReturned(session: Session): boolean {
+    return this.#siblings.get(session)?.haveReturned === true;
   }
 
   /** Runs the roles that this device plays concurrently, and erases their secrets once all have ended. */
@@ -86,6 +102,7 @@ export class SessionHost {
       readonly save?: (result: unknown) => Awaitable<void>;
       readonly onOrphan?: OrphanHandlers["onOrphan"];
       readonly waitUntil?: number | undefined;
+      readonly confirmWithin?: number | undefined;
       readonly isDeclined?: boolean;
     },
     own = this.#bound(scripts, session, undefined),
@@ -98,12 +115,15 @@ export class SessionHost {
       refusal === undefined
         ? {}
         : { signal: AbortSignal.abort(new Cancellation("Declined", refusal)) };
+    const siblings = new Siblings();
+    this.#siblings.set(session, siblings);
     const common = {
       ...this.options,
       ...more,
       ...refused,
       onOrphan: more.onOrphan,
       effects: this.#effects,
+      siblings,
       group: this.group,
       ...this.#account,
       // A derived signal: Node warns of a leak when one signal has many listeners.
@@ -113,7 +133,8 @@ export class SessionHost {
     const endings = await Promise.allSettled(
       roleOptions.map((role) => {
         const tell = (pause?: Pause): void => more.progress?.pause(role.script.role, pause);
-        return drive(roleTask(role), off, tell).finally(tell);
+        const task = siblings.follow(role.script.role, roleTask(role));
+        return (this.hosting.drive ?? drive)(task, off, tell).finally(tell);
       }),
     );
     const failures = endings.filter((ending) => ending.status === "rejected");
@@ -138,6 +159,7 @@ export class SessionHost {
     const { scripts } = protocol;
     requireRunnable(Object.values(scripts), session);
     this.#requireFreeRole(session);
+    const confirmWithin = confirmEpochs(options.confirmWithin, this.options.time);
     // A device that declines runs no action, and may have none.
     const isDeclined = signal?.reason instanceof Cancellation;
     const own = this.#bound(scripts, session, ownActions(protocol, actions), isDeclined);
@@ -170,10 +192,11 @@ export class SessionHost {
         progress,
         onOrphan,
         isDeclined,
+        confirmWithin,
         signal: AbortSignal.any(signals),
         waitUntil: untilExpiry === true ? session.expires : undefined,
         // All of this device's roles have the same result, so it is saved once.
-        ...(save && { save: (made: unknown) => (saving ??= Promise.resolve(save(made))) }),
+        ...(save && { save: (made: unknown) => (saving ??= (async () => save(made))()) }),
       },
       own,
     );
@@ -234,4 +257,11 @@ export class SessionHost {
 
 function isAborted(error: unknown): boolean {
   return error instanceof ProtocolError && error.code === "Aborted";
+}
+
+function confirmEpochs(
+  within: number | Duration | undefined,
+  time: TimeSource,
+): number | undefined {
+  return within === undefined ? undefined : epochsOf("confirmWithin", within, time, { min: 0 });
 }

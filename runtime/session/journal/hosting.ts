@@ -1,4 +1,5 @@
 /** All that differs between hosts. `docs/side-effects.md` has a row for each setting. */
+import { drive } from "../../task.ts";
 
 /** The server's end decides whether side effects are kept. In a room where it has no role, the clients' records do. */
 export interface ServerRule {
@@ -47,6 +48,8 @@ export interface Hosting {
   readonly settings: HostSettings;
   /** For storage that becomes durable later. Resolves when all writes so far are, and rejects if they never will be. */
   readonly flush?: (() => Promise<void>) | undefined;
+  /** Runs the tasks of roles, for a test that must know when they rest. */
+  readonly drive?: typeof drive;
 }
 
 /** For a device among peers. */

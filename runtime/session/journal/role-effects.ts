@@ -114,6 +114,10 @@ export class RoleEffects implements TrackedRole {
     return this.#end === "completed" || this.#save === "done";
   }
 
+  get isSaving(): boolean {
+    return this.#save === "running";
+  }
+
   get hasStopped(): boolean {
     return this.#end !== undefined;
   }

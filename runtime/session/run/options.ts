@@ -7,6 +7,7 @@ import type { Ledger } from "../../ledger/ledger.ts";
 import type { ScriptsByRole } from "../../monitor/local-types.ts";
 import type { TimeSource } from "../../time/time-source.ts";
 import type { Backlog } from "../../wait/backlog.ts";
+import type { Siblings } from "../finish/siblings.ts";
 import type { Effects } from "../journal/effects.ts";
 import type { OrphanHandlers } from "../journal/orphan.ts";
 import type { Observer } from "../observe/notices.ts";
@@ -52,6 +53,10 @@ export interface RoleOptions {
   readonly waitUntil?: number | undefined;
   /** Epochs that a vetoer stays for an overdue sleeper. The simulator shortens it, since idle epochs cost heartbeats. */
   readonly maxVetoStay?: number;
+  /** Epochs that the role waits at its end for its peers to confirm: see `Joining.confirmWithin`. */
+  readonly confirmWithin?: number | undefined;
+  /** @internal */
+  readonly siblings?: Siblings;
   /** For a nested session, how its caller called it. */
   readonly call?: CallSite;
 }

@@ -23,9 +23,9 @@ type Stops = (abort: SignedEvent, role: Finishing) => boolean;
 
 const always: Stops = () => true;
 
-/** A role can complete without another that every step can do without. */
-const stopsCompletion: Stops = ({ step }, { confirmation }) =>
-  !confirmation.isDispensable(recordStep(step)?.role ?? "");
+/** A role can complete without another that every step can do without, or whose steps are over. */
+const stopsCompletion: Stops = (abort, { confirmation, records }) =>
+  !confirmation.isDispensable(recordStep(abort.step)?.role ?? "") && !records.isLate(abort);
 
 /** An `abort` step comes after the steps before it, also those of a role that is behind. */
 const stopsActions: Stops = (abort, role) =>

@@ -27,6 +27,7 @@ import type { RoleEnv } from "../role/role-env.ts";
 import { ComputedValues } from "../role/computed.ts";
 import { clockFrom, lastEpoch } from "../role/written.ts";
 import { EventWriter } from "../send/write.ts";
+import { holdOf } from "../undo/hold.ts";
 import { obeySignals } from "./cancel.ts";
 import type { DriverOptions } from "./options.ts";
 import { mayAct } from "./session-end.ts";
@@ -99,6 +100,7 @@ export function openStages(options: DriverOptions, secret: RoleSecret, caller?: 
     notices,
     caller,
     callees: [],
+    hold: () => holdOf(stages),
     step: openedStep,
     stops: [],
   };

@@ -10,13 +10,13 @@ import { answerOf } from "../../wait/user-function.ts";
 import { waitFor } from "../../wait/watch.ts";
 import type { Watch } from "../../wait/watch.ts";
 import type { Finishing } from "../finish/complete.ts";
+import { isServer, serverState } from "../finish/served.ts";
 import { keepAnswer } from "../journal/answers.ts";
 import type { Doubt } from "../journal/doubt.ts";
 import { tellError } from "../journal/orphan.ts";
 import type { Orphan } from "../journal/orphan.ts";
 import type { Site, Undoable, Undoer } from "../journal/undo.ts";
 import { Conditions } from "./conditions.ts";
-import { isServer, serverState } from "./decision.ts";
 import { Verdicts } from "./verdicts.ts";
 import { completedElsewhere, inDoubt, undoFailed, unsettled } from "./reports.ts";
 import { Sites } from "./sites.ts";
@@ -86,7 +86,11 @@ export class Compensation implements Undoer {
 
   take(undoable: Undoable): boolean {
     const { key, undo } = undoable.call;
-    if (!undoable.isUnused && !this.#verdicts.isDecided && serverState(this.#role) === "unknown")
+    if (
+      !undoable.isUnused &&
+      !this.#verdicts.isDecided &&
+      serverState(this.#role.env) === "unknown"
+    )
       return false;
     if (!this.#steps.has(String(undo)) || !this.#sites.has(key) || this.#isAbandoned) return false;
     if (this.#isStopped) return (this.isUnfinished = true);
@@ -110,7 +114,7 @@ export class Compensation implements Undoer {
       this.#isAbandoned = true;
       for (const key of this.#queue.keys()) this.#pass(key);
     };
-    if (!isServer(this.#role)) return stop();
+    if (!isServer(this.#role.env)) return stop();
     this.#cancelShutdown ??= time.at(this.#after(SHUTDOWN_WITHIN), stop);
     this.changed();
   }

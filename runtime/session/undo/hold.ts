@@ -1,47 +1,108 @@
-/** Keeps a role that has something to undo from completing while a later step of another role can still fail. */
+/** Keeps a role with side effects from completing while a later step of another role can still fail. */
 import { ProtocolError } from "../../../dsl/errors.ts";
-import type { SignedEvent } from "../../event/envelope.ts";
 import { abortedStep } from "../../event/record.ts";
+import { hasOnceStep } from "../../monitor/local-types.ts";
 import type { Task } from "../../task.ts";
-import { abortedError, startAgain } from "../../wait/aborts.ts";
+import { abortedError, abortWatch, startAgain } from "../../wait/aborts.ts";
 import { waitFor } from "../../wait/watch.ts";
-import { abortCauseOf } from "../finish/abort-record.ts";
-import type { Finishing } from "../finish/complete.ts";
+import type { Finishing, Hold } from "../finish/complete.ts";
+import { courseOf } from "../finish/course.ts";
 import { COMPARE_WITHIN } from "../finish/result-check.ts";
+import {
+  areStepsOver,
+  endsWithSteps,
+  isServer,
+  serverEnd,
+  serverFailure,
+  serverRoles,
+  serverState,
+} from "../finish/served.ts";
+import type { Standing } from "../finish/standing.ts";
+import { abortOf, requiredRoles } from "../finish/standing.ts";
 import { sessionDuration } from "../role/duration.ts";
 import { placeOf } from "../role/role-env.ts";
 import { requestTallies } from "./counted.ts";
-import { isRequired, outlookOf, ownRecord, requiredRoles } from "./decision.ts";
-import type { Standing } from "./decision.ts";
+import { isRequired, outlookOf, ownRecord } from "./decision.ts";
+import type { Outlook } from "./decision.ts";
 
 /** Epochs: for a server's clients to finish their steps, and for a callee's receivers to finish. */
 const [CLIENTS_WITHIN, CALLEE_GRACE] = [3600, 2];
 
-/**
- * Call it once the role has recorded that its script has returned.
- *
- * @param patience epochs after which a simulated role stops waiting
- * @returns the error, if the session fails meanwhile
- */
-export function* hold(
-  role: Finishing,
-  label: string,
-  patience = Infinity,
-): Task<ProtocolError | undefined> {
-  if (requiredRoles(role).length === 0) return undefined;
-  const error = yield* awaitSteps(role, label, role.env.time.epoch() + patience);
-  return error ?? (yield* awaitReceivers(role, label, COMPARE_WITHIN));
+/** What a role whose script has returned must wait for under its host's outcome rule, if anything. */
+export function holdOf(role: Finishing): Hold | undefined {
+  const { env } = role;
+  const { effects, hosting, script } = env;
+  const hasServer = serverRoles(env).length > 0;
+  if (hasServer && isServer(env)) return serverHold(role);
+  if (!hasServer && effects.hasUndo)
+    return { needsRecord: true, wait: (label) => holdForPeers(role, label) };
+  if (hosting.rule.decider === "peers" || isServer(env) || !hasOnceStep([script])) return undefined;
+  const { deciders } = outlookOf(role, courseOf(env, script.role));
+  return {
+    needsRecord: deciders.some((each) => each.maySend),
+    wait: (label) => holdClient(role, label),
+  };
 }
 
-/** A server's end is the decision, so it waits only for clients that have steps left. */
-export function* holdServer(role: Finishing, label: string): Task<ProtocolError | undefined> {
-  const { device, time, keepDeadline } = role.env;
-  const acting = (each: Standing): boolean => each.device !== device.id && !each.isThrough;
-  if (!outlookOf(role).deciders.some(acting)) return undefined;
-  requestTallies(role);
-  const deadline = keepDeadline("hold", time.epoch() + CLIENTS_WITHIN);
-  const error = yield* awaitPeers(role, label, acting, deadline);
+function* holdForPeers(role: Finishing, label: string): Task<ProtocolError | undefined> {
+  if (requiredRoles(role).length === 0) return undefined;
+  const error = yield* awaitSteps(role, label, doubtEnd(role));
+  if (error !== undefined || endsWithSteps(role.env)) return error;
+  return yield* awaitReceivers(role, label, COMPARE_WITHIN);
+}
+
+/** A server with a side effect waits for the clients' messages to each other, and with an `undo` also for their last actions. */
+function serverHold(role: Finishing): Hold | undefined {
+  const { env } = role;
+  const { device, time, effects, script } = env;
+  if (effects.all.size === 0 && !effects.hasUndo) return undefined;
+  const { hasUndo } = effects;
+  const acting = (each: Standing): boolean =>
+    each.device !== device.id && (hasUndo ? !each.isThrough : each.maySend);
+  const isOver = (callee: Finishing): boolean => areStepsOver(callee.env);
+  const outlook = (): Outlook =>
+    outlookOf(role, { ...courseOf(env, script.role), areCallsOver: role.callees.every(isOver) });
+  const awaited = outlook().deciders.filter(acting);
+  if (awaited.length === 0) return undefined;
+  const patience = awaited.some(({ maySend }) => maySend) ? sessionDuration(env) : 0;
+  return {
+    needsRecord: true,
+    *wait(label) {
+      requestTallies(role);
+      const deadline = env.keepDeadline(
+        "hold",
+        Math.min(time.epoch() + patience + CLIENTS_WITHIN, patience + doubtEnd(role)),
+      );
+      const error = yield* awaitPeers(role, label, acting, deadline, outlook);
+      return error === "late" ? timeout(role, label) : error;
+    },
+  };
+}
+
+/** A client's side effects are in a result only once the server has completed, and the other clients have sent their messages. */
+function* holdClient(role: Finishing, label: string): Task<ProtocolError | undefined> {
+  const { env, abort } = role;
+  const check = (): ProtocolError | "completed" | undefined =>
+    abort.failure ??
+    serverEnd(env) ??
+    (serverState(env) === "stopped" ? serverFailure() : undefined);
+  const deadline = doubtEnd(role);
+  const end = yield* waitFor({
+    ...abortWatch(abort.waitAt(label)),
+    check,
+    deadline,
+    atDeadline: () => timeout(role, label),
+  });
+  if (end !== "completed") return end;
+  const sending = (each: Standing): boolean => each.maySend;
+  if (!outlookOf(role).deciders.some(sending)) return undefined;
+  const error = yield* awaitPeers(role, label, sending, deadline);
   return error === "late" ? timeout(role, label) : error;
+}
+
+/** When a simulated role stops waiting. */
+function doubtEnd({ env }: Finishing): number {
+  return env.time.epoch() + (env.hosting.settings.maxDoubt ?? Infinity);
 }
 
 /**
@@ -59,7 +120,7 @@ export function* holdCall(
 ): Task<ProtocolError | undefined> {
   const { env, abort } = role;
   const record = ownRecord(role, abortedStep);
-  if (record !== undefined) return abort.failure ?? abortOf(role, label, record);
+  if (record !== undefined) return abort.failure ?? abortOf(role.env, label, record);
   const isCollector = collectors.includes(env.script.role);
   // A member learns no result from its session.
   if (requiredRoles(role).length === 0 || (collectors.length > 0 && !isCollector)) return undefined;
@@ -99,15 +160,17 @@ function* awaitPeers(
   label: string,
   isAwaited: (standing: Standing) => boolean,
   deadline: number,
+  outlook = (): Outlook => outlookOf(role),
 ): Task<ProtocolError | "late" | undefined> {
   const { env, abort } = role;
   let missing: readonly string[] = [];
   const check = (): ProtocolError | "over" | undefined => {
-    const { decision, deciders } = outlookOf(role);
+    const { decision, deciders } = outlook();
     if (abort.failure !== undefined || decision === "keep") return abort.failure ?? "over";
     const ended =
-      deciders.find(({ hasFailed }) => hasFailed) ?? deciders.find((each) => each.abort);
-    if (ended?.abort !== undefined) return abortOf(role, label, ended.abort);
+      deciders.find(({ hasFailed }) => hasFailed) ??
+      deciders.find((each) => each.abort && !role.records.isLate(each.abort));
+    if (ended?.abort !== undefined) return abortOf(role.env, label, ended.abort);
     const outer = abort.caller?.aborts();
     if (outer?.decided === true) return abortedError(outer, placeOf(env, label), []);
     if (decision === "undo") return timeout(role, label);
@@ -116,6 +179,7 @@ function* awaitPeers(
   };
   const end = yield* waitFor({
     ...abort.waitAt(label),
+    sessions: [...abort.sessions, ...role.callees.map((callee) => callee.env.session.id)],
     check,
     // An offline peer that only has to receive must not turn a finished session into an expired one.
     deadline: Math.min(deadline, (env.session.expires ?? Infinity) - 1),
@@ -125,12 +189,6 @@ function* awaitPeers(
     missing: () => missing,
   });
   return end === "over" ? undefined : end;
-}
-
-/** The error that an abort record stands for. */
-export function abortOf({ env }: Finishing, label: string, record: SignedEvent): ProtocolError {
-  const aborts = { by: [record.author], left: [], decided: true, cause: abortCauseOf(record) };
-  return abortedError(aborts, placeOf(env, label), []);
 }
 
 function timeout({ env }: Finishing, label: string): ProtocolError {

@@ -4,7 +4,7 @@ import type { Session } from "../../event/session.ts";
 import { calledScripts } from "../../monitor/local-types.ts";
 import type { CallMade, Finishing } from "../finish/complete.ts";
 import { Confirmation } from "../finish/confirmation.ts";
-import type { Role } from "./decision.ts";
+import type { Role } from "../finish/standing.ts";
 
 const CALL = "undo call ";
 

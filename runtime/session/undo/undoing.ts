@@ -5,11 +5,11 @@ import { drive, sideBySide } from "../../task.ts";
 import type { Task } from "../../task.ts";
 import { abortedError } from "../../wait/aborts.ts";
 import type { Finishing } from "../finish/complete.ts";
+import { abortOf } from "../finish/standing.ts";
 import { tellError } from "../journal/orphan.ts";
 import { placeOf } from "../role/role-env.ts";
 import { Compensation } from "./compensation.ts";
-import { isServer, ownRecord, serverRoles } from "./decision.ts";
-import { abortOf, hold, holdServer } from "./hold.ts";
+import { ownRecord } from "./decision.ts";
 import type { NamedScript } from "./steps.ts";
 
 /**
@@ -27,10 +27,8 @@ export function* withUndo<Result>(
   const { effects } = role.env;
   const { maxDoubt } = role.env.hosting.settings;
   const compensation = (effects.undoer = new Compensation(role, steps, off));
-  if (serverRoles(role).length === 0) role.hold = (label) => hold(role, label, maxDoubt);
-  else if (isServer(role)) role.hold = (label) => holdServer(role, label);
   if (maxDoubt === undefined) {
-    drive(compensation.work(), off).catch((error: unknown) => {
+    (role.env.hosting.drive ?? drive)(compensation.work(), off).catch((error: unknown) => {
       if (off?.aborted !== true) tellError(storageError(role, error), effects.device.options);
     });
     return yield* play(earlierAbort(role));
@@ -62,7 +60,7 @@ function earlierAbort(role: Finishing): ProtocolError | undefined {
   const aborts = role.records.aborts();
   // Its own record may only pass on the abort of a peer.
   if (aborts.decided) return abortedError(aborts, placeOf(role.env, record.step), []);
-  return abortOf(role, record.step, record);
+  return abortOf(role.env, record.step, record);
 }
 
 function storageError({ env }: Finishing, cause: unknown): ProtocolError {

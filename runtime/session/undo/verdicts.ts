@@ -1,17 +1,10 @@
 /** Decides on each step of a role: by its session's decision, and then by the step's own conditions. */
 import type { Finishing } from "../finish/complete.ts";
+import { isServer, serverRoles } from "../finish/served.ts";
 import type { ActionEnd } from "../journal/orphan.ts";
 import type { ActionCall, Undoable } from "../journal/undo.ts";
 import type { Conditions } from "./conditions.ts";
-import {
-  hasServerAborted,
-  isRequired,
-  isServer,
-  missingOf,
-  outlookOf,
-  serverDecision,
-  serverRoles,
-} from "./decision.ts";
+import { isRequired, missingOf, outlookOf, serverDecision } from "./decision.ts";
 import type { Decision, Verdict } from "./decision.ts";
 import type { Sites } from "./sites.ts";
 
@@ -39,7 +32,10 @@ export class Verdicts {
 
   /** Whether the journal or the ledger has the decision, so that it holds even if the server has forgotten the session. */
   get isDecided(): boolean {
-    return this.#decision !== undefined || hasServerAborted(this.#role);
+    const { env } = this.#role;
+    const isRecorded =
+      !isServer(env) && serverRoles(env).length > 0 && serverDecision(this.#role) !== undefined;
+    return this.#decision !== undefined || isRecorded;
   }
 
   /** For a role that has stopped: whether its session's decision is still unknown. */
@@ -95,8 +91,8 @@ export class Verdicts {
   #onSession(): Verdict {
     const role = this.#role;
     if (role.env.effects.hasResult) return { decision: "keep", missing: [] };
-    if (this.#decision === undefined && serverRoles(role).length > 0)
-      this.#decide(isServer(role) ? "undo" : serverDecision(role));
+    if (this.#decision === undefined && serverRoles(role.env).length > 0)
+      this.#decide(isServer(role.env) ? "undo" : serverDecision(role));
     else if (this.#decision === undefined) {
       const { decision, deciders } = outlookOf(role);
       if (decision === undefined) return { decision, missing: missingOf(deciders) };

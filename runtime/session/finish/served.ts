@@ -1,0 +1,98 @@
+/**
+ * A served session is over when its steps are. The server orders all events, so no client can equivocate through it, and
+ * confirmations would add nothing.
+ */
+import { ProtocolError } from "../../../dsl/errors.ts";
+import type { SignedEvent } from "../../event/envelope.ts";
+import { abortedStep, completedStep, confirmedStep } from "../../event/record.ts";
+import { membersOf, rolesPlayedBy } from "../../event/session.ts";
+import type { AbortCause } from "../../wait/aborts.ts";
+import type { RoleEnv } from "../role/role-env.ts";
+import { abortCauseOf } from "./abort-record.ts";
+import { courseOf } from "./course.ts";
+import { standingOf } from "./standing.ts";
+
+type Served = Pick<RoleEnv, "ledger" | "session" | "hosting">;
+
+/** Whether the session ends with its last step, and not with the confirmations of its devices. */
+export function endsWithSteps({ hosting }: Pick<RoleEnv, "hosting">): boolean {
+  return hosting.rule.decider === "server";
+}
+
+/** The roles of the session's server. If it has any, their end decides. */
+export function serverRoles({ session: { participants }, hosting }: Served): readonly string[] {
+  return Object.keys(participants).filter((role) => participants[role] === hosting.rule.server);
+}
+
+export function isServer({ device, hosting }: Pick<RoleEnv, "device" | "hosting">): boolean {
+  return device.id === hosting.rule.server;
+}
+
+export function serverState({ hosting: { rule } }: Served): "stopped" | "unknown" | undefined {
+  return rule.decider === "server" ? rule.serverState?.() : undefined;
+}
+
+/** The recorded end of the server's roles: their completion, or the error of its clients. A server without a role counts as completed. */
+export function serverEnd(env: Served): "completed" | ProtocolError | undefined {
+  const roles = rolesPlayedBy(env.session.participants, env.hosting.rule.server ?? "");
+  const open = roles.filter((role) => serverRecords(env, completedStep(role)).length === 0);
+  if (open.length === 0) return "completed";
+  const causes = open
+    .flatMap((role) => serverRecords(env, abortedStep(role)))
+    .flatMap((abort) => abortCauseOf(abort) ?? []);
+  const cause = causes.find(({ reason }) => reason === "OutcomeUnknown") ?? causes[0];
+  return cause && serverFailure(cause);
+}
+
+/** A server of an earlier release writes no record if `save` throws. */
+export function serverFailure(cause?: AbortCause): ProtocolError {
+  return new ProtocolError({
+    code: "Aborted",
+    reason: cause?.reason ?? "SaveFailed",
+    detail: cause?.detail,
+    what: "the server did not complete its role",
+    todo: "See the server's onError for the cause",
+  });
+}
+
+/** Whether no role has a message left, and no single-device role an action. A family member may have left instead. */
+export function areStepsOver(
+  env: Pick<RoleEnv, "ledger" | "session" | "scripts" | "past">,
+  returned?: string,
+): boolean {
+  const { participants } = env.session;
+  const course = courseOf(env, returned);
+  return Object.values(env.scripts).every((script) =>
+    membersOf(participants, script.role).every((device) => {
+      const { isThrough, maySend, abort } = standingOf(env, script.role, device, script, course);
+      if (participants[script.role] === device) return isThrough || script.role === returned;
+      return !maySend || abort !== undefined;
+    }),
+  );
+}
+
+/** Whether a client has cancelled after the session's last step, which ends only its own run. */
+export function isLateCancellation(env: RoleEnv, abort: SignedEvent): boolean {
+  const { device, hosting, past, effects, script } = env;
+  if ([device.id, hosting.rule.server].includes(abort.author)) return false;
+  if (!["Cancelled", "Disconnected"].includes(abortCauseOf(abort)?.reason ?? "")) return false;
+  if (isServer(env) && effects.isSaving) return areStepsOver(env, script.role);
+  const hasReturnedBefore = (role: string): boolean =>
+    serverRecords(env, completedStep(role)).length > 0 ||
+    serverRecords(env, confirmedStep(role)).some(({ hash }) => !past.isBefore(abort.hash, hash));
+  return serverRoles(env).every(hasReturnedBefore) && areStepsOver(env);
+}
+
+/** Whether to wait for this party's commitment to the result. A client that is offline compares when it returns. */
+export function awaitsCommitment(env: Served, party: string): boolean {
+  const { rule } = env.hosting;
+  if (rule.decider === "server" && rule.isOffline?.(party) === true) return false;
+  const hasCompared = serverRoles(env).some(
+    (role) => serverRecords(env, confirmedStep(role)).length > 0,
+  );
+  return !hasCompared || serverEnd(env) !== "completed";
+}
+
+function serverRecords({ ledger, session, hosting }: Served, step: string): readonly SignedEvent[] {
+  return ledger.events({ session: session.id, step, authors: [hosting.rule.server ?? ""] });
+}

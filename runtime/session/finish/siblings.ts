@@ -1,0 +1,102 @@
+/** The roles that one host plays in a session have one outcome: none saves or completes while another can still fail. */
+import { ProtocolError } from "../../../dsl/errors.ts";
+import type { Task } from "../../task.ts";
+import { Notifier } from "../../time/notifier.ts";
+import { abortWatch } from "../../wait/aborts.ts";
+import { waitFor } from "../../wait/watch.ts";
+import type { RoleAbort } from "./abort.ts";
+import { isServer } from "./served.ts";
+import type { Role } from "./standing.ts";
+import { abortOf, standingOf } from "./standing.ts";
+
+/** `returned` roles may still wait for their peers. An error is that of a role that has stopped. */
+type Stage = "running" | "returned" | "ready" | { readonly error: unknown };
+
+export class Siblings {
+  readonly #stages = new Map<string, Stage>();
+  readonly #returned = new Set<string>();
+  readonly #changes = new Notifier();
+  readonly watch: Notifier["watch"] = this.#changes.watch;
+
+  /** Also if they have failed since. */
+  get haveReturned(): boolean {
+    return this.#returned.size > 0 && this.#returned.size === this.#stages.size;
+  }
+
+  stageOf(role: string): Stage {
+    return this.#stages.get(role) ?? "running";
+  }
+
+  reach(role: string, stage: Stage): void {
+    this.#stages.set(role, stage);
+    if (stage === "returned") this.#returned.add(role);
+    this.#changes.notify();
+  }
+
+  /** Runs a role, and tells the others if it fails. */
+  *follow<Result>(role: string, task: Task<Result>): Task<Result> {
+    this.reach(role, "running");
+    try {
+      return yield* task;
+    } catch (error) {
+      this.reach(role, { error });
+      throw error;
+    }
+  }
+}
+
+/**
+ * Waits until the host's other roles can complete too. A role that the session can do without fails alone, except on a server,
+ * whose clients rely on all of its roles.
+ *
+ * @param confirm records that this role's script has returned, for the roles that wait for that
+ * @returns the error, if one of them has aborted
+ * @throws the error of one that has stopped without a record, and can resume
+ */
+export function* awaitSiblings(
+  role: Role & { readonly abort: RoleAbort },
+  siblings: Siblings,
+  label: string,
+  confirm: () => void,
+): Task<ProtocolError | undefined> {
+  const { env, abort, confirmation } = role;
+  const {
+    session: { participants },
+    device,
+    script,
+  } = env;
+  siblings.reach(script.role, "ready");
+  const others = Object.keys(participants).filter(
+    (name) =>
+      name !== script.role &&
+      participants[name] === device.id &&
+      (isServer(env) || !confirmation.isDispensable(name)),
+  );
+  // Built-in protocols and earlier formats rely on the early completion of their roles.
+  if (others.length === 0 || !env.rules.comparesResults) return undefined;
+  const stateOf = (name: string): ProtocolError | boolean => {
+    const stage = siblings.stageOf(name);
+    const { abort: record, completion } = standingOf(env, name, device.id);
+    if (record !== undefined) return abortOf(env, label, record);
+    if (typeof stage === "object") throw stage.error;
+    // An optional role may in turn wait for this one's completion.
+    const isFollowing = stage === "returned" && !isServer(env) && confirmation.isOptional(name);
+    return completion !== undefined || stage === "ready" || isFollowing;
+  };
+  const check = (): ProtocolError | true | undefined => {
+    const states = others.map(stateOf);
+    return (
+      abort.failure ??
+      states.find((state) => state instanceof ProtocolError) ??
+      (states.every(Boolean) || undefined)
+    );
+  };
+  if (check() === undefined) confirm();
+  const end = yield* waitFor({
+    ...abortWatch(abort.waitAt(label)),
+    check,
+    listen: siblings.watch,
+    isPassive: true,
+  });
+  return end === true ? undefined : end;
+}

@@ -1,0 +1,114 @@
+/** How far each role of a session has come, as the ledger shows it. */
+import type { ProtocolError } from "../../../dsl/errors.ts";
+import type { Script } from "../../../dsl/projection/script.ts";
+import { allNodes, isEventWrite } from "../../../dsl/projection/script.ts";
+import { labelOf } from "../../event/addressed.ts";
+import type { SignedEvent } from "../../event/envelope.ts";
+import { abortedStep, completedStep, confirmedStep } from "../../event/record.ts";
+import { membersOf } from "../../event/session.ts";
+import { abortedError } from "../../wait/aborts.ts";
+import type { RoleEnv } from "../role/role-env.ts";
+import { placeOf } from "../role/role-env.ts";
+import { abortCauseOf } from "./abort-record.ts";
+import type { Confirmation } from "./confirmation.ts";
+import type { Course } from "./remaining.ts";
+import { remainingAfter } from "./remaining.ts";
+
+/** What the ledger shows of one role on one device. */
+export interface Standing {
+  readonly device: string;
+  readonly role: string;
+  readonly abort: SignedEvent | undefined;
+  readonly completion: SignedEvent | undefined;
+  /** Its script has returned. */
+  readonly hasFinished: boolean;
+  /** It has no message or action left. */
+  readonly isThrough: boolean;
+  /** It may have a message left. */
+  readonly maySend: boolean;
+  /** Its abort shows that the session cannot reach its end. */
+  readonly hasFailed: boolean;
+  readonly lastMessage: SignedEvent | undefined;
+  /** It may have sent messages in nested sessions, too. */
+  readonly hasCalls: boolean;
+}
+
+export interface Role {
+  readonly env: RoleEnv;
+  readonly confirmation: Confirmation;
+}
+
+/** The single-device roles that no step can do without. */
+export function requiredRoles({ env: { session }, confirmation }: Role): readonly string[] {
+  return Object.keys(session.participants).filter(
+    (role) => typeof session.participants[role] === "string" && !confirmation.isOptional(role),
+  );
+}
+
+/** @param script absent if the session can do without the role's steps, so that only its end counts */
+export function standingOf(
+  env: Pick<RoleEnv, "ledger" | "session" | "past">,
+  role: string,
+  device: string,
+  script?: Script,
+  course?: Course,
+): Standing {
+  const { ledger, session, past } = env;
+  const own = { session: session.id, authors: [device] };
+  const record = (step: string): SignedEvent | undefined =>
+    ledger.events({ ...own, step }).find((event) => past.isComplete(event));
+  const abort = record(abortedStep(role));
+  const completion = abort === undefined ? record(completedStep(role)) : undefined;
+  const hasFinished = (completion ?? record(confirmedStep(role))) !== undefined;
+  const known = { device, role, abort, completion, hasFinished };
+  if (script === undefined)
+    return {
+      ...known,
+      isThrough: true,
+      maySend: false,
+      hasFailed: false,
+      lastMessage: undefined,
+      hasCalls: false,
+    };
+  const writes = allNodes(script.steps).filter(isEventWrite);
+  const labels = new Set(writes.map(({ label }) => label));
+  const sent = ledger
+    .events(own)
+    .filter((event) => labels.has(labelOf(event.step)) && past.isComplete(event));
+  const { mayAct, maySend, mustAct, mustSend } = remainingAfter(
+    script,
+    sent.map(({ step }) => labelOf(step)),
+    course,
+  );
+  // A `send` to a family has an event for each member.
+  const isMidway = writes.some(({ label, toEach, toOnly }) => {
+    const events = sent.filter(({ step }) => labelOf(step) === label);
+    const latest = events.filter(({ iteration }) => iteration === events.at(-1)?.iteration);
+    const needed =
+      toEach !== undefined && toOnly === undefined
+        ? membersOf(session.participants, toEach).length
+        : 1;
+    return latest.length > 0 && latest.length < needed;
+  });
+  const isThrough = hasFinished || !(mayAct || isMidway);
+  // The message that it timed out on may be the session's last, and its author may have completed.
+  const isTimeout = abort !== undefined && abortCauseOf(abort)?.code === "Timeout";
+  // More of the course may yet show that the role had nothing left.
+  const isCutShort = !isTimeout && (course === undefined || mustAct || isMidway);
+  const hasFailed = abort !== undefined && !isThrough && (mustSend || isCutShort);
+  const hasCalls = allNodes(script.steps).some((node) => node.instruction === "RunSubProtocol");
+  return {
+    ...known,
+    isThrough,
+    maySend: !hasFinished && (maySend || isMidway),
+    hasFailed,
+    lastMessage: sent.at(-1),
+    hasCalls,
+  };
+}
+
+/** The error that an abort record stands for. */
+export function abortOf(env: RoleEnv, label: string, record: SignedEvent): ProtocolError {
+  const aborts = { by: [record.author], left: [], decided: true, cause: abortCauseOf(record) };
+  return abortedError(aborts, placeOf(env, label), []);
+}
