@@ -1,19 +1,21 @@
 /** Devices for tests: from a protocol to its result, in a world without networks, disks and clocks. */
+import type { Awaitable } from "../../dsl/action.ts";
 import { present } from "../../dsl/present.ts";
 import type { Duration } from "../../dsl/duration.ts";
 import { ProtocolError } from "../../dsl/errors.ts";
 import type { Blame } from "../../dsl/errors.ts";
 import type { Passing } from "../../dsl/passing.ts";
+import type { PromptsIn, ValuesIn } from "../../dsl/prompt.ts";
 import type { GivenParams, Protocol } from "../../dsl/protocol.ts";
 import type { Participants } from "../../dsl/role.ts";
-import { openingParams, requireProtocol, requireRoles } from "../session/open/arguments.ts";
+import type { Joining } from "../session/host/run.ts";
 import type { Notice } from "../session/observe/notices.ts";
-import type { Device } from "../event/device.ts";
 import type { AccountKeeper } from "../membership/keeper.ts";
-import type { TimeSource } from "../time/time-source.ts";
-import { epochsOf } from "../time/durations.ts";
-import { wallClock } from "../time/wall-clock.ts";
+import type { FleetRun } from "./fleet/device-run.ts";
+import type { AnyProtocol, AnyStart } from "./fleet/fleet-world.ts";
+import { FleetWorld, trialFor } from "./fleet/fleet-world.ts";
 import { trialOf, withActions } from "./trial.ts";
+import { patienceOf } from "./world/real-work.ts";
 import type { Waiter } from "./world/role.ts";
 import { Simulation } from "./world/simulation.ts";
 import { disagreement } from "../session/finish/result-check.ts";
@@ -21,19 +23,34 @@ import { sameValue } from "../value/canonical.ts";
 import { namesResult } from "./runs/properties.ts";
 import type { End, Trial } from "./trial.ts";
 
+export type { FleetRun };
+
 /** What a session is about, who plays what, and what each device brings, by its id and its keeper of the account. */
-export type Play<Params, Who, Brought, Actions = unknown> = Passing<Actions> & {
+type Setup<Params, Who, Brought, Actions> = Passing<Actions> & {
   readonly participants: Who;
   /** The participants share no account: the session gets a private ledger. */
   readonly parties?: boolean;
+  /** The device that acts as `serve` with a store does, and whose end decides what is undone. The others are its clients, with folders. */
+  readonly server?: string;
   /** How much real time an action may take, such as a query of a slow database: a duration, or seconds. Defaults to `"2s"`. */
   readonly actionTimeout?: number | Duration;
-  /** After so many iterations of a stream, the session is cancelled. Defaults to 20, or to 1,000 if the stream has an exit. */
-  readonly streamIterations?: number;
 } & (object extends Params ? { readonly params?: Params } : { readonly params: Params }) &
   (unknown extends Brought
     ? { readonly inputs?: undefined }
     : { readonly inputs: (device: string, keeper: AccountKeeper) => Brought });
+
+/** The options of `play`. */
+export type Play<Params, Who, Brought, Actions = unknown> = Setup<Params, Who, Brought, Actions> & {
+  /** After so many iterations of a stream, the session is cancelled. Defaults to 20, or to 1,000 if the stream has an exit. */
+  readonly streamIterations?: number;
+};
+
+interface Ending<Result> extends Pick<Joining<unknown, Result>, "confirmWithin"> {
+  /** Stores the result: on the `server`, or else on each device. */
+  readonly save?: (result: Result, device: string) => Awaitable<void>;
+}
+
+type IdsIn<Players> = Players extends readonly (infer Id extends string)[] ? Id : Players & string;
 
 export interface Played<Result> {
   /** What the session ended with, the same on all devices. */
@@ -60,56 +77,84 @@ export interface Fleet {
     protocol: Protocol<Params, Who, Brought, Result, Input, Actions>,
     play: NoInfer<Play<GivenParams<Params, Input>, Who, Brought, Actions>>,
   ) => Promise<Played<Result>>;
+  /**
+   * Starts a session, and gives each participant's run. Actions may be `ask`. While a prompt is open, only `skip` moves time. Otherwise
+   * it also moves while the test waits for a run.
+   */
+  readonly start: <
+    Params,
+    Who extends Participants,
+    Brought,
+    Result,
+    const Cast extends Who,
+    Input = unknown,
+    Actions = unknown,
+  >(
+    protocol: Protocol<Params, Who, Brought, Result, Input, Actions>,
+    options: { readonly participants: Cast } & NoInfer<
+      Setup<GivenParams<Params, Input>, unknown, Brought, Actions> & Ending<Result>
+    >,
+  ) => Promise<{
+    readonly runs: Readonly<
+      Record<IdsIn<Cast[keyof Cast]>, FleetRun<Result, PromptsIn<Actions>, ValuesIn<Actions>>>
+    >;
+  }>;
+  /** Moves the time of the started sessions by a duration, or by seconds, with all that happens meanwhile. */
+  readonly skip: (duration: number | Duration) => Promise<void>;
+  /** Ends a device's process, as closing its page does. Its storage stays. */
+  readonly stop: (device: string) => Promise<void>;
+  /** Stops a device, unless it is stopped, and starts it again. Its runs resume, with new prompts. */
+  readonly restart: (device: string) => Promise<void>;
+  /** Cuts a device's connection. It keeps running. */
+  readonly offline: (device: string) => Promise<void>;
+  readonly online: (device: string) => Promise<void>;
 }
 
 /** Simulated devices of these ids: the same calls give the same run, to the last byte. */
-export function fleet(...devices: readonly string[]): Fleet {
-  function play<Params, Who extends Participants, Brought, Result>(
-    protocol: Protocol<Params, Who, Brought, Result>,
-    played: AnyPlay,
-  ): Promise<Played<Result>>;
-  // The boundary between data and types: all roles return what the protocol does.
-  async function play(
-    protocol: Pick<
-      Protocol<unknown, Participants, unknown, unknown>,
-      "name" | "params" | "roles" | "scripts"
-    >,
-    {
-      participants,
-      params,
-      inputs,
-      actions,
-      parties = false,
-      actionTimeout = 2,
-      streamIterations,
-    }: AnyPlay,
-  ): Promise<Played<unknown>> {
-    requireProtocol(protocol);
-    requireRoles(protocol, participants);
-    const given = openingParams(protocol, params ?? {});
-    const events: Notice[] = [];
-    const simulation = new Simulation(1, {
-      patience: patience(actionTimeout),
-      notice: (notice) => void events.push(notice),
-    });
-    simulation.addAccountWithDevices(devices);
-    const begin = () => ({
-      participants,
-      params: given,
-      inputs: ({ id }: Device, _: TimeSource, keeper: AccountKeeper) => inputs?.(id, keeper),
-    });
-    const scripts = withActions(protocol.scripts, actions);
-    const trial = trialOf({ scripts, begin, parties, ...present({ streamIterations }) });
-    const roles = await simulation.start(trial);
-    const ends = await simulation.run(roles);
-    const errors = ends.flatMap(({ error }) => error ?? []);
-    if (errors[0] !== undefined) throw withOrigin(errors[0], errors);
-    if (ends.length < roles.length) throw neverOver(simulation.waiting(), protocol.name);
-    requireOneResult(ends, protocol);
-    const [{ result, blamed = [] } = { result: undefined }] = ends;
-    return { result, epochs: simulation.scheduler.epoch, blamed, events };
-  }
-  return { play };
+export function fleet(...devices: readonly string[]): Fleet;
+// The boundary between data and types: all roles return what the protocol does.
+export function fleet(...devices: readonly string[]): Record<keyof Fleet, unknown> {
+  let made: FleetWorld | undefined;
+  const world = (): FleetWorld => (made ??= new FleetWorld(devices));
+  return {
+    play: (protocol: AnyProtocol, options: AnyPlay) => play(devices, protocol, options),
+    start: async (protocol: AnyProtocol, options: AnyStart) => ({
+      runs: await world().start(protocol, options),
+    }),
+    skip: (duration: number | Duration) => world().skip(duration),
+    stop: (id: string) => world().stop(id),
+    restart: (id: string) => world().restart(id),
+    offline: (id: string) => world().setOnline(id, false),
+    online: (id: string) => world().setOnline(id, true),
+  };
+}
+
+async function play(
+  devices: readonly string[],
+  protocol: AnyProtocol,
+  options: AnyPlay,
+): Promise<Played<unknown>> {
+  const { actions, actionTimeout = 2, streamIterations } = options;
+  const trial = trialOf({
+    ...trialFor(protocol, options, () => withActions(protocol.scripts, actions)),
+    ...present({ streamIterations }),
+  });
+  const events: Notice[] = [];
+  const patience = patienceOf(actionTimeout);
+  const simulation = new Simulation(1, {
+    patience,
+    signalPatience: patience,
+    notice: (notice) => void events.push(notice),
+  });
+  simulation.addAccountWithDevices(devices);
+  const roles = await simulation.start(trial);
+  const ends = await simulation.run(roles);
+  const errors = ends.flatMap(({ error }) => error ?? []);
+  if (errors[0] !== undefined) throw withOrigin(errors[0], errors);
+  if (ends.length < roles.length) throw neverOver(simulation.waiting(), protocol.name);
+  requireOneResult(ends, protocol);
+  const [{ result, blamed = [] } = { result: undefined }] = ends;
+  return { result, epochs: simulation.scheduler.epoch, blamed, events };
 }
 
 /** A device that only heard of an abort does not know why. Its error gets that of the device that failed as `cause`. */
@@ -135,28 +180,8 @@ function requireOneResult(
   );
 }
 
-interface AnyPlay {
+interface AnyPlay extends AnyStart {
   readonly streamIterations?: number;
-  readonly actionTimeout?: number | Duration;
-  readonly parties?: boolean;
-  readonly participants: Participants;
-  readonly params?: unknown;
-  readonly actions?: unknown;
-  readonly inputs?: ((device: string, keeper: AccountKeeper) => unknown) | undefined;
-}
-
-/** Counts in short turns of the event loop: what was at work could have answered, even if the process was blocked. */
-function patience(timeout: number | Duration): (isOver: () => void) => () => void {
-  const seconds = epochsOf("actionTimeout", timeout, wallClock({ epochMs: 1000 }));
-  return (isOver) => {
-    const time = wallClock({ epochMs: 50 });
-    let cancel = (): void => undefined;
-    const wait = (turns: number): void => {
-      cancel = time.at(time.epoch() + 1, () => (turns <= 0 ? isOver() : wait(turns - 1)));
-    };
-    wait(seconds * 20);
-    return () => cancel();
-  };
 }
 
 /** Nothing is left to happen, no deadline either: only an action of the author's can be waited for. */

@@ -70,6 +70,7 @@ export function* answerOf<Value, Over>(
         void done.then(wake);
         return () => undefined;
       },
+      call: returned,
       // A function that has not read its signal is taken to be computing, not waiting for input.
       isBusy: () => controller === undefined,
     });

@@ -24,6 +24,8 @@ interface Surroundings {
   readonly resume: (run: () => void) => void;
   /** Whether an action of the role's is open, and may answer to what happens in the world. */
   readonly asks: (role: SimulatedRole, isAsking: boolean) => void;
+  /** The role waits for these promises of the user. */
+  readonly calls: (promises: readonly Promise<unknown>[]) => void;
   /** The device itself is busy, and nothing else happens until it calls back. */
   readonly busy: (until: (resume: () => void) => void, run: () => void) => void;
 }
@@ -116,6 +118,7 @@ export class SimulatedRole {
     const { value } = next;
     const goOn = (): void => this.#step(task);
     this.#wake = value.wake;
+    if (value.calls !== undefined) this.#world.calls(value.calls);
     const isPassing = this.#world.isSlow && value.acting !== undefined;
     // As on a device, a cancellation has written its record before the role continues.
     const until: Pause["until"] = (resume) =>

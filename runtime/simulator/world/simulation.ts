@@ -23,6 +23,7 @@ import { aMoment, drive } from "../../task.ts";
 import type { Task } from "../../task.ts";
 import type { End, Trial } from "../trial.ts";
 import { beginTrial } from "./begin-trial.ts";
+import type { Begun } from "./begin-trial.ts";
 import { Chance } from "./chance.ts";
 import { SimulatedDevice, unknownDevice } from "./device.ts";
 import { SimulatedDisk } from "./disk.ts";
@@ -32,6 +33,8 @@ import { SimulatedHost } from "./host.ts";
 import { keysOf, rosterOf, votesOf } from "./keys.ts";
 import { SimulatedNetwork } from "./network.ts";
 import type { NetworkOptions, NetworkStats } from "./network.ts";
+import type { Patience } from "./real-work.ts";
+import { RealWork } from "./real-work.ts";
 import { SimulatedRole } from "./role.ts";
 import type { Waiter } from "./role.ts";
 import { SimulatedTimeSource, SimulationScheduler } from "./scheduler.ts";
@@ -54,6 +57,8 @@ export interface SimulationOptions extends HostHooks {
    * cancel. Without it, the world stands still until the action answers.
    */
   readonly patience?: (isOver: () => void) => () => void;
+  /** @internal Time also waits this long for an action that has read its signal. */
+  readonly signalPatience?: Patience;
   /** Told of each secret that a device draws for a session. */
   readonly drawn?: (device: string, secret: Uint8Array) => void;
   /**
@@ -81,6 +86,7 @@ export class Simulation {
   readonly #devices = new Map<string, SimulatedDevice>();
   readonly #links: Link[] = [];
   readonly #twins: SimulatedDevice[] = [];
+  readonly #calls = new RealWork();
   #roster: AccountRoster | undefined;
   #sessions = 0;
   /** What goes on once the device that is busy calls back. */
@@ -181,6 +187,33 @@ export class Simulation {
    *   where not given
    */
   async start(trial: Trial, threshold?: number): Promise<readonly SimulatedRole[]> {
+    const begun = await this.open(trial, threshold);
+    const parts = [...this.devices, ...this.#twins].flatMap((device) =>
+      Object.entries(trial.scripts)
+        .filter(([role]) => membersOf(begun.session.participants, role).includes(device.id))
+        .map(([, script]) => ({ device, script })),
+    );
+    const [first] = parts;
+    if (first !== undefined) {
+      // One device says what the session is, and the others join.
+      const { keys, ledgers, time } = first.device;
+      const ledger = ledgers.get(begun.session.id) ?? first.device.ledger;
+      announce({ session: begun.session, device: keys, ledger, time });
+    }
+    const part = { ...trial, ...begun, group: new SimulatedGroup(begun.threshold) };
+    const hosts = new Map<SimulatedDevice, SimulatedHost>();
+    return parts.map(({ device, script }) => {
+      const host = getOrMake(
+        hosts,
+        device,
+        () => new SimulatedHost(device, part, this.scheduler, this.#options),
+      );
+      return this.#play(device, host, script);
+    });
+  }
+
+  /** @internal Makes the session and its ledgers, and runs no role. */
+  async open(trial: Trial, threshold?: number): Promise<Begun & { readonly threshold: number }> {
     this.#sessions += 1;
     const devices = this.devices.map(({ keys }) => keys);
     if (trial.parties !== true && isSealed(Object.values(trial.scripts))) await this.#offerKeys();
@@ -191,34 +224,16 @@ export class Simulation {
       random: seededEntropy(this.seed, "session", String(this.#sessions)),
     };
     const begun = await beginTrial(trial, setting, this.devices[0]?.ledger);
-    const parts = [...this.devices, ...this.#twins].flatMap((device) =>
-      Object.entries(trial.scripts)
-        .filter(([role]) => membersOf(begun.session.participants, role).includes(device.id))
-        .map(([, script]) => ({ device, script })),
-    );
     if (begun.between !== undefined) {
-      const players = new Set(parts.map(({ device }) => device));
+      const ids = Object.values(begun.session.participants).flat();
+      const players = new Set(
+        [...this.devices, ...this.#twins].filter(({ id }) => ids.includes(id)),
+      );
       for (const device of players) device.openPrivateLedger(begun.session.id, begun.between);
       for (const link of this.#links)
         if (link.ends.every((end) => players.has(end))) this.#connect(link);
     }
-    const [first] = parts;
-    if (first !== undefined) {
-      // One device says what the session is, and the others join.
-      const { keys, ledgers, time } = first.device;
-      const ledger = ledgers.get(begun.session.id) ?? first.device.ledger;
-      announce({ session: begun.session, device: keys, ledger, time });
-    }
-    const part = { ...trial, ...begun, group: new SimulatedGroup(setting.threshold) };
-    const hosts = new Map<SimulatedDevice, SimulatedHost>();
-    return parts.map(({ device, script }) => {
-      const host = getOrMake(
-        hosts,
-        device,
-        () => new SimulatedHost(device, part, this.scheduler, this.#options),
-      );
-      return this.#play(device, host, script);
-    });
+    return { ...begun, threshold: setting.threshold };
   }
 
   /** Each device offers a key that it can be sealed to, and all have heard of it. */
@@ -308,7 +323,9 @@ export class Simulation {
       // An answer that is ready may still be passing through the runtime's own promises.
       if (this.#options.slowFunctions === true) await aMoment().then(aMoment);
       if (this.#busy > 0) await this.#untilFree();
-      else if (!goOn() || !this.scheduler.step(until)) return;
+      else if (this.#calls.isRunning) {
+        if (!this.scheduler.step(this.scheduler.epoch)) await this.#calls.next();
+      } else if (!goOn() || !this.scheduler.step(until)) return;
     }
   }
 
@@ -356,7 +373,7 @@ export class Simulation {
 
   #play(device: SimulatedDevice, host: SimulatedHost, given: Script): SimulatedRole {
     const { keys, time } = device;
-    const { scriptOf, slowFunctions } = this.#options;
+    const { scriptOf, slowFunctions, signalPatience } = this.#options;
     const { part } = host;
     const script = scriptOf?.(given, device, part.session) ?? given;
     const play = (signal: AbortSignal): Task<Outcome> => host.play(script, signal);
@@ -372,6 +389,7 @@ export class Simulation {
         if (isAsking) this.#asking.add(role);
         else this.#asking.delete(role);
       },
+      calls: (promises) => signalPatience && this.#calls.add(promises, signalPatience),
       busy: (until, run) => {
         this.#busy += 1;
         until(() => {

@@ -6,6 +6,7 @@ import { UNTIL_CANCELLED } from "../../../dsl/stream.ts";
 import { sessionOn } from "../../session/journal/erase.ts";
 import type { RoleOptions } from "../../session/run/options.ts";
 import { endlessLoops } from "../../verify/endless.ts";
+import { simulatedWork } from "./real-work.ts";
 
 type Role = RoleOptions & { readonly signal: AbortSignal };
 
@@ -30,10 +31,13 @@ export function withStreamsCut(role: Role, iterations: number | undefined): Role
   const end = new AbortController();
   const { time, ledger } = role;
   // An epoch later, so that receivers can finish those iterations.
-  const cancel = (reason: string): Promise<void> =>
-    new Promise(
+  const cancel = (reason: string): Promise<void> => {
+    const cut = new Promise<void>(
       (resolve) => void time.at(time.epoch() + 1, () => resolve(end.abort(reason)), "work"),
     );
+    simulatedWork.add(cut);
+    return cut;
+  };
   const script = cutAfter(role.script, { iterations, cancel, ledger });
   return { ...role, script, signal: AbortSignal.any([role.signal, end.signal]) };
 }

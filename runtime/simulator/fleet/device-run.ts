@@ -1,0 +1,182 @@
+/** One device's run of a session on a fleet. It outlasts the device's restarts, as an application that joins again would. */
+import type { ProtocolError } from "../../../dsl/errors.ts";
+import type { Prompt, Values } from "../../../dsl/prompt.ts";
+import type { Protocol } from "../../../dsl/protocol.ts";
+import type { Participants } from "../../../dsl/role.ts";
+import { withParsedParams } from "../../origin/params.ts";
+import { serverEnd } from "../../session/finish/served.ts";
+import type { PromptingRun, RunOptions } from "../../session/host/run.ts";
+import { SessionHost } from "../../session/host/session-host.ts";
+import { isOverFor, sessionOn } from "../../session/journal/erase.ts";
+import type { Orphan } from "../../session/journal/orphan.ts";
+import { Progress } from "../../session/observe/progress.ts";
+import { cancelled } from "../../session/run/cancel.ts";
+import { renewKey } from "../../session/sealing/one-time-keys.ts";
+import { drive } from "../../task.ts";
+import { waitUntil } from "../../time/wait-until.ts";
+import type { Backlog } from "../../wait/backlog.ts";
+import type { Begun } from "../world/begin-trial.ts";
+import type { SimulatedDevice } from "../world/device.ts";
+import type { SimulatedGroup } from "../world/group.ts";
+import { hostingIn, placeIn } from "../world/host.ts";
+
+/** A run of production, with what its device would pass to `onOrphan` and `onError`. */
+export interface FleetRun<Result, Asked = Prompt, Known = Values> extends PromptingRun<
+  Result,
+  Asked,
+  Known
+> {
+  readonly orphans: readonly Orphan[];
+  readonly errors: readonly ProtocolError[];
+}
+
+export interface DeviceRunOptions {
+  readonly protocol: Protocol<unknown, Participants, unknown, unknown>;
+  readonly begun: Begun;
+  readonly group: SimulatedGroup;
+  readonly joining: Pick<RunOptions<unknown>, "actions" | "save" | "confirmWithin">;
+  readonly backlog: Backlog;
+  readonly drive: typeof drive;
+  readonly isOffline: (device: string) => boolean;
+  readonly onChange: () => void;
+}
+
+export class DeviceRun {
+  readonly device: SimulatedDevice;
+  readonly handle: FleetRun<unknown>;
+  readonly #options: DeviceRunOptions;
+  readonly #progress = new Progress();
+  readonly #cancelling = new AbortController();
+  readonly #orphans: Orphan[] = [];
+  readonly #errors: ProtocolError[] = [];
+  #off = new AbortController();
+  /** The result of the device's roles, once they have ended. */
+  #played: Promise<unknown> | undefined;
+  #finish: ((result: Promise<unknown>) => void) | undefined;
+  #readers = 0;
+
+  constructor(device: SimulatedDevice, options: DeviceRunOptions) {
+    this.device = device;
+    this.#options = options;
+    const result = new Promise((resolve) => (this.#finish = resolve));
+    result.finally(this.#progress.end).catch(() => undefined);
+    const { followed } = this.#progress;
+    const read = (): Promise<unknown> => this.#awaited(result);
+    this.handle = {
+      ...followed,
+      session: withParsedParams(options.begun.session, Object.values(options.protocol.scripts)[0]),
+      get result() {
+        return read();
+      },
+      events: () => this.#followed(followed.events()),
+      prompts: () => this.#followed(followed.prompts()),
+      latest: () => this.#progress.latest,
+      cancel: (reason) => this.#cancelling.abort(reason),
+      orphans: this.#orphans,
+      errors: this.#errors,
+    };
+  }
+
+  get hasPrompt(): boolean {
+    return this.#progress.open.length > 0;
+  }
+
+  /** Whether the test waits for its result, a prompt or a notice. */
+  get isAwaited(): boolean {
+    return this.#readers > 0 && !this.#off.signal.aborted;
+  }
+
+  /** Call for each process of the device. */
+  open(): void {
+    const { begun, group, backlog, drive: driver, isOffline } = this.#options;
+    const { signal: off } = (this.#off = new AbortController());
+    const { rule, settings } = hostingIn(this.device, begun);
+    const host = new SessionHost(
+      {
+        ...placeIn(this.device, begun),
+        off,
+        backlog,
+        // What happens in a process that has stopped reaches nobody.
+        onOrphan: (orphan) => void (off.aborted || this.#orphans.push(orphan)),
+        onError: (error) => void (off.aborted || this.#errors.push(error)),
+      },
+      {
+        rule: rule.server === this.device.id ? { ...rule, isOffline } : rule,
+        settings,
+        drive: driver,
+      },
+      { drafts: group.draftsOf(this.device.id), renewKey },
+    );
+    host.group = group;
+    const { id } = begun.session;
+    host.settlement.onAwaitingUndo(
+      () => void Promise.resolve().then(() => void (host.playing.has(id) || this.#play(host))),
+    );
+    if (this.#played !== undefined) void host.settlement.settleIfOver(id);
+    void this.#conclude(host, this.#played ?? this.#play(host), off);
+  }
+
+  stop(): void {
+    this.#off.abort();
+  }
+
+  #play(host: SessionHost): Promise<unknown> {
+    const { protocol, begun, joining } = this.#options;
+    const { keys, time, keeper } = this.device;
+    const own = {
+      inputs: begun.inputs(keys, time, keeper),
+      signal: this.#cancelling.signal,
+      progress: this.#progress,
+    };
+    return host.play(protocol, begun.session, { ...joining, ...own }).result;
+  }
+
+  async #conclude(host: SessionHost, played: Promise<unknown>, off: AbortSignal): Promise<void> {
+    const { session, server } = this.#options.begun;
+    const { ledger } = host.options;
+    const [{ status }] = await Promise.allSettled([played]);
+    if (off.aborted) return;
+    const state = ledger.state.session(session.id);
+    // A role whose `save` has failed resumes at the next start.
+    if (state !== undefined && isOverFor(host.options, state)) this.#played = played;
+    if (server === undefined)
+      host.settlement.followAborts(
+        (id, work) =>
+          void (
+            (id === session.id || sessionOn(ledger, id)?.origin.kind !== "opened") &&
+            Promise.resolve().then(work)
+          ),
+      );
+    if (status === "rejected") return this.#finish?.(played);
+    // A client has its result once the server has saved it.
+    const end = (): unknown => serverEnd({ ledger, session, hosting: host.hosting });
+    const { signal } = this.#cancelling;
+    await waitUntil(() => end() !== undefined, {
+      watch: (wake) => ledger.subscribe(wake),
+      signal: AbortSignal.any([off, signal]),
+    });
+    if (off.aborted) return;
+    this.#finish?.(
+      end() === "completed"
+        ? played
+        : Promise.reject(end() ?? cancelled(signal.reason, { protocol: session.protocol })),
+    );
+    this.#finish = undefined;
+  }
+
+  #awaited<Value>(promise: Promise<Value>): Promise<Value> {
+    this.#readers += 1;
+    this.#options.onChange();
+    void Promise.allSettled([promise]).then(() => (this.#readers -= 1));
+    return promise;
+  }
+
+  #followed<Item>(items: AsyncIterable<Item>): AsyncIterable<Item> {
+    return {
+      [Symbol.asyncIterator]: () => {
+        const reader = items[Symbol.asyncIterator]();
+        return { next: () => this.#awaited(reader.next()) };
+      },
+    };
+  }
+}

@@ -1,0 +1,186 @@
+/** The devices of `fleet.start`. They run as in production, on a clock that the test moves. */
+import type { Awaitable } from "../../../dsl/action.ts";
+import type { Duration } from "../../../dsl/duration.ts";
+import { present } from "../../../dsl/present.ts";
+import type { Participants } from "../../../dsl/role.ts";
+import type { Device } from "../../event/device.ts";
+import { getOrMake } from "../../get-or-make.ts";
+import type { AccountKeeper } from "../../membership/keeper.ts";
+import type { ScriptsByRole } from "../../monitor/local-types.ts";
+import { bindRoles, ownActions } from "../../session/host/passed-actions.ts";
+import { openingParams, requireProtocol, requireRoles } from "../../session/open/arguments.ts";
+import { epochsOf } from "../../time/durations.ts";
+import { Notifier } from "../../time/notifier.ts";
+import type { TimeSource } from "../../time/time-source.ts";
+import { virtualClock } from "../../time/virtual-clock.ts";
+import type { Trial } from "../trial.ts";
+import { SimulatedGroup } from "../world/group.ts";
+import { patienceOf } from "../world/real-work.ts";
+import { Simulation } from "../world/simulation.ts";
+import { DeviceRun } from "./device-run.ts";
+import type { DeviceRunOptions, FleetRun } from "./device-run.ts";
+import { FleetMailbox } from "./mailbox.ts";
+import { Timekeeper } from "./timekeeper.ts";
+
+export interface AnyStart {
+  readonly participants: Participants;
+  readonly params?: unknown;
+  readonly actions?: unknown;
+  readonly inputs?: ((device: string, keeper: AccountKeeper) => unknown) | undefined;
+  readonly parties?: boolean;
+  readonly server?: string;
+  readonly actionTimeout?: number | Duration;
+  readonly confirmWithin?: number | Duration;
+  readonly save?: (result: unknown, device: string) => Awaitable<void>;
+}
+
+export type AnyProtocol = DeviceRunOptions["protocol"];
+
+/** @param bind gives the scripts with their actions */
+export function trialFor(
+  protocol: AnyProtocol,
+  options: AnyStart,
+  bind: () => ScriptsByRole,
+): Trial {
+  const { participants, inputs, parties, server } = options;
+  requireProtocol(protocol);
+  requireRoles(protocol, participants);
+  const params = openingParams(protocol, options.params ?? {});
+  const begin = () => ({
+    participants,
+    params,
+    inputs: ({ id }: Device, _: TimeSource, keeper: AccountKeeper) => inputs?.(id, keeper),
+  });
+  return { scripts: bind(), begin, ...present({ parties, server }) };
+}
+
+export class FleetWorld {
+  readonly #simulation = new Simulation(1);
+  readonly #time: Timekeeper;
+  readonly #runs: DeviceRun[] = [];
+  /** By the name of their ledger. */
+  readonly #mailboxes = new Map<string, FleetMailbox>();
+  /** By session. */
+  readonly #servers = new Map<string, string | undefined>();
+  readonly #offline = new Set<string>();
+  readonly #connections = new Notifier();
+
+  constructor(ids: readonly string[]) {
+    const simulation = this.#simulation;
+    // The mailboxes carry all events.
+    simulation.network.cut(ids, ids);
+    simulation.addAccountWithDevices(ids);
+    simulation.perfect();
+    this.#time = new Timekeeper({
+      scheduler: simulation.scheduler,
+      deliver: () => this.#deliver(),
+      mayMove: () =>
+        this.#runs.some((run) => run.isAwaited) && !this.#runs.some((run) => run.hasPrompt),
+    });
+  }
+
+  start(
+    protocol: AnyProtocol,
+    options: AnyStart,
+  ): Promise<Readonly<Record<string, FleetRun<unknown>>>> {
+    return this.#time.command(async () => {
+      const { participants, actions, save, confirmWithin, actionTimeout = 2 } = options;
+      const trial = trialFor(protocol, options, () => {
+        const scripts = bindRoles(
+          protocol.scripts,
+          Object.keys(protocol.scripts),
+          ownActions(protocol, actions),
+        );
+        return Object.fromEntries(scripts.map((script) => [script.role, script]));
+      });
+      const devices = [...new Set(Object.values(participants).flat())].map((id) =>
+        this.#simulation.device(id),
+      );
+      const drive = this.#time.driver(patienceOf(actionTimeout));
+      const begun = await this.#simulation.open(trial);
+      const { session, server, threshold } = begun;
+      const isOffline = (id: string): boolean => !this.#isConnected(id, session.id);
+      const common = {
+        protocol,
+        begun,
+        drive,
+        isOffline,
+        group: new SimulatedGroup(threshold),
+        onChange: this.#time.wake,
+      };
+      const runs = devices.map((device) => {
+        const { id } = device;
+        const isClient = server !== undefined && id !== server;
+        const saving =
+          save === undefined || isClient ? {} : { save: (result: unknown) => save(result, id) };
+        // The server may have answered in time, so no step of a client without a connection times out.
+        const backlog = {
+          isUnread: () => isClient && isOffline(id),
+          watch: this.#connections.watch,
+        };
+        return new DeviceRun(device, {
+          ...common,
+          backlog,
+          joining: { actions, ...saving, ...present({ confirmWithin }) },
+        });
+      });
+      this.#servers.set(session.id, server);
+      this.#connect();
+      for (const run of runs) if (run.device.state === "on") run.open();
+      this.#runs.push(...runs);
+      return Object.fromEntries(runs.map(({ device, handle }) => [device.id, handle]));
+    });
+  }
+
+  async skip(duration: number | Duration): Promise<void> {
+    await this.#time.skip(epochsOf("the duration of skip", duration, virtualClock(), { min: 0 }));
+  }
+
+  stop(id: string): Promise<void> {
+    return this.#time.command(() => {
+      this.#simulation.crash(id);
+      for (const run of this.#runs) if (run.device.id === id) run.stop();
+      this.#connect();
+    });
+  }
+
+  async restart(id: string): Promise<void> {
+    const start = (): void => {
+      this.#simulation.restart(id);
+      this.#connect();
+      for (const run of this.#runs) if (run.device.id === id) run.open();
+    };
+    await Promise.all([this.stop(id), this.#time.command(start)]);
+  }
+
+  setOnline(id: string, isOnline: boolean): Promise<void> {
+    return this.#time.command(() => {
+      this.#offline[isOnline ? "delete" : "add"](this.#simulation.device(id).id);
+      this.#connect();
+    });
+  }
+
+  /** A device reads what has waited for it before it acts. */
+  #connect(): void {
+    for (const { id, ledgers } of this.#simulation.devices)
+      for (const [name, ledger] of ledgers)
+        getOrMake(this.#mailboxes, name, () => new FleetMailbox(this.#time.wake)).attach(
+          id,
+          ledger,
+        );
+    this.#deliver();
+    this.#connections.notify();
+  }
+
+  #deliver(): boolean {
+    return [...this.#mailboxes]
+      .map(([name, mailbox]) => mailbox.deliver((id) => this.#isConnected(id, name)))
+      .includes(true);
+  }
+
+  #isConnected(device: string, ledger: string): boolean {
+    return [device, this.#servers.get(ledger) ?? device].every(
+      (id) => this.#simulation.device(id).state === "on" && !this.#offline.has(id),
+    );
+  }
+}

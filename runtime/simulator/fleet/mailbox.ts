@@ -1,0 +1,51 @@
+/** Carries the events of one ledger as a relay or a server does: in one order, and also to devices that return later. */
+import type { SignedEvent } from "../../event/envelope.ts";
+import { getOrMake } from "../../get-or-make.ts";
+import type { MemoryLedger } from "../../ledger/memory.ts";
+
+interface Reader {
+  ledger: MemoryLedger | undefined;
+  /** How many of the log's events it has read. */
+  position: number;
+  readonly unsent: SignedEvent[];
+}
+
+export class FleetMailbox {
+  readonly #log: SignedEvent[] = [];
+  readonly #readers = new Map<string, Reader>();
+  readonly #onWrite: () => void;
+
+  constructor(onWrite: () => void) {
+    this.#onWrite = onWrite;
+  }
+
+  /** Call for each process of a device. */
+  attach(device: string, ledger: MemoryLedger): void {
+    const reader = getOrMake(this.#readers, device, (): Reader => ({
+      ledger: undefined,
+      position: 0,
+      unsent: [],
+    }));
+    if (reader.ledger === ledger) return;
+    reader.ledger = ledger;
+    ledger.subscribe((event) => {
+      if (event.author !== device || reader.ledger !== ledger) return;
+      reader.unsent.push(event);
+      this.#onWrite();
+    });
+  }
+
+  /** Returns whether an event was delivered. */
+  deliver(isConnected: (device: string) => boolean): boolean {
+    const readers = [...this.#readers].flatMap(([device, reader]) =>
+      isConnected(device) ? reader : [],
+    );
+    for (const { unsent } of readers) this.#log.push(...unsent.splice(0));
+    const behind = readers.filter(({ position }) => position < this.#log.length);
+    for (const reader of behind) {
+      for (const { bytes } of this.#log.slice(reader.position)) reader.ledger?.append(bytes);
+      reader.position = this.#log.length;
+    }
+    return behind.length > 0;
+  }
+}
