@@ -30,10 +30,8 @@ vi.doMock(decisionPath, async (original) => {
 });
 vi.doMock(holdPath, async (original) => {
   const real = await original<typeof holds>();
-  const hold: typeof real.hold = function* (...given) {
-    return mistake.skipsHold ? undefined : yield* real.hold(...given);
-  };
-  return { ...real, hold };
+  const holdOf: typeof real.holdOf = (role) => (mistake.skipsHold ? undefined : real.holdOf(role));
+  return { ...real, holdOf };
 });
 const { verify } = await import("../../../runtime/verify/verify.ts");
 vi.doUnmock(decisionPath);
