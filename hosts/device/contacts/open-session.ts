@@ -262,7 +262,9 @@ export class OpenSession {
     const deadline =
       (events.findLast(({ author }) => author === device.id)?.epoch ?? since) + PATIENCE_SECONDS;
     const isDone =
-      isOver && [...this.#outboxes].every(([to, { isEmpty }]) => isEmpty && !this.#staysFor(to));
+      isOver &&
+      !settlement.awaitsRecords &&
+      [...this.#outboxes].every(([to, { isEmpty }]) => isEmpty && !this.#staysFor(to));
     const expiry = this.#isExpired() ? Infinity : (party.session?.expires ?? Infinity);
     if (time.epoch() >= deadline || isDone) this.archive();
     else this.#cancelTimer = time.at(Math.min(deadline, expiry), () => this.update());

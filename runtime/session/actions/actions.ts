@@ -26,7 +26,7 @@ import { answerOf } from "../../wait/user-function.ts";
 import type { Watch } from "../../wait/watch.ts";
 import { replayOf } from "../journal/replay.ts";
 import type { Replay } from "../journal/replay.ts";
-import type { ActionCall } from "../journal/undo.ts";
+import type { ActionCall, Site } from "../journal/undo.ts";
 import type { Notices } from "../observe/notices.ts";
 import { placeOf } from "../role/role-env.ts";
 import type { RoleEnv } from "../role/role-env.ts";
@@ -61,6 +61,8 @@ interface ActionsHooks {
   readonly mayAct: (label: string, once: boolean) => Task<void>;
   /** The action computed a value that all devices must agree on. */
   readonly onAgreed: (call: string, label: string, value: unknown) => void;
+  /** A `once` action without `undo` has given a payload. */
+  readonly onPayload: (key: string, site: Pick<Site, "call" | "to">) => void;
   readonly audience: Audience;
 }
 
@@ -169,6 +171,12 @@ export class Actions {
     return effect;
   }
 
+  #answered({ action, to }: Compute, call: string, payload: unknown): void {
+    const key = this.#keyOf(call);
+    this.#env.effects.answered(key, payload);
+    if (!("undo" in action)) this.#hooks.onPayload(key, { call, to });
+  }
+
   /** `undefined` if the step ended without this device's part. */
   *#answer(step: Compute, call: string, at?: InterpreterState): Task<Answer | undefined> {
     const { secret, effects } = this.#env;
@@ -214,7 +222,7 @@ export class Actions {
     if (!isJournalled(step)) return answer;
     if (writes === undefined)
       return yield* this.#record(step, key, answer.value, once === true && isCommon !== true);
-    if (once === true) effects.answered(key, answer.value);
+    if (once === true) this.#answered(step, call, answer.value);
     // The wire form, which fixes the defaults that the schema chose.
     const wire = yield* encodePayload({ ...writes, label: step.label }, answer.value, this.#env);
     yield* this.#record(step, key, wire);
@@ -291,9 +299,9 @@ export class Actions {
       keep: (answer, journalled) => {
         if (once === true) {
           const effect = this.#intend(step, call);
-          if (step.writes !== undefined) env.effects.answered(key, answer);
           env.effects.began(effect);
           env.effects.ended(effect, { status: "answered", answer });
+          if (step.writes !== undefined) this.#answered(step, call, answer);
         }
         return this.#record(step, key, journalled);
       },

@@ -11,6 +11,7 @@ import type { Effects, TrackedRole } from "../journal/effects.ts";
 import type { Eraser } from "../journal/erase.ts";
 import { eraseLeftOver, eraseRole, isOverFor } from "../journal/erase.ts";
 import type { Participant } from "../send/write.ts";
+import { countsOn } from "../undo/uncounted.ts";
 import { acknowledgeAbort } from "./acknowledge.ts";
 
 type Owner = Omit<Participant, "session"> & Pick<Eraser, "off">;
@@ -34,6 +35,7 @@ export class Settlement {
     this.#effects = effects;
     this.#running = running;
     this.watch = effects.changes.watch;
+    effects.followCount = countsOn(owner);
     effects.onLeftToUndo = ({ options }) => {
       for (const listener of this.#undoListeners) listener(options.session);
     };
@@ -52,6 +54,11 @@ export class Settlement {
   /** Whether there is a step that may have to be undone. */
   get hasUndo(): boolean {
     return this.#some(({ hasUndo }) => hasUndo);
+  }
+
+  /** Whether a peer's records must still show if an optional message was counted. */
+  get awaitsRecords(): boolean {
+    return this.#some(({ counts }) => counts !== undefined && counts.open.size > 0);
   }
 
   /** Whether a journal is kept for the next start. */
@@ -168,6 +175,10 @@ export class Settlement {
       effects: this.#effects,
       ...(off?.aborted === false && { off }),
     };
+    if (off?.aborted === true) {
+      this.#effects.isLedgerFinal = true;
+      for (const role of this.#effects.rolesOf(id)) role.review?.();
+    }
     const { participants = {} } = ledger.state.session(id) ?? {};
     for (const role of rolesPlayedBy(participants, device.id)) yield* eraseRole(eraser, id, role);
   }

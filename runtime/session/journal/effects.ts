@@ -1,6 +1,7 @@
 /** The side effects of one `SessionHost`, as its roles share them. */
 import type { Session } from "../../event/session.ts";
 import { Notifier } from "../../time/notifier.ts";
+import type { Counts, FollowCount } from "./counting.ts";
 import type { Hosting } from "./hosting.ts";
 import { deviceHosting } from "./hosting.ts";
 import type { OrphanHandlers } from "./orphan.ts";
@@ -13,7 +14,9 @@ export interface TrackedRole {
   readonly isUnhandled: boolean;
   readonly hasUndo: boolean;
   readonly undoer?: { readonly isPending: boolean; readonly isUnfinished: boolean } | undefined;
+  readonly counts?: Pick<Counts, "open">;
   abandon(): void;
+  review?(): void;
 }
 
 export interface EffectsOptions extends OrphanHandlers {
@@ -37,6 +40,9 @@ export class Effects {
   hasNewAnswer = false;
   /** Set where the application can join a session again. Called for a journal that has steps to undo. */
   onLeftToUndo: ((role: TrackedRole) => void) | undefined;
+  followCount: FollowCount | undefined;
+  /** The ledger gets no further events, so a message that is undecided now counts. */
+  isLedgerFinal = false;
 
   constructor(options: EffectsOptions, hosting: Hosting = deviceHosting(options.off)) {
     this.options = options;

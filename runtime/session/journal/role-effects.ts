@@ -8,6 +8,7 @@ import type { Session } from "../../event/session.ts";
 import { andThen, drive, isPromise } from "../../task.ts";
 import type { Task } from "../../task.ts";
 import { keepAnswer, keptAnswer } from "./answers.ts";
+import { Counts } from "./counting.ts";
 import type { Effects, TrackedRole } from "./effects.ts";
 import type { Journal } from "./journal.ts";
 import { reportOrphan } from "./orphan.ts";
@@ -58,6 +59,7 @@ export class RoleEffects implements TrackedRole {
   /** The role's end is on the ledger, so it never resumes. */
   isFinal = false;
   undoer: Undoer | undefined;
+  readonly counts: Counts;
   readonly #effects = new Map<string, Effect>();
   /** Actions with an `undo` that are journalled as begun, but have no effect: they did not start, or they threw. */
   readonly #void = new Set<string>();
@@ -71,11 +73,15 @@ export class RoleEffects implements TrackedRole {
 
   constructor(device: Effects, options: RoleEffectsOptions) {
     [this.device, this.options] = [device, options];
-    const { journal } = options;
+    const { journal, off } = options;
+    this.counts = new Counts(journal, device.followCount, () => {
+      if (off?.aborted !== true) this.review();
+    });
     for (const name of journal.keys) {
       const entry = journal.recovered(name) ?? REPORTED;
       if (!name.startsWith(PREFIX) || entry === REPORTED) continue;
       const key = name.slice(PREFIX.length);
+      this.counts.add(key);
       const kept = keptAnswer(journal, key);
       this.#effects.set(key, {
         call: { key, ...v.parse(entryShape, JSON.parse(entry)) },
@@ -134,7 +140,8 @@ export class RoleEffects implements TrackedRole {
 
   /** The role has stopped, and nothing is left to report. */
   get isDone(): boolean {
-    return this.hasStopped && !this.isBusy && this.undoer?.isPending !== true;
+    const isPending = this.undoer?.isPending === true || this.counts.open.size > 0;
+    return this.hasStopped && !this.isBusy && !isPending;
   }
 
   /** Call before the journal's last flush before the action. */
@@ -186,7 +193,7 @@ export class RoleEffects implements TrackedRole {
     }
   }
 
-  /** Undoes a step while the role continues. */
+  /** Undoes or reports a step while the role continues. */
   release(call: ActionCall, end: ActionEnd): void {
     this.#effects.delete(call.key);
     this.#report(call, end, true, "unused");
@@ -277,12 +284,13 @@ export class RoleEffects implements TrackedRole {
   review(): void {
     // Each report asks for a review, which would nest as deep as there are effects.
     if (this.#isReviewing) return;
+    if (this.counts.open.size > 0) this.#reviewCounts();
     if (this.#end !== undefined && this.#save !== "running") {
       this.#isReviewing = true;
       const isPaused = this.#end === "interrupted" && this.#resumes;
       for (const [key, effect] of this.#effects) {
         const { call, end, usedBy, isJournalled, isDiscarded, wasDiscarded } = effect;
-        if (end === undefined) continue;
+        if (end === undefined || this.counts.open.has(key)) continue;
         this.#effects.delete(key);
         const isUsed = usedBy !== undefined && this.undoer?.isUnsettled(key) !== true;
         const isKept = isPaused ? isJournalled === true : this.hasResult && isUsed;
@@ -294,6 +302,22 @@ export class RoleEffects implements TrackedRole {
     if (this.isDone && !this.isFinal) this.device.roles.delete(this);
     this.undoer?.changed();
     this.device.changes.notify();
+  }
+
+  /** Reports the messages that nobody has counted. Those of a role that has stopped without a result share its fate. */
+  #reviewCounts(): void {
+    this.#isReviewing = true;
+    for (const [key, count] of this.counts.open) {
+      const { call, end, usedBy, isDiscarded } = this.#effects.get(key) ?? {};
+      const isUsed = usedBy !== undefined && isDiscarded !== true;
+      const isLeft =
+        this.hasStopped && this.#save !== "running" && !(isUsed && this.hasResult && this.isFinal);
+      const isCounted = isUsed && !isLeft ? count.isCounted() : undefined;
+      if (call === undefined || isLeft || isCounted !== undefined || this.device.isLedgerFinal)
+        this.counts.close(key);
+      if (isCounted === false && call !== undefined && end !== undefined) this.release(call, end);
+    }
+    this.#isReviewing = false;
   }
 
   /** @param state `unused` if no result can hold the answer, and `running` if the action may still give one */

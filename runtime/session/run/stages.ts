@@ -28,6 +28,7 @@ import { ComputedValues } from "../role/computed.ts";
 import { clockFrom, lastEpoch } from "../role/written.ts";
 import { EventWriter } from "../send/write.ts";
 import { holdOf } from "../undo/hold.ts";
+import { followMessage } from "../undo/uncounted.ts";
 import { obeySignals } from "./cancel.ts";
 import type { DriverOptions } from "./options.ts";
 import { mayAct } from "./session-end.ts";
@@ -81,6 +82,7 @@ export function openStages(options: DriverOptions, secret: RoleSecret, caller?: 
       sessions: abort.sessions,
       mayAct: (label, once) => mayAct(stages, label, once, options.off),
       onAgreed: (call, label, value) => results.note(call, label, value),
+      onPayload: (key, site) => followMessage(stages, key, site),
       audience: {
         progress: options.progress,
         epochMs: options.time.epochMs,

@@ -1,5 +1,5 @@
 /**
- * The records by which a role with an `undo` learns whether its optional messages were counted. The causal past cannot
+ * The records by which a role with side effects learns whether its optional messages were counted. The causal past cannot
  * show that: it also holds the events that arrived after a wait was over.
  *
  * All are `SessionComputed` records, which the monitor allows at any point. A session has none unless a role asks.

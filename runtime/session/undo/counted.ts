@@ -15,6 +15,12 @@ import type { RoleEnv } from "../role/role-env.ts";
 import { REQUEST, tallyStep, writeNote } from "../send/tally.ts";
 import type { Verdict } from "./decision.ts";
 
+/** The role that wrote a message. */
+export interface Author extends Pick<RoleEnv, "ledger" | "device" | "past"> {
+  readonly session: Pick<RoleEnv["session"], "id" | "participants">;
+  readonly script: Pick<RoleEnv["script"], "role">;
+}
+
 export interface Message {
   readonly label: string;
   readonly step: string;
@@ -40,11 +46,11 @@ export function requestTallies(role: Finishing): void {
   if (players.every((device) => mayReadComputed(ledger, device))) writeNote(role, REQUEST);
 }
 
-export function eventOf(env: RoleEnv, { step, iteration }: Message): SignedEvent | undefined {
+export function eventOf(env: Author, { step, iteration }: Message): SignedEvent | undefined {
   return recordOf(env, env.device.id, step, iteration);
 }
 
-export function messageVerdict(env: RoleEnv, message: Message): Verdict {
+export function messageVerdict(env: Author, message: Message): Verdict {
   const { receivers } = message;
   if (receivers === undefined) return { decision: "keep", missing: [] };
   if (receivers === "vote") return voteVerdict(env, message);
@@ -56,7 +62,7 @@ export function messageVerdict(env: RoleEnv, message: Message): Verdict {
 
 /** `undefined` while the receiver still may. */
 function hasCounted(
-  env: RoleEnv,
+  env: Author,
   message: Message,
   { role, device }: Receiver,
 ): boolean | undefined {
@@ -80,7 +86,7 @@ function lists({ payload }: SignedEvent, { author, hash }: SignedEvent): boolean
   return Reflect.get(Object(Reflect.get(Object(payload), "hashes")), author) === hash;
 }
 
-function voteVerdict(env: RoleEnv, { label, iteration }: Message): Verdict {
+function voteVerdict(env: Author, { label, iteration }: Message): Verdict {
   const family = membersOf(env.session.participants, env.script.role);
   const voteOf = (member: string, round: number): unknown =>
     recordOf(env, member, voteStep(label, round), iteration)?.payload;
@@ -100,7 +106,7 @@ function voteVerdict(env: RoleEnv, { label, iteration }: Message): Verdict {
 
 /** The author's only event in the slot, once its past has arrived. */
 function recordOf(
-  { ledger, session, past }: RoleEnv,
+  { ledger, session, past }: Author,
   author: string,
   step: string,
   iteration = 0,

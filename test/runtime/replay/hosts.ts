@@ -17,6 +17,8 @@ interface Played {
   readonly results: Partial<Record<Side, unknown>>;
   readonly orphans: Orphan[];
   pass(seconds: number): Promise<unknown>;
+  /** Cuts or restores the connection between the sides. */
+  connect(isOnline: boolean): void;
   stop(side: Side): Promise<unknown>;
   resume(side: Side): Promise<unknown>;
 }
@@ -72,6 +74,7 @@ const homes =
       orphans,
       resume,
       pass: (seconds) => world.pass(seconds),
+      connect: (isOnline) => (isOnline ? world.online("a") : world.offline("a")),
       stop: async (side) => world.crash(side),
     };
   };
@@ -104,7 +107,17 @@ const web: Opener = async (protocol, params = {}) => {
   };
   const stop = (side: Side) => Promise.all([open[side]?.close(), cluster.pass(1)]);
   await resume("a");
-  return { results, orphans, resume, pass: (seconds) => cluster.pass(seconds), stop };
+  return {
+    results,
+    orphans,
+    resume,
+    pass: (seconds) => cluster.pass(seconds),
+    stop,
+    connect: (isOnline) => {
+      network.isReachable = isOnline;
+      if (!isOnline) network.drop();
+    },
+  };
 };
 
 export const hosts = { "an account": homes(true), contacts: homes(false), "the web": web };
