@@ -7,6 +7,8 @@ import { systemEntropy as random } from "../../runtime/crypto/system-entropy.ts"
 import type { AnyProtocol } from "../../runtime/session/parties/requirements.ts";
 import type { Receipt } from "../../runtime/receipt/receipt.ts";
 import { waitUntil } from "../../runtime/time/wait-until.ts";
+import { Shutdown } from "../../runtime/wait/callbacks.ts";
+import type { Callbacks } from "../../runtime/wait/callbacks.ts";
 import { secondAfter } from "../wire/seconds.ts";
 import { Handshakes } from "./handshakes.ts";
 import { Reception } from "./reception.ts";
@@ -79,7 +81,7 @@ class ProtocolService implements SessionService {
   readonly #reception: Reception;
   readonly #handshakes: Handshakes;
   readonly #detach: () => void;
-  #closing: Promise<void> | undefined;
+  #closing: Shutdown | undefined;
 
   constructor(context: ServiceContext) {
     const { served, settings, time, limits, seconds, reporter } = (this.#context = context);
@@ -136,7 +138,14 @@ class ProtocolService implements SessionService {
   }
 
   close(): Promise<void> {
-    return (this.#closing ??= this.#close());
+    const { time, seconds } = this.#context;
+    this.#closing ??= new Shutdown(this.#close(), {
+      hosts: () => this.#callbacks(),
+      time,
+      timeoutMs: seconds.close * 1000,
+      onChange: () => this.#sessions.changes.notify(),
+    });
+    return this.#closing.wait();
   }
 
   async #use<Result>(
@@ -156,23 +165,35 @@ class ProtocolService implements SessionService {
   /** The route stays while sessions drain, so that their clients can reconnect. */
   async #close(): Promise<void> {
     const { resident } = this.#sessions;
+    const { time, seconds } = this.#context;
     this.#reception.close();
     this.#sessions.stop();
     this.#handshakes.refuseWaiting(this.#store === undefined ? CLOSING : HANDING_OVER);
     for (const session of resident.values()) session.close();
-    await this.#settle(this.#context.seconds.close);
+    await this.#settle(secondAfter(time, seconds.close));
     this.#detach();
     for (const session of resident.values()) session.abandon();
-    await Promise.all([this.#settle(REPORT_SECONDS), this.#handshakes.close(REPORT_SECONDS)]);
-    if (this.#store === undefined) return;
+    const reportBy = secondAfter(time, REPORT_SECONDS);
+    const disconnected = this.#handshakes.close(REPORT_SECONDS);
+    if (this.#store === undefined) return disconnected.then(() => this.#settle(reportBy));
+    await this.#settle(reportBy);
     for (const session of resident.values()) session.drop();
+    await disconnected;
     await this.#store.close();
   }
 
-  /** Waits until no session, action or callback runs, for at most so many seconds. */
-  async #settle(seconds: number): Promise<void> {
-    const [{ time }, { resident, changes }] = [this.#context, this.#sessions];
-    const deadline = { time, epoch: secondAfter(time, seconds) };
-    await waitUntil(() => resident.size === 0, { watch: changes.watch, deadline });
+  /** Waits until no session, action or callback runs, except those that await `close`. */
+  async #settle(epoch: number): Promise<void> {
+    const { resident, changes } = this.#sessions;
+    const isSettled = (): boolean =>
+      [...resident.values()].every(({ callbacks }) => callbacks?.awaitsClose());
+    await waitUntil(isSettled, {
+      watch: changes.watch,
+      deadline: { time: this.#context.time, epoch },
+    });
+  }
+
+  #callbacks(): readonly Callbacks[] {
+    return [...this.#sessions.resident.values()].flatMap(({ callbacks }) => callbacks ?? []);
   }
 }

@@ -1,6 +1,8 @@
 /** Calls the application's callbacks for a server. None of them can crash it. */
 import { inspect } from "node:util";
 import { aMoment } from "../../runtime/task.ts";
+import { Notifier } from "../../runtime/time/notifier.ts";
+import { waitUntil } from "../../runtime/time/wait-until.ts";
 import type { ServedSession, Settings } from "./serve-options.ts";
 
 type Client = ServedSession<unknown, unknown>;
@@ -8,17 +10,18 @@ type Client = ServedSession<unknown, unknown>;
 export class Reporter {
   readonly #onError: Settings["onError"];
   /** The callbacks that have not returned. */
-  readonly #running = new Set<Promise<unknown>>();
+  #running = 0;
+  readonly returns = new Notifier();
+  readonly #follow: (returned: unknown) => unknown;
 
-  readonly #onReturn: (() => void) | undefined;
-
-  /** @param onReturn called when a callback has returned */
-  constructor({ onError }: Settings, onReturn?: () => void) {
-    [this.#onError, this.#onReturn] = [onError, onReturn];
+  /** @param follow wraps what each callback returns */
+  constructor({ onError }: Settings, follow = (returned: unknown): unknown => returned) {
+    this.#onError = onError;
+    this.#follow = follow;
   }
 
   get isBusy(): boolean {
-    return this.#running.size > 0;
+    return this.#running > 0;
   }
 
   /** @param isRoutine a client's doing, which is worth no warning */
@@ -35,14 +38,17 @@ export class Reporter {
 
   async idle(): Promise<void> {
     // A callback that fails is followed by a call of onError.
-    while (this.#running.size > 0) await Promise.allSettled(this.#running).then(aMoment);
+    while (this.isBusy) await waitUntil(() => !this.isBusy, this.returns).then(aMoment);
   }
 
   /** Rejects with the callback's error. */
   async track(callback: () => unknown): Promise<void> {
-    const running = new Promise((resolve) => resolve(callback()));
-    this.#running.add(running);
-    await running.finally(() => (this.#running.delete(running), this.#onReturn?.()));
+    const running = new Promise((resolve) => resolve(this.#follow(callback())));
+    this.#running += 1;
+    await running.finally(() => {
+      this.#running -= 1;
+      this.returns.notify();
+    });
   }
 }
 

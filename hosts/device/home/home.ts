@@ -14,6 +14,7 @@ import type {
 } from "../../../runtime/index.ts";
 import type { PromptingRun } from "../../../runtime/session/host/run.ts";
 import { makeReceipt } from "../../../runtime/receipt/make.ts";
+import { Shutdown } from "../../../runtime/wait/callbacks.ts";
 import type { ApprovalOptions, CallOptions } from "../account/calls.ts";
 import type { AccountDevice } from "../account/device.ts";
 import type { CountOptions } from "../account/operations/count.ts";
@@ -74,7 +75,7 @@ export class Home {
   readonly #losses: Losses;
   readonly #status: StatusStore;
   readonly #turn: Turn;
-  #closing: Promise<void> | undefined;
+  #closing: Shutdown | undefined;
 
   private constructor(open: OpenDevice, turn: Turn) {
     this.#turn = turn;
@@ -399,21 +400,26 @@ export class Home {
    * invitations and disconnects. Its sessions resume when it is opened again.
    */
   close(): Promise<void> {
-    if (this.#closing !== undefined) return this.#closing;
+    if (this.#closing !== undefined) return this.#closing.wait();
     const open = this.#open;
     const ms = closeTimeoutMs(open.options);
     const hosts = () => [this.account.agent.host.settlement, ...this.#contacts.settlements];
-    // Set first, because a handler's signal can call `close` again.
-    this.#closing = closeAll([
+    const closed = closeAll([
       () => closeHosts(hosts, ms, [open.time, open.clock]),
       () => this.#starts.retry(),
       () => this.#invitations.close(),
       () => open.close(),
       this.#turn.end,
     ]);
+    // Set first, because a handler's signal can call `close` again.
+    this.#closing = new Shutdown(closed, {
+      hosts: () => hosts().map(({ callbacks }) => callbacks),
+      time: open.clock,
+      timeoutMs: ms,
+    });
     this.#turn.setInUse(false);
     open.beginClosing();
-    return this.#closing;
+    return this.#closing.wait();
   }
 
   async #change<T>(

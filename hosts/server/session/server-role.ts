@@ -88,7 +88,10 @@ export class ServerRole {
   constructor(options: ServerRoleOptions) {
     const { context, device, ledger, time, backlog, client, stored, onChange } = options;
     const { observe, onOrphan: handler } = context.settings;
-    const reporter = new Reporter(context.settings, onChange);
+    const reporter = new Reporter(context.settings, (returned) =>
+      this.settlement.callbacks.follow(client?.session ?? "", returned),
+    );
+    reporter.returns.watch(onChange);
     const onOrphan: HostOptions["onOrphan"] =
       client &&
       handler &&
@@ -308,7 +311,10 @@ export class ServerRole {
     if (signal.aborted) throw cancelled(signal.reason, { protocol: served.name });
     this.#save = "running";
     try {
-      await this.#callUntil(this.#abandoning.signal, () => settings.save?.(result, client));
+      // The call can outlast this method, which is all that the host follows.
+      await this.#callUntil(this.#abandoning.signal, () =>
+        this.settlement.callbacks.follow(client.session, settings.save?.(result, client)),
+      );
       this.#isInDoubt = false;
     } finally {
       this.#save = "over";

@@ -10,6 +10,7 @@ import { makeReceipt } from "../../../runtime/receipt/make.ts";
 import type { Receipt } from "../../../runtime/receipt/receipt.ts";
 import { nowOf } from "../../../runtime/time/time-source.ts";
 import { soon } from "../../../runtime/time/wall-clock.ts";
+import type { Callbacks } from "../../../runtime/wait/callbacks.ts";
 import { ended } from "../refusals.ts";
 import type { Refusal } from "../refusals.ts";
 import { SERVER } from "../../wire/roles.ts";
@@ -118,6 +119,10 @@ export class ServerSession {
 
   get listed(): OpenSession {
     return listed(this.id, this.head, this.#host.waits, this.context.users);
+  }
+
+  get callbacks(): Callbacks | undefined {
+    return this.#host.role?.settlement.callbacks;
   }
 
   /** What a client that returns after the end is told. */

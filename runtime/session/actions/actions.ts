@@ -325,7 +325,10 @@ export class Actions {
     const { effects } = this.#env;
     const effect = step.once === true ? this.#effectOf(step, call) : undefined;
     if (effect !== undefined) effects.began(effect);
-    const end = yield* answerOf(this.#caller(step, call), watch, (late) => {
+    const run = this.#caller(step, call);
+    const followed: typeof run =
+      effect === undefined ? run : (signal) => effects.follow(run(signal));
+    const end = yield* answerOf(followed, watch, (late) => {
       if (effect !== undefined || isCommon !== true)
         effects.late(effect ?? this.#effectOf(step, call), late, effect !== undefined);
     });

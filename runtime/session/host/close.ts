@@ -1,6 +1,7 @@
 /** Lets the side effects that are running finish before a device closes. */
 import { aMoment } from "../../task.ts";
 import type { TimeSource } from "../../time/time-source.ts";
+import { waitUntil } from "../../time/wait-until.ts";
 import type { Settlement } from "./settlement.ts";
 
 /**
@@ -23,10 +24,18 @@ export async function closeHosts(
     for (const each of all()) each.hold();
     // A role that was just cancelled writes its abort, and one that has its answer sends it.
     await aMoment();
-    const busy = all().filter(({ isBusy }) => isBusy);
+    const busy = all().filter(({ delaysClose }) => delaysClose);
     if (isOver || busy.length === 0) break;
-    await Promise.race([over, Promise.all(busy.map((each) => each.drain()))]);
+    await Promise.race([over, Promise.all(busy.map(untilClosable))]);
   }
   for (const cancel of cancels) cancel();
   for (const each of all()) each.abandon();
+}
+
+function untilClosable(host: Settlement): Promise<boolean> {
+  const watch = (wake: () => void): (() => void) => {
+    const stops = [host.watch(wake), host.callbacks.changes.watch(wake)];
+    return () => stops.forEach((stop) => stop());
+  };
+  return waitUntil(() => !host.delaysClose, { watch });
 }

@@ -196,7 +196,10 @@ export class SessionHost {
         signal: AbortSignal.any(signals),
         waitUntil: untilExpiry === true ? session.expires : undefined,
         // All of this device's roles have the same result, so it is saved once.
-        ...(save && { save: (made: unknown) => (saving ??= (async () => save(made))()) }),
+        ...(save && {
+          save: (made: unknown) =>
+            (saving ??= (async () => this.#effects.callbacks.follow(session.id, save(made)))()),
+        }),
       },
       own,
     );

@@ -7,6 +7,7 @@ import { drive } from "../../task.ts";
 import type { Notifier } from "../../time/notifier.ts";
 import type { WaitOptions } from "../../time/wait-until.ts";
 import { waitUntil } from "../../time/wait-until.ts";
+import type { Callbacks } from "../../wait/callbacks.ts";
 import type { Effects, TrackedRole } from "../journal/effects.ts";
 import type { Eraser } from "../journal/erase.ts";
 import { eraseLeftOver, eraseRole, isOverFor } from "../journal/erase.ts";
@@ -49,6 +50,17 @@ export class Settlement {
   /** Whether a `once` action, `save`, `undo` or `onOrphan` is running, or an answer is not journalled yet. */
   get isBusy(): boolean {
     return this.#some(({ isBusy }) => isBusy);
+  }
+
+  get callbacks(): Callbacks {
+    return this.#effects.callbacks;
+  }
+
+  /** Like `isBusy`, without the sessions that are themselves waiting for `close`. */
+  get delaysClose(): boolean {
+    return this.#some(
+      ({ isBusy, options }) => isBusy && !this.callbacks.awaitsClose(options.session.id),
+    );
   }
 
   /** Whether there is a step that may have to be undone. */

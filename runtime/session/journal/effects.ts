@@ -1,6 +1,7 @@
 /** The side effects of one `SessionHost`, as its roles share them. */
 import type { Session } from "../../event/session.ts";
 import { Notifier } from "../../time/notifier.ts";
+import { Callbacks } from "../../wait/callbacks.ts";
 import type { Counts, FollowCount } from "./counting.ts";
 import type { Hosting } from "./hosting.ts";
 import { deviceHosting } from "./hosting.ts";
@@ -31,6 +32,7 @@ export class Effects {
   readonly roles = new Set<TrackedRole>();
   /** Those that ended before a restart, and wait for the application to join them again, with their `undo`. */
   readonly joinable = new Set<TrackedRole>();
+  readonly callbacks = new Callbacks();
   readonly changes = new Notifier();
   /** Whether a `once` action has ever begun. */
   hasBegun = false;

@@ -337,12 +337,18 @@ export class RoleEffects implements TrackedRole {
       this.tell(call, orphan, isRunning);
   }
 
+  /** For what a user's function has returned, if `close` waits for it. */
+  follow<Value>(returned: Awaitable<Value>): Awaitable<Value> {
+    return this.device.callbacks.follow(this.options.session.id, returned);
+  }
+
   /** Gives the orphan to `onOrphan`. */
   tell({ key }: ActionCall, orphan: Orphan, isRunning = false): void {
     const { options } = this.device;
     const { onOrphan = options.onOrphan } = this.options;
     const isFinal = orphan.once && !orphan.resumes;
-    const report = (): Awaitable<boolean> => reportOrphan(orphan, { ...options, onOrphan });
+    const report = (): Awaitable<boolean> =>
+      this.follow(reportOrphan(orphan, { ...options, onOrphan }));
     // Nothing is undone for an end that a crash could still take back.
     const stored = isFinal ? this.device.hosting.flush?.() : undefined;
     this.#track(

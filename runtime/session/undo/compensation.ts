@@ -264,7 +264,7 @@ export class Compensation implements Undoer {
     for (let attempt = 1; this.#queue.has(key); attempt += 1) {
       const run = (signal: () => AbortSignal): unknown => {
         const context = this.#sites.contextAt(key, signal, { [orphan.step]: orphan.answer });
-        return callAuthor(step.undo, context, orphan);
+        return effects.follow(callAuthor(step.undo, context, orphan));
       };
       const end = yield* answerOf<unknown, Error>(run, {
         ...this.#watch(orphan.step),
@@ -292,7 +292,8 @@ export class Compensation implements Undoer {
   *#answered(key: string, { action }: UndoableStep, orphan: Orphan): Task<Orphan> {
     if (orphan.status !== "unknown") return orphan;
     const end = yield* answerOf(
-      (signal) => callAuthor(action, this.#sites.contextAt(key, signal, {})),
+      (signal) =>
+        this.#role.env.effects.follow(callAuthor(action, this.#sites.contextAt(key, signal, {}))),
       { ...this.#watch(orphan.step), deadline: this.#after(UNDO_WITHIN), atDeadline: () => "late" },
     );
     if (end.status !== "answered") return end.status === "threw" ? { ...orphan, ...end } : orphan;

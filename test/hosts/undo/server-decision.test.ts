@@ -1,60 +1,14 @@
 /** When a server's end is the decision: what it waits for, and what its clients take for its failure. */
-import { describe, expect, it, onTestFinished } from "vitest";
-import { connect } from "../../../hosts/client/index.ts";
-import { serve } from "../../../hosts/server/index.ts";
-import type { Orphan } from "../../../runtime/index.ts";
+import { describe, expect, it } from "vitest";
 import { booking } from "../../fixtures/protocols/saga/generated/booking.protocol.ts";
 import { handover } from "../../fixtures/protocols/saga/generated/handover.protocol.ts";
 import { maybeRoom } from "../../fixtures/protocols/saga/generated/maybe-room.protocol.ts";
 import { quote } from "../../fixtures/protocols/saga/generated/quote.protocol.ts";
-import { site, stalled, watched } from "../server/shop.ts";
+import { stalled, watched } from "../server/shop.ts";
 import { temporaryFolder } from "../relay/harness.ts";
+import { desk } from "./desk.ts";
 
 const never = () => new Promise<never>(() => undefined);
-
-function desk(protocol: unknown, hooks: Record<string, () => unknown> = {}) {
-  const { network, time, pass } = site();
-  const [booked, orphans, errors] = [new Set<string>(), Array<string>(), Array<unknown>()];
-  const inputs = {
-    book: async (step: string) => {
-      await hooks[step]?.();
-      booked.add(step);
-      return step;
-    },
-    cancel: async (step: string) => {
-      await hooks[`undo ${step}`]?.();
-      booked.delete(step);
-    },
-    saw: () => undefined,
-  };
-  const onOrphan = ({ step, status }: Orphan) => void orphans.push(`${step} ${status}`);
-  const common = { time, inputs, onOrphan };
-  const open = async (options: object = {}, role = "agency") => {
-    const service = serve(protocol as typeof booking, {
-      ...common,
-      server: network.server,
-      role: role as "agency",
-      authenticate: () => "ann",
-      onError: (error) => void errors.push(error),
-      ...options,
-    });
-    onTestFinished(async () => void (await Promise.all([service.close(), pass(15)])));
-    await service.ready;
-    return service;
-  };
-  const join = (options: object = {}, role = "hotel") =>
-    connect(protocol as typeof booking, {
-      ...common,
-      url: network.url,
-      role: role as "hotel",
-      ...options,
-    });
-  /** Stores write in real time. */
-  const until = async (condition: () => unknown) => {
-    await expect.poll(() => pass(0).then(condition), { timeout: 10_000 }).toBeTruthy();
-  };
-  return { network, pass, until, open, join, booked, orphans, errors };
-}
 
 describe.each([false, true])("a client's last action (store: %s)", (isStored) => {
   async function atKey() {

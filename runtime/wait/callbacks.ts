@@ -1,0 +1,146 @@
+/**
+ * Detects the deadlock in which `close` waits for a user's function that waits for `close`.
+ *
+ * V8's async stack trace lists the functions that await the current one, and costs nothing until it is taken. With
+ * `AsyncLocalStorage`, Node 20 slows every promise, and a function that calls `close` without awaiting it would be cut off too.
+ * A deadlock that is not detected, as in another engine, ends at `closeTimeout`.
+ */
+import type { Awaitable } from "../../dsl/action.ts";
+import { aMoment, isPromise } from "../task.ts";
+import { Notifier } from "../time/notifier.ts";
+import type { TimeSource } from "../time/time-source.ts";
+import { waitUntil } from "../time/wait-until.ts";
+
+interface Call {
+  readonly session: string;
+  /** Awaits the user's promise, and so stands for it in a stack trace. */
+  readonly frame: () => Promise<unknown>;
+  /** Set once the call is known to await `close`. */
+  onReturn?: () => void;
+}
+
+/** The running `once` actions and callbacks of one host. */
+export class Callbacks {
+  readonly running = new Set<Call>();
+  /** Notified when `awaitsClose` may have become true. */
+  readonly changes = new Notifier();
+
+  /** Use the result in place of `returned`: a trace ends at a promise that has a second handler. */
+  follow<Value>(session: string, returned: Awaitable<Value>): Awaitable<Value> {
+    if (!isPromise(returned)) return returned;
+    const frame = async (): Promise<Value> => {
+      try {
+        return await returned;
+      } finally {
+        this.running.delete(call);
+        call.onReturn?.();
+        this.changes.notify();
+      }
+    };
+    const call: Call = { session, frame };
+    this.running.add(call);
+    return frame();
+  }
+
+  /** Whether the session has running functions, and all of them await `close`. By default, of all sessions. */
+  awaitsClose(session?: string): boolean {
+    const calls = [...this.running].filter((call) => call.session === (session ?? call.session));
+    return calls.length > 0 && calls.every(({ onReturn }) => onReturn !== undefined);
+  }
+}
+
+interface ShutdownOptions {
+  readonly hosts: () => readonly Callbacks[];
+  readonly time: TimeSource;
+  readonly timeoutMs: number;
+  /** Called when `awaitsClose` may have become true for a host. */
+  readonly onChange?: () => void;
+}
+
+/** One shutdown, for all the calls of `close` that wait for it. */
+export class Shutdown {
+  readonly #closed: Promise<void>;
+  readonly #options: ShutdownOptions;
+  readonly #deadline: number;
+  readonly #callers = new Set<Call>();
+  readonly #changes = new Notifier();
+  #isClosed = false;
+
+  constructor(closed: Promise<void>, options: ShutdownOptions) {
+    this.#closed = closed;
+    this.#options = options;
+    this.#deadline = this.#after(options.timeoutMs);
+    const end = (): void => {
+      this.#isClosed = true;
+      this.#changes.notify();
+    };
+    closed.then(end, end);
+  }
+
+  /** Return this from `close`. For any caller but the functions that it cuts off, it also waits for those. */
+  async wait(): Promise<void> {
+    const { time } = this.#options;
+    const isOver = (): boolean =>
+      this.#isClosed && (this.#callers.size === 0 || time.epoch() >= this.#deadline);
+    await aMoment();
+    // A function may keep the promise, and await it later.
+    while (!this.#markCallers()) {
+      const deadline = { time, epoch: this.#after(1000) };
+      if (await waitUntil(isOver, { watch: this.#changes.watch, deadline })) break;
+    }
+    return this.#closed;
+  }
+
+  /** Returns whether any followed function awaits the current one. */
+  #markCallers(): boolean {
+    const { hosts, onChange } = this.#options;
+    const running = hosts().flatMap((host) => [...host.running]);
+    const callers = awaitingAmong([...new Set([...running, ...this.#callers])]);
+    if (callers.length === 0) return false;
+    for (const call of callers) {
+      this.#callers.add(call);
+      call.onReturn = () => {
+        this.#callers.delete(call);
+        this.#changes.notify();
+      };
+    }
+    for (const { changes } of hosts()) {
+      if (onChange !== undefined) changes.watch(onChange);
+      changes.notify();
+    }
+    return true;
+  }
+
+  #after(ms: number): number {
+    const { time } = this.#options;
+    return time.epoch() + Math.ceil(ms / (time.epochMs ?? 1000));
+  }
+}
+
+/** A trace gives only the names of strict functions, so each frame has a name of its own meanwhile. */
+function awaitingAmong(calls: readonly Call[]): readonly Call[] {
+  if (calls.length === 0) return [];
+  for (const [index, { frame }] of calls.entries())
+    Object.defineProperty(frame, "name", { value: `aura callback ${index}` });
+  const names = namesOnStack();
+  const found = calls.filter(({ frame }) => names.includes(frame.name));
+  for (const { frame } of calls) Object.defineProperty(frame, "name", { value: "frame" });
+  return found;
+}
+
+/** Uses V8's stack trace API. Empty in other engines, and if `Error` is frozen. */
+function namesOnStack(): readonly unknown[] {
+  const limit: unknown = Reflect.get(Error, "stackTraceLimit");
+  const prepare: unknown = Reflect.get(Error, "prepareStackTrace");
+  try {
+    Reflect.set(Error, "stackTraceLimit", Infinity);
+    Reflect.set(Error, "prepareStackTrace", (_: Error, sites: { getFunctionName(): unknown }[]) =>
+      sites.map((site) => site.getFunctionName()),
+    );
+    const names: unknown = new Error("trace").stack;
+    return Array.isArray(names) ? names : [];
+  } finally {
+    Reflect.set(Error, "stackTraceLimit", limit);
+    Reflect.set(Error, "prepareStackTrace", prepare);
+  }
+}
