@@ -1,6 +1,7 @@
 /** The client's side of a session with a server. It needs no account, relay or storage. */
 import type { Awaitable } from "../../dsl/action.ts";
 import type { Duration } from "../../dsl/duration.ts";
+import type { ProtocolError } from "../../dsl/errors.ts";
 import type { OfRoles, Passing } from "../../dsl/passing.ts";
 import type { Prompt, PromptsIn, Values, ValuesIn } from "../../dsl/prompt.ts";
 import type { GivenParams, OnlyFor, Protocol } from "../../dsl/protocol.ts";
@@ -43,6 +44,8 @@ interface ClientSettings<Who> {
   readonly handshakeTimeout?: number | Duration;
   /** Receives each of the client's actions whose answer is in no result. Without it, those of `once` steps are logged. */
   readonly onOrphan?: (orphan: Orphan) => Awaitable<void>;
+  /** Receives what `result` cannot say: that an `undo` failed, or that a step was kept although this run failed. By default it is logged. */
+  readonly onError?: (error: ProtocolError) => void;
   /** Receives each step of the session, without payloads. */
   readonly observe?: Observer;
   /** Defaults to the wall clock. */

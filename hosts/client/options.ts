@@ -14,7 +14,7 @@ import { invalid } from "./errors.ts";
 import { otherRoles } from "../wire/roles.ts";
 import { MAX_ROOM_NAME } from "../wire/web-frames.ts";
 
-export interface GivenOptions extends Pick<OrphanHandlers, "onOrphan"> {
+export interface GivenOptions extends OrphanHandlers {
   readonly url: string | URL;
   readonly role: string | readonly string[];
   readonly credential?: string | undefined;

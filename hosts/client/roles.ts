@@ -85,6 +85,7 @@ export class ClientRoles {
       device,
       ledger: party.ledger,
       time: options.time,
+      onError: options.onError,
       off,
       backlog: {
         watch: link.backlog.watch,

@@ -200,7 +200,7 @@ export class StoredSession {
   /** Aborts a session whose version the client lacks, and reports its `once` actions. Returns all of the client's events. */
   async decline(
     { device, version }: { readonly device: Omit<Device, "id">; readonly version: AnyProtocol },
-    { time, onOrphan }: ClientOptions,
+    { time, onOrphan, onError }: ClientOptions,
   ): Promise<readonly SignedEvent[]> {
     const { roster, welcome } = this;
     if (roster === undefined || welcome === undefined) return [];
@@ -213,7 +213,7 @@ export class StoredSession {
     const session = sessionOn(ledger, party.session?.id ?? "");
     if (session === undefined || script === undefined) return [];
     const host = new SessionHost(
-      { device: { ...device, id: welcome.client }, ledger, time, onOrphan },
+      { device: { ...device, id: welcome.client }, ledger, time, onOrphan, onError },
       { rule: { decider: "server", server: SERVER }, settings: PRESETS.folder },
     );
     host.settlement.endJoining();

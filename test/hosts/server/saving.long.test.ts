@@ -150,8 +150,26 @@ describe.each(EVERYWHERE)("a cancellation during save in %s", (name, it) => {
     });
     await cluster.pass(3);
     order.run.cancel();
-    await cluster.pass(5);
+    await cluster.pass(12);
     expect([save.calls, pay.undo.mock.calls, orphans]).toMatchObject([1, [], [{ answer: PAID }]]);
+  });
+
+  it("tells the client that its step is kept, once a slow save has returned", async () => {
+    const [save, pay, reports] = [stalled(), undoable(), Array<unknown>()];
+    const protocol = shopProtocol([ORDER], [charges("Order", passedAction)]);
+    const cluster = await Cluster.of(name, protocol, { save: save.run });
+    const report = (each: unknown) => void reports.push(each);
+    const order = cluster.connect({
+      actions: { customer: { Order: pay } },
+      onOrphan: report,
+      onError: report,
+    });
+    await cluster.pass(3);
+    order.run.cancel();
+    await cluster.pass(5);
+    save.resolve(undefined);
+    await cluster.pass(12);
+    expect([pay.undo.mock.calls, reports]).toMatchObject([[], [{ reason: "CompletedElsewhere" }]]);
   });
 
   it("has each action undone once if save then throws", async () => {
