@@ -208,14 +208,14 @@ export class RoleHost {
   }
 
   async #conclude(role: ServerRole): Promise<void> {
-    const { log, context, onChange } = this.#options;
+    const { log, context, events, onChange } = this.#options;
     this.#stage = "concluding";
     await this.#playing;
     const hasCallback = context.opening !== undefined && context.settings.onReceipt !== undefined;
     // The receipt must not show an end that a crash could still undo.
     if (this.#isPaused || (hasCallback && !(await log.flushed()))) return;
     const { wasJoined, serverRoles } = log.draft;
-    await role.conclude(serverRoles.length === 0 || wasJoined === true);
+    await role.conclude(serverRoles.length === 0 || wasJoined === true ? events.ledger : undefined);
     this.#cancelTimer?.();
     this.#stage = "played";
     this.#finish();

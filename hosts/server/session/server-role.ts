@@ -227,11 +227,15 @@ export class ServerRole {
     });
   }
 
-  /** Call once `play` has returned. Resolves when no action and no callback runs. */
-  async conclude(hasReceipt: boolean): Promise<void> {
-    const { context, client, ledger } = this.#options;
+  /**
+   * Call once `play` has returned. Resolves when no action and no callback runs.
+   *
+   * @param ledger with the clients' last events, if the session gets a receipt
+   */
+  async conclude(ledger: Ledger | undefined): Promise<void> {
+    const { context, client } = this.#options;
     const { onReceipt } = context.settings;
-    if (hasReceipt && client !== undefined && onReceipt !== undefined)
+    if (ledger !== undefined && client !== undefined && onReceipt !== undefined)
       void this.#reporter.call(
         () => onReceipt(makeReceipt(ledger, client.session), client),
         client,
