@@ -4,7 +4,7 @@ import { once } from "node:events";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import type { Page } from "playwright-core";
+import type { BrowserContext, Page } from "playwright-core";
 import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
 import example from "../../../examples/16-web-escrow/package.json" with { type: "json" };
 import manifest from "../../../package.json" with { type: "json" };
@@ -48,8 +48,10 @@ async function meet(...flags: string[]) {
   const [port, printed, errors] = [await freePort(), [] as string[], [] as string[]];
   const [kill, browser] = await Promise.all([launch(port, flags, printed), openBrowser()]);
   onTestFinished(() => browser.close());
-  const open = async (url: string): Promise<Page> => {
-    const page = await browser.newPage({ viewport: { width: 720, height: 700 } });
+  const open = async (url: string, profile?: BrowserContext): Promise<Page> => {
+    const page = await (
+      profile ?? (await browser.newContext({ viewport: { width: 720, height: 700 } }))
+    ).newPage();
     page.setDefaultTimeout(60_000);
     page.on("pageerror", (error) => errors.push(String(error)));
     page.on("console", (line) => {
@@ -65,10 +67,19 @@ async function meet(...flags: string[]) {
   const restart = async (): Promise<void> =>
     void (await kill(), await launch(port, flags, printed));
   const bank = () => printed.flatMap((line) => /^bank: (\w+)/.exec(line)?.[1] ?? []);
-  return { seller, buyer: await open(link), another: () => open(link), restart, bank, errors };
+  const reopen = (closed: Page) => open(closed.url(), closed.context());
+  return {
+    reopen,
+    seller,
+    buyer: await open(link),
+    another: () => open(link),
+    restart,
+    bank,
+    errors,
+  };
 }
 
-async function shows(page: Page, text: string, shot?: string): Promise<void> {
+async function shows(page: Page, text: string | RegExp, shot?: string): Promise<void> {
   await page.getByText(text).waitFor();
   if (shot !== undefined)
     await page.screenshot({ path: join(process.env["SHOTS"] ?? scratch, `escrow-${shot}.png`) });
@@ -119,6 +130,28 @@ it("settles a sale across an invalid answer, reloads and a killed server", async
   await shows(seller, "This deal is over");
   expect([bank(), errors]).toEqual([["hold", "pay"], []]);
 });
+
+for (const buyerLeaves of [false, true])
+  it(`settles a sale when the seller ${buyerLeaves ? "and the buyer close" : "closes"} the page after their last step`, async () => {
+    const { seller, buyer, reopen, restart, bank, errors } = await meet();
+    await answer(seller, "Make the offer", { Item: "Teapot", Price: 45 });
+    await answer(buyer, "Buy");
+    await answer(buyer, "Send the address", { Address: ADDRESS });
+    await answer(seller, "I have shipped it", { Tracking: "CH123456" });
+    await shows(seller, "CH123456");
+    await seller.close();
+    await answer(buyer, "Pay the seller");
+    await shows(buyer, buyerLeaves ? /Waiting for the agent|Settled/ : "Settled");
+    await buyer.close();
+    await expect.poll(bank).toEqual(["hold", "pay"]);
+
+    const returned = await reopen(seller);
+    await shows(returned, "Paid to the seller");
+    await shows(returned, "Settled", "9-returned");
+    await restart();
+    await shows(await reopen(buyer), /Settled|This deal is over/);
+    expect([bank(), errors]).toEqual([["hold", "pay"], []]);
+  });
 
 it("ends a declined offer for both, under Vite's development server", async () => {
   const { seller, buyer, bank, errors } = await meet();
