@@ -1,16 +1,19 @@
 /** How far each role of a session has come, as the ledger shows it. */
 import type { ProtocolError } from "../../../dsl/errors.ts";
 import type { Script } from "../../../dsl/projection/script.ts";
-import { allNodes, isEventWrite } from "../../../dsl/projection/script.ts";
+import { allNodes, isEventWait, isEventWrite } from "../../../dsl/projection/script.ts";
 import { labelOf } from "../../event/addressed.ts";
 import type { SignedEvent } from "../../event/envelope.ts";
 import { abortedStep, completedStep, confirmedStep } from "../../event/record.ts";
 import { membersOf } from "../../event/session.ts";
+import { isPartial } from "../../interpreter/wait-rule.ts";
+import { hasStream } from "../../monitor/local-types.ts";
 import { abortedError } from "../../wait/aborts.ts";
 import type { RoleEnv } from "../role/role-env.ts";
 import { placeOf } from "../role/role-env.ts";
 import { abortCauseOf } from "./abort-record.ts";
 import type { Confirmation } from "./confirmation.ts";
+import { courseOf } from "./course.ts";
 import type { Course } from "./remaining.ts";
 import { remainingAfter } from "./remaining.ts";
 
@@ -111,4 +114,41 @@ export function standingOf(
 export function abortOf(env: RoleEnv, label: string, record: SignedEvent): ProtocolError {
   const aborts = { by: [record.author], left: [], decided: true, cause: abortCauseOf(record) };
   return abortedError(aborts, placeOf(env, label), []);
+}
+
+/**
+ * The roles that may have a message left without which its receiver fails. That includes a family whose members must all
+ * answer. A session with a stream has none, because a cancellation is its normal end.
+ */
+export function sendersOf(role: Role, course: Course = courseOf(role.env)): readonly Standing[] {
+  const { env } = role;
+  const scripts = Object.values(env.scripts);
+  if (scripts.some(hasStream)) return [];
+  const required = requiredRoles(role);
+  return scripts.flatMap((script) => {
+    const own = required.includes(script.role) ? course : withoutOptional(course, scripts);
+    return membersOf(env.session.participants, script.role)
+      .map((device) => standingOf(env, script.role, device, script, own))
+      .filter(({ maySend }) => maySend);
+  });
+}
+
+/** Takes the steps for over that a receiver does not need from each device of their role. */
+export function withoutOptional(course: Course, scripts: readonly Script[]): Course {
+  const optional = scripts
+    .flatMap(({ steps }) => allNodes(steps))
+    .filter(
+      (node) =>
+        node.instruction === "RunSubProtocol" ||
+        "only" in node ||
+        (isEventWait(node) && isPartial(node)),
+    );
+  return { ...course, over: new Set([...course.over, ...optional.map(({ label = "" }) => label)]) };
+}
+
+/** The roles whose abort ends the session for all others. */
+export function decisiveRoles({ env: { session }, confirmation }: Role): readonly string[] {
+  return Object.keys(session.participants).filter(
+    (role) => typeof session.participants[role] === "string" && !confirmation.isDispensable(role),
+  );
 }

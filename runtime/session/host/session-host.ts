@@ -266,5 +266,5 @@ function confirmEpochs(
   within: number | Duration | undefined,
   time: TimeSource,
 ): number | undefined {
-  return within === undefined ? undefined : epochsOf("confirmWithin", within, time, { min: 0 });
+  return within === undefined ? undefined : epochsOf("confirmWithin", within, time);
 }

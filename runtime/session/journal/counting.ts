@@ -3,6 +3,9 @@ import type { Journal } from "./journal.ts";
 
 const COUNTED = "counted ";
 
+/** In place of an action's key: whether the steps after the role's end succeed, on which all of its actions depend. */
+export const LATER_STEPS = "later steps";
+
 /** The fate of one message, as the ledger shows it. */
 export interface Count {
   /** `undefined` while a receiver may still count it. */

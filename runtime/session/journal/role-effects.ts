@@ -8,7 +8,7 @@ import type { Session } from "../../event/session.ts";
 import { andThen, drive, isPromise } from "../../task.ts";
 import type { Task } from "../../task.ts";
 import { keepAnswer, keptAnswer } from "./answers.ts";
-import { Counts } from "./counting.ts";
+import { Counts, LATER_STEPS } from "./counting.ts";
 import type { Effects, TrackedRole } from "./effects.ts";
 import type { Journal } from "./journal.ts";
 import { reportOrphan } from "./orphan.ts";
@@ -77,6 +77,7 @@ export class RoleEffects implements TrackedRole {
     this.counts = new Counts(journal, device.followCount, () => {
       if (off?.aborted !== true) this.review();
     });
+    this.counts.add(LATER_STEPS);
     for (const name of journal.keys) {
       const entry = journal.recovered(name) ?? REPORTED;
       if (!name.startsWith(PREFIX) || entry === REPORTED) continue;
@@ -291,6 +292,7 @@ export class RoleEffects implements TrackedRole {
       for (const [key, effect] of this.#effects) {
         const { call, end, usedBy, isJournalled, isDiscarded, wasDiscarded } = effect;
         if (end === undefined || this.counts.open.has(key)) continue;
+        if (usedBy !== undefined && !isDiscarded && this.counts.open.has(LATER_STEPS)) continue;
         this.#effects.delete(key);
         const isUsed = usedBy !== undefined && this.undoer?.isUnsettled(key) !== true;
         const isKept = isPaused ? isJournalled === true : this.hasResult && isUsed;
@@ -307,7 +309,9 @@ export class RoleEffects implements TrackedRole {
   /** Reports the messages that nobody has counted. Those of a role that has stopped without a result share its fate. */
   #reviewCounts(): void {
     this.#isReviewing = true;
+    this.#reviewLaterSteps();
     for (const [key, count] of this.counts.open) {
+      if (key === LATER_STEPS) continue;
       const { call, end, usedBy, isDiscarded } = this.#effects.get(key) ?? {};
       const isUsed = usedBy !== undefined && isDiscarded !== true;
       const isLeft =
@@ -318,6 +322,14 @@ export class RoleEffects implements TrackedRole {
       if (isCounted === false && call !== undefined && end !== undefined) this.release(call, end);
     }
     this.#isReviewing = false;
+  }
+
+  #reviewLaterSteps(): void {
+    const count = this.counts.open.get(LATER_STEPS);
+    if (count === undefined || !this.hasStopped) return;
+    const isKept = this.#end !== "completed" || count.isCounted();
+    if (isKept === false) for (const effect of this.#effects.values()) effect.isDiscarded = true;
+    if (isKept !== undefined || this.device.isLedgerFinal) this.counts.close(LATER_STEPS);
   }
 
   /** @param state `unused` if no result can hold the answer, and `running` if the action may still give one */

@@ -7,7 +7,7 @@ import { membersOf } from "../../event/session.ts";
 import { courseOf } from "../finish/course.ts";
 import { serverEnd, serverState } from "../finish/served.ts";
 import type { Role, Standing } from "../finish/standing.ts";
-import { requiredRoles, standingOf } from "../finish/standing.ts";
+import { requiredRoles, sendersOf, standingOf } from "../finish/standing.ts";
 
 export type Decision = "keep" | "undo";
 
@@ -76,15 +76,16 @@ export function missingOf(standings: readonly Standing[]): readonly string[] {
 }
 
 /**
- * A client's decision where the server has a role. If the server has completed before the clients' last messages, their records decide.
+ * A client's decision where the server has a role. If the server has completed before the clients' last messages, it is open until their senders send them or fail.
  */
 export function serverDecision(role: Role): Decision | undefined {
   const end = serverEnd(role.env);
   if (end === undefined) return serverState(role.env) === "stopped" ? "undo" : undefined;
   // The server has cut off a `save` that may still succeed.
   if (end !== "completed") return end.reason === "OutcomeUnknown" ? undefined : "undo";
-  const { decision, deciders } = outlookOf(role);
-  return deciders.some(({ maySend }) => maySend) ? decision : "keep";
+  const senders = sendersOf(role);
+  if (senders.length === 0) return "keep";
+  return senders.some(({ hasFailed }) => hasFailed) ? "undo" : undefined;
 }
 
 function hasEnded({ abort, completion }: Standing): boolean {

@@ -1,6 +1,7 @@
 /** Keeps a role with side effects from completing while a later step of another role can still fail. */
 import { ProtocolError } from "../../../dsl/errors.ts";
 import { abortedStep } from "../../event/record.ts";
+import { membersOf } from "../../event/session.ts";
 import { hasOnceStep } from "../../monitor/local-types.ts";
 import type { Task } from "../../task.ts";
 import { abortedError, abortWatch, startAgain } from "../../wait/aborts.ts";
@@ -18,12 +19,19 @@ import {
   serverState,
 } from "../finish/served.ts";
 import type { Standing } from "../finish/standing.ts";
-import { abortOf, requiredRoles } from "../finish/standing.ts";
+import {
+  abortOf,
+  decisiveRoles,
+  requiredRoles,
+  sendersOf,
+  standingOf,
+} from "../finish/standing.ts";
 import { sessionDuration } from "../role/duration.ts";
 import { placeOf } from "../role/role-env.ts";
 import { requestTallies } from "./counted.ts";
 import { isRequired, outlookOf, ownRecord } from "./decision.ts";
 import type { Outlook } from "./decision.ts";
+import { laterStepsHold } from "./uncounted.ts";
 
 /** Epochs: for a server's clients to finish their steps, and for a callee's receivers to finish. */
 const [CLIENTS_WITHIN, CALLEE_GRACE] = [3600, 2];
@@ -36,17 +44,17 @@ export function holdOf(role: Finishing): Hold | undefined {
   if (hasServer && isServer(env)) return serverHold(role);
   if (!hasServer && effects.hasUndo)
     return { needsRecord: true, wait: (label) => holdForPeers(role, label) };
-  if (hosting.rule.decider === "peers" || isServer(env) || !hasOnceStep([script])) return undefined;
-  const { deciders } = outlookOf(role, courseOf(env, script.role));
-  return {
-    needsRecord: deciders.some((each) => each.maySend),
-    wait: (label) => holdClient(role, label),
-  };
+  if (hosting.rule.decider === "peers") return laterStepsHold(role);
+  if (isServer(env) || !hasOnceStep([script])) return undefined;
+  const needsRecord = sendersOf(role, courseOf(env, script.role)).length > 0;
+  return { needsRecord, wait: (label) => holdClient(role, label) };
 }
 
 function* holdForPeers(role: Finishing, label: string): Task<ProtocolError | undefined> {
   if (requiredRoles(role).length === 0) return undefined;
-  const error = yield* awaitSteps(role, label, doubtEnd(role));
+  const deadline = doubtEnd(role);
+  const error =
+    (yield* awaitSteps(role, label, deadline)) ?? (yield* awaitMessages(role, label, deadline));
   if (error !== undefined || endsWithSteps(role.env)) return error;
   return yield* awaitReceivers(role, label, COMPARE_WITHIN);
 }
@@ -58,13 +66,15 @@ function serverHold(role: Finishing): Hold | undefined {
   if (effects.all.size === 0 && !effects.hasUndo) return undefined;
   const { hasUndo } = effects;
   const acting = (each: Standing): boolean =>
-    each.device !== device.id && (hasUndo ? !each.isThrough : each.maySend);
+    each.device !== device.id && hasUndo && !each.isThrough;
   const isOver = (callee: Finishing): boolean => areStepsOver(callee.env);
   const outlook = (): Outlook =>
     outlookOf(role, { ...courseOf(env, script.role), areCallsOver: role.callees.every(isOver) });
-  const awaited = outlook().deciders.filter(acting);
-  if (awaited.length === 0) return undefined;
-  const patience = awaited.some(({ maySend }) => maySend) ? sessionDuration(env) : 0;
+  const isSending = sendersOf(role, courseOf(env, script.role)).some(
+    (each) => each.device !== device.id,
+  );
+  if (!isSending && !(hasUndo && outlook().deciders.some(acting))) return undefined;
+  const patience = isSending ? sessionDuration(env) : 0;
   return {
     needsRecord: true,
     *wait(label) {
@@ -73,7 +83,9 @@ function serverHold(role: Finishing): Hold | undefined {
         "hold",
         Math.min(time.epoch() + patience + CLIENTS_WITHIN, patience + doubtEnd(role)),
       );
-      const error = yield* awaitPeers(role, label, acting, deadline, outlook);
+      const error =
+        (yield* awaitMessages(role, label, deadline)) ??
+        (yield* awaitPeers(role, label, acting, deadline, outlook));
       return error === "late" ? timeout(role, label) : error;
     },
   };
@@ -93,11 +105,38 @@ function* holdClient(role: Finishing, label: string): Task<ProtocolError | undef
     deadline,
     atDeadline: () => timeout(role, label),
   });
-  if (end !== "completed") return end;
-  const sending = (each: Standing): boolean => each.maySend;
-  if (!outlookOf(role).deciders.some(sending)) return undefined;
-  const error = yield* awaitPeers(role, label, sending, deadline);
-  return error === "late" ? timeout(role, label) : error;
+  return end === "completed" ? yield* awaitMessages(role, label, deadline) : end;
+}
+
+/** Waits until no message is left without which its receiver fails. */
+function* awaitMessages(
+  role: Finishing,
+  label: string,
+  deadline: number,
+): Task<ProtocolError | undefined> {
+  const { env, abort } = role;
+  let senders: readonly Standing[] = [];
+  const check = (): ProtocolError | "over" | undefined => {
+    senders = sendersOf(role, courseOf(env, env.script.role));
+    if (senders.length === 0) return abort.failure ?? "over";
+    const decisive = decisiveRoles(role).flatMap((name) =>
+      membersOf(env.session.participants, name).map((device) => standingOf(env, name, device)),
+    );
+    const record = (
+      senders.find(({ hasFailed }) => hasFailed) ?? decisive.find((each) => each.abort)
+    )?.abort;
+    return abort.failure ?? (record && abortOf(env, label, record));
+  };
+  const end = yield* waitFor({
+    ...abort.waitAt(label),
+    check,
+    deadline,
+    atDeadline: () => timeout(role, label),
+    kind: "NewEvents",
+    need: 0,
+    missing: () => [...new Set(senders.map(({ device }) => device))],
+  });
+  return end === "over" ? undefined : end;
 }
 
 /** When a simulated role stops waiting. */

@@ -1,0 +1,68 @@
+/**
+ * Among peers, a role without `undo` has its result as soon as its own steps are done. If the session fails at a later step,
+ * its `once` actions are orphans after all. The journal describes those steps, because a restart may not have the scripts.
+ */
+import { allNodes, isEventWrite } from "../../../dsl/projection/script.ts";
+import { abortedStep, completedStep, confirmedStep } from "../../event/record.ts";
+import { membersOf } from "../../event/session.ts";
+import { hasStream } from "../../monitor/local-types.ts";
+import { courseOf } from "../finish/course.ts";
+import { remainingAfter } from "../finish/remaining.ts";
+import type { Role } from "../finish/standing.ts";
+import { decisiveRoles, requiredRoles, sendersOf, withoutOptional } from "../finish/standing.ts";
+import type { Author } from "./counted.ts";
+import type { Decision } from "./decision.ts";
+import { outlookOf } from "./decision.ts";
+
+export interface LaterSteps {
+  /** The roles that have steps left, each with the messages after which it has none. */
+  readonly awaited: readonly {
+    readonly device: string;
+    readonly role: string;
+    readonly last: readonly string[];
+  }[];
+  /** The roles whose abort ends the session. */
+  readonly decisive: readonly string[];
+}
+
+/** For a role whose script has returned; `undefined` if no other role has a step left. */
+export function laterStepsOf(role: Role): LaterSteps | undefined {
+  const { env } = role;
+  const scripts = Object.values(env.scripts);
+  if (scripts.some(hasStream)) return undefined;
+  const course = courseOf(env, env.script.role);
+  const required = requiredRoles(role);
+  const acting = outlookOf(role, course).deciders.filter(({ isThrough }) => !isThrough);
+  const sending = sendersOf(role, course).filter((each) => !required.includes(each.role));
+  const awaited = [...acting, ...sending].flatMap(({ device, role: name }) => {
+    const script = env.scripts[name];
+    if (script === undefined || (device === env.device.id && name === env.script.role)) return [];
+    const isLast = (label: string): boolean =>
+      required.includes(name)
+        ? !remainingAfter(script, [label], course).mayAct
+        : !remainingAfter(script, [label], withoutOptional(course, scripts)).maySend;
+    const writes = allNodes(script.steps)
+      .filter(isEventWrite)
+      .filter(({ toEach }) => toEach === undefined);
+    return { device, role: name, last: writes.map(({ label }) => label).filter(isLast) };
+  });
+  return awaited.length === 0 ? undefined : { awaited, decisive: decisiveRoles(role) };
+}
+
+export function laterDecision(
+  { ledger, session, past }: Author,
+  { awaited, decisive }: LaterSteps,
+): Decision | undefined {
+  const has = (authors: readonly string[], step: string): boolean =>
+    ledger.events({ session: session.id, step, authors }).some((event) => past.isComplete(event));
+  const left = awaited.filter(
+    ({ device, role, last }) =>
+      ![completedStep(role), confirmedStep(role), ...last].some((step) => has([device], step)),
+  );
+  if (left.length === 0) return "keep";
+  const hasAborted = (role: string): boolean => {
+    const players = membersOf(session.participants, role);
+    return has(players, abortedStep(role)) && !has(players, completedStep(role));
+  };
+  return decisive.some(hasAborted) ? "undo" : undefined;
+}
