@@ -96,7 +96,8 @@ export class FleetWorld {
       const devices = [...new Set(Object.values(participants).flat())].map((id) =>
         this.#simulation.device(id),
       );
-      const drive = this.#time.driver(patienceOf(actionTimeout));
+      const patience = patienceOf(actionTimeout === 0 ? 2 : actionTimeout);
+      const drive = this.#time.driver(actionTimeout === 0 ? undefined : patience, patience);
       const begun = await this.#simulation.open(trial);
       const { session, server, threshold } = begun;
       const isOffline = (id: string): boolean => !this.#isConnected(id, session.id);
@@ -133,7 +134,9 @@ export class FleetWorld {
   }
 
   async skip(duration: number | Duration): Promise<void> {
-    await this.#time.skip(epochsOf("the duration of skip", duration, virtualClock(), { min: 0 }));
+    await this.#time.skip(
+      duration === 0 ? 0 : epochsOf("the duration of skip", duration, virtualClock()),
+    );
   }
 
   stop(id: string): Promise<void> {

@@ -33,7 +33,7 @@ export class Timekeeper {
   }
 
   /** Runs tasks as a device does, and notes what they wait for. */
-  driver(patience: Patience): typeof drive {
+  driver(forActions: Patience | undefined, patience: Patience): typeof drive {
     return (task, off, onPause) => {
       let resume: (() => void) | undefined;
       const note = (pause?: Pause): void => {
@@ -41,7 +41,7 @@ export class Timekeeper {
         this.wake();
         if (pause === undefined) return;
         const { calls = [], wake } = pause;
-        this.#actions.add(calls, patience);
+        if (forActions !== undefined) this.#actions.add(calls, forActions);
         if (calls.length === 0 && wake === undefined)
           this.#otherWork.add([new Promise<void>((resolve) => (resume = resolve))], patience);
         onPause?.(pause);

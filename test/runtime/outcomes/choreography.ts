@@ -1,0 +1,44 @@
+/** Contracts in which some role ends before the session does. */
+import { choreography, everyone, one } from "../../../dsl/index.ts";
+import { text } from "../../../runtime/schema.ts";
+
+export const order = choreography("order", {
+  roles: { customer: one, bank: one, shop: one },
+  session: "Pay . Paid . Ship",
+  within: "1d",
+})
+  .send("Pay", { by: "customer", to: "bank", schema: text(), sealed: true })
+  .send("Paid", { by: "bank", to: "shop", schema: text(), once: true })
+  .send("Ship", { by: "shop", to: "customer", schema: text() })
+  .returns("nothing");
+
+export const claim = choreography("claim", {
+  roles: { clerk: one, boss: one, bank: one },
+  session: "Claim . Hold . { Query . Proof | Approve } . Done . Total",
+  within: "3d",
+})
+  .broadcast("Claim", { by: "clerk", schema: text() })
+  .broadcast("Hold", { by: "bank", schema: text(), once: true })
+  .choice("Query | Approve", {
+    by: "boss",
+    branches: {
+      Query: (b) =>
+        b
+          .broadcast("Query", { by: "boss" })
+          .send("Proof", { by: "clerk", to: "boss", schema: text() }),
+      Approve: (b) => b.broadcast("Approve", { by: "boss" }),
+    },
+  })
+  .broadcast("Done", { by: "bank", schema: text() })
+  .local("Total", { at: everyone, action: ({ Claim, Done }) => `${Claim} ${Done}` })
+  .returns("Total");
+
+export const market = choreography("market", {
+  roles: { host: one, buyer: one, seller: one },
+  session: "Open . Pay . Ship",
+  within: "1d",
+})
+  .broadcast("Open", { by: "host" })
+  .send("Pay", { by: "buyer", to: "seller", schema: text() })
+  .send("Ship", { by: "seller", to: "buyer", schema: text() })
+  .returns("nothing");

@@ -1,0 +1,161 @@
+/** When a session is over, and what then becomes of the side effects of roles that had ended early. */
+import { describe, expect, it } from "vitest";
+import { rejected } from "../../../dsl/action.ts";
+import { ask } from "../../../runtime/index.ts";
+import { fleet } from "../../../runtime/simulator/testing.ts";
+import { claim } from "./generated/claim.protocol.ts";
+import { market } from "./generated/market.protocol.ts";
+import { order } from "./generated/order.protocol.ts";
+import { bankAccount, endOf, promptOf, soldOut } from "./helpers.ts";
+
+const customer = { Pay: () => "4242" };
+const together = { customer: "ann", bank: "app", shop: "app" } as const;
+const separate = { customer: "ann", bank: "app", shop: "bob" } as const;
+
+describe.each([{}, { parties: true }, { server: "app" }])("with %j", (rule) => {
+  it.each([true, false])(
+    "saves nothing if another role of the host fails (undo: %s)",
+    async (hasUndo) => {
+      const { log, charge, save } = bankAccount();
+      const actions = {
+        customer,
+        bank: { Paid: hasUndo ? charge : charge.run },
+        shop: { Ship: soldOut },
+      };
+      const { runs } = await fleet("ann", "app").start(order, {
+        ...rule,
+        participants: together,
+        actions,
+        save,
+      });
+      expect([await endOf(runs.ann), await endOf(runs.app)]).toEqual([
+        "ActionFailed",
+        "ActionFailed",
+      ]);
+      expect([log, runs.app.orphans]).toMatchObject(
+        hasUndo ? [["charge", "refund"], []] : [["charge"], [{ answer: "ch_1" }]],
+      );
+    },
+  );
+
+  it.each([
+    [true, true],
+    [true, false],
+    [false, true],
+    [false, false],
+  ])(
+    "reports a charge only if a later step fails elsewhere (fails: %s, restart: %s)",
+    async (fails, restarts) => {
+      const devices = fleet("ann", "app", "bob");
+      const actions = { customer, bank: { Paid: () => "ch_1" }, shop: { Ship: ask } };
+      const { runs } = await devices.start(order, { ...rule, participants: separate, actions });
+      // Among peers, a role without an undo does not wait for later steps.
+      expect(runs.app.latest()?.kind).toBe("server" in rule ? "waiting" : "returned");
+      await devices.skip("5h");
+      if (restarts) await devices.stop("app");
+      if (fails) runs.bob.cancel();
+      else await (await promptOf(runs.bob)).answer("parcel");
+      if (restarts) await devices.restart("app");
+      await devices.restart("app");
+      await devices.skip("40d");
+      expect(runs.app.orphans).toMatchObject(
+        fails ? [{ step: "Paid", answer: "ch_1", resumes: false }] : [],
+      );
+    },
+  );
+
+  it("decides a rejected last message by the same rule in play and start", async () => {
+    const { log, charge } = bankAccount();
+    const picky = { ...customer, Ship: { accept: () => rejected("Broken", "it is broken") } };
+    const options = {
+      ...rule,
+      participants: together,
+      actions: { customer: picky, bank: { Paid: charge }, shop: { Ship: () => "parcel" } },
+    };
+    const expected = "server" in rule ? ["charge"] : ["charge", "refund"];
+    await expect(fleet("ann", "app").play(order, options)).rejects.toMatchObject({
+      reason: "Rejected",
+    });
+    expect(log.splice(0)).toEqual(expected);
+    await fleet("ann", "app").start(order, options);
+    expect(log).toEqual(expected);
+  });
+});
+
+it("undoes the steps of both sides if the server's save throws", async () => {
+  const { log, charge } = bankAccount();
+  const actions = {
+    customer: { Pay: charge },
+    bank: { Paid: charge },
+    shop: { Ship: () => "parcel" },
+  };
+  const { runs } = await fleet("ann", "app").start(order, {
+    server: "app",
+    participants: together,
+    actions,
+    save: soldOut,
+  });
+  expect([await endOf(runs.ann), log]).toEqual([
+    "SaveFailed",
+    ["charge", "charge", "refund", "refund"],
+  ]);
+});
+
+it("undoes a client's step if another client fails after the server has completed", async () => {
+  const { log, charge } = bankAccount();
+  const devices = fleet("ann", "bob", "app");
+  const actions = { host: {}, buyer: { Pay: charge }, seller: { Ship: soldOut } };
+  const { runs } = await devices.start(market, {
+    server: "app",
+    participants: { host: "app", buyer: "ann", seller: "bob" },
+    actions,
+  });
+  expect([await endOf(runs.app), log]).toEqual(["done", ["charge", "refund"]]);
+});
+
+/** The clerk closes the page after the claim, and the boss approves it. */
+async function approvedWithoutClerk(more: object, hasUndo = true) {
+  const devices = fleet("ann", "bob", "app");
+  const { log, charge } = bankAccount();
+  const { runs } = await devices.start(claim, {
+    ...more,
+    participants: { clerk: "ann", boss: "bob", bank: "app" },
+    actions: {
+      clerk: { Claim: () => "taxi", Proof: () => "receipt" },
+      boss: { "Query | Approve": ask },
+      bank: { Hold: hasUndo ? charge : charge.run, Done: () => "paid" },
+    },
+  });
+  await devices.stop("ann");
+  await (await promptOf(runs.bob)).answer("Approve");
+  await devices.skip(0);
+  return { devices, runs, log };
+}
+
+it("waits on a server for no offline client whose only step is in another branch", async () => {
+  const { devices, runs, log } = await approvedWithoutClerk({ server: "app" });
+  expect([runs.app.latest()?.kind, runs.bob.latest()?.kind]).toEqual(["returned", "returned"]);
+  await devices.skip("5d");
+  await devices.restart("ann");
+  expect([await endOf(runs.ann), log]).toEqual(["taxi paid", ["charge"]]);
+});
+
+it("undoes nothing for a cancellation after the last step", async () => {
+  const { devices, runs, log } = await approvedWithoutClerk({ server: "app" });
+  runs.ann.cancel();
+  await devices.restart("ann");
+  await devices.restart("app");
+  await devices.skip("1h");
+  expect([await endOf(runs.bob), log, runs.app.orphans]).toEqual(["taxi paid", ["charge"], []]);
+});
+
+it.each([
+  [{}, "waiting"],
+  [{ confirmWithin: "1m" }, "returned"],
+])("bounds the confirmation among peers with %j", async (more, kind) => {
+  const { devices, runs } = await approvedWithoutClerk(more, false);
+  await devices.skip("59s");
+  expect(runs.bob.latest()?.kind).toBe("waiting");
+  await devices.skip("1s");
+  expect(runs.bob.latest()?.kind).toBe(kind);
+});
