@@ -14,6 +14,7 @@ export const CONSTANT = choreography("NAME", {
   session: "Ask . Answer* . Count",
   params: record({ question: text() }),
   device: type<{ yes: boolean }>(),
+  rerun: false, // after a restart, an action that has answered is not called again
   abort: Abort,
 })
   .broadcast("Ask", {

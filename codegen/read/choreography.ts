@@ -29,6 +29,8 @@ export interface SourceChoreography extends PlacedChoreography {
   readonly languageModule: string;
   /** The schema of its parameters, if it has one. */
   readonly params?: SourceCode;
+  /** As in its head. */
+  readonly rerun?: false;
   /** Set if it is an instance of a fragment. */
   readonly instance?: Instance;
 }
@@ -90,6 +92,7 @@ function readChoreography(
     headPlace: placeOfNode(opening),
     sessionPlace: head.sessionPlace,
     ...(head.params === undefined ? {} : { params: head.params }),
+    ...(head.rerun === undefined ? {} : { rerun: head.rerun }),
     endPlace: end.endPlace,
   };
 }

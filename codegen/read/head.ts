@@ -15,6 +15,7 @@ export interface SourceHead {
   readonly sessionPlace: SourceLocation;
   /** The schema of its parameters, if it has one. */
   readonly params?: SourceCode;
+  readonly rerun?: false;
 }
 
 export function readHead(opening: CallExpression, language: Language): SourceHead {
@@ -29,7 +30,16 @@ export function readHead(opening: CallExpression, language: Language): SourceHea
     },
     sessionPlace: placeOfNode(options.value("session")),
     ...readParams(options, language),
+    ...readRerun(options),
   };
+}
+
+function readRerun(options: Options): Pick<SourceHead, "rerun"> {
+  const value = options.has("rerun") ? options.value("rerun") : undefined;
+  if (value === undefined || Node.isTrueLiteral(value)) return {};
+  if (Node.isFalseLiteral(value)) return { rerun: false };
+  const what = "the option 'rerun' is not the word true or false";
+  throw refuse(value, what, "Write false, or leave it out");
 }
 
 /** A schema is there when the program runs; a type is not. */

@@ -82,6 +82,7 @@ export function scriptParts(
     `  role: "${role}",`,
     ...(format === 1 ? [`  digest: "${legacyDigestOf(global)}",`] : versionLines(choreography)),
     ...(params === undefined ? [] : [`  params: ${indented(params.text, "  ")},`]),
+    ...(choreography.rerun === false ? ["  rerun: false,"] : []),
     `  abort: ${indented(global.abort.text, "  ")},`,
     `  steps: ${printValue(steps, "  ", "steps: ,".length)},`,
     ...(recursions.items.length === 0

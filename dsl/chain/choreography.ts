@@ -100,7 +100,7 @@ type ParticipantsOf<R extends Roles> = {
   readonly [K in keyof R]: R[K] extends Many ? readonly string[] : string;
 };
 
-type HeadOption = "roles" | "session" | "params" | "within" | "device" | "abort";
+type HeadOption = "roles" | "session" | "params" | "within" | "device" | "rerun" | "abort";
 
 interface ChoreographyOptions<
   R extends Roles,
@@ -128,6 +128,11 @@ interface ChoreographyOptions<
     | AmountFunction<NoInfer<Params>, NoInfer<ParticipantsOf<R>>>;
   /** The type of each device's private inputs, as `type<T>()`. Actions read them as `device`. */
   readonly device?: TypeWitness<Device>;
+  /**
+   * With `false`, a role that resumes does not call the actions and checks whose answers it has. By default it does, so
+   * that they can rebuild state on `device`. It is not part of the digest.
+   */
+  readonly rerun?: boolean;
   /**
    * The event that a device writes when it aborts. It must have `"device"` authorization, so that aborting needs no
    * other device. Defaults to a standard event named `Abort`.

@@ -342,6 +342,8 @@ export interface Script {
   readonly format?: 2;
   /** The schema of the session's params, if the choreography has one. */
   readonly params?: PayloadSchema<unknown>;
+  /** A role that resumes does not call the functions whose answers it has. */
+  readonly rerun?: false;
   readonly steps: readonly ScriptNode[];
   /** The script lacks its role's code: a device follows that role's steps by it, and cannot play it. */
   readonly outline?: true;

@@ -35,6 +35,27 @@ it("keeps the digest when an action moves out of the choreography", () => {
   expect(passed.digest).toBe(inline.digest);
 });
 
+it("carries rerun: false into scripts, role protocols and frozen versions, under the same digest", async () => {
+  const step = say('event: Said, payload: () => "hi", within: 5');
+  const plain = generated(step, "Say", "rerun: true");
+  const quiet = generated(step, "Say", "rerun: false");
+  expect(plain.script).not.toContain("rerun");
+  expect([plain.refusals, quiet.digest]).toEqual([[], plain.digest]);
+  await bench.aura("freeze", "talk.ts", "--as", "v1");
+  for (const file of [
+    "generated/talk.protocol.ts",
+    "generated/talk.a.protocol.ts",
+    "frozen/talk.v1/index.ts",
+  ])
+    expect(await import(`${bench.folder}/${file}`)).toHaveProperty("talk.scripts.a.rerun", false);
+});
+
+it("refuses a rerun that it cannot read", () => {
+  expect(generated(say("within: 5"), "Say", "rerun: 1 > 2").refusals).toEqual([
+    expect.stringContaining("the option 'rerun' is not the word true or false"),
+  ]);
+});
+
 it("gives another digest to another schema, an empty message, and another default deadline", () => {
   const digests = [
     generated(say("schema: text()")),

@@ -255,7 +255,8 @@ export class Actions {
   #isSkippable({ once, action, open }: Compute): boolean {
     if (open !== undefined && contributionState(this.#env, open) === "written") return false;
     if (once === true || this.#lacksLocal || isAsk(action)) return true;
-    return open !== undefined && hasPassedSteps(Object.values(this.#env.scripts));
+    const { script, scripts } = this.#env;
+    return open !== undefined && (script.rerun === false || hasPassedSteps(Object.values(scripts)));
   }
 
   /** Ends when the answer is no longer needed. */

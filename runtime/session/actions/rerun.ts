@@ -24,6 +24,7 @@ export function* rerunAction(
   run: (signal: () => AbortSignal) => unknown,
   watch: Watch<unknown, unknown>,
 ): Task<{ readonly value: unknown } | undefined> {
+  if (rerun.env.script.rerun === false) return undefined;
   const end = yield* answerOf<unknown, unknown>(run, {
     ...watch,
     // The wait is not for events, so it does not last until they are read.
@@ -44,6 +45,7 @@ export function rerunCheck(
   run: () => unknown,
   stopped: AbortSignal,
 ): Awaitable<void> {
+  if (rerun.env.script.rerun === false) return undefined;
   let answer: unknown;
   try {
     answer = run();

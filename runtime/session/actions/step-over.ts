@@ -91,7 +91,7 @@ function leadsNowhere(env: RoleEnv, { frames, outer }: InterpreterState): boolea
     if (isEventWrite(node)) return isOver(node);
     if (node.instruction === "Return") return !locals.some((each) => each.label === node.label);
     const hasCode = "action" in node || "accept" in node || "decide" in node;
-    const isShared = "given" in node && node.given !== undefined;
+    const isShared = Array.isArray(Reflect.get(node, "given"));
     return locals.includes(node) || (!("inputs" in node) && (!hasCode || isShared));
   });
 }

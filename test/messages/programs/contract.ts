@@ -23,3 +23,5 @@ forked.choice(
 );
 choreography("slow", { roles, session: "Say", within: "soon" }); // mistake
 choreography("misspelt", { roles, session: "Say", witin: "10s" }); // mistake
+choreography("replayed", { roles, session: "Say", rerun: "never" }); // mistake
+timed.send("Say", { by: "a", to: "b", rerun: false }); // mistake

@@ -1,5 +1,6 @@
 /** How long a resumed role waits for the functions whose answers it has. */
 import { expect, it } from "vitest";
+import { accepted } from "../../../dsl/action.ts";
 import type { ScriptNode } from "../../../dsl/projection/script.ts";
 import { deferred, shopWorld, stateOf } from "../endings/shop.ts";
 import { compute, protocolOf, say, scriptOf } from "../scripts.ts";
@@ -61,4 +62,45 @@ it.each([96, 99])("meets the peer's deadline when it resumes at %i of 100", asyn
   const { world, run } = await restarted([never, never], away);
   await world.advance(99 - away);
   expect(await stateOf(run)).toEqual({ text: "0" });
+});
+
+it.each([
+  ["caller", ["Instance", "Inner", "Done"]],
+  ["callee", ["accept", "Local", "Instance", "Sent", "Done"]],
+])("with rerun: false in the %s, calls only %j", async (quiet, expected) => {
+  const calls: string[] = [];
+  let isLater = false;
+  const logged =
+    <T>(name: string, answer: T) =>
+    () => (calls.push(name), answer);
+  const headOf = (name: string) => (name === quiet ? ({ rerun: false } as const) : {});
+  const script = { ...scriptOf("shop", compute("Inner", logged("Inner", 1))), ...headOf("callee") };
+  const shop = scriptOf(
+    "shop",
+    waits("Order", "customer", { accept: logged("accept", accepted) }),
+    compute("Local", logged("Local", "first")),
+    // The journal cannot hold its answer.
+    compute("Instance", logged("Instance", new URL("tea:1"))),
+    say("Sent", logged("Sent", { text: "" })),
+    {
+      instruction: "RunSubProtocol",
+      label: "Call",
+      script,
+      roles: { shop: "shop" },
+      params: () => ({}),
+    },
+    say("Done", ({ Local }: { Local: string }) =>
+      isLater ? logged("Done", { text: Local })() : never(),
+    ),
+  );
+  const customer = scriptOf("customer", say("Order", "tea"), waits("Done", "shop"));
+  const world = shopWorld(protocolOf({ customer, shop: { ...shop, ...headOf("caller") } }));
+  const run = world.order();
+  await world.join();
+  await world.close();
+  calls.length = 0;
+  isLater = true;
+  world.reopen();
+  await world.join();
+  expect([await run.result, calls]).toEqual([{ text: "first" }, expected]);
 });

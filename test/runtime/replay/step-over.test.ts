@@ -8,7 +8,7 @@ import { hosts, pair, waits } from "./hosts.ts";
 
 const optional = { within: 10, onTimeout: "absent" } as const;
 const expired = { text: "expired" };
-const outcome = say("Outcome", ({ Paid }: { Paid?: unknown }) => ({
+const outcome = say("Outcome", ({ Paid }: { Paid?: object }) => ({
   text: Array.isArray(Paid) ? `${Paid.length} paid` : Paid ? "shipped" : "expired",
 }));
 
@@ -85,7 +85,7 @@ it("skips only the iterations that a running receiver has left", async () => {
   const { charges, pay } = till();
   const next = select(
     { More: [say("More", "x"), again("Bills")], Outcome: [outcome] },
-    ({ Paid }: { Paid?: unknown }) => (Paid ? "Outcome" : "More"),
+    ({ Paid }: { Paid?: object }) => (Paid ? "Outcome" : "More"),
   );
   const follow = offer("b", { More: [waits("More", "b"), again("Bills")], Outcome: [told] });
   const { blamed, events } = await play({
