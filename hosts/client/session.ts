@@ -64,6 +64,8 @@ export class ClientSession {
   #cancelTimer: (() => void) | undefined;
   /** The current connection has been admitted. */
   #isOnline = false;
+  /** The server has said how the session stands. */
+  #hasHeard = false;
   #isRefused = false;
   /** Every party of the room has ended its roles. */
   #isOver = false;
@@ -191,6 +193,13 @@ export class ClientSession {
     const isNew = (): boolean =>
       this.#roles !== undefined && this.#roles.party.session === undefined;
     await this.#until(() => isNew() || this.#roles?.run !== undefined, signal);
+    // The room may have begun since the last run. Its other clients then need this one's abort.
+    if (room !== undefined && this.#stored?.welcome !== undefined && this.#roles === undefined)
+      await this.#until(
+        () => this.#hasHeard,
+        undefined,
+        this.#options.time.epoch() + ABORT_SECONDS,
+      );
     this.#pausing.signal.throwIfAborted();
     if (this.#roles === undefined || (isNew() && this.#isClosed)) throw cancelled(signal);
     const run = this.#roles.start();
@@ -362,6 +371,7 @@ export class ClientSession {
     // A party writes the opening itself before it admits any event, so that no other can open another session.
     if (roles?.party.session === undefined) roles?.start();
     link.receive(frame);
+    this.#hasHeard = true;
     link.received = (frame.from ?? link.received) + frame.events.length;
     roles?.dropPassed();
     if (frame.events.length > 0 && roles?.party.receiveBytes(frame.events) !== true)

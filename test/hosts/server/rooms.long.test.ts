@@ -64,6 +64,18 @@ describe.each(EVERYWHERE)("a room in %s", (name, it) => {
     expect([cluster.errors, cluster.outcomes]).toEqual([[], ["completed"]]);
   });
 
+  it("ends when a client cancels a seat whose room has begun while it was away", async () => {
+    const { cluster, enter } = await hall(name);
+    const folder = temporaryFolder();
+    const first = await enter("seller", { folder });
+    await cluster.pass(2);
+    await first.run.close();
+    const buyer = await enter("buyer");
+    await enter("seller", { folder, signal: AbortSignal.abort() });
+    await cluster.pass(3);
+    expect(buyer.error).toMatchObject({ reason: "Cancelled" });
+  });
+
   it("refuses a role that is taken, before and after it begins, and is free after its end", async () => {
     const ask = stalled();
     const { cluster, enter } = await hall(name, market(ask.run));
