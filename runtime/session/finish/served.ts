@@ -58,14 +58,13 @@ export function serverFailure(cause?: AbortCause): ProtocolError {
 /** Whether no role has a message left, and no single-device role an action. A family member may have left instead. */
 export function areStepsOver(
   env: Pick<RoleEnv, "ledger" | "session" | "scripts" | "past">,
-  returned?: string,
 ): boolean {
   const { participants } = env.session;
-  const course = courseOf(env, returned);
+  const course = courseOf(env);
   return Object.values(env.scripts).every((script) =>
     membersOf(participants, script.role).every((device) => {
       const { isThrough, maySend, abort } = standingOf(env, script.role, device, script, course);
-      if (participants[script.role] === device) return isThrough || script.role === returned;
+      if (participants[script.role] === device) return isThrough;
       return !maySend || abort !== undefined;
     }),
   );
@@ -73,10 +72,9 @@ export function areStepsOver(
 
 /** Whether a client has cancelled after the session's last step, which ends only its own run. */
 export function isLateCancellation(env: RoleEnv, abort: SignedEvent): boolean {
-  const { device, hosting, past, effects, script } = env;
+  const { device, hosting, past } = env;
   if ([device.id, hosting.rule.server].includes(abort.author)) return false;
   if (!["Cancelled", "Disconnected"].includes(abortCauseOf(abort)?.reason ?? "")) return false;
-  if (isServer(env) && effects.isSaving) return areStepsOver(env, script.role);
   const hasReturnedBefore = (role: string): boolean =>
     serverRecords(env, completedStep(role)).length > 0 ||
     serverRecords(env, confirmedStep(role)).some(({ hash }) => !past.isBefore(abort.hash, hash));

@@ -9,7 +9,9 @@ import { interruptible } from "../../wait/interrupt.ts";
 import { waitFor } from "../../wait/watch.ts";
 import { abortCauseOf } from "../finish/abort-record.ts";
 import type { Finishing } from "../finish/complete.ts";
+import { isServer } from "../finish/served.ts";
 import { placeOf } from "../role/role-env.ts";
+import { Cancellation, cancelled } from "./cancel.ts";
 import { expiryError } from "./expiry.ts";
 
 /**
@@ -17,6 +19,11 @@ import { expiryError } from "./expiry.ts";
  * It gets longer if the role could complete without that peer.
  */
 const [GRACE, LONG_GRACE] = [2, 60];
+
+const SAVE_CUT_OFF = new Cancellation(
+  "OutcomeUnknown",
+  "the session has ended, and save has not returned",
+);
 
 /** Whether the abort of a single-device role stops this role. */
 type Stops = (abort: SignedEvent, role: Finishing) => boolean;
@@ -64,13 +71,18 @@ export function untilSessionEnd<Result>(
   task: Task<Result>,
   isPatient: boolean,
 ): Task<Result> {
-  const { abort } = role;
+  const { abort, env } = role;
+  // A server that saves has decided. Its clients must not undo a result that may yet be stored.
+  const isDeciding = (): boolean =>
+    isServer(env) && env.effects.isSaving && abort.failure === undefined;
   return interruptible(task, {
     wait: () => abort.waitAt(label),
     end: () => sessionEnd(role, label, always),
-    grace: () => (sessionEnd(role, label, stopsCompletion) === undefined ? LONG_GRACE : GRACE),
+    grace: () =>
+      isDeciding() || sessionEnd(role, label, stopsCompletion) === undefined ? LONG_GRACE : GRACE,
     isUrgent: () => !isPatient && abort.signals.some(({ aborted }) => aborted),
-    abort: (error) => abort.abort(error),
+    abort: (error) =>
+      abort.abort(isDeciding() ? cancelled(SAVE_CUT_OFF, placeOf(env, label)) : error),
   });
 }
 
