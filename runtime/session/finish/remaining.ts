@@ -71,7 +71,7 @@ class Walk {
         return isOver ? NOTHING : { ...SENDING, maySend: node.instruction === "Abort" };
       case "RunSubProtocol":
         // The session can succeed without an optional call.
-        if (node.onAbort !== undefined || (isOver && course?.areCallsOver === true)) return next;
+        if (node.onAbort !== undefined || (isOver && course.areCallsOver === true)) return next;
         return { ...next, mayAct: true, maySend: next.maySend || !isOver };
       case "Return":
         return NOTHING;

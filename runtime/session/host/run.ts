@@ -7,7 +7,7 @@ import type { Session } from "../../event/session.ts";
 import type { ScriptsByRole } from "../../monitor/local-types.ts";
 import type { Orphan } from "../journal/orphan.ts";
 import type { Notice } from "../observe/notices.ts";
-import { Progress } from "../observe/progress.ts";
+import type { Progress } from "../observe/progress.ts";
 import type { FollowedRun } from "../observe/progress.ts";
 import type { Outcome } from "../run/outcome-type.ts";
 

@@ -162,7 +162,7 @@ export class Settlement {
   }
 
   #some(test: (role: TrackedRole) => boolean | undefined): boolean {
-    return [...this.#effects.roles].some(test);
+    return [...this.#effects.roles].some((role) => test(role) === true);
   }
 
   /** A run usually erases its own secrets, but not if its `save` fails. */

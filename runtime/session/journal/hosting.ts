@@ -1,5 +1,5 @@
 /** All that differs between hosts. `docs/side-effects.md` has a row for each setting. */
-import { drive } from "../../task.ts";
+import type { drive } from "../../task.ts";
 
 /** The server's end decides whether side effects are kept. In a room where it has no role, the clients' records do. */
 export interface ServerRule {

@@ -30,7 +30,7 @@ import type { DraftVerdict } from "../send/draft-approval.ts";
 import { groupKeyFor } from "../send/group.ts";
 import type { Group } from "../send/group.ts";
 import { openingParams, requirePace, requireProtocol, requireRoles } from "./arguments.ts";
-import { Invitations } from "./invitations.ts";
+import type { Invitations } from "./invitations.ts";
 import type { Invitation } from "./invitations.ts";
 import type { Joining, OutcomesByRole, PromptingRun, Starting } from "../host/run.ts";
 import { declineOn, invitationsOn, joinOn } from "./joining.ts";

@@ -208,7 +208,7 @@ function* awaitPeers(
     if (abort.failure !== undefined || decision === "keep") return abort.failure ?? "over";
     const ended =
       deciders.find(({ hasFailed }) => hasFailed) ??
-      deciders.find((each) => each.abort && !role.records.isLate(each.abort));
+      deciders.find((each) => each.abort !== undefined && !role.records.isLate(each.abort));
     if (ended?.abort !== undefined) return abortOf(role.env, label, ended.abort);
     const outer = abort.caller?.aborts();
     if (outer?.decided === true) return abortedError(outer, placeOf(env, label), []);

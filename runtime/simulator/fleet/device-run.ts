@@ -12,7 +12,7 @@ import type { Orphan } from "../../session/journal/orphan.ts";
 import { Progress } from "../../session/observe/progress.ts";
 import { cancelled } from "../../session/run/cancel.ts";
 import { renewKey } from "../../session/sealing/one-time-keys.ts";
-import { drive } from "../../task.ts";
+import type { drive } from "../../task.ts";
 import { waitUntil } from "../../time/wait-until.ts";
 import type { Backlog } from "../../wait/backlog.ts";
 import type { Begun } from "../world/begin-trial.ts";
@@ -147,21 +147,27 @@ export class DeviceRun {
             Promise.resolve().then(work)
           ),
       );
-    if (status === "rejected") return this.#finish?.(played);
-    // A client has its result once the server has saved it.
-    const end = (): unknown => serverEnd({ ledger, session, hosting: host.hosting });
+    const outcome = status === "rejected" ? played : this.#awaitServer(host, played, off);
+    await Promise.allSettled([outcome]);
+    if (host.options.off?.aborted !== true) this.#finish?.(outcome);
+  }
+
+  /** A client has its result once the server has saved it. */
+  async #awaitServer(
+    { options: { ledger }, hosting }: SessionHost,
+    played: Promise<unknown>,
+    off: AbortSignal,
+  ): Promise<unknown> {
+    const { session } = this.#options.begun;
+    const end = (): ReturnType<typeof serverEnd> => serverEnd({ ledger, session, hosting });
     const { signal } = this.#cancelling;
     await waitUntil(() => end() !== undefined, {
       watch: (wake) => ledger.subscribe(wake),
       signal: AbortSignal.any([off, signal]),
     });
-    if (off.aborted) return;
-    this.#finish?.(
-      end() === "completed"
-        ? played
-        : Promise.reject(end() ?? cancelled(signal.reason, { protocol: session.protocol })),
-    );
-    this.#finish = undefined;
+    const outcome = end();
+    if (outcome === "completed") return played;
+    throw outcome ?? cancelled(signal.reason, { protocol: session.protocol });
   }
 
   #awaited<Value>(promise: Promise<Value>): Promise<Value> {

@@ -225,10 +225,8 @@ export class Simulation {
     };
     const begun = await beginTrial(trial, setting, this.devices[0]?.ledger);
     if (begun.between !== undefined) {
-      const ids = Object.values(begun.session.participants).flat();
-      const players = new Set(
-        [...this.devices, ...this.#twins].filter(({ id }) => ids.includes(id)),
-      );
+      const ids = new Set(Object.values(begun.session.participants).flat());
+      const players = new Set([...this.devices, ...this.#twins].filter(({ id }) => ids.has(id)));
       for (const device of players) device.openPrivateLedger(begun.session.id, begun.between);
       for (const link of this.#links)
         if (link.ends.every((end) => players.has(end))) this.#connect(link);

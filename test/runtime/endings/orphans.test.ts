@@ -87,7 +87,7 @@ it("gives an account's onOrphan no late answer without once, which could be a bu
   const world = shopWorld(
     checkout([once("Charge", () => "ch_1"), compute("Share", () => share.promise)]),
     {},
-    ({ group: _, ...options }) =>
+    (options) =>
       new AccountDevice({ ...options, marks: memoryMarks(), onError: () => undefined }).agent,
   );
   const order = world.order();
