@@ -16,6 +16,7 @@ import { mayNeedTrial } from "./needs-trial.ts";
 import { withProgress } from "./progress.ts";
 import type { ProgressLine } from "./progress.ts";
 import { expectSteps, readScenario, scenarioOfWord, wordOf } from "./scenario.ts";
+import { serverOption } from "./server-flag.ts";
 import { lanesOf } from "./table.ts";
 import { addTrialFlags, trialWords } from "./trial-flags.ts";
 import type { TrialFlags } from "./trial-flags.ts";
@@ -23,6 +24,7 @@ import type { TrialFlags } from "./trial-flags.ts";
 interface SimulateOptions extends SwarmLimits, TrialFlags {
   readonly runs: number;
   readonly seed: number;
+  readonly server?: readonly string[];
   readonly replay?: string;
   readonly check?: boolean;
   readonly jobs?: number;
@@ -48,6 +50,7 @@ export const addSimulate: AddCommand = (program, host, exit) => {
     .addOption(new Option("--strategy <name>", "scheduling strategy").choices(strategyNames))
     .option("--replay <run>", "repeat a run by its replay code and print its steps", replayCode)
     .option("--check", "run each scenario twice and report nondeterminism")
+    .addOption(serverOption())
     .addOption(jobsOption())
     .option("--json", "print one JSON object")
     .action(async (protocol: string, options: SimulateOptions) => {
@@ -64,11 +67,13 @@ export const addSimulate: AddCommand = (program, host, exit) => {
         return { series: all, findings: isFree ? await shrunk(all, runOne, progress) : unshrunk };
       });
       const place = setup.trial.path;
-      const flags = trialWords(options);
+      const flags =
+        trialWords(options) + (options.server ? ` --server ${options.server.join()}` : "");
       const again = (report: Report) =>
         `aura simulate ${protocol}${flags} --replay ${wordOf(report.scenario)}`;
       const source = choreographyFile(resolve(host.cwd, place));
-      const isShown = source !== undefined;
+      // The explorer has no such flag, and would show another run.
+      const isShown = source !== undefined && options.server === undefined;
       const see = ({ scenario }: Report): readonly string[] =>
         isShown ? [`Explore: aura explore ${place}${flags} --replay ${wordOf(scenario)}`] : [];
       const lines =
@@ -91,7 +96,7 @@ const writeTrial =
   "There is no trial, so the actions had neither params nor inputs. Write a trial.ts that gives them: docs/testing.md";
 
 function setupOf(protocol: string, options: SimulateOptions, cwd: string): SeriesSetup {
-  const { runs, seed, replay, check = false, actions, params, ...limits } = options;
+  const { runs, seed, replay, check = false, actions, params, server, ...limits } = options;
   const file =
     extname(protocol).toLowerCase() === ".toml" ? readScenario(protocol, cwd) : undefined;
   const place = file?.protocol ?? protocol;
@@ -99,6 +104,7 @@ function setupOf(protocol: string, options: SimulateOptions, cwd: string): Serie
   return {
     trial: trialSource(place, cwd, { actions, params }),
     check,
+    server,
     file,
     replay: replay === undefined ? undefined : scenarioOfWord(replay),
     random: { runs, seed, limits },

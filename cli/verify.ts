@@ -16,6 +16,7 @@ import { between } from "./flags.ts";
 import { forceFlag, writeOutput } from "./output.ts";
 import { withProgress } from "./progress.ts";
 import type { ProgressLine } from "./progress.ts";
+import { serverOption } from "./server-flag.ts";
 import { SymbolicScripts } from "./symbolic.ts";
 import type { SymbolicProtocol } from "./symbolic.ts";
 import { aligned } from "./table.ts";
@@ -27,6 +28,7 @@ interface VerifyCommandOptions {
   readonly turns: number;
   readonly limit: number;
   readonly param: Readonly<Record<string, number>>;
+  readonly server?: readonly string[];
   readonly promela?: string;
   readonly force?: boolean;
   readonly json?: boolean;
@@ -46,11 +48,7 @@ export const addVerify: AddCommand = (program, host, exit) => {
     .argument("<file>", "a file with choreographies")
     .option("--devices <counts>", "members per role family, comma-separated", numbers, [3, 4])
     .option("--faults <counts>", "numbers of crashes, comma-separated", numbers, [0, 1, 2])
-    .addOption(
-      new Option("--timeouts <when>", "when timeouts fire; late: only if nothing else can happen")
-        .choices(["none", "any", "late"])
-        .default("any"),
-    )
+    .addOption(timeoutsOption())
     .option("--turns <count>", "maximum iterations of a loop", between(0, 1_000_000), 2)
     .option(
       "--param <name=number>",
@@ -64,6 +62,7 @@ export const addVerify: AddCommand = (program, host, exit) => {
       between(1, 999_999_999),
       200_000,
     )
+    .addOption(serverOption().conflicts("promela"))
     .option("--promela <file>", "write the first model for SPIN instead of checking")
     .option("--json", "print one JSON array")
     .option(...forceFlag)
@@ -96,7 +95,9 @@ export const addVerify: AddCommand = (program, host, exit) => {
         host.out(`written ${target}`);
         return;
       }
-      const models = protocols.flatMap((one) => worlds(one).map((world) => ({ one, world })));
+      const models = servedAmong(protocols, options).flatMap((one) =>
+        worlds(one).map((world) => ({ one, world })),
+      );
       const results = await withProgress(host.status, (progress) => checkAll(models, progress));
       for (const line of options.json === true ? [jsonOf(results)] : tableOf(results, file))
         host.out(line);
@@ -110,13 +111,33 @@ export const addVerify: AddCommand = (program, host, exit) => {
     });
 };
 
+function timeoutsOption(): Option {
+  return new Option(
+    "--timeouts <when>",
+    "when timeouts fire; late: only if nothing else can happen",
+  )
+    .choices(["none", "any", "late"])
+    .default("any");
+}
+
+/** With `--server`, the choreographies that have its roles. If none has, checking them says what is wrong. */
+function servedAmong(
+  protocols: readonly SymbolicProtocol[],
+  { server = [] }: VerifyCommandOptions,
+): readonly SymbolicProtocol[] {
+  const served = protocols.filter(({ scripts, families }) =>
+    server.every((role) => Object.hasOwn(scripts, role) && !families.includes(role)),
+  );
+  return served.length > 0 ? served : protocols;
+}
+
 /** The worlds that were asked for; without families, the number of devices makes no difference. */
 function worldsOf(
   { families }: SymbolicProtocol,
   { meaning }: SymbolicScripts,
   options: VerifyCommandOptions,
 ): readonly VerifyOptions[] {
-  const { devices, faults, timeouts, turns, limit, param: params } = options;
+  const { devices, faults, timeouts, turns, limit, server, param: params } = options;
   const counts = families.length === 0 ? devices.slice(0, 1) : devices;
   return counts.flatMap((each) =>
     faults.map((crashes) => ({
@@ -127,6 +148,7 @@ function worldsOf(
       limit,
       params,
       meaning,
+      server,
     })),
   );
 }

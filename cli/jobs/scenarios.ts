@@ -10,6 +10,7 @@ import { runnable } from "../passed.ts";
 import type { ProgressLine } from "../progress.ts";
 import { expecting, scenarioAt } from "../scenario.ts";
 import type { ScenarioFile } from "../scenario.ts";
+import { served } from "../server-flag.ts";
 import type { Batch } from "./batch.ts";
 import { runJobs } from "./jobs.ts";
 
@@ -17,6 +18,8 @@ export interface SeriesSetup {
   readonly trial: TrialSource;
   /** Runs each scenario twice. */
   readonly check: boolean;
+  /** The roles of `--server`. */
+  readonly server?: readonly string[] | undefined;
   readonly file: ScenarioFile | undefined;
   /** The only scenario to run. */
   readonly replay: Scenario | undefined;
@@ -32,7 +35,8 @@ export interface ScenarioBatch extends Batch<RunSummary> {
 
 export async function batchOf(setup: SeriesSetup): Promise<ScenarioBatch> {
   const { check, file, replay, random } = setup;
-  const trial = runnable(await loadTrial(setup.trial.path, setup.trial.cwd, setup.trial));
+  const loaded = runnable(await loadTrial(setup.trial.path, setup.trial.cwd, setup.trial));
+  const trial = setup.server === undefined ? loaded : served(loaded, setup.server);
   const plain: RunScenario = check ? runTwice(trial) : (scenario) => runScenario(trial, scenario);
   const runOne = file === undefined ? plain : expecting(file.expect, plain);
   const reportAt = (index: number): Promise<Report> =>

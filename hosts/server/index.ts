@@ -186,7 +186,7 @@ class ProtocolService implements SessionService {
   async #settle(epoch: number): Promise<void> {
     const { resident, changes } = this.#sessions;
     const isSettled = (): boolean =>
-      [...resident.values()].every(({ callbacks }) => callbacks?.awaitsClose());
+      [...resident.values()].every(({ callbacks }) => callbacks?.awaitsClose() === true);
     await waitUntil(isSettled, {
       watch: changes.watch,
       deadline: { time: this.#context.time, epoch },

@@ -13,6 +13,8 @@ export type EntryKind = "message" | "confirmation" | "completion" | "timeout" | 
 
 export interface Entry extends ModelEvent {
   readonly kind: EntryKind;
+  /** Its player. The roles of a server have one `author`. */
+  readonly name: string;
   /** Its author's position among the deciders, and its own among that author's entries. */
   readonly decider: number;
   readonly index: number;
@@ -42,7 +44,7 @@ export class EntryTable {
   after(
     earlier: readonly Entry[],
     { name, script: { role } }: Player,
-    { decider, kind, clock: past }: Pick<Entry, "decider" | "kind" | "clock">,
+    { author, decider, kind, clock: past }: Pick<Entry, "author" | "decider" | "kind" | "clock">,
     slot = "",
   ): Entry {
     const index = earlier.length;
@@ -57,7 +59,7 @@ export class EntryTable {
         cancellation: abortedStep(role),
       }[kind];
       const [hash, payload] = [String(this.#entries.size), payloads[kind] ?? null];
-      return { author: name, step, hash, payload, kind, decider, index, clock };
+      return { author, name, step, hash, payload, kind, decider, index, clock };
     });
   }
 }
@@ -71,9 +73,9 @@ export function hasCompleted(entries: readonly Entry[]): boolean {
   return entries.at(-1)?.kind === "completion";
 }
 
-export function traceStepOf({ author, kind, step, clock }: Entry, all: Entries): TraceStep {
-  const known = { device: author, label: "", from: [] };
-  const seen = seenText(author, clock, all);
+export function traceStepOf({ name, kind, step, clock }: Entry, all: Entries): TraceStep {
+  const known = { device: name, label: "", from: [] };
+  const seen = seenText(name, clock, all);
   switch (kind) {
     case "message":
       return {
@@ -97,10 +99,10 @@ export function traceStepOf({ author, kind, step, clock }: Entry, all: Entries):
 export function seenText(device: string, clock: Clock, all: Entries): string {
   const latest = all
     .flatMap((entries, decider) => entries[(clock[decider] ?? 0) - 1] ?? [])
-    .filter(({ author }) => author !== device)
+    .filter(({ name }) => name !== device)
     .map(
-      ({ author, kind, step }) =>
-        `${author}'s ${kind === "message" ? step.replace(".", " to ") : kind}`,
+      ({ name, kind, step }) =>
+        `${name}'s ${kind === "message" ? step.replace(".", " to ") : kind}`,
     );
   return `, having seen ${latest.join(", ") || "nothing"}`;
 }

@@ -1,12 +1,13 @@
 /** Runs the runtime's own rules for `undo` on a model's ledger. */
-import type { Participants } from "../../dsl/role.ts";
 import type { SignedEvent } from "../event/envelope.ts";
 import type { EventFilter } from "../ledger/filter.ts";
+import { hasOnceStep } from "../monitor/local-types.ts";
 import type { Finishing } from "../session/finish/complete.ts";
 import { Confirmation } from "../session/finish/confirmation.ts";
-import { requiredRoles } from "../session/finish/standing.ts";
+import { isLateCancellation, serverRoles } from "../session/finish/served.ts";
+import { decisiveRoles, requiredRoles, sendersOf } from "../session/finish/standing.ts";
 import { deviceHosting } from "../session/journal/hosting.ts";
-import { outlookOf } from "../session/undo/decision.ts";
+import { failsWithoutServer, outlookOf, serverDecision } from "../session/undo/decision.ts";
 import type { Decision } from "../session/undo/decision.ts";
 import { holdOf } from "../session/undo/hold.ts";
 import type { Player, WorldSetting } from "./world.ts";
@@ -19,17 +20,26 @@ export interface ModelLedger {
   readonly isBefore: (first: string, second: string) => boolean;
 }
 
+/** No role has this name. */
+const SERVER = "the server";
+
 export class UndoRule {
+  /** The author of its events. */
+  readonly device: string;
+  /** Whether it waits at its end even with nothing to undo. */
+  readonly alwaysHolds: boolean;
   /** Whether the last decision has looked at who is asking. If not, it is every role's. */
   isPersonal = false;
   readonly #role: Finishing;
   #ledger: ModelLedger = { events: [], isBefore: () => false };
 
-  constructor({ participants, players }: WorldSetting, player: Player) {
+  constructor(setting: WorldSetting, player: Player) {
+    const isServer = setting.server?.includes(player.script.role) === true;
+    this.device = isServer ? SERVER : player.name;
+    this.alwaysHolds = setting.server !== undefined && !isServer && hasOnceStep([player.script]);
     this.#role = roleOf(
-      participants,
-      players,
-      player,
+      setting,
+      { ...player, name: this.device },
       () => this.#ledger,
       () => {
         this.isPersonal = true;
@@ -41,10 +51,19 @@ export class UndoRule {
     return requiredRoles(this.#role);
   }
 
+  /** The further roles whose events the server's rule reads. Ask before any ledger is given. */
+  get servedRoles(): readonly string[] {
+    const senders = sendersOf(this.#role).map(({ role }) => role);
+    return [...serverRoles(this.#role.env), ...decisiveRoles(this.#role), ...senders];
+  }
+
   /** What the role does with its steps once it has aborted; `undefined` while it is in doubt. */
   decisionAt(ledger: ModelLedger): Decision | undefined {
     [this.#ledger, this.isPersonal] = [ledger, false];
-    return outlookOf(this.#role).decision;
+    const role = this.#role;
+    if (serverRoles(role.env).length === 0) return outlookOf(role).decision;
+    // A client can lose its connection at any point.
+    return serverDecision(role) ?? (failsWithoutServer(role) ? "undo" : undefined);
   }
 
   /** What the role does once its script has returned, if it has something to undo. */
@@ -58,12 +77,19 @@ export class UndoRule {
 }
 
 function roleOf(
-  participants: Participants,
-  players: readonly Player[],
+  setting: WorldSetting,
   { name, script }: Player,
   current: () => ModelLedger,
   onSelf: () => void,
 ): Finishing {
+  const { players, server } = setting;
+  const participants = {
+    ...setting.participants,
+    ...Object.fromEntries((server ?? []).map((role) => [role, SERVER])),
+  };
+  const params = Object.fromEntries(
+    players.flatMap((each) => Object.entries(setting.paramsOf(each.script, participants))),
+  );
   const events = ({ step, authors }: EventFilter): readonly ModelEvent[] =>
     current().events.filter(
       (event) => (step ?? event.step) === event.step && authors?.includes(event.author) !== false,
@@ -73,7 +99,7 @@ function roleOf(
   let epoch = 0;
   const time = { epoch: (): number => (epoch += 1_000_000) };
   const env = {
-    session: { id: "", participants },
+    session: { id: "", participants, params },
     get script() {
       onSelf();
       return script;
@@ -83,18 +109,25 @@ function roleOf(
       onSelf();
       return { id: name };
     },
-    hosting: deviceHosting(undefined),
-    effects: { hasUndo: true },
+    hosting: {
+      ...deviceHosting(undefined),
+      ...(server && { rule: { decider: "server", server: SERVER } }),
+    },
+    keepDeadline: (_: string, deadline: number) => deadline,
+    effects: { hasUndo: true, all: new Map() },
     ledger: { events },
     past: { isComplete: (): boolean => true, isBefore },
     time,
   };
   const scope = { time, sessions: [], signals: [], onWaiting: (): void => undefined };
-  const role = standIn({
+  const role: Finishing = standIn({
     env,
     abort: { ...scope, waitAt: () => scope },
     callees: [],
-    records: { isLate: () => false },
+    records: {
+      isLate: (abort: SignedEvent) => server !== undefined && isLateCancellation(role.env, abort),
+    },
+    writer: { writeStep: (): void => undefined },
   });
   return { ...role, confirmation: new Confirmation(role.env) };
 }

@@ -3,6 +3,7 @@
  * any role may be cancelled or time out at any point. Those ledgers are also all that a device can have seen, so the
  * roles agree unless one ledger contains both a part that keeps and a part that undoes.
  */
+import { confirmedStep } from "../event/record.ts";
 import { getOrMake } from "../get-or-make.ts";
 import { hasUndoSteps } from "../monitor/local-types.ts";
 import type { Decision } from "../session/undo/decision.ts";
@@ -14,7 +15,7 @@ import type { TraceStep } from "./trace.ts";
 import { EntryTable, hasAborted, hasCompleted, seenText, traceStepOf } from "./undo-ledger.ts";
 import type { Entries, Entry, EntryKind } from "./undo-ledger.ts";
 import { UndoRule } from "./undo-rule.ts";
-import type { ModelLedger } from "./undo-rule.ts";
+import type { ModelEvent, ModelLedger } from "./undo-rule.ts";
 import { undoRunsOf } from "./undo-runs.ts";
 import type { UndoRun } from "./undo-runs.ts";
 import type { Player, WorldSetting } from "./world.ts";
@@ -43,6 +44,8 @@ export class UndoSearch {
   readonly #options: SearchOptions;
   readonly #parties: readonly Party[];
   readonly #deciders: readonly Party[];
+  /** Among peers, the other roles only delay a completion. They count as finished, which allows every order. */
+  readonly #assumed: readonly ModelEvent[];
   readonly #hasRequired: boolean;
   /** By ledger. */
   readonly #answers = new Map<string, Map<string, string>>();
@@ -64,9 +67,24 @@ export class UndoSearch {
     }));
     const required = this.#parties[0]?.rule.requiredRoles ?? [];
     this.#hasRequired = required.length > 0;
+    const served = setting.server && this.#parties[0]?.rule.servedRoles;
+    const deciding = new Set([...required, ...(served ?? [])]);
     this.#deciders = this.#parties.filter(
-      ({ player }) => !this.#hasRequired || required.includes(player.script.role),
+      ({ player }) => !this.#hasRequired || deciding.has(player.script.role),
     );
+    this.#assumed = this.#parties
+      .filter((party) => served === undefined && !this.#deciders.includes(party))
+      .map(({ player: { name, script } }) => ({
+        author: name,
+        step: confirmedStep(script.role),
+        hash: name,
+        payload: null,
+      }));
+  }
+
+  /** Among peers without required roles, no role waits at its end. */
+  get #hasHolds(): boolean {
+    return this.#hasRequired || this.#setting.server !== undefined;
   }
 
   get size(): number {
@@ -85,7 +103,7 @@ export class UndoSearch {
     this.#scriptStates = scripts.size;
     if (!isExhaustive) return false;
     const deciders = this.#deciders.map((party) => this.#parties.indexOf(party));
-    const runs = undoRunsOf(scripts, deciders, this.#hasRequired);
+    const runs = undoRunsOf(scripts, deciders, this.#hasHolds);
     while (!this.#isStable) {
       this.#isStable = true;
       if (!runs.every((run) => this.#explore(run))) return false;
@@ -186,35 +204,68 @@ export class UndoSearch {
   }
 
   /** The roles that have something to undo, and wait to complete. */
-  #held(entries: Entries, { deciders, followers }: UndoRun): readonly Party[] {
+  #held(entries: Entries, run: UndoRun): readonly Party[] {
     const isHeld = (at: number): boolean =>
-      deciders[at]?.hasUndo === true && entries[at]?.at(-1)?.kind === "confirmation";
+      this.#holds(run, at) && entries[at]?.at(-1)?.kind === "confirmation";
     return [
       ...this.#deciders.filter((_, at) => isHeld(at)),
-      ...followers.flatMap(({ player, returned }) =>
+      ...run.followers.flatMap(({ player, returned }) =>
         hasMessagesOf(returned, entries) ? (this.#parties[player] ?? []) : [],
       ),
     ];
   }
 
-  #nextEntries({ entries, releases }: Ledger, run: UndoRun, decider: number): readonly Entry[] {
+  #holds({ deciders }: UndoRun, at: number): boolean {
+    return deciders[at]?.hasUndo === true || this.#deciders[at]?.rule.alwaysHolds === true;
+  }
+
+  /** The deciders on the same device, including this one. They complete together or not at all. */
+  #siblings({ rule }: Party): readonly number[] {
+    return this.#deciders.flatMap((each, at) => (each.rule.device === rule.device ? at : []));
+  }
+
+  /** The least pasts at which all of these deciders may complete. */
+  #completions(
+    { entries, releases }: Ledger,
+    run: UndoRun,
+    siblings: readonly number[],
+  ): readonly Clock[] {
+    let pasts: readonly Clock[] = [entries.map(() => 0)];
+    for (const at of siblings) {
+      const last = entries[at]?.at(-1);
+      if (last?.kind === "completion") return [last.clock];
+      if (last?.kind !== "confirmation") return [];
+      const own = this.#holds(run, at) ? (releases[at] ?? []) : [last.clock];
+      pasts = pasts.flatMap((past) => own.map((each) => joined(past, each)));
+    }
+    return pasts;
+  }
+
+  #nextEntries(ledger: Ledger, run: UndoRun, decider: number): readonly Entry[] {
+    const { entries } = ledger;
     const [own = [], history, party] = [
       entries[decider],
       run.deciders[decider],
       this.#deciders[decider],
     ];
     if (!history || !party || hasAborted(own) || hasCompleted(own)) return [];
+    const author = party.rule.device;
     const index = own.length;
     const known = own.at(-1)?.clock ?? entries.map(() => 0);
     const records = (kind: EntryKind, past: Clock): readonly Entry[] =>
       this.#pasts(entries, `${decider} ${index} ${kind}`, past).map((clock) =>
-        this.#entries.after(own, party.player, { decider, kind, clock }),
+        this.#entries.after(own, party.player, { author, decider, kind, clock }),
       );
     const aborts = [...records("timeout", known), ...records("cancellation", known)];
-    const { sent, returned, hasUndo } = history;
+    const { sent, returned } = history;
     if (own.at(-1)?.kind === "confirmation") {
-      const pasts = hasUndo ? (releases[decider] ?? []) : [known];
-      return [...aborts, ...pasts.flatMap((past) => records("completion", past))];
+      const siblings = this.#siblings(party);
+      const isDecided = siblings.some((at) => hasCompleted(entries[at] ?? []));
+      const pasts = this.#completions(ledger, run, siblings);
+      return [
+        ...(isDecided ? [] : aborts),
+        ...pasts.flatMap((past) => records("completion", past)),
+      ];
     }
     const message = sent[index];
     if (message !== undefined) {
@@ -222,12 +273,11 @@ export class UndoSearch {
       if (!hasMessagesOf(clock.with(decider, index), entries)) return aborts;
       return [
         ...aborts,
-        this.#entries.after(own, party.player, { decider, kind: "message", clock }, slot),
+        this.#entries.after(own, party.player, { author, decider, kind: "message", clock }, slot),
       ];
     }
     if (returned === undefined || !hasMessagesOf(returned, entries)) return aborts;
-    // Without required roles, no role waits at its end.
-    return [...aborts, ...records(this.#hasRequired ? "confirmation" : "completion", returned)];
+    return [...aborts, ...records(this.#hasHolds ? "confirmation" : "completion", returned)];
   }
 
   #pasts(entries: Entries, record: string, past: Clock): readonly Clock[] {
@@ -263,7 +313,10 @@ export class UndoSearch {
     return getOrMake(answers, question, () => {
       const events = entries.flat();
       const find = (wanted: string) => events.find(({ hash }) => hash === wanted);
-      return answer({ events, isBefore: (one, other) => this.#isBefore(find(one), find(other)) });
+      return answer({
+        events: [...events, ...this.#assumed],
+        isBefore: (one, other) => this.#isBefore(find(one), find(other)),
+      });
     });
   }
 

@@ -30,6 +30,8 @@ export interface SmallWorld {
   readonly timeouts: Timeouts;
   /** Most turns of a loop, where it may take more. */
   readonly turns?: number;
+  /** The roles that a server plays, as with `serve`. Their end then decides what is undone. Empty for a server without a role. */
+  readonly server?: readonly string[] | undefined;
   readonly meaning?: (protocol: string, label: string) => StepMeaning | undefined;
 }
 
@@ -45,6 +47,7 @@ export class WorldSetting {
   /** Names of the devices of each family: they are alike. */
   readonly families: readonly (readonly string[])[];
   readonly timeouts: Timeouts;
+  readonly server: SmallWorld["server"];
   /** Facts that the result, or what all decide alike, is made from. Of others no value is kept. */
   readonly #tracked: ReadonlySet<string>;
   readonly #pinned: ReadonlySet<string | undefined>;
@@ -56,6 +59,11 @@ export class WorldSetting {
     const { devices, timeouts } = options;
     const unknown = Object.keys(devices).find((role) => !Object.hasOwn(scripts, role));
     if (unknown !== undefined) throw badWorld(`there is no role '${unknown}'`, "Name a family");
+    requireServable(
+      options.server ?? [],
+      Object.keys(scripts).filter((role) => !Object.hasOwn(devices, role)),
+    );
+    this.server = options.server;
     this.#options = options;
     this.timeouts = timeouts;
     this.participants = Object.fromEntries(
@@ -158,6 +166,16 @@ export class WorldSetting {
 
 export function badWorld(what: string, todo: string): ProtocolError {
   return new ProtocolError({ code: "InvalidInput", what, todo });
+}
+
+/** @param singles the roles that one device plays */
+export function requireServable(server: readonly string[], singles: readonly string[]): void {
+  const wrong = server.find((role) => !singles.includes(role));
+  if (wrong === undefined) return;
+  throw badWorld(
+    `a server cannot play '${wrong}'`,
+    `Name roles of one device: ${singles.join(", ") || "there are none"}`,
+  );
 }
 
 function namesOf(role: string, count: number): readonly string[] {

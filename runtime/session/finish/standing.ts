@@ -29,6 +29,8 @@ export interface Standing {
   readonly isThrough: boolean;
   /** It may have a message left. */
   readonly maySend: boolean;
+  /** It has one left on every path. */
+  readonly mustSend: boolean;
   /** Its abort shows that the session cannot reach its end. */
   readonly hasFailed: boolean;
   readonly lastMessage: SignedEvent | undefined;
@@ -69,6 +71,7 @@ export function standingOf(
       ...known,
       isThrough: true,
       maySend: false,
+      mustSend: false,
       hasFailed: false,
       lastMessage: undefined,
       hasCalls: false,
@@ -104,6 +107,7 @@ export function standingOf(
     ...known,
     isThrough,
     maySend: !hasFinished && (maySend || isMidway),
+    mustSend: !hasFinished && mustSend,
     hasFailed,
     lastMessage: sent.at(-1),
     hasCalls,

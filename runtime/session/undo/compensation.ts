@@ -18,7 +18,7 @@ import type { Orphan } from "../journal/orphan.ts";
 import type { Site, Undoable, Undoer } from "../journal/undo.ts";
 import { Conditions } from "./conditions.ts";
 import { Verdicts } from "./verdicts.ts";
-import { completedElsewhere, inDoubt, undoFailed, unsettled } from "./reports.ts";
+import { completedElsewhere, inDoubt, undecided, undoFailed, unsettled } from "./reports.ts";
 import { Sites } from "./sites.ts";
 import type { UndoableStep } from "./steps.ts";
 
@@ -213,8 +213,10 @@ export class Compensation implements Undoer {
     if (yield* this.#wait(isOver, this.#after(SERVER_WITHIN))) return true;
     if (this.#verdicts.decideWithoutServer()) return true;
     for (const [key, { orphan }] of this.#queue) {
-      if (this.#verdicts.isSessionOpen) this.#pass(key);
-      else {
+      if (this.#verdicts.isSessionOpen) {
+        this.remark = undecided(orphan);
+        this.#pass(key);
+      } else {
         this.#tell(unsettled(orphan));
         this.#conditions.settle(key, "keep");
         this.#queue.delete(key);

@@ -5,7 +5,7 @@
 import type { SignedEvent } from "../../event/envelope.ts";
 import { membersOf } from "../../event/session.ts";
 import { courseOf } from "../finish/course.ts";
-import { serverEnd, serverState } from "../finish/served.ts";
+import { isServer, serverEnd, serverState } from "../finish/served.ts";
 import type { Role, Standing } from "../finish/standing.ts";
 import { requiredRoles, sendersOf, standingOf } from "../finish/standing.ts";
 
@@ -76,9 +76,10 @@ export function missingOf(standings: readonly Standing[]): readonly string[] {
 }
 
 /**
- * A client's decision where the server has a role. If the server has completed before the clients' last messages, it is open until their senders send them or fail.
+ * The decision of a failed role where the server has a role. If the server has completed before the clients' last messages, it is open until their senders send them or fail.
  */
 export function serverDecision(role: Role): Decision | undefined {
+  if (isServer(role.env)) return "undo";
   const end = serverEnd(role.env);
   if (end === undefined) return serverState(role.env) === "stopped" ? "undo" : undefined;
   // The server has cut off a `save` that may still succeed.
@@ -86,6 +87,11 @@ export function serverDecision(role: Role): Decision | undefined {
   const senders = sendersOf(role);
   if (senders.length === 0) return "keep";
   return senders.some(({ hasFailed }) => hasFailed) ? "undo" : undefined;
+}
+
+/** For a client that cannot learn the decision: whether a message is missing for good. A server can complete despite any other failure. */
+export function failsWithoutServer(role: Role): boolean {
+  return outlookOf(role).deciders.some(({ hasFailed, mustSend }) => hasFailed && mustSend);
 }
 
 function hasEnded({ abort, completion }: Standing): boolean {

@@ -30,6 +30,14 @@ export function completedElsewhere(orphan: Orphan, session: Session): ProtocolEr
   });
 }
 
+export function undecided(orphan: Orphan): ProtocolError {
+  return about(orphan, {
+    reason: "InDoubt",
+    what: `the decision on session ${orphan.session.id} did not arrive in time, so its steps went to onOrphan and were not undone`,
+    todo: "Ask the server how the session ended",
+  });
+}
+
 export function unsettled(orphan: Orphan): ProtocolError {
   return about(orphan, {
     reason: "OutcomeUnknown",

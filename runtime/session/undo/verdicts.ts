@@ -4,7 +4,13 @@ import { isServer, serverRoles } from "../finish/served.ts";
 import type { ActionEnd } from "../journal/orphan.ts";
 import type { ActionCall, Undoable } from "../journal/undo.ts";
 import type { Conditions } from "./conditions.ts";
-import { isRequired, missingOf, outlookOf, serverDecision } from "./decision.ts";
+import {
+  failsWithoutServer,
+  isRequired,
+  missingOf,
+  outlookOf,
+  serverDecision,
+} from "./decision.ts";
 import type { Decision, Verdict } from "./decision.ts";
 import type { Sites } from "./sites.ts";
 
@@ -83,7 +89,7 @@ export class Verdicts {
 
   /** For a client that has lost its server: undoes if its own records show that the session cannot have completed. */
   decideWithoutServer(): boolean {
-    const hasFailed = this.isSessionOpen && outlookOf(this.#role).decision === "undo";
+    const hasFailed = this.isSessionOpen && failsWithoutServer(this.#role);
     if (hasFailed) this.#decide("undo");
     return hasFailed;
   }
@@ -92,7 +98,7 @@ export class Verdicts {
     const role = this.#role;
     if (role.env.effects.hasResult) return { decision: "keep", missing: [] };
     if (this.#decision === undefined && serverRoles(role.env).length > 0)
-      this.#decide(isServer(role.env) ? "undo" : serverDecision(role));
+      this.#decide(serverDecision(role));
     else if (this.#decision === undefined) {
       const { decision, deciders } = outlookOf(role);
       if (decision === undefined) return { decision, missing: missingOf(deciders) };

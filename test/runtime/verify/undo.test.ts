@@ -1,17 +1,19 @@
 /** Compensation in the model checker: the runtime's rules hold, and wrong ones are caught. */
-import { beforeEach, expect, it, vi } from "vitest";
+import { beforeEach, describe, expect, it, vi } from "vitest";
 import { abortCauseOf } from "../../../runtime/session/finish/abort-record.ts";
 import type { Decision, Outlook } from "../../../runtime/session/undo/decision.ts";
 import type * as decisions from "../../../runtime/session/undo/decision.ts";
 import type * as holds from "../../../runtime/session/undo/hold.ts";
 import type { VerifyOptions } from "../../../runtime/verify/verify.ts";
 import { modelOf } from "./fixtures.ts";
-import { end, gather, script, write } from "./scripts.ts";
+import { compute, end, gather, script, write } from "./scripts.ts";
 import { hear } from "../scripts.ts";
 
 const mistake = {
   decide: undefined as ((right: Outlook, self: string) => Decision | undefined) | undefined,
   skipsHold: false,
+  /** Where a client goes by the rule of peers. */
+  asPeer: "",
 };
 
 // Test files share their modules, so the mistakes go into a copy of the model checker.
@@ -26,7 +28,13 @@ vi.doMock(decisionPath, async (original) => {
       ? { ...right, decision: mistake.decide(right, role.env.device.id) }
       : right;
   };
-  return { ...real, outlookOf };
+  const serverDecision: typeof real.serverDecision = (role) =>
+    mistake.asPeer === "always" ? real.outlookOf(role).decision : real.serverDecision(role);
+  const failsWithoutServer: typeof real.failsWithoutServer = (role) =>
+    mistake.asPeer === "offline"
+      ? real.outlookOf(role).decision === "undo"
+      : real.failsWithoutServer(role);
+  return { ...real, outlookOf, serverDecision, failsWithoutServer };
 });
 vi.doMock(holdPath, async (original) => {
   const real = await original<typeof holds>();
@@ -39,7 +47,7 @@ vi.doUnmock(holdPath);
 vi.resetModules();
 
 beforeEach(() => {
-  Object.assign(mistake, { decide: undefined, skipsHold: false });
+  Object.assign(mistake, { decide: undefined, skipsHold: false, asPeer: "" });
 });
 
 const saga = modelOf("fixtures/protocols/saga", "saga", 1);
@@ -51,7 +59,7 @@ const quorum = {
   scripts: {
     agency: script("rooms", "agency", [gather("Room", "hotel", 2), write("Done"), end]),
     hotel: script("rooms", "hotel", [
-      Object.assign(write("Room"), { undo: () => undefined }),
+      Object.assign(write("Room"), { once: true, undo: () => undefined }),
       hear("Done", "agency"),
       end,
     ]),
@@ -65,17 +73,31 @@ const notice = {
   scripts: {
     agency: script("notice", "agency", [
       hear("Room", "hotel"),
-      Object.assign(write("Tell"), { toEach: "guest", undo: () => undefined }),
+      Object.assign(write("Tell"), { once: true, toEach: "guest", undo: () => undefined }),
       end,
     ]),
     hotel: script("notice", "hotel", [
-      Object.assign(write("Room"), { undo: () => undefined }),
+      Object.assign(write("Room"), { once: true, undo: () => undefined }),
       end,
     ]),
     guest: script("notice", "guest", [
       Object.assign(hear("Tell", "agency"), { addressed: true }),
       end,
     ]),
+  },
+  options: { devices: { guest: 2 }, faults: 1, timeouts: "any" } satisfies VerifyOptions,
+};
+
+/** The agency finishes before a message that the hotel needs from every member. */
+const deposits = {
+  name: "a message from a whole family",
+  scripts: {
+    agency: script("deposits", "agency", [
+      Object.assign(write("Hold"), { once: true, undo: () => undefined }),
+      end,
+    ]),
+    guest: script("deposits", "guest", [hear("Hold", "agency"), write("Pay"), end]),
+    hotel: script("deposits", "hotel", [gather("Pay", "guest", "all"), end]),
   },
   options: { devices: { guest: 2 }, faults: 1, timeouts: "any" } satisfies VerifyOptions,
 };
@@ -91,7 +113,7 @@ function undoOnOwnTimeout({ decision, deciders }: Outlook, self: string): Decisi
   return abort && abortCauseOf(abort)?.code === "Timeout" ? "undo" : decision;
 }
 
-it.each([saga, stay, quorum, notice])("$name holds with the runtime's rules", (model) => {
+it.each([saga, stay, quorum, notice, deposits])("$name holds with the runtime's rules", (model) => {
   expect(broken(model)).toEqual({});
 });
 
@@ -164,4 +186,46 @@ it("catches a rule that leaves a role in doubt although none has crashed", () =>
 
 it("proves nothing if the ledgers exceed the limit", () => {
   expect(verify(saga.scripts, { ...saga.options, limit: 200 }).isExhaustive).toBe(false);
+});
+
+describe("with a server", () => {
+  const undoable = { once: true, undo: () => undefined };
+  /** The server can complete before the clients' message, and before the action after it. */
+  const lobby = {
+    name: "a message between clients",
+    scripts: {
+      agency: script("lobby", "agency", [end]),
+      hotel: script("lobby", "hotel", [Object.assign(write("Room"), undoable), end]),
+      guest: script("lobby", "guest", [
+        hear("Room", "hotel"),
+        Object.assign(compute("Key"), undoable),
+        end,
+      ]),
+    },
+    options: { devices: {}, faults: 0, timeouts: "any" } satisfies VerifyOptions,
+  };
+
+  it.each([saga, stay, quorum, notice, deposits, lobby])(
+    "$name holds whichever roles it plays",
+    (model) => {
+      const servers = model === quorum ? [] : [["hotel"], ["agency", "hotel"]];
+      for (const server of [[], ["agency"], ...servers])
+        expect(broken(model, { server }), server.join()).toEqual({});
+    },
+  );
+
+  it.each(["always", "offline"])("catches a client that decides as a peer: %s", (when) => {
+    mistake.asPeer = when;
+    expect(broken(lobby)).toEqual({});
+    expect(broken(lobby, { server: ["agency"] })).toHaveProperty("atomic");
+  });
+
+  it("catches a client that completes before the server", () => {
+    mistake.skipsHold = true;
+    expect(broken(lobby, { server: ["agency"] })).toHaveProperty("atomic");
+  });
+
+  it.each(["hotel", "bank"])("refuses the family or unknown role %s", (role) => {
+    expect(() => broken(quorum, { server: [role] })).toThrow(`a server cannot play '${role}'`);
+  });
 });
