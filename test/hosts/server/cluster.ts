@@ -76,6 +76,7 @@ export class Cluster {
 
   static async of(name: StoreName, protocol: AnyProtocol, options: Options = {}) {
     const cluster = new Cluster(await freshStore(name), protocol, options);
+    onTestFinished(() => cluster.close());
     return Object.assign(cluster, { first: await cluster.start() });
   }
 
@@ -89,7 +90,6 @@ export class Cluster {
     });
     // The database drivers pause on the real clock.
     vi.useRealTimers();
-    onTestFinished(() => this.#close());
   }
 
   async start(options: Options = {}, protocol = this.#protocol): Promise<ServerProcess> {
@@ -133,16 +133,17 @@ export class Cluster {
     return Object.assign(watched(run.result), { run });
   }
 
-  /** Returns once everything that is due in that many seconds has happened. */
-  async pass(seconds = 0): Promise<void> {
+  /** Returns once everything that is due in that many seconds has happened, or earlier if the condition holds. */
+  async pass(seconds = 0, until = () => false): Promise<void> {
     const { time } = this;
     const end = time.epoch() + seconds;
     await this.#settle();
     for (let next = time.next(); next !== undefined && next <= end; next = time.next()) {
+      if (until()) return;
       time.advanceTo(next);
       await this.#settle();
     }
-    time.advanceTo(end);
+    if (!until()) time.advanceTo(end);
   }
 
   async #settle(): Promise<void> {
@@ -154,7 +155,7 @@ export class Cluster {
     }
   }
 
-  async #close(): Promise<void> {
+  async close(): Promise<void> {
     for (const { machine } of this.#all) machine.kill();
     this.network.close();
     this.#opening.mockRestore();

@@ -1,0 +1,210 @@
+/** The users' side of a story, the same on every host: actions, checks, prompts and callbacks that write the history. */
+import { setTimeout as delay } from "node:timers/promises";
+import { ProtocolError, accepted, ask, rejected } from "../../../index.ts";
+import type { Prompt } from "../../../index.ts";
+import { doubtOf } from "../../../runtime/index.ts";
+import type { Orphan } from "../../../runtime/index.ts";
+import type { Step } from "./contract.ts";
+import { History, answerOf } from "./history.ts";
+import type { Fact } from "./history.ts";
+import { hasEffect, isDirected } from "./story.ts";
+import type { Incident, Story } from "./story.ts";
+
+interface Context {
+  readonly self: string;
+  readonly idempotencyKey: string;
+  readonly signal: AbortSignal;
+}
+
+export interface Run {
+  readonly result: Promise<unknown>;
+  prompts(): AsyncIterable<Prompt>;
+  cancel(): void;
+}
+
+/** A running action or an open prompt, which waits for the director. */
+export interface Call {
+  readonly device: string;
+  readonly step: Step;
+  readonly finish: () => void;
+}
+
+export class Application {
+  readonly story: Story;
+  readonly history = new History();
+  readonly calls = new Set<Call>();
+  /** Waits on the real clock. */
+  readonly fetches = new Set<Promise<unknown>>();
+
+  constructor(story: Story) {
+    this.story = story;
+  }
+
+  /** The option `actions` for these roles. */
+  actions(roles: readonly string[], processOf: (self: string) => Process): object {
+    const { contract, asked, undone } = this.story;
+    const own = (step: Step): object => {
+      const act = (context: Context) => processOf(context.self).act(step, context);
+      const undo = (value: unknown, { idempotencyKey: key }: Orphan) =>
+        processOf(this.history.deviceOf(key)).record({ kind: "undone", step, key, value });
+      const run = asked.includes(step) ? ask : act;
+      return undone.includes(step) ? { run, undo } : run;
+    };
+    const check = (step: Step, role: string): object => ({
+      accept: ({ from }: { from: string }, { self }: Context) =>
+        processOf(self).accept(step, role, from),
+    });
+    const entries = (role: string) =>
+      contract.steps
+        .filter(({ by, to }) => by === role || to.includes(role))
+        .map((step) => [step.label, step.by === role ? own(step) : check(step, role)]);
+    return Object.fromEntries(roles.map((role) => [role, Object.fromEntries(entries(role))]));
+  }
+}
+
+/** The application on one device, from its start until it stops. */
+export class Process {
+  readonly #app: Application;
+  readonly #device: string;
+  #isAlive = true;
+
+  constructor(app: Application, device: string) {
+    this.#app = app;
+    this.#device = device;
+  }
+
+  /** Its actions never answer, and nothing that it is told counts. */
+  kill(): void {
+    const { calls } = this.#app;
+    this.#isAlive = false;
+    for (const call of calls) if (call.device === this.#device) calls.delete(call);
+  }
+
+  record(fact: Omit<Fact, "device">): void {
+    if (this.#isAlive) this.#app.history.add({ ...fact, device: this.#device });
+  }
+
+  readonly save = (value: unknown): void => this.record({ kind: "saved", value });
+
+  readonly onOrphan = (orphan: Orphan): void => {
+    if (orphan.once && !orphan.resumes) this.#report("orphaned", orphan);
+  };
+
+  /** @returns whether the error is about side effects */
+  readonly onError = (error: unknown): boolean => {
+    if (!(error instanceof ProtocolError)) return false;
+    const { orphan } = error as { orphan?: Orphan };
+    const steps = orphan === undefined ? (doubtOf(error)?.steps ?? []) : [orphan];
+    const kind = error.reason === "CompletedElsewhere" ? "kept elsewhere" : "in doubt";
+    for (const step of steps) this.#report(kind, step);
+    return steps.length > 0;
+  };
+
+  readonly onFailure = (error: unknown): void => {
+    const value = error instanceof ProtocolError ? (error.reason ?? error.code) : error;
+    this.record({ kind: "failed", value });
+  };
+
+  async follow(run: Run): Promise<void> {
+    this.record({ kind: "joined" });
+    void run.result.then((value) => this.record({ kind: "completed", value }), this.onFailure);
+    for await (const prompt of run.prompts()) this.#show(prompt);
+  }
+
+  act(step: Step, context: Context): unknown {
+    const { story, history } = this.#app;
+    const answer = answerOf(this.#device, step);
+    if (!hasEffect(story, step) && history.has("answered", this.#device, step))
+      return this.#hasSentSince(step, step.by)
+        ? this.#replay(answer, { from: "a replay" })
+        : answer;
+    this.record({ kind: "started", step, key: context.idempotencyKey });
+    const finish = (): object => {
+      const throws = this.#isFault("throws", step);
+      this.record({ kind: throws ? "threw" : "answered", step });
+      if (throws) throw new Error("out of stock");
+      return answer;
+    };
+    const turn = () => new Promise<void>((resolve) => this.#await(step, resolve)).then(finish);
+    const fetched = story.fetching.includes(step) ? this.#fetch(step, context.signal) : undefined;
+    if (isDirected(story, step)) return fetched?.then(turn) ?? turn();
+    return fetched?.then(finish) ?? finish();
+  }
+
+  accept(step: Step, role: string, author: string): unknown {
+    const { history } = this.#app;
+    if (this.#isFault("rejects", step)) {
+      this.record({ kind: "rejected", step });
+      return rejected("Refused", "not as agreed");
+    }
+    const receiver = `${role} on ${this.#device}`;
+    if (history.all("delivered", author, step).some(({ value }) => value === receiver))
+      return this.#hasSentSince(step, role)
+        ? this.#replay(accepted, rejected("Refused", "no longer wanted"))
+        : accepted;
+    if (this.#isAlive) history.add({ kind: "delivered", device: author, step, value: receiver });
+    return accepted;
+  }
+
+  /** Until something that depends on an answer is sent, a crash may lose it, and the next call is no replay. */
+  #hasSentSince({ label }: Step, role: string): boolean {
+    const sent = this.#app.history.all("delivered", this.#device);
+    return sent.some(({ step }) => step?.by === role && step.label >= label);
+  }
+
+  #replay(same: unknown, other: unknown): unknown {
+    const { onReplay } = this.#app.story;
+    if (onReplay === "throws") throw new Error("sold out");
+    if (onReplay === "hangs") return new Promise(() => undefined);
+    return onReplay === "differs" ? other : same;
+  }
+
+  async #fetch(step: Step, signal: AbortSignal): Promise<void> {
+    const { fetches } = this.#app;
+    const fetching = delay(1, undefined, { signal });
+    fetches.add(fetching);
+    try {
+      await fetching;
+    } catch (error) {
+      this.record({ kind: "threw", step });
+      throw error;
+    } finally {
+      fetches.delete(fetching);
+    }
+  }
+
+  #show(prompt: Prompt): void {
+    const step = this.#step(prompt.step);
+    this.record({ kind: "started", step, key: (prompt.context as Context).idempotencyKey });
+    const answer = (): void =>
+      void prompt.answer(answerOf(this.#device, step)).then(
+        () => this.record({ kind: "answered", step }),
+        () => undefined,
+      );
+    if (!isDirected(this.#app.story, step)) return answer();
+    const call = this.#await(step, answer);
+    prompt.signal.addEventListener("abort", () => this.#app.calls.delete(call));
+  }
+
+  #await(step: Step, finish: () => void): Call {
+    const call = { device: this.#device, step, finish };
+    if (this.#isAlive) this.#app.calls.add(call);
+    return call;
+  }
+
+  #isFault(kind: Incident["kind"], step: Step): boolean {
+    const { fault } = this.#app.story;
+    return fault?.kind === kind && fault.at === step && fault.device === this.#device;
+  }
+
+  #report(kind: Fact["kind"], orphan: Orphan): void {
+    const value = orphan.status === "answered" ? orphan.answer : orphan.status;
+    this.record({ kind, step: this.#step(orphan.step), key: orphan.idempotencyKey, value });
+  }
+
+  #step(label: string): Step {
+    const step = this.#app.story.contract.steps.find((each) => each.label === label);
+    if (step === undefined) throw new Error(`the contract has no step ${label}`);
+    return step;
+  }
+}

@@ -1,0 +1,71 @@
+/** A bank's view of a history: each `once` action is a charge, which stands unless it is refunded or reported. */
+import { FAMILY, isDispensable } from "./contract.ts";
+import type { Step } from "./contract.ts";
+import type { History } from "./history.ts";
+import { hasEffect, playersOf, rolesOf } from "./story.ts";
+import type { Story } from "./story.ts";
+
+export interface Charge {
+  readonly name: string;
+  readonly device: string;
+  readonly step: Step;
+  /** It is neither an optional message nor only the preparation of one, so it stands or falls with the session. */
+  readonly isEssential: boolean;
+  /** `unattended`: its device is gone, so nobody can be told. `open`: its run still waits. `lost` is never allowed. */
+  readonly state:
+    | "kept"
+    | "undone"
+    | "orphaned"
+    | "kept elsewhere"
+    | "in doubt"
+    | "unattended"
+    | "open"
+    | "lost";
+}
+
+export const SETTLEMENTS = ["undone", "orphaned", "kept elsewhere"] as const;
+
+export function chargesOf(story: Story, history: History): readonly Charge[] {
+  const isCharged = (device: string, step: Step): boolean =>
+    history.has("answered", device, step) ||
+    (history.has("started", device, step) &&
+      !story.asked.includes(step) &&
+      !history.has("threw", device, step));
+  return story.contract.steps
+    .filter((step) => hasEffect(story, step))
+    .flatMap((step) => playersOf(story, step.by).map((device) => ({ device, step })))
+    .filter(({ device, step }) => isCharged(device, step))
+    .map(({ device, step }) => ({
+      name: `${step.label} of ${device}`,
+      device,
+      step,
+      isEssential: !step.isOptional && !isDispensable(story.contract, step.by, step.label),
+      state: stateOf(history, device, step),
+    }));
+}
+
+function stateOf(history: History, device: string, step: Step): Charge["state"] {
+  const settlement = SETTLEMENTS.find((kind) => history.has(kind, device, step));
+  if (settlement !== undefined) return settlement;
+  if (history.isAway(device)) return "unattended";
+  if (history.has("in doubt", device, step)) return "in doubt";
+  if (history.isWaiting(device)) return "open";
+  return history.hasResult(device) ? "kept" : "lost";
+}
+
+/** Whether one of the device's roles may fail while its others complete. Its run then rejects, after `save`. */
+export function mayFailInPart(story: Story, device: string): boolean {
+  const roles = rolesOf(story, device);
+  return (
+    roles.length > 1 && roles.some((role) => role === FAMILY || isDispensable(story.contract, role))
+  );
+}
+
+/** A message that the session needs and that was never written: the goods did not come. */
+export function missingGoods(story: Story, history: History): Step | undefined {
+  return story.contract.steps.find((step) => {
+    const sent = playersOf(story, step.by).map((device) => history.has("answered", device, step));
+    if (step.isOptional) return step.verb === "collect" && !sent.some(Boolean);
+    return step.verb !== "local" && !sent.every(Boolean);
+  });
+}

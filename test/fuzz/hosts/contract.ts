@@ -1,0 +1,108 @@
+/** Seeded contracts: a sequence of steps, each by a role that knows of the one before. */
+import { Chance } from "../../../runtime/simulator/world/chance.ts";
+
+/** The only role with several members. */
+export const FAMILY = "guest";
+/** Seconds: the head's deadline, and that of the first optional step. */
+export const WITHIN = 100;
+const OPTIONAL_WITHIN = 40;
+
+export interface Step {
+  readonly label: string;
+  readonly verb: "local" | "send" | "broadcast" | "collect";
+  readonly by: string;
+  /** The other roles that wait for it. */
+  readonly to: readonly string[];
+  readonly once: boolean;
+  /** The session can do without an author: the message may be absent, or one member is a quorum. */
+  readonly isOptional: boolean;
+}
+
+export interface Contract {
+  readonly seed: number;
+  readonly roles: readonly string[];
+  readonly steps: readonly Step[];
+  readonly reruns: boolean;
+}
+
+export function pick<Item>(chance: Chance, items: readonly Item[]): Item {
+  const item = items[chance.below(items.length)];
+  if (item === undefined) throw new RangeError("nothing to pick from");
+  return item;
+}
+
+export function randomContract(seed: number): Contract {
+  const chance = new Chance(seed, "contract");
+  const roles = ["shop", "buyer"];
+  if (chance.happens(0.6)) roles.push("bank");
+  if (chance.happens(0.3)) roles.push(FAMILY);
+  for (;;) {
+    const steps: Step[] = [];
+    for (let left = chance.between(3, 6); left > 0; left -= 1)
+      steps.push(nextStep(chance, roles, steps));
+    const messages = steps.filter(({ verb }) => verb !== "local");
+    const talking = new Set(messages.flatMap(({ by, to }) => [by, ...to]));
+    if (talking.size === roles.length) return { seed, roles, steps, reruns: chance.happens(0.8) };
+  }
+}
+
+function nextStep(chance: Chance, roles: readonly string[], before: readonly Step[]): Step {
+  const last = before.at(-1);
+  const by = pick(chance, last === undefined ? roles : [last.by, ...last.to, ...last.to]);
+  const others = roles.filter((role) => role !== by);
+  const singles = others.filter((role) => role !== FAMILY);
+  const mayBeOptional = before.filter(({ isOptional }) => isOptional).length < 2;
+  const isOptional = mayBeOptional && chance.happens(by === FAMILY ? 0.6 : 0.25);
+  const step = { label: "ABCDEF".charAt(before.length), by, once: chance.happens(0.5), isOptional };
+  if (by === FAMILY) return { ...step, verb: "collect", to: others };
+  if (chance.happens(0.2)) return { ...step, verb: "local", to: [], isOptional: false };
+  if (chance.happens(0.4)) return { ...step, verb: "broadcast", to: others };
+  return { ...step, verb: "send", to: [pick(chance, singles)] };
+}
+
+/** The step whose payload is the result, if there is one. */
+export function resultStep({ steps }: Contract): Step | undefined {
+  return steps.findLast(({ verb, isOptional }) => verb === "broadcast" && !isOptional);
+}
+
+/** Whether the role sends messages from this step on, and the session can do without each of them. */
+export function isDispensable({ steps }: Contract, role: string, from = "A"): boolean {
+  const messages = steps.filter(
+    ({ by, verb, label }) => by === role && verb !== "local" && label >= from,
+  );
+  return messages.length > 0 && messages.every(({ isOptional }) => isOptional);
+}
+
+/** The `choreography` expression, which uses a constant `note` as its schema. */
+export function contractText(contract: Contract): string {
+  const { roles, steps } = contract;
+  const kinds = roles.map((role) => `${role}: ${role === FAMILY ? "many" : "one"}`).join(", ");
+  const session = steps.map(notationOf).join(" . ");
+  return [
+    `choreography("deal", { roles: { ${kinds} }, session: "${session}", within: "${WITHIN}s"${contract.reruns ? "" : ", rerun: false"} })`,
+    ...steps.map(
+      (step) => `.${step.verb}("${step.label}", { ${optionsOf(step, steps).join(", ")} })`,
+    ),
+    `.returns("${resultStep(contract)?.label ?? "nothing"}")`,
+  ].join("\n  ");
+}
+
+function notationOf({ label, verb, isOptional }: Step): string {
+  if (verb === "collect") return isOptional ? `${label}{any p ∈ ${FAMILY}}` : `${label}*`;
+  return isOptional ? `${label}?` : label;
+}
+
+function optionsOf(step: Step, steps: readonly Step[]): readonly string[] {
+  const { verb, by, to, once, isOptional } = step;
+  const options =
+    verb === "local" ? [`at: "${by}"`, "result: type<object>()"] : [`by: "${by}"`, "schema: note"];
+  if (verb === "send") options.push(`to: "${to.join()}"`);
+  if (once) options.push("once: true");
+  if (verb === "collect") options.push(`atLeast: ${isOptional ? 1 : '"all"'}`);
+  else if (isOptional) {
+    // A later optional step must not time out together with one that its author waits for.
+    const rank = steps.filter((each) => each.isOptional).indexOf(step) + 1;
+    options.push(`within: "${rank * OPTIONAL_WITHIN}s"`, 'onTimeout: "absent"');
+  }
+  return options;
+}

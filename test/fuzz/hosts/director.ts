@@ -1,0 +1,133 @@
+/**
+ * Plays a story on one host. Actions answer one at a time, in the contract's order, and incidents happen while nothing
+ * is in flight. So a host's speed cannot change the outcome.
+ */
+import { Application } from "./application.ts";
+import type { Call } from "./application.ts";
+import type { Deal } from "./compile.ts";
+import { WITHIN } from "./contract.ts";
+import type { History } from "./history.ts";
+import type { Host, Stage } from "./stages/stage.ts";
+import { SERVER, devicesOf, incidentsOf } from "./story.ts";
+import type { Incident, Story } from "./story.ts";
+
+/** Seconds: for everyone to reconnect, for the waits that follow a role's end, and for all deadlines of a contract. */
+const RECONNECT = 6;
+const GRACE = 25;
+const ALL_DEADLINES = 8 * WITHIN;
+
+export async function play(story: Story, protocol: Deal, host: Host): Promise<History> {
+  const app = new Application(story);
+  const stage = await host.start(protocol, app);
+  app.history.now = () => stage.now();
+  try {
+    await new Director(app, stage).run();
+  } finally {
+    await stage.close();
+  }
+  return app.history;
+}
+
+class Director {
+  readonly #app: Application;
+  readonly #stage: Stage;
+  readonly #incidents: Set<Incident>;
+  /** Its device acts only when the others have ended, or all their deadlines have passed. */
+  #delay: Incident | undefined;
+
+  constructor(app: Application, stage: Stage) {
+    this.#app = app;
+    this.#stage = stage;
+    this.#incidents = new Set(incidentsOf(app.story));
+  }
+
+  async run(): Promise<void> {
+    await this.#playOut();
+    const delay = this.#delay;
+    if (delay === undefined) return;
+    this.#delay = undefined;
+    if (delay.kind === "returns late") await this.#resume(delay.device);
+    await this.#playOut();
+  }
+
+  async #playOut(): Promise<void> {
+    const { story, history } = this.#app;
+    await this.#answerCalls(GRACE, () => this.#waiting().length === 0);
+    if (story.isImpatient && history.has("answered", undefined, story.contract.steps.at(-1)))
+      for (const device of this.#waiting()) if (device !== SERVER) await this.#cancel(device);
+    await this.#answerCalls(ALL_DEADLINES, () => this.#waiting().length === 0);
+    await this.#answerCalls(GRACE);
+  }
+
+  /** Until no call has come for so many seconds, or the condition holds. */
+  async #answerCalls(seconds: number, until = () => false): Promise<void> {
+    for (;;) {
+      await this.#pass(seconds, () => this.#nextCall() !== undefined || until());
+      const call = this.#nextCall();
+      if (call === undefined) return;
+      const incident = [...this.#incidents].find(({ at }) => at === call.step);
+      if (incident === undefined) {
+        this.#app.calls.delete(call);
+        call.finish();
+      } else await this.#cause(incident);
+    }
+  }
+
+  #nextCall(): Call | undefined {
+    const order = ({ step, device }: Call): string => step.label + device;
+    return [...this.#app.calls]
+      .filter(({ device, step }) => device !== this.#delay?.device || step !== this.#delay.at)
+      .toSorted((a, b) => order(a).localeCompare(order(b)))[0];
+  }
+
+  #waiting(): readonly string[] {
+    const { story, history } = this.#app;
+    return devicesOf(story).filter((device) => history.isWaiting(device));
+  }
+
+  /** Throwing and rejecting are left to the application's functions. */
+  async #cause(incident: Incident): Promise<void> {
+    const { kind, device } = incident;
+    this.#incidents.delete(incident);
+    if (kind === "answers late" || kind === "returns late") this.#delay = incident;
+    if (kind === "cancels") await this.#cancel(device);
+    if (kind === "leaves" || kind === "returns late" || kind === "restarts")
+      await this.#stop(device);
+    if (kind === "restarts") {
+      await this.#resume(device);
+      await this.#pass(RECONNECT);
+    }
+  }
+
+  async #cancel(device: string): Promise<void> {
+    if (this.#app.history.hasEnded(device)) return;
+    this.#app.history.add({ kind: "cancelled", device });
+    this.#stage.cancel(device);
+    await this.#pass(0);
+  }
+
+  async #stop(device: string): Promise<void> {
+    if (!this.#stage.canStop(device)) return;
+    this.#app.history.add({ kind: "stopped", device });
+    await this.#stage.stop(device);
+    await this.#pass(0);
+  }
+
+  async #resume(device: string): Promise<void> {
+    if (!this.#app.history.isAway(device)) return;
+    this.#app.history.add({ kind: "resumed", device });
+    await this.#stage.resume(device);
+  }
+
+  /** A wait on the real clock takes none of the stage's time. */
+  async #pass(seconds: number, until = () => false): Promise<void> {
+    const { fetches } = this.#app;
+    const end = this.#stage.now() + seconds;
+    const isInterrupted = (): boolean => fetches.size > 0 || until();
+    for (;;) {
+      await this.#stage.pass(Math.max(0, end - this.#stage.now()), isInterrupted);
+      if (fetches.size === 0) return;
+      await Promise.allSettled(fetches);
+    }
+  }
+}

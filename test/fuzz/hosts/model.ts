@@ -1,0 +1,177 @@
+/** Which histories a story allows. It shares no code with the runtime. Each law yields its violations. */
+import { isDeepStrictEqual } from "node:util";
+import { SETTLEMENTS, chargesOf, mayFailInPart, missingGoods } from "./bank.ts";
+import type { Charge } from "./bank.ts";
+import { resultStep } from "./contract.ts";
+import { answerOf } from "./history.ts";
+import type { History } from "./history.ts";
+import type { Rule } from "./stages/stage.ts";
+import { SERVER, devicesOf, playersOf, rolesOf } from "./story.ts";
+import type { Story } from "./story.ts";
+
+interface Play {
+  readonly story: Story;
+  readonly history: History;
+  readonly rule: Rule;
+  readonly charges: readonly Charge[];
+  /** The devices that have not left for good. */
+  readonly present: readonly string[];
+}
+
+const laws = [
+  eachEffectHasOneState,
+  eachDeviceHasOneOutcome,
+  nobodyPaysWithoutGoods,
+  nobodyPaysForAnUnusedMessage,
+  allOrNothing,
+  theServerDecides,
+  reportsHaveTheAnswer,
+  thePastStands,
+  nobodyWaitsForAnIdleClient,
+  noActionAfterItsStep,
+];
+
+export function violations(story: Story, history: History, rule: Rule): readonly string[] {
+  const present = devicesOf(story).filter((device) => !history.isAway(device));
+  const play = { story, history, rule, present, charges: chargesOf(story, history) };
+  return laws.flatMap((law) => [...law(play)].map((violation) => `${law.name}: ${violation}`));
+}
+
+function* eachEffectHasOneState({ history, charges }: Play): Iterable<string> {
+  for (const { name, device, step, state } of charges) {
+    if (state === "lost") yield `${name} is in no result, and was neither undone nor reported`;
+    const settlements = SETTLEMENTS.flatMap((kind) => history.all(kind, device, step));
+    // An action that is still running is reported again when it answers.
+    const final = settlements.filter(({ value }) => value !== "unknown");
+    if (final.length > 1) yield `${name} was ${final.map(({ kind }) => kind).join(" and ")}`;
+    const entries = [...history.all("started", device, step), ...settlements];
+    if (new Set(entries.map(({ key }) => key)).size > 1) yield `${name} has several keys`;
+    if (history.all("answered", device, step).length > 1) yield `${name} was charged twice`;
+  }
+}
+
+function* eachDeviceHasOneOutcome({
+  story,
+  history,
+  rule,
+  charges,
+  present,
+}: Play): Iterable<string> {
+  const isAnyoneGone = present.length < devicesOf(story).length;
+  for (const device of present) {
+    if (history.isWaiting(device) && !isAnyoneGone) yield `${device} never ended`;
+    if (!history.hasResult(device)) continue;
+    if (history.has("failed", device)) {
+      if (mayFailInPart(story, device) && !(rule === "server" && device === SERVER)) continue;
+      yield `${device} both has a result and failed`;
+    }
+    for (const { name, isEssential, state } of charges.filter((charge) => charge.device === device))
+      if (state === "undone" && isEssential) yield `${device} has a result, but undid ${name}`;
+  }
+}
+
+function* nobodyPaysWithoutGoods({ story, history, charges }: Play): Iterable<string> {
+  const missing = missingGoods(story, history);
+  for (const { name, state } of charges)
+    if (state.startsWith("kept") && missing !== undefined)
+      yield `${name} was ${state}, although ${missing.label} was never sent`;
+}
+
+function* nobodyPaysForAnUnusedMessage({
+  story,
+  history,
+  charges,
+  present,
+}: Play): Iterable<string> {
+  for (const { name, device, step, state } of charges) {
+    if (!step.isOptional || state !== "kept" || history.has("delivered", device, step)) continue;
+    const receivers = step.to.flatMap((role) => playersOf(story, role));
+    if (receivers.every((each) => present.includes(each)))
+      yield `${name} was kept, although nobody accepted it`;
+  }
+}
+
+function* allOrNothing({ story, charges }: Play): Iterable<string> {
+  const saga = charges.filter(({ step }) => story.undone.includes(step));
+  const kept = saga.find(({ state }) => state.startsWith("kept"));
+  const undone = saga.find(({ isEssential, state }) => state === "undone" && isEssential);
+  if (kept && undone) yield `${kept.name} was kept, but ${undone.name} was undone`;
+}
+
+function* theServerDecides({ story, history, rule, charges }: Play): Iterable<string> {
+  if (rule !== "server" || rolesOf(story, SERVER).length === 0) return;
+  const hasSaved = history.has("saved", SERVER);
+  for (const { device } of history.all("completed"))
+    if (!hasSaved) yield `${device} has a result that the server did not save`;
+  for (const { name, device, isEssential, state } of charges) {
+    const isKept = state.startsWith("kept");
+    if (hasSaved ? device === SERVER && isEssential && !isKept : isKept)
+      yield `${name} was ${state}, although the server ${hasSaved ? "saved" : "did not save"}`;
+  }
+}
+
+function* reportsHaveTheAnswer({ history, charges }: Play): Iterable<string> {
+  for (const { name, device, step } of charges)
+    for (const kind of SETTLEMENTS) {
+      const report = history.all(kind, device, step).at(-1);
+      if (report === undefined || !history.has("answered", device, step)) continue;
+      if (!isDeepStrictEqual(report.value, answerOf(device, step)))
+        yield `${name} was ${kind} with ${JSON.stringify(report.value)}`;
+    }
+}
+
+/** Restarts and replays change nothing. */
+function* thePastStands({ story, history, charges, present }: Play): Iterable<string> {
+  const source = resultStep(story.contract);
+  const result = source && { from: playersOf(story, source.by).join() };
+  for (const { device, value } of history.all("completed"))
+    if (!isDeepStrictEqual(value, result)) yield `${device} got ${JSON.stringify(value)}`;
+  if (devicesOf(story).every((device) => history.has("completed", device)))
+    for (const { name, isEssential, state } of charges)
+      if (isEssential && state !== "kept" && state !== "unattended")
+        yield `${name} was ${state}, although all have a result`;
+  if (story.fault !== undefined) {
+    if (!history.has("started", undefined, story.fault.at))
+      yield "the session ended before its fault";
+    return;
+  }
+  for (const device of present)
+    if (!history.has("completed", device)) yield `${device} has no result, without a fault`;
+  for (const { name, step, state } of charges)
+    if (state !== "kept" && !(step.verb === "collect" && step.isOptional))
+      yield `${name} was ${state}, without a fault`;
+}
+
+function* nobodyWaitsForAnIdleClient({ story, history, rule }: Play): Iterable<string> {
+  const { fault, contract } = story;
+  if (rule !== "server" || (fault?.kind !== "leaves" && fault?.kind !== "returns late")) return;
+  const left = contract.steps.slice(contract.steps.indexOf(fault.at));
+  if (left.some(({ by }) => rolesOf(story, fault.device).includes(by))) return;
+  const over = history.all("answered", undefined, contract.steps.at(-1)).at(-1)?.time ?? 0;
+  for (const device of devicesOf(story).filter((each) => each !== fault.device)) {
+    const [end] = history.all("completed", device);
+    if (end === undefined || end.time > over + 2)
+      yield `${device} had no result after the last step, with ${fault.device} away`;
+  }
+}
+
+/** A device that comes back reads first. A later message or the end of all receivers shows it that a step is over. */
+function* noActionAfterItsStep({ story, history }: Play): Iterable<string> {
+  if (story.fault?.kind !== "returns late") return;
+  const { device } = story.fault;
+  const back = history.all("resumed", device).at(-1)?.index ?? Infinity;
+  const before = history.entries.slice(0, back);
+  for (const step of story.contract.steps) {
+    const [start] = history.all("started", device, step);
+    if (start === undefined || start.index < back || step.verb === "local") continue;
+    const hasMovedOn = (role: string, receiver: string): boolean =>
+      before.some(
+        ({ kind, device: author, step: later }) =>
+          author === receiver &&
+          (kind === "completed" ||
+            (kind === "delivered" && later?.by === role && later.label > step.label)),
+      );
+    if (step.to.every((role) => playersOf(story, role).every((each) => hasMovedOn(role, each))))
+      yield `${device} started ${step.label} after its receivers had continued without it`;
+  }
+}

@@ -1,0 +1,93 @@
+/** Plays stories on all hosts, and judges them. */
+import { differences } from "./agreement.ts";
+import { chargesOf } from "./bank.ts";
+import { compile } from "./compile.ts";
+import type { Deal } from "./compile.ts";
+import { play } from "./director.ts";
+import type { History } from "./history.ts";
+import { violations } from "./model.ts";
+import { simulated } from "./stages/fleet.ts";
+import { homes } from "./stages/homes.ts";
+import { served } from "./stages/served.ts";
+import type { Host } from "./stages/stage.ts";
+import { randomStory, storyText } from "./story.ts";
+import type { Story } from "./story.ts";
+
+/** The others are compared with the first of their rule. */
+export const HOSTS: readonly Host[] = [
+  simulated("fleet"),
+  homes("account"),
+  homes("contacts"),
+  simulated("fleet with a server"),
+  served("serve with a store"),
+  served("serve"),
+];
+/** Stories whose contracts share a call of the generator. */
+const BATCH = 100;
+
+export interface Verdict {
+  readonly seed: number;
+  /** The story, what is wrong, and the histories that show it. */
+  readonly failure: string | undefined;
+  /** The state of each effect on each host. */
+  readonly states: readonly string[];
+}
+
+export async function* verdicts(seeds: readonly number[], hosts = HOSTS): AsyncIterable<Verdict> {
+  for (let first = 0; first < seeds.length; first += BATCH) {
+    const stories = seeds.slice(first, first + BATCH).map(randomStory);
+    const protocols = await compile(stories.map(({ contract }) => contract));
+    for (const [seed, protocol] of protocols)
+      for (const story of stories.filter(({ contract }) => contract.seed === seed))
+        yield await judge(story, protocol, hosts);
+  }
+}
+
+async function judge(story: Story, protocol: Deal, hosts: readonly Host[]): Promise<Verdict> {
+  const { seed } = story;
+  const title = `SEED=${seed} STORIES=1\n${storyText(story)}`;
+  const plays: (Host & { readonly history: History })[] = [];
+  const found: string[] = [];
+  const shown = new Set<string>();
+  for (const host of hosts) {
+    const { name, rule, maxAbsence = Infinity } = host;
+    const history = await play(story, protocol, host).catch((cause: unknown) => {
+      throw new Error(`${name} could not play ${title}`, { cause });
+    });
+    const wrong = violations(story, history, rule).map((text) => `! ${name}: ${text}`);
+    const reference = plays.find((each) => each.rule === rule);
+    if (reference !== undefined && history.lastAbsence < maxAbsence)
+      for (const text of differences(story, reference.history, history)) {
+        wrong.push(`! ${reference.name} and ${name} differ: ${text}`);
+        shown.add(reference.name);
+      }
+    if (wrong.length > 0) shown.add(name);
+    found.push(...wrong);
+    plays.push({ ...host, history });
+  }
+  const evidence = plays
+    .filter(({ name }) => shown.has(name))
+    .map(({ name, history }) => `${name}: ${history.toString()}`);
+  return {
+    seed,
+    failure: found.length === 0 ? undefined : [title, ...found, ...evidence].join("\n"),
+    states: plays.flatMap(({ history }) => chargesOf(story, history).map(({ state }) => state)),
+  };
+}
+
+/** Prints each failure at once. `states` counts the effects by their end. */
+export async function playAll(seeds: readonly number[]) {
+  const failed: number[] = [];
+  const states: Record<string, number> = {};
+  for await (const verdict of verdicts(seeds)) {
+    for (const state of verdict.states) states[state] = (states[state] ?? 0) + 1;
+    if (verdict.failure === undefined) continue;
+    console.error(verdict.failure);
+    failed.push(verdict.seed);
+  }
+  return { failed, states };
+}
+
+export function seedsFrom(first: number, count: number): readonly number[] {
+  return Array.from({ length: count }, (_, index) => first + index);
+}

@@ -1,0 +1,125 @@
+/** Stories between `serve` and clients with folders. Several clients share a room. */
+import { existsSync, mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { connect } from "../../../../hosts/client/index.ts";
+import type { ConnectedRun } from "../../../../hosts/client/index.ts";
+import { Cluster } from "../../../hosts/server/cluster.ts";
+import { Process } from "../application.ts";
+import type { Application } from "../application.ts";
+import type { Deal } from "../compile.ts";
+import { FAMILY } from "../contract.ts";
+import { SERVER, devicesOf, playersOf, rolesOf } from "../story.ts";
+import type { Host, Stage } from "./stage.ts";
+
+/** In memory where possible, since syncing to a disk would take much of a story's time. */
+const FOLDERS = existsSync("/dev/shm") ? "/dev/shm" : tmpdir();
+
+export function served(name: "serve" | "serve with a store"): Host {
+  const start: Host["start"] = (protocol, app) =>
+    new ServedStage(protocol, app, name === "serve with a store").start();
+  return { name, rule: "server", start, ...(name === "serve" && { maxAbsence: 150 }) };
+}
+
+class ServedStage implements Stage {
+  readonly #protocol: Deal;
+  readonly #app: Application;
+  readonly #clients: readonly string[];
+  readonly #folder = mkdtempSync(join(FOLDERS, "aura-story-"));
+  readonly #cluster: Cluster;
+  readonly #processes = new Map<string, Process>();
+  readonly #runs = new Map<string, ConnectedRun<unknown>>();
+
+  constructor(protocol: Deal, app: Application, hasStore: boolean) {
+    const store = hasStore ? join(this.#folder, SERVER) : undefined;
+    this.#protocol = protocol;
+    this.#app = app;
+    this.#clients = devicesOf(app.story).filter((device) => device !== SERVER);
+    this.#cluster = new Cluster(store, protocol, {});
+  }
+
+  async start(): Promise<this> {
+    for (const device of [SERVER, ...this.#clients]) await this.resume(device);
+    return this;
+  }
+
+  now(): number {
+    return this.#cluster.time.epoch();
+  }
+
+  pass(seconds: number, until: () => boolean): Promise<void> {
+    return this.#cluster.pass(seconds, until);
+  }
+
+  /** A client that has its outcome would start a new session by connecting again. */
+  canStop(device: string): boolean {
+    return device === SERVER
+      ? this.#cluster.store !== undefined
+      : !this.#app.history.hasEnded(device);
+  }
+
+  async stop(device: string): Promise<void> {
+    this.#processes.get(device)?.kill();
+    if (device !== SERVER) return void this.#runs.get(device)?.close();
+    for (const { kill, machine } of this.#cluster.processes) {
+      kill();
+      await machine.closeTables();
+    }
+  }
+
+  async resume(device: string): Promise<void> {
+    const process = new Process(this.#app, device);
+    this.#processes.set(device, process);
+    if (device === SERVER) await this.#serve(process);
+    else this.#connect(device, process);
+  }
+
+  cancel(device: string): void {
+    if (device !== SERVER) return this.#runs.get(device)?.cancel();
+    for (const { service } of this.#cluster.processes)
+      void service.list().then((open) => Promise.all(open.map(({ id }) => service.cancel(id))));
+  }
+
+  async close(): Promise<void> {
+    for (const device of this.#processes.keys()) await this.stop(device);
+    await this.#cluster.pass();
+    await this.#cluster.close();
+    rmSync(this.#folder, { recursive: true });
+  }
+
+  async #serve(process: Process): Promise<void> {
+    const { story } = this.#app;
+    const role = rolesOf(story, SERVER);
+    const members = playersOf(story, FAMILY).length;
+    const save = (value: unknown): void => {
+      process.save(value);
+      process.record({ kind: "completed", value });
+    };
+    process.record({ kind: "joined" });
+    await this.#cluster.start({
+      role,
+      ...(members > 0 && { families: { [FAMILY]: members } }),
+      ...(role.length > 0 && { actions: this.#app.actions(role, () => process), save }),
+      onOrphan: process.onOrphan,
+      onError: (error) => void (process.onError(error) || process.onFailure(error)),
+    });
+  }
+
+  #connect(device: string, process: Process): void {
+    const { network, time } = this.#cluster;
+    const role = rolesOf(this.#app.story, device);
+    const run = connect(this.#protocol, {
+      url: network.url,
+      time,
+      role,
+      credential: device,
+      room: this.#clients.length > 1 ? "room" : undefined,
+      folder: join(this.#folder, device),
+      actions: this.#app.actions(role, () => process),
+      onOrphan: process.onOrphan,
+      onError: process.onError,
+    });
+    this.#runs.set(device, run);
+    void process.follow(run);
+  }
+}

@@ -1,0 +1,30 @@
+/** What a host must offer to have stories played on it. */
+import type { Application } from "../application.ts";
+import type { Deal } from "../compile.ts";
+
+/** Whose records decide whether a session's effects are kept. */
+export type Rule = "peers" | "server";
+
+export interface Host {
+  readonly name: string;
+  readonly rule: Rule;
+  /** Seconds after which it gives up on an absent device. From then on, it may differ from the other hosts. */
+  readonly maxAbsence?: number;
+  /** Starts the story's session on all its devices. */
+  readonly start: (protocol: Deal, app: Application) => Promise<Stage>;
+}
+
+/** One session on one host. Its time passes only inside these calls. */
+export interface Stage {
+  /** Seconds since the start. */
+  now(): number;
+  /** Does all that is due. Then time passes until the condition holds, for at most so many seconds. */
+  pass(seconds: number, until: () => boolean): Promise<unknown>;
+  /** Whether the device exists here, and keeps the session across a stop. */
+  canStop(device: string): boolean;
+  /** As a crash, or closing a page. */
+  stop(device: string): Promise<void>;
+  resume(device: string): Promise<void>;
+  cancel(device: string): void;
+  close(): Promise<void>;
+}

@@ -1,0 +1,20 @@
+/**
+ * A contract and its actions mean the same on every host. `STORIES=N` plays the stories from `SEED` to `SEED + N - 1`.
+ * Each depends only on its own seed, so several processes can share a range.
+ */
+import { expect, it } from "vitest";
+import { seedOfRun, sized } from "../../seed.ts";
+import { playAll, seedsFrom } from "./run.ts";
+
+it(
+  "each story ends as the model allows, and alike under one outcome rule",
+  { timeout: 1e9 },
+  async () => {
+    const count = Number(process.env["STORIES"] ?? sized(80, 2000));
+    const { failed, states } = await playAll(seedsFrom(seedOfRun(), count));
+    console.info(`${count} stories; their effects on all hosts: ${JSON.stringify(states)}`);
+    expect(failed).toEqual([]);
+    for (const state of ["kept", "undone", "orphaned"])
+      expect(states[state] ?? 0, state).toBeGreaterThanOrEqual(count - 20);
+  },
+);

@@ -1,0 +1,159 @@
+/** Seeded stories: who plays each role of a contract, how their functions behave, and what goes wrong at which step. */
+import { Chance } from "../../../runtime/simulator/world/chance.ts";
+import { FAMILY, contractText, pick, randomContract } from "./contract.ts";
+import type { Contract, Step } from "./contract.ts";
+
+/** The device that is the server on hosts that have one. It may play no role. */
+export const SERVER = "app";
+export const DEVICES = [SERVER, "ann", "bob", "cy"];
+const STORIES_PER_CONTRACT = 5;
+
+/** It happens while the action of step `at` runs, or its prompt is open. */
+export interface Incident {
+  readonly kind:
+    | "throws"
+    | "rejects"
+    | "cancels"
+    | "leaves"
+    | "returns late"
+    | "answers late"
+    | "restarts";
+  readonly device: string;
+  readonly at: Step;
+}
+
+export interface Story {
+  readonly seed: number;
+  readonly contract: Contract;
+  /** The devices of each role. */
+  readonly cast: Readonly<Record<string, readonly string[]>>;
+  /** The steps that have an `undo`, that are prompts, and that pass their signal to a short real wait. */
+  readonly undone: readonly Step[];
+  readonly asked: readonly Step[];
+  readonly fetching: readonly Step[];
+  /** What an action or an `accept` does when it is called again although its answer has been used. */
+  readonly onReplay: "repeats" | "differs" | "throws" | "hangs";
+  /** They must change nothing. None comes after the fault. */
+  readonly restarts: readonly Incident[];
+  readonly fault: Incident | undefined;
+  /** Clients that have no result soon after the last step cancel. */
+  readonly isImpatient: boolean;
+  /** Actions without an incident answer at once, so they race with messages, and hosts may differ. */
+  readonly hasRaces: boolean;
+}
+
+type Setting = Pick<Story, "contract" | "cast">;
+
+export function randomStory(seed: number): Story {
+  const chance = new Chance(seed, "story");
+  const contract = randomContract(Math.floor(seed / STORIES_PER_CONTRACT));
+  const { steps } = contract;
+  const setting = { contract, cast: randomCast(chance, contract) };
+  const some = (share: number): readonly Step[] => steps.filter(() => chance.happens(share));
+  const fault = chance.happens(0.9) ? randomFault(chance, setting) : undefined;
+  const early = steps.filter(({ label }) => fault === undefined || label <= fault.at.label);
+  const asked = some(0.3).filter(
+    (step) =>
+      !playersOf(setting, step.by).includes(SERVER) &&
+      !(fault?.kind === "throws" && fault.at === step),
+  );
+  return {
+    seed,
+    ...setting,
+    undone: some(pick(chance, [0, 0.4, 0.7])),
+    asked,
+    fetching: some(0.15).filter((step) => !asked.includes(step)),
+    onReplay: pick(chance, ["repeats", "differs", "throws", "hangs"]),
+    restarts: Array.from({ length: pick(chance, [0, 0, 1, 1, 2]) }, () => ({
+      kind: "restarts",
+      device: pick(chance, [SERVER, ...devicesOf(setting)]),
+      at: pick(chance, early.slice(-3)),
+    })),
+    fault,
+    isImpatient: chance.happens(0.3),
+    hasRaces: chance.happens(0.2),
+  };
+}
+
+function randomCast(chance: Chance, contract: Contract): Story["cast"] {
+  for (;;) {
+    const players = (role: string): readonly string[] =>
+      role === FAMILY ? ["bob", "cy"] : [pick(chance, [SERVER, SERVER, "ann", "ann", "bob"])];
+    const cast = Object.fromEntries(contract.roles.map((role) => [role, players(role)]));
+    if (devicesOf({ contract, cast }).length > 1) return cast;
+  }
+}
+
+function randomFault(chance: Chance, setting: Setting): Incident {
+  const { steps } = setting.contract;
+  const devices = devicesOf(setting);
+  const clients = devices.filter((device) => device !== SERVER);
+  for (;;) {
+    const at = pick(chance, [...steps, ...steps.slice(-2)]);
+    const next = steps[steps.indexOf(at) + 1];
+    const missingNext = next?.isOptional === true ? playersOf(setting, next.by) : [];
+    const [kind, candidates] = pick<[Incident["kind"], readonly string[]]>(chance, [
+      ["throws", playersOf(setting, at.by)],
+      ["answers late", playersOf(setting, at.by)],
+      ["rejects", at.to.flatMap((role) => playersOf(setting, role))],
+      ["cancels", devices],
+      ["leaves", clients],
+      ["returns late", clients],
+      ["returns late", missingNext.filter((device) => device !== SERVER)],
+    ]);
+    if (candidates.length > 0) return { kind, device: pick(chance, candidates), at };
+  }
+}
+
+export function playersOf({ cast }: Setting, role: string): readonly string[] {
+  return cast[role] ?? [];
+}
+
+export function rolesOf(setting: Setting, device: string): string[] {
+  return setting.contract.roles.filter((role) => playersOf(setting, role).includes(device));
+}
+
+/** The devices that play a role. */
+export function devicesOf(setting: Setting): readonly string[] {
+  return DEVICES.filter((device) => rolesOf(setting, device).length > 0);
+}
+
+/** @param named how a host names a device */
+export function participantsOf(story: Story, named = (device: string) => device) {
+  return Object.fromEntries(
+    story.contract.roles.map((role) => {
+      const players = playersOf(story, role).map(named);
+      return [role, role === FAMILY ? players : players.join()];
+    }),
+  );
+}
+
+export function incidentsOf({ restarts, fault }: Story): readonly Incident[] {
+  return fault === undefined ? restarts : [...restarts, fault];
+}
+
+/** Whether the step's actions and prompts wait for the director. */
+export function isDirected(story: Story, step: Step): boolean {
+  const outside = incidentsOf(story).filter(({ kind }) => kind !== "throws" && kind !== "rejects");
+  return !story.hasRaces || outside.some(({ at }) => at === step);
+}
+
+export function hasEffect(story: Story, step: Step): boolean {
+  return step.once || story.undone.includes(step);
+}
+
+export function storyText(story: Story): string {
+  const labels = (steps: readonly Step[]): string =>
+    steps.map(({ label }) => label).join("") || "-";
+  const plot = incidentsOf(story).map(({ device, kind, at }) => `${device} ${kind} at ${at.label}`);
+  if (story.isImpatient) plot.push("waiting clients cancel at the end");
+  if (story.hasRaces) plot.push("with races");
+  return [
+    contractText(story.contract),
+    devicesOf(story)
+      .map((device) => `${device} plays ${rolesOf(story, device).join(" and ")}`)
+      .join("; "),
+    `undo: ${labels(story.undone)}; ask: ${labels(story.asked)}; real wait: ${labels(story.fetching)}; a replay ${story.onReplay}`,
+    plot.join("; ") || "nothing goes wrong",
+  ].join("\n");
+}

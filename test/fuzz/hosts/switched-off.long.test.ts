@@ -1,0 +1,78 @@
+/** The stories find each rule that all hosts share missing, so their silence means something. */
+import { afterAll, afterEach, expect, it, vi } from "vitest";
+
+const off = new Set<string>();
+
+vi.doMock(import("../../../runtime/session/finish/siblings.ts"), async (original) => {
+  const actual = await original();
+  return {
+    ...actual,
+    *awaitSiblings(...given) {
+      return off.has("a host's roles have one outcome")
+        ? undefined
+        : yield* actual.awaitSiblings(...given);
+    },
+  };
+});
+
+vi.doMock(import("../../../runtime/session/journal/replay.ts"), async (original) => {
+  const actual = await original();
+  return {
+    ...actual,
+    replayOf: (secret) => (off.has("the past stands") ? undefined : actual.replayOf(secret)),
+  };
+});
+
+vi.doMock(import("../../../runtime/session/finish/served.ts"), async (original) => {
+  const actual = await original();
+  return {
+    ...actual,
+    endsWithSteps: (env) =>
+      !off.has("a served session ends with its steps") && actual.endsWithSteps(env),
+  };
+});
+
+vi.doMock(import("../../../runtime/session/actions/step-over.ts"), async (original) => {
+  const actual = await original();
+  return {
+    ...actual,
+    isStepOver: (...given) =>
+      !off.has("no action starts after its step") && actual.isStepOver(...given),
+  };
+});
+
+// Test files share their modules, so these are loaded afresh, and dropped again afterwards.
+vi.resetModules();
+const { HOSTS, seedsFrom, verdicts } = await import("./run.ts");
+
+afterAll(() => {
+  for (const name of ["finish/siblings", "journal/replay", "finish/served", "actions/step-over"])
+    vi.doUnmock(`../../../runtime/session/${name}.ts`);
+  vi.resetModules();
+});
+afterEach(() => off.clear());
+
+async function firstFailure(...given: Parameters<typeof verdicts>) {
+  for await (const verdict of verdicts(...given)) if (verdict.failure !== undefined) return verdict;
+  return undefined;
+}
+
+it.each([
+  ["a host's roles have one outcome", "eachDeviceHasOneOutcome"],
+  ["the past stands", "thePastStands"],
+  ["a served session ends with its steps", "nobodyWaitsForAnIdleClient"],
+  ["no action starts after its step", "noActionAfterItsStep"],
+])("a story fails without the rule that %s", { timeout: 300_000 }, async (rule, law) => {
+  off.add(rule);
+  // The fastest host searches. The story must then fail on a real server too.
+  const fleet = HOSTS.filter(({ name }) => name === "fleet with a server");
+  const seeds: number[] = [];
+  for await (const { seed, failure } of verdicts(seedsFrom(1, 500), fleet)) {
+    if (failure?.includes(law) !== true) continue;
+    seeds.push(seed);
+    break;
+  }
+  expect((await firstFailure(seeds))?.failure).toContain(`serve with a store: ${law}`);
+  off.clear();
+  expect(await firstFailure(seeds)).toBeUndefined();
+});
