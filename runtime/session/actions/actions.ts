@@ -244,7 +244,8 @@ export class Actions {
       hasQuorum = yield* waits.hasQuorum(open);
       yield* mayAct(label, once);
     }
-    if (!isStepOver(this.#env, step, state, hasQuorum)) return true;
+    const readsLost = this.#lacksLocal && open === undefined && step.isAgreed !== true;
+    if (!readsLost && !isStepOver(this.#env, step, state, hasQuorum)) return true;
     if (open !== undefined) waits.hurry(open);
     else if (isCallOver(this.#env)) throw callOver(placeOf(this.#env, label));
     else this.#lacksLocal = true;

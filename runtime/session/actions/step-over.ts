@@ -12,6 +12,7 @@ import { startAgain } from "../../wait/aborts.ts";
 import { receiversOf } from "../role/receivers.ts";
 import type { Receiver } from "../role/receivers.ts";
 import type { RoleEnv } from "../role/role-env.ts";
+import { isAsk } from "./asking.ts";
 
 type Compute = Extract<Instruction, { readonly kind: "Compute" }>;
 
@@ -29,7 +30,12 @@ export function isStepOver(
   const { label, open, purpose, isAgreed } = step;
   if (hasQuorum || isCallOver(env)) return true;
   if (open === undefined)
-    return purpose === "value" && isAgreed !== true && leadsNowhere(env, state);
+    return (
+      purpose === "value" &&
+      isAgreed !== true &&
+      !isReplicaWrite(env, step) &&
+      leadsNowhere(env, state)
+    );
   const node = nodeOf(state.frames);
   const family = node?.instruction === "WriteToLedger" ? node.toEach : undefined;
   // A role writes to the members in order, and can only leave out all that remain.
@@ -72,6 +78,13 @@ function hasGoneOn(
     receivers !== "vote" &&
     others.some((each) => !hasPassed(each) && !hasRecord(env, each, abortedStep));
   return !isAwaited && others.some(hasPassed);
+}
+
+/** A member that acknowledges to a quorum stores its copy even if it is late. An `undo` marks an effect that is wanted only if it counts. */
+function isReplicaWrite({ session, script }: RoleEnv, { action }: Compute): boolean {
+  return (
+    typeof session.participants[script.role] !== "string" && !isAsk(action) && !("undo" in action)
+  );
 }
 
 /** Whether a `local` comes just before an optional message, and only messages whose receivers have finished could read it. */

@@ -144,3 +144,14 @@ it.each(["b", "v"])("does not act in an optional call that %s has given up", asy
   });
   expect([charges, ends.flatMap(({ error }) => error ?? [])]).toEqual([[], []]);
 });
+
+it("lets a late member store its copy, although the quorum has acknowledged", async () => {
+  const { charges, charge } = till();
+  const acks = gather("Paid", "v", 2);
+  const store = having(compute("Store", charge), { once: true });
+  await play(
+    { v: [sleep("Nap", 2), store, say("Paid", "stored"), acks, told], b: [acks, outcome] },
+    { faults: [crash("z", 1, 30)] },
+  );
+  expect(charges.toSorted()).toEqual(["x", "y", "z"]);
+});
