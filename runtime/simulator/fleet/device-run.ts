@@ -4,6 +4,7 @@ import type { Prompt, Values } from "../../../dsl/prompt.ts";
 import type { Protocol } from "../../../dsl/protocol.ts";
 import type { Participants } from "../../../dsl/role.ts";
 import { withParsedParams } from "../../origin/params.ts";
+import { abortCauseOf } from "../../session/finish/abort-record.ts";
 import { serverEnd } from "../../session/finish/served.ts";
 import type { PromptingRun, RunOptions } from "../../session/host/run.ts";
 import { SessionHost } from "../../session/host/session-host.ts";
@@ -14,6 +15,7 @@ import { cancelled } from "../../session/run/cancel.ts";
 import { renewKey } from "../../session/sealing/one-time-keys.ts";
 import type { drive } from "../../task.ts";
 import { waitUntil } from "../../time/wait-until.ts";
+import { abortedError } from "../../wait/aborts.ts";
 import type { Backlog } from "../../wait/backlog.ts";
 import type { Begun } from "../world/begin-trial.ts";
 import type { SimulatedDevice } from "../world/device.ts";
@@ -113,11 +115,22 @@ export class DeviceRun {
       () => void Promise.resolve().then(() => void (host.playing.has(id) || this.#play(host))),
     );
     if (this.#played !== undefined) void host.settlement.settleIfOver(id);
+    else if (rule.decider === "peers") this.#played = this.#missedAbort(host);
     void this.#conclude(host, this.#played ?? this.#play(host), off);
   }
 
   stop(): void {
     this.#off.abort();
+  }
+
+  /** A `Home` does not resume a session that was aborted in its absence, even if its roles could still reach their end. */
+  #missedAbort({ options: { ledger } }: SessionHost): Promise<never> | undefined {
+    const { id, protocol } = this.#options.begun.session;
+    if (ledger.state.session(id)?.status !== "Aborted") return undefined;
+    const records = ledger.events({ session: id }).filter((each) => abortCauseOf(each));
+    const by = [...new Set(records.map(({ author }) => author))];
+    const aborts = { by, left: [], decided: true, cause: records[0] && abortCauseOf(records[0]) };
+    return Promise.reject(abortedError(aborts, { protocol, device: this.device.id }, []));
   }
 
   #play(host: SessionHost): Promise<unknown> {
