@@ -60,8 +60,12 @@ export interface Finishing {
 export interface Hold {
   /** Peers must know meanwhile that the role's script has returned. */
   readonly needsRecord: boolean;
-  /** Returns the error if the session fails meanwhile. */
-  readonly wait: (label: string) => Task<ProtocolError | undefined>;
+  /**
+   * Returns the error if the session fails meanwhile.
+   *
+   * @param onFollowing called when the role waits only for the completion of a required one
+   */
+  readonly wait: (label: string, onFollowing: () => void) => Task<ProtocolError | undefined>;
 }
 
 export type CallMade = Pick<CallPlan, "label" | "roles" | "onAbort" | "member">;
@@ -129,11 +133,12 @@ function* awaitOutcome(
   const record = (): void => {
     if (!records.hasConfirmedOrEnded()) writeConfirmed(role, commitment);
   };
+  const onFollowing = (): void => siblings?.reach(env.script.role, "following");
   siblings?.reach(env.script.role, "returned");
   return (
     (yield* confirm(role, label, commitment, hold?.needsRecord === true, confirmWithin)) ??
     (yield* stay(role, label, options)) ??
-    (hold && (yield* answeringRequests(env, hold.wait(label), record))) ??
+    (hold && (yield* answeringRequests(env, hold.wait(label, onFollowing), record))) ??
     (siblings && (yield* awaitSiblings(role, siblings, label, record)))
   );
 }

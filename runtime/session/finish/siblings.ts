@@ -7,10 +7,10 @@ import { waitFor } from "../../wait/watch.ts";
 import type { RoleAbort } from "./abort.ts";
 import { isServer } from "./served.ts";
 import type { Role } from "./standing.ts";
-import { abortOf, standingOf } from "./standing.ts";
+import { abortOf, requiredRoles, standingOf } from "./standing.ts";
 
-/** `returned` roles may still wait for their peers. An error is that of a role that has stopped. */
-type Stage = "running" | "returned" | "ready" | { readonly error: unknown };
+/** `returned` roles may still wait for their peers, and `following` ones only for a required role to complete. An error is that of a role that has stopped. */
+type Stage = "running" | "returned" | "following" | "ready" | { readonly error: unknown };
 
 export class Siblings {
   readonly #stages = new Map<string, Stage>();
@@ -80,7 +80,7 @@ export function* awaitSiblings(
     if (record !== undefined) return abortOf(env, label, record);
     if (typeof stage === "object") throw stage.error;
     // An optional role may in turn wait for this one's completion.
-    const isFollowing = stage === "returned" && !isServer(env) && confirmation.isOptional(name);
+    const isFollowing = stage === "following" && requiredRoles(role).includes(script.role);
     return completion !== undefined || stage === "ready" || isFollowing;
   };
   const check = (): ProtocolError | true | undefined => {

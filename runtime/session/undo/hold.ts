@@ -43,20 +43,30 @@ export function holdOf(role: Finishing): Hold | undefined {
   const hasServer = serverRoles(env).length > 0;
   if (hasServer && isServer(env)) return serverHold(role);
   if (!hasServer && effects.hasUndo)
-    return { needsRecord: true, wait: (label) => holdForPeers(role, label) };
+    return {
+      needsRecord: true,
+      wait: (label, onFollowing) => holdForPeers(role, label, onFollowing),
+    };
   if (hosting.rule.decider === "peers") return laterStepsHold(role);
   if (isServer(env) || !hasOnceStep([script])) return undefined;
   const needsRecord = sendersOf(role, courseOf(env, script.role)).length > 0;
   return { needsRecord, wait: (label) => holdClient(role, label) };
 }
 
-function* holdForPeers(role: Finishing, label: string): Task<ProtocolError | undefined> {
-  if (requiredRoles(role).length === 0) return undefined;
+function* holdForPeers(
+  role: Finishing,
+  label: string,
+  onFollowing: () => void,
+): Task<ProtocolError | undefined> {
   const deadline = doubtEnd(role);
+  if (requiredRoles(role).length === 0) return yield* awaitMessages(role, label, deadline);
   const error =
-    (yield* awaitSteps(role, label, deadline)) ?? (yield* awaitMessages(role, label, deadline));
-  if (error !== undefined || endsWithSteps(role.env)) return error;
-  return yield* awaitReceivers(role, label, COMPARE_WITHIN);
+    (yield* awaitSteps(role, label, deadline, true)) ??
+    (yield* awaitMessages(role, label, deadline)) ??
+    (endsWithSteps(role.env) ? undefined : yield* awaitReceivers(role, label, COMPARE_WITHIN));
+  if (error !== undefined || isRequired(role)) return error;
+  onFollowing();
+  return yield* awaitSteps(role, label, deadline);
 }
 
 /** A server with a side effect waits for the clients' messages to each other, and with an `undo` also for their last actions. */
@@ -171,14 +181,15 @@ export function* holdCall(
   return error ?? (yield* awaitReceivers(role, label, CALLEE_GRACE));
 }
 
+/** @param areStepsEnough otherwise it waits for a completion too, as a role must whose own records decide nothing */
 function* awaitSteps(
   role: Finishing,
   label: string,
   deadline: number,
+  areStepsEnough = isRequired(role),
 ): Task<ProtocolError | undefined> {
-  const decides = isRequired(role);
   const acting = (each: Standing): boolean =>
-    decides ? !each.isThrough : each.completion === undefined;
+    areStepsEnough ? !each.isThrough : each.completion === undefined;
   const error = yield* awaitPeers(role, label, acting, deadline);
   return error === "late" ? timeout(role, label) : error;
 }
