@@ -1,17 +1,36 @@
 /** Hosts with one outcome rule end a story in the same way. */
-import { chargesOf } from "./bank.ts";
+import { chargesOf, mayFailInPart } from "./bank.ts";
 import type { History } from "./history.ts";
-import { devicesOf } from "./story.ts";
+import { devicesOf, rolesOf } from "./story.ts";
 import type { Story } from "./story.ts";
 
 export function differences(story: Story, one: History, other: History): readonly string[] {
-  if (story.hasRaces) return [];
+  if (story.hasRaces || racesOnOneDevice(story)) return [];
   const first = outcomeOf(story, one);
   const second = outcomeOf(story, other);
   return [...new Set([...first.keys(), ...second.keys()])].flatMap((name) => {
     const states = [first.get(name) ?? "not run", second.get(name) ?? "not run"];
     return areAlike(states) ? [] : `${name}: ${states.join(" or ")}`;
   });
+}
+
+/** The director cannot order what two roles of one device do in the same moment. The model still judges these stories. */
+function racesOnOneDevice(story: Story): boolean {
+  const { fault, contract } = story;
+  if (fault === undefined) return false;
+  const roles = rolesOf(story, fault.device);
+  const inner = contract.steps.filter(
+    ({ by, to }) => roles.includes(by) && to.some((role) => roles.includes(role)),
+  );
+  // Others get a message together with its rejection, or just before it.
+  if (fault.kind === "rejects" && fault.at.verb !== "send" && inner.includes(fault.at)) return true;
+  // One role resumes towards an optional message while the other's wait for it runs out.
+  if (fault.kind === "returns late")
+    return inner.some(({ isOptional, label }) => isOptional && label >= fault.at.label);
+  // Others get an abort that they can do without together with one that ends the session, or just before it.
+  return (
+    ["throws", "rejects", "cancels"].includes(fault.kind) && mayFailInPart(story, fault.device)
+  );
 }
 
 /** An author's next action races with the rejection of its message. Either way, no charge stands. */

@@ -3,7 +3,7 @@ import { setTimeout as delay } from "node:timers/promises";
 import { ProtocolError, accepted, ask, rejected } from "../../../index.ts";
 import type { Prompt } from "../../../index.ts";
 import { doubtOf } from "../../../runtime/index.ts";
-import type { Orphan } from "../../../runtime/index.ts";
+import type { Notice, Orphan } from "../../../runtime/index.ts";
 import type { Step } from "./contract.ts";
 import { History, answerOf } from "./history.ts";
 import type { Fact } from "./history.ts";
@@ -19,6 +19,7 @@ interface Context {
 export interface Run {
   readonly result: Promise<unknown>;
   prompts(): AsyncIterable<Prompt>;
+  events(): AsyncIterable<Notice>;
   cancel(): void;
 }
 
@@ -108,7 +109,13 @@ export class Process {
   async follow(run: Run): Promise<void> {
     this.record({ kind: "joined" });
     void run.result.then((value) => this.record({ kind: "completed", value }), this.onFailure);
+    void this.#observe(run);
     for await (const prompt of run.prompts()) this.#show(prompt);
+  }
+
+  async #observe(run: Run): Promise<void> {
+    for await (const { kind, role } of run.events())
+      if (kind === "returned") this.record({ kind: "role completed", value: role });
   }
 
   act(step: Step, context: Context): unknown {

@@ -2,6 +2,7 @@
 import { FAMILY, isDispensable } from "./contract.ts";
 import type { Step } from "./contract.ts";
 import type { History } from "./history.ts";
+import type { Rule } from "./stages/stage.ts";
 import { hasEffect, playersOf, rolesOf } from "./story.ts";
 import type { Story } from "./story.ts";
 
@@ -23,6 +24,16 @@ export interface Charge {
     | "lost";
 }
 
+/** A story as it went on one host. */
+export interface Play {
+  readonly story: Story;
+  readonly history: History;
+  readonly rule: Rule;
+  readonly charges: readonly Charge[];
+  /** The devices that have not left for good. */
+  readonly present: readonly string[];
+}
+
 export const SETTLEMENTS = ["undone", "orphaned", "kept elsewhere"] as const;
 
 export function chargesOf(story: Story, history: History): readonly Charge[] {
@@ -40,17 +51,20 @@ export function chargesOf(story: Story, history: History): readonly Charge[] {
       device,
       step,
       isEssential: !step.isOptional && !isDispensable(story.contract, step.by, step.label),
-      state: stateOf(history, device, step),
+      state: stateOf(story, history, device, step),
     }));
 }
 
-function stateOf(history: History, device: string, step: Step): Charge["state"] {
+function stateOf(story: Story, history: History, device: string, step: Step): Charge["state"] {
   const settlement = SETTLEMENTS.find((kind) => history.has(kind, device, step));
   if (settlement !== undefined) return settlement;
   if (history.isAway(device)) return "unattended";
   if (history.has("in doubt", device, step)) return "in doubt";
   if (history.isWaiting(device)) return "open";
-  return history.hasResult(device) ? "kept" : "lost";
+  const hasCompleted = history.all("role completed", device).some(({ value }) => value === step.by);
+  return history.hasResult(device) || (hasCompleted && mayFailInPart(story, device))
+    ? "kept"
+    : "lost";
 }
 
 /** Whether one of the device's roles may fail while its others complete. Its run then rejects, after `save`. */

@@ -65,6 +65,11 @@ export function resultStep({ steps }: Contract): Step | undefined {
   return steps.findLast(({ verb, isOptional }) => verb === "broadcast" && !isOptional);
 }
 
+/** Whether it is a single-device role that no step can do without. */
+export function isRequired({ steps }: Contract, role: string): boolean {
+  return role !== FAMILY && !steps.some(({ by, isOptional }) => by === role && isOptional);
+}
+
 /** Whether the role sends messages from this step on, and the session can do without each of them. */
 export function isDispensable({ steps }: Contract, role: string, from = "A"): boolean {
   const messages = steps.filter(

@@ -15,6 +15,7 @@ export interface Fact {
     | "in doubt"
     // Of a device.
     | "joined"
+    | "role completed"
     | "saved"
     | "completed"
     | "failed"
@@ -26,7 +27,7 @@ export interface Fact {
   readonly step?: Step | undefined;
   /** The idempotency key. */
   readonly key?: string;
-  /** An answer, a result, or the reason of an error. */
+  /** An answer, a result, a role, or the reason of an error. */
   readonly value?: unknown;
 }
 
@@ -91,7 +92,8 @@ export class History {
   toString(): string {
     const texts = this.entries.map(({ time, device, kind, step, value }, index) => {
       const clock = time === this.entries[index - 1]?.time ? "" : `[${time}s] `;
-      const detail = step?.label ?? (kind === "failed" ? `(${String(value)})` : "");
+      const detail =
+        step?.label ?? (["failed", "role completed"].includes(kind) ? `(${String(value)})` : "");
       return `${clock}${device} ${kind} ${detail}`.trim();
     });
     return texts.join(", ");

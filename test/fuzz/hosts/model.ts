@@ -1,22 +1,19 @@
 /** Which histories a story allows. It shares no code with the runtime. Each law yields its violations. */
 import { isDeepStrictEqual } from "node:util";
 import { SETTLEMENTS, chargesOf, mayFailInPart, missingGoods } from "./bank.ts";
-import type { Charge } from "./bank.ts";
+import type { Play } from "./bank.ts";
 import { resultStep } from "./contract.ts";
 import { answerOf } from "./history.ts";
 import type { History } from "./history.ts";
+import {
+  awaitsTheDecision,
+  isLeftBehind,
+  isNobodyLeftToAbort,
+  isOutsideTheDecision,
+} from "./limits.ts";
 import type { Rule } from "./stages/stage.ts";
 import { SERVER, devicesOf, playersOf, rolesOf } from "./story.ts";
 import type { Story } from "./story.ts";
-
-interface Play {
-  readonly story: Story;
-  readonly history: History;
-  readonly rule: Rule;
-  readonly charges: readonly Charge[];
-  /** The devices that have not left for good. */
-  readonly present: readonly string[];
-}
 
 const laws = [
   eachEffectHasOneState,
@@ -70,11 +67,15 @@ function* eachDeviceHasOneOutcome({
   }
 }
 
-function* nobodyPaysWithoutGoods({ story, history, charges }: Play): Iterable<string> {
-  const missing = missingGoods(story, history);
-  for (const { name, state } of charges)
-    if (state.startsWith("kept") && missing !== undefined)
+function* nobodyPaysWithoutGoods(play: Play): Iterable<string> {
+  const missing = missingGoods(play.story, play.history);
+  if (missing === undefined) return;
+  for (const { name, step, state } of play.charges) {
+    if (state === "kept" && isNobodyLeftToAbort(play, step)) continue;
+    if (state === "kept elsewhere" && isOutsideTheDecision(play, missing)) continue;
+    if (state.startsWith("kept"))
       yield `${name} was ${state}, although ${missing.label} was never sent`;
+  }
 }
 
 function* nobodyPaysForAnUnusedMessage({
@@ -91,10 +92,13 @@ function* nobodyPaysForAnUnusedMessage({
   }
 }
 
-function* allOrNothing({ story, charges }: Play): Iterable<string> {
+function* allOrNothing(play: Play): Iterable<string> {
+  const { story, charges } = play;
   const saga = charges.filter(({ step }) => story.undone.includes(step));
   const kept = saga.find(({ state }) => state.startsWith("kept"));
-  const undone = saga.find(({ isEssential, state }) => state === "undone" && isEssential);
+  const undone = saga.find(
+    (each) => each.state === "undone" && each.isEssential && !isLeftBehind(play, each),
+  );
   if (kept && undone) yield `${kept.name} was kept, but ${undone.name} was undone`;
 }
 
@@ -142,13 +146,15 @@ function* thePastStands({ story, history, charges, present }: Play): Iterable<st
       yield `${name} was ${state}, without a fault`;
 }
 
-function* nobodyWaitsForAnIdleClient({ story, history, rule }: Play): Iterable<string> {
+function* nobodyWaitsForAnIdleClient(play: Play): Iterable<string> {
+  const { story, history, rule } = play;
   const { fault, contract } = story;
   if (rule !== "server" || (fault?.kind !== "leaves" && fault?.kind !== "returns late")) return;
   const left = contract.steps.slice(contract.steps.indexOf(fault.at));
   if (left.some(({ by }) => rolesOf(story, fault.device).includes(by))) return;
   const over = history.all("answered", undefined, contract.steps.at(-1)).at(-1)?.time ?? 0;
   for (const device of devicesOf(story).filter((each) => each !== fault.device)) {
+    if (awaitsTheDecision(play, device, fault.device)) continue;
     const [end] = history.all("completed", device);
     if (end === undefined || end.time > over + 2)
       yield `${device} had no result after the last step, with ${fault.device} away`;

@@ -18,3 +18,13 @@ it(
       expect(states[state] ?? 0, state).toBeGreaterThanOrEqual(count - 20);
   },
 );
+
+it.each([
+  [
+    582,
+    "a simulated device, like a Home, does not resume a session that was aborted in its absence",
+  ],
+  [1353, "a device does not save while its partly optional role can still be undone"],
+])("story %i: %s", async (seed) => {
+  expect((await playAll([seed])).failed).toEqual([]);
+});

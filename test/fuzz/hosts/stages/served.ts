@@ -15,10 +15,13 @@ import type { Host, Stage } from "./stage.ts";
 /** In memory where possible, since syncing to a disk would take much of a story's time. */
 const FOLDERS = existsSync("/dev/shm") ? "/dev/shm" : tmpdir();
 
+/** Without a store, a session ends 150 seconds after its client was last heard, which is shortly before it stops. */
+const MAX_ABSENCE = 140;
+
 export function served(name: "serve" | "serve with a store"): Host {
   const start: Host["start"] = (protocol, app) =>
     new ServedStage(protocol, app, name === "serve with a store").start();
-  return { name, rule: "server", start, ...(name === "serve" && { maxAbsence: 150 }) };
+  return { name, rule: "server", start, ...(name === "serve" && { maxAbsence: MAX_ABSENCE }) };
 }
 
 class ServedStage implements Stage {
