@@ -69,7 +69,9 @@ export class UndoRule {
   /** What the role does once its script has returned, if it has something to undo. */
   holdAt(ledger: ModelLedger): "completes" | "aborts" | "waits" {
     this.#ledger = ledger;
-    const step = holdOf(this.#role)?.wait("").next();
+    const step = holdOf(this.#role)
+      ?.wait("", () => undefined)
+      .next();
     if (step === undefined) return "completes";
     if (step.done !== true) return "waits";
     return step.value === undefined ? "completes" : "aborts";
