@@ -81,7 +81,7 @@ export class SessionHost {
     const siblings = getOrMake(this.#siblings, role.session, () => new Siblings());
     return siblings.follow(
       role.script.role,
-      scriptTask({ ...role, effects: this.#effects, siblings }),
+      scriptTask({ ...role, ...this.#account, effects: this.#effects, siblings }),
     );
   }
 

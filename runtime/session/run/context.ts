@@ -7,6 +7,7 @@ import type { Task } from "../../task.ts";
 import type { Aborts } from "../../wait/aborts.ts";
 import type { Calls } from "../calls/calls.ts";
 import type { RoleSecret } from "../journal/secret.ts";
+import { renewKey } from "../sealing/one-time-keys.ts";
 import { scriptTask } from "./driver.ts";
 import { guard } from "./guards.ts";
 import type { Request } from "./guards.ts";
@@ -42,7 +43,9 @@ const stagesOf = new WeakMap<ProtocolContext, Stages>();
 export function runScript<const S extends Script>(
   options: ContextOptions & { readonly script: S },
 ): Promise<Outcome<S>> {
-  return drive(scriptTask<S>(options, options.around && stagesOf.get(options.around)));
+  return drive(
+    scriptTask<S>({ ...options, renewKey }, options.around && stagesOf.get(options.around)),
+  );
 }
 
 /** Performs the instructions of one role, for a program that drives `start` and `proceed` itself. */

@@ -24,7 +24,7 @@ import { PARAMS, Readings } from "../journal/readings.ts";
 import { beginSecret, hasEnded, nestedSecret } from "../journal/secret.ts";
 import type { RoleSecret } from "../journal/secret.ts";
 import { isSealed } from "../sealing/offers.ts";
-import { eraseKeys, missingSealingKey, renewKey } from "../sealing/one-time-keys.ts";
+import { eraseKeys, missingSealingKey } from "../sealing/one-time-keys.ts";
 import { announce } from "../send/write.ts";
 import { nameSteps } from "../undo/steps.ts";
 import { withUndo } from "../undo/undoing.ts";
@@ -34,7 +34,7 @@ import { clockMismatch } from "./epoch-length.ts";
 import { abortAtExpiry } from "./expiry.ts";
 import { guard } from "./guards.ts";
 import type { Request } from "./guards.ts";
-import type { DriverOptions, RoleOptions } from "./options.ts";
+import type { DriverOptions } from "./options.ts";
 import type { Outcome } from "./outcome-type.ts";
 import { perform, performReturn } from "./perform.ts";
 import { requireRunnable } from "./preconditions.ts";
@@ -44,10 +44,10 @@ import { StreamRun } from "./stream-run.ts";
 
 /** Runs a script of any format to its end, and then erases the role's secrets. */
 export function* scriptTask<const S extends Script>(
-  given: RoleOptions & { readonly script: S },
+  given: DriverOptions & { readonly script: S },
   caller?: Stages,
 ): Task<Outcome<S>> {
-  const options = { effects: new Effects({ off: given.off }), ...given, renewKey };
+  const options = { effects: new Effects({ off: given.off }), ...given };
   const { digest } = options.session;
   const script = scriptUnder<S>(options.script, digest);
   const all = options.scripts && { scripts: scriptsUnder(options.scripts, digest) };

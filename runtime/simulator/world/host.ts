@@ -14,6 +14,7 @@ import type { Observer } from "../../session/observe/notices.ts";
 import { withSealingSecret } from "../../session/parties/sealing.ts";
 import type { RoleOptions } from "../../session/run/options.ts";
 import type { Outcome } from "../../session/run/outcome-type.ts";
+import { renewKey } from "../../session/sealing/one-time-keys.ts";
 import type { Task } from "../../task.ts";
 import type { Trial } from "../trial.ts";
 import type { Begun } from "./begin-trial.ts";
@@ -137,6 +138,7 @@ export class SimulatedHost {
       const host = new SessionHost(
         { ...handlers, ...options },
         { rule, settings: { ...settings, maxDoubt: MAX_DOUBT } },
+        { renewKey },
       );
       host.settlement.endJoining();
       onHost?.(host);
