@@ -15,7 +15,9 @@ import { abortCauseOf } from "../../runtime/session/finish/abort-record.ts";
 import type { Notice } from "../../runtime/session/observe/notices.ts";
 import type { Progress } from "../../runtime/session/observe/progress.ts";
 import type { SessionRun } from "../../runtime/session/host/run.ts";
+import { waitUntil } from "../../runtime/time/wait-until.ts";
 import { PartyLedger, countsOf } from "../wire/ledger.ts";
+import { secondAfter } from "../wire/seconds.ts";
 import type { ClientOptions } from "./options.ts";
 import type { StoredSession } from "./folder/session.ts";
 import type { Link } from "../wire/link.ts";
@@ -98,6 +100,7 @@ export class ClientRoles {
     this.host = new SessionHost(own, {
       rule: { decider: "server", server: SERVER, serverState: given.serverState },
       settings: stored === undefined ? PRESETS.memory : PRESETS.folder,
+      sent: () => this.#sent(),
     });
   }
 
@@ -182,6 +185,20 @@ export class ClientRoles {
       // Roles that have completed only compute their result again, and cannot be cancelled.
       ...(!this.haveCompleted((id) => id === device.id) && { signal }),
     }));
+  }
+
+  async #sent(): Promise<void> {
+    const {
+      options: { progress, time },
+      stored,
+    } = this.#options;
+    const isResting = (): boolean =>
+      progress.pauses.every(({ wake, calls = [] }) => wake !== undefined || calls.length > 0);
+    await waitUntil(isResting, {
+      watch: progress.watch,
+      deadline: { time, epoch: secondAfter(time, 1) },
+    });
+    await stored?.written();
   }
 
   #observe(notice: Notice): void {

@@ -197,6 +197,11 @@ export class StoredSession {
     this.#writing.after(send);
   }
 
+  /** Resolves when everything that was kept so far is durable, or has failed. */
+  written(): Promise<void> {
+    return this.#writing.settle().catch(() => undefined);
+  }
+
   /** Aborts a session whose version the client lacks, and reports its `once` actions. Returns all of the client's events. */
   async decline(
     { device, version }: { readonly device: Omit<Device, "id">; readonly version: AnyProtocol },
@@ -230,10 +235,10 @@ export class StoredSession {
       this.isUndoing = true;
       const deadline = { time: this.#time, epoch: secondAfter(this.#time, ACTION_SECONDS) };
       void settlement.drain({ deadline }).then((isDone) => this.close(isDone));
-      return this.#writing.settle().catch(() => undefined);
+      return this.written();
     }
     this.#isClosed = true;
-    await this.#writing.settle().catch(() => undefined);
+    await this.written();
     await this.#log.close(isRemoved);
   }
 

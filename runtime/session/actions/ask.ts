@@ -131,7 +131,7 @@ class OpenPrompt {
     this.#queue = checking.catch(() => undefined);
     await Promise.race([checking, this.#closed]);
     await this.#closed;
-    if (valid !== undefined && valid === this.#kept) return;
+    if (valid !== undefined && valid === this.#kept) return this.#question.env.hosting.sent?.();
     const { env, step } = this.#question;
     throw new ProtocolError({
       code: "InvalidState",

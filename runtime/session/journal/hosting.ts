@@ -48,6 +48,8 @@ export interface Hosting {
   readonly settings: HostSettings;
   /** For storage that becomes durable later. Resolves when all writes so far are, and rejects if they never will be. */
   readonly flush?: (() => Promise<void>) | undefined;
+  /** For a host that cannot send once it is closed. Resolves when the events that follow from an answer have left, or cannot. */
+  readonly sent?: () => Promise<void>;
   /** Runs the tasks of roles, for a test that must know when they rest. */
   readonly drive?: typeof drive;
 }
