@@ -1,6 +1,7 @@
 /** A served session's ledger in this process. It admits the clients' events, and follows the log. */
 import type { SignedEvent } from "../../../runtime/event/envelope.ts";
 import { abortedStep, recordStep } from "../../../runtime/event/record.ts";
+import { getOrMake } from "../../../runtime/get-or-make.ts";
 import type { Ledger } from "../../../runtime/ledger/ledger.ts";
 import { areStepsOver } from "../../../runtime/session/finish/served.ts";
 import { sessionOn } from "../../../runtime/session/journal/erase.ts";
@@ -208,7 +209,7 @@ export class SessionLedger {
     const [party, events] = [this.#follow(), readEvents(frame.events)];
     const isOwn = events.filter(({ author }) => author === id).length === frame.events.length;
     const known = party.events.length;
-    const isValid = isOwn && party.receive(events);
+    const isValid = isOwn && !hasSecondVersion(party, events) && party.receive(events);
     const { session, ledger } = party;
     if (session === undefined) return isValid;
     if (party.events.length > known)
@@ -237,6 +238,16 @@ export class SessionLedger {
       return needingRole({ ...next, isAborted: isAborted || head.isAborted }, now);
     };
   }
+}
+
+/** Clients do not confirm each other's events, so the server takes only the first version of each step. */
+function hasSecondVersion(party: PartyLedger, events: readonly SignedEvent[]): boolean {
+  const firsts = new Map<string, string>();
+  return events.some(({ session, step, iteration, author, hash }) => {
+    if (party.ledger.get(hash) !== undefined) return false;
+    const [first] = party.ledger.events({ session, step, iteration, authors: [author] });
+    return getOrMake(firsts, `${session} ${iteration} ${step}`, () => first?.hash ?? hash) !== hash;
+  });
 }
 
 /** Of the session itself, and not of one of its calls. */
