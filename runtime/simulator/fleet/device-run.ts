@@ -56,6 +56,8 @@ export class DeviceRun {
   #played: Promise<unknown> | undefined;
   #finish: ((result: Promise<unknown>) => void) | undefined;
   #readers = 0;
+  /** It was stopped at a prompt, which its next process shows again. */
+  #hadPrompt = false;
 
   constructor(device: SimulatedDevice, options: DeviceRunOptions) {
     this.device = device;
@@ -80,7 +82,7 @@ export class DeviceRun {
   }
 
   get hasPrompt(): boolean {
-    return this.#progress.open.length > 0;
+    return this.#hadPrompt || this.#progress.open.length > 0;
   }
 
   /** Whether the test waits for its result, a prompt or a notice. */
@@ -110,6 +112,7 @@ export class DeviceRun {
       { drafts: group.draftsOf(this.device.id), renewKey },
     );
     host.group = group;
+    this.#hadPrompt = false;
     const { id } = begun.session;
     host.settlement.onAwaitingUndo(
       () => void Promise.resolve().then(() => void (host.playing.has(id) || this.#play(host))),
@@ -120,6 +123,7 @@ export class DeviceRun {
   }
 
   stop(): void {
+    this.#hadPrompt = this.hasPrompt;
     this.#off.abort();
   }
 

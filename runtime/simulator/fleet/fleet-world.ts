@@ -75,7 +75,10 @@ export class FleetWorld {
       scheduler: simulation.scheduler,
       deliver: () => this.#deliver(),
       mayMove: () =>
-        this.#runs.some((run) => run.isAwaited) && !this.#runs.some((run) => run.hasPrompt),
+        this.#runs.some((run) => run.isAwaited) &&
+        !this.#runs.some(
+          (run) => run.hasPrompt && (run.device.state === "on" || !this.#hasFailed(run)),
+        ),
     });
   }
 
@@ -173,6 +176,15 @@ export class FleetWorld {
         );
     this.#deliver();
     this.#connections.notify();
+  }
+
+  /** A stopped device does not know yet. */
+  #hasFailed({ handle }: DeviceRun): boolean {
+    const { id } = handle.session;
+    return this.#runs.some(
+      ({ device }) =>
+        (device.ledgers.get(id) ?? device.ledger).state.session(id)?.status === "Aborted",
+    );
   }
 
   #deliver(): boolean {

@@ -16,16 +16,20 @@ async function paying(more: object = { server: "app" }, devices = fleet("ann", "
 }
 
 it("keeps time still while a prompt is open, although the test waits for a result", async () => {
-  const { runs } = await paying();
-  const end = endOf(runs.ann);
+  const { devices, runs } = await paying();
+  const end = endOf(runs.app);
   await delay(50);
+  await devices.stop("ann");
+  await delay(50);
+  await devices.restart("ann");
   await (await promptOf(runs.ann)).answer("4242");
   expect(await end).toBe("done");
 });
 
 it("otherwise moves time only while the test waits for a run", async () => {
   const { devices, runs } = await paying();
-  await devices.stop("ann");
+  await devices.offline("ann");
+  await (await promptOf(runs.ann)).answer("4242");
   await delay(50);
   expect(runs.app.latest()?.kind).toBe("waiting");
   expect(await endOf(runs.app)).toBe("Timeout");
