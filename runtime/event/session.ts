@@ -165,3 +165,11 @@ function frozen(participants: Participants): Participants {
   for (const players of Object.values(participants)) Object.freeze(players);
   return Object.freeze(participants);
 }
+
+/** The session and the step that called a session. */
+export function callSiteOf(
+  origin: SessionOrigin,
+): { readonly parent: string; readonly label: string } | undefined {
+  const reading = origin.kind === "called" ? readCbor(origin.bytes, limits) : undefined;
+  return reading?.ok === true && v.is(shapes.called, reading.value) ? reading.value : undefined;
+}

@@ -1,7 +1,7 @@
 /** Runs the runtime's own rules for `undo` on a model's ledger. */
 import type { SignedEvent } from "../event/envelope.ts";
 import type { EventFilter } from "../ledger/filter.ts";
-import { hasOnceStep } from "../monitor/local-types.ts";
+import { hasOnceStep, hasUndoSteps } from "../monitor/local-types.ts";
 import type { Finishing } from "../session/finish/complete.ts";
 import { Confirmation } from "../session/finish/confirmation.ts";
 import { isLateCancellation, serverRoles } from "../session/finish/served.ts";
@@ -36,7 +36,9 @@ export class UndoRule {
   constructor(setting: WorldSetting, player: Player) {
     const isServer = setting.server?.includes(player.script.role) === true;
     this.device = isServer ? SERVER : player.name;
-    this.alwaysHolds = setting.server !== undefined && !isServer && hasOnceStep([player.script]);
+    this.alwaysHolds =
+      setting.server !== undefined &&
+      hasOnceStep((isServer ? setting.players : [player]).map(({ script }) => script));
     this.#role = roleOf(
       setting,
       { ...player, name: this.device },
@@ -116,8 +118,8 @@ function roleOf(
       ...(server && { rule: { decider: "server", server: SERVER } }),
     },
     keepDeadline: (_: string, deadline: number) => deadline,
-    effects: { hasUndo: true, all: new Map() },
-    ledger: { events },
+    effects: { hasUndo: server === undefined || hasUndoSteps(script), all: new Map() },
+    ledger: { events, subscribe: () => () => undefined },
     past: { isComplete: (): boolean => true, isBefore },
     time,
   };

@@ -10,6 +10,7 @@ import { rolesPlayedBy } from "../../../runtime/event/session.ts";
 import type { Ledger } from "../../../runtime/ledger/ledger.ts";
 import { makeReceipt } from "../../../runtime/receipt/make.ts";
 import { abortCauseOf } from "../../../runtime/session/finish/abort-record.ts";
+import { lateRejection } from "../../../runtime/session/finish/served.ts";
 import { SessionHost } from "../../../runtime/session/host/session-host.ts";
 import type { HostOptions } from "../../../runtime/session/host/session-host.ts";
 import type { Settlement } from "../../../runtime/session/host/settlement.ts";
@@ -235,6 +236,8 @@ export class ServerRole {
   async conclude(ledger: Ledger | undefined): Promise<void> {
     const { context, client } = this.#options;
     const { onReceipt } = context.settings;
+    const rejection = ledger && client && lateRejection(ledger, client.session, this.#host.hosting);
+    if (rejection !== undefined) this.#reporter.error(rejection, client, true);
     if (ledger !== undefined && client !== undefined && onReceipt !== undefined)
       void this.#reporter.call(
         () => onReceipt(makeReceipt(ledger, client.session), client),

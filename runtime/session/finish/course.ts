@@ -2,17 +2,29 @@
 import type { Script, ScriptBody, ScriptNode } from "../../../dsl/projection/script.ts";
 import { allNodes, bodiesIn, isEventWrite } from "../../../dsl/projection/script.ts";
 import { labelOf } from "../../event/addressed.ts";
-import { completedStep, confirmedStep } from "../../event/record.ts";
-import { membersOf } from "../../event/session.ts";
+import type { SignedEvent } from "../../event/envelope.ts";
+import { completedStep, confirmedStep, openedStep } from "../../event/record.ts";
+import { callSiteOf, membersOf } from "../../event/session.ts";
+import type { Session } from "../../event/session.ts";
 import { getOrMake } from "../../get-or-make.ts";
+import type { Ledger } from "../../ledger/ledger.ts";
+import { recentSessions } from "../../ledger/live.ts";
+import { sessionOn } from "../journal/erase.ts";
 import type { RoleEnv } from "../role/role-env.ts";
 import type { Course } from "./remaining.ts";
+
+export interface SessionCourse extends Course {
+  /** The sessions of a call. Absent if the ledger cannot list them. */
+  readonly callees?: (label: string) => readonly Session[];
+  /** Steps in optional calls count too, although the session can succeed without them. */
+  readonly hasOptionalCalls?: boolean;
+}
 
 /** @param returned a role whose script has returned, although no record may show that yet */
 export function courseOf(
   { ledger, session, scripts }: Pick<RoleEnv, "ledger" | "session" | "scripts">,
   returned?: string,
-): Course {
+): SessionCourse {
   const events = ledger.events({ session: session.id });
   const hasReturned = ({ role }: Script): boolean =>
     role === returned ||
@@ -37,7 +49,28 @@ export function courseOf(
       for (const { choice, branch } of closedBy(label, steps))
         getOrMake(closed, choice, () => new Set()).add(branch);
   }
-  return { over: new Set(over), closed };
+  const callees = (label: string): readonly Session[] => calleesOf(ledger, session.id, label);
+  return { over: new Set(over), closed, ...("state" in ledger && { callees }) };
+}
+
+/** By opening record, because each look at a session reads all of them. */
+const calls = new WeakMap<
+  SignedEvent,
+  { readonly session?: Session | undefined; readonly site?: string }
+>();
+
+function calleesOf(ledger: Ledger, parent: string, label: string): readonly Session[] {
+  return recentSessions(ledger).flatMap(({ id }) => {
+    const [opening] = ledger.events({ session: id, step: openedStep });
+    const call =
+      opening &&
+      getOrMake(calls, opening, () => {
+        const session = sessionOn(ledger, id);
+        const site = session && callSiteOf(session.origin);
+        return site === undefined ? {} : { session, site: `${site.parent} ${site.label}` };
+      });
+    return call?.site === `${parent} ${label}` ? (call.session ?? []) : [];
+  });
 }
 
 /** The branches that a role has left for good once it has sent this message. */

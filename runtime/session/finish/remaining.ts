@@ -9,16 +9,18 @@ export interface Remaining {
   readonly mustSend: boolean;
   /** On some path it still sends a message. */
   readonly maySend: boolean;
-  /** On every path it still sends a message or runs an action, outside its calls. */
+  /** On every path it still sends a message or runs an action. */
   readonly mustAct: boolean;
 }
+
+export type CallNode = Extract<ScriptNode, { readonly instruction: "RunSubProtocol" }>;
 
 /** What the other roles' events show of the session's course. */
 export interface Course {
   /** The messages and calls that a role has waited for before its script returned. */
   readonly over: ReadonlySet<string>;
-  /** Nobody has a step left in those calls either. */
-  readonly areCallsOver?: boolean;
+  /** What the role has left in a call. Without it, a call may have any step, unless it is optional. */
+  readonly inCall?: (call: CallNode) => Remaining;
   /** By the label of a choice: the branches that it cannot take any more. */
   readonly closed: ReadonlyMap<string, ReadonlySet<string>>;
 }
@@ -70,9 +72,8 @@ class Walk {
       case "AwaitAbort":
         return isOver ? NOTHING : { ...SENDING, maySend: node.instruction === "Abort" };
       case "RunSubProtocol":
-        // The session can succeed without an optional call.
-        if (node.onAbort !== undefined || (isOver && course.areCallsOver === true)) return next;
-        return { ...next, mayAct: true, maySend: next.maySend || !isOver };
+        if (course?.inCall !== undefined) return both([next, course.inCall(node)]);
+        return node.onAbort === undefined ? { ...next, mayAct: true, maySend: true } : next;
       case "Return":
         return NOTHING;
       case "Again":
@@ -134,7 +135,7 @@ function either(paths: readonly Remaining[]): Remaining {
   };
 }
 
-function both(parts: readonly Remaining[]): Remaining {
+export function both(parts: readonly Remaining[]): Remaining {
   return {
     mayAct: parts.some(({ mayAct }) => mayAct),
     maySend: parts.some(({ maySend }) => maySend),

@@ -6,7 +6,10 @@ import { ProtocolError } from "../../../dsl/errors.ts";
 import type { SignedEvent } from "../../event/envelope.ts";
 import { abortedStep, completedStep, confirmedStep } from "../../event/record.ts";
 import { membersOf, rolesPlayedBy } from "../../event/session.ts";
+import type { Ledger } from "../../ledger/ledger.ts";
 import type { AbortCause } from "../../wait/aborts.ts";
+import { sessionOn } from "../journal/erase.ts";
+import type { Hosting } from "../journal/hosting.ts";
 import type { RoleEnv } from "../role/role-env.ts";
 import { abortCauseOf } from "./abort-record.ts";
 import { courseOf } from "./course.ts";
@@ -60,7 +63,7 @@ export function areStepsOver(
   env: Pick<RoleEnv, "ledger" | "session" | "scripts" | "past">,
 ): boolean {
   const { participants } = env.session;
-  const course = courseOf(env);
+  const course = { ...courseOf(env), hasOptionalCalls: true };
   return Object.values(env.scripts).every((script) =>
     membersOf(participants, script.role).every((device) => {
       const { isThrough, maySend, abort } = standingOf(env, script.role, device, script, course);
@@ -79,6 +82,31 @@ export function isLateCancellation(env: RoleEnv, abort: SignedEvent): boolean {
     serverRecords(env, completedStep(role)).length > 0 ||
     serverRecords(env, confirmedStep(role)).some(({ hash }) => !past.isBefore(abort.hash, hash));
   return serverRoles(env).every(hasReturnedBefore) && areStepsOver(env);
+}
+
+/** The report for a server that has completed, if a client has rejected a message all the same. */
+export function lateRejection(
+  ledger: Ledger,
+  id: string,
+  hosting: Hosting,
+): ProtocolError | undefined {
+  if (ledger.state.session(id)?.status === "Completed") return undefined;
+  const cause = ledger
+    .events({ session: id })
+    .map(abortCauseOf)
+    .find((each) => each?.reason === "Rejected");
+  const session = cause && sessionOn(ledger, id);
+  if (cause === undefined || session === undefined) return undefined;
+  const env = { ledger, session, hosting };
+  if (serverRoles(env).length === 0 || serverEnd(env) !== "completed") return undefined;
+  return new ProtocolError({
+    code: "Aborted",
+    reason: "CompletedElsewhere",
+    detail: cause.detail,
+    what: `${cause.author} rejected a message of session ${id}, which the server has completed, so nothing was undone`,
+    todo: "Settle it with that user. To let a rejection undo the session, end the contract with a message from that client",
+    where: { protocol: session.protocol },
+  });
 }
 
 /** Whether to wait for this party's commitment to the result. A client that is offline compares when it returns. */

@@ -24,6 +24,14 @@ export function sessionDuration(
   return Math.max(...roles) + margin * (session.pace ?? 1);
 }
 
+/** An upper bound for the whole session, in which the roles may wait for each other in turn. */
+export function longestRun({ scripts, session }: Pick<RoleEnv, "scripts" | "session">): number {
+  return Object.values(scripts).reduce(
+    (sum, { steps }) => sum + durationOf(steps, session),
+    MARGIN,
+  );
+}
+
 /** A callee's params are unknown here: spans that need them count as 0, and loops as one iteration. */
 function durationOf(body: ScriptBody, session: ScriptSession, iteration = 0): number {
   let total = 0;

@@ -7,7 +7,7 @@ import { membersOf } from "../../event/session.ts";
 import { courseOf } from "../finish/course.ts";
 import { isServer, serverEnd, serverState } from "../finish/served.ts";
 import type { Role, Standing } from "../finish/standing.ts";
-import { requiredRoles, sendersOf, standingOf } from "../finish/standing.ts";
+import { requiredRoles, standingOf } from "../finish/standing.ts";
 
 export type Decision = "keep" | "undo";
 
@@ -75,18 +75,14 @@ export function missingOf(standings: readonly Standing[]): readonly string[] {
   return standings.flatMap((each) => (hasEnded(each) ? [] : each.device));
 }
 
-/**
- * The decision of a failed role where the server has a role. If the server has completed before the clients' last messages, it is open until their senders send them or fail.
- */
+/** The decision of a failed role where the server has a role. */
 export function serverDecision(role: Role): Decision | undefined {
   if (isServer(role.env)) return "undo";
   const end = serverEnd(role.env);
   if (end === undefined) return serverState(role.env) === "stopped" ? "undo" : undefined;
   // The server has cut off a `save` that may still succeed.
   if (end !== "completed") return end.reason === "OutcomeUnknown" ? undefined : "undo";
-  const senders = sendersOf(role);
-  if (senders.length === 0) return "keep";
-  return senders.some(({ hasFailed }) => hasFailed) ? "undo" : undefined;
+  return "keep";
 }
 
 /** For a client that cannot learn the decision: whether a message is missing for good. A server can complete despite any other failure. */

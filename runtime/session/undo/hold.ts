@@ -1,5 +1,6 @@
 /** Keeps a role with side effects from completing while a later step of another role can still fail. */
 import { ProtocolError } from "../../../dsl/errors.ts";
+import { allNodes } from "../../../dsl/projection/script.ts";
 import { abortedStep } from "../../event/record.ts";
 import { membersOf } from "../../event/session.ts";
 import { hasOnceStep } from "../../monitor/local-types.ts";
@@ -10,7 +11,6 @@ import type { Finishing, Hold } from "../finish/complete.ts";
 import { courseOf } from "../finish/course.ts";
 import { COMPARE_WITHIN } from "../finish/result-check.ts";
 import {
-  areStepsOver,
   endsWithSteps,
   isServer,
   serverEnd,
@@ -26,11 +26,11 @@ import {
   sendersOf,
   standingOf,
 } from "../finish/standing.ts";
-import { sessionDuration } from "../role/duration.ts";
+import { longestRun, sessionDuration } from "../role/duration.ts";
 import { placeOf } from "../role/role-env.ts";
+import type { RoleEnv } from "../role/role-env.ts";
 import { requestTallies } from "./counted.ts";
 import { isRequired, outlookOf, ownRecord } from "./decision.ts";
-import type { Outlook } from "./decision.ts";
 import { laterStepsHold } from "./uncounted.ts";
 
 /** Epochs: for a server's clients to finish their steps, and for a callee's receivers to finish. */
@@ -50,7 +50,13 @@ export function holdOf(role: Finishing): Hold | undefined {
   if (hosting.rule.decider === "peers") return laterStepsHold(role);
   if (isServer(env) || !hasOnceStep([script])) return undefined;
   const needsRecord = sendersOf(role, courseOf(env, script.role)).length > 0;
-  return { needsRecord, wait: (label) => holdClient(role, label) };
+  const later = hasServer ? undefined : laterStepsHold(role);
+  return {
+    needsRecord,
+    *wait(label, onFollowing) {
+      return (yield* holdClient(role, label)) ?? (later && (yield* later.wait(label, onFollowing)));
+    },
+  };
 }
 
 function* holdForPeers(
@@ -69,33 +75,35 @@ function* holdForPeers(
   return yield* awaitSteps(role, label, deadline);
 }
 
-/** A server with a side effect waits for the clients' messages to each other, and with an `undo` also for their last actions. */
+/** If the session has side effects, a server waits for its last message. With an `undo` it also waits for the clients' last actions. */
 function serverHold(role: Finishing): Hold | undefined {
   const { env } = role;
-  const { device, time, effects, script } = env;
-  if (effects.all.size === 0 && !effects.hasUndo) return undefined;
+  const { device, time, effects, script, scripts, keepDeadline } = env;
   const { hasUndo } = effects;
-  const acting = (each: Standing): boolean =>
-    each.device !== device.id && hasUndo && !each.isThrough;
-  const isOver = (callee: Finishing): boolean => areStepsOver(callee.env);
-  const outlook = (): Outlook =>
-    outlookOf(role, { ...courseOf(env, script.role), areCallsOver: role.callees.every(isOver) });
-  const isSending = sendersOf(role, courseOf(env, script.role)).some(
-    (each) => each.device !== device.id,
-  );
-  if (!isSending && !(hasUndo && outlook().deciders.some(acting))) return undefined;
-  const patience = isSending ? sessionDuration(env) : 0;
+  if (!hasUndo && !hasOnceStep([script, ...Object.values(scripts)])) return undefined;
+  const isClient = (each: Standing): boolean => each.device !== device.id;
+  const acting = (each: Standing): boolean => isClient(each) && !each.isThrough;
+  const course = courseOf(env, script.role);
+  if (
+    !sendersOf(role, course).some(isClient) &&
+    !(hasUndo && outlookOf(role, course).deciders.some(acting))
+  )
+    return undefined;
   return {
     needsRecord: true,
     *wait(label) {
       requestTallies(role);
-      const deadline = env.keepDeadline(
-        "hold",
-        Math.min(time.epoch() + patience + CLIENTS_WITHIN, patience + doubtEnd(role)),
+      const failure = yield* awaitMessages(
+        role,
+        label,
+        keepDeadline("messages", time.epoch() + longestRun(env)),
       );
-      const error =
-        (yield* awaitMessages(role, label, deadline)) ??
-        (yield* awaitPeers(role, label, acting, deadline, outlook));
+      if (failure !== undefined || !hasUndo) return failure;
+      const deadline = keepDeadline(
+        "hold",
+        Math.min(time.epoch() + CLIENTS_WITHIN, doubtEnd(role)),
+      );
+      const error = yield* awaitDeciders(role, label, acting, deadline);
       return error === "late" ? timeout(role, label) : error;
     },
   };
@@ -139,6 +147,7 @@ function* awaitMessages(
   };
   const end = yield* waitFor({
     ...abort.waitAt(label),
+    listen: followCalls(env),
     check,
     deadline,
     atDeadline: () => timeout(role, label),
@@ -147,6 +156,14 @@ function* awaitMessages(
     missing: () => [...new Set(senders.map(({ device }) => device))],
   });
   return end === "over" ? undefined : end;
+}
+
+/** The steps that are left may be in calls, whose events are in sessions of their own. */
+function followCalls({ ledger, scripts }: RoleEnv): (wake: () => void) => () => void {
+  const hasCalls = Object.values(scripts).some(({ steps }) =>
+    allNodes(steps).some((node) => "script" in node),
+  );
+  return (wake) => (hasCalls ? ledger.subscribe(wake) : () => undefined);
 }
 
 /** When a simulated role stops waiting. */
@@ -190,7 +207,7 @@ function* awaitSteps(
 ): Task<ProtocolError | undefined> {
   const acting = (each: Standing): boolean =>
     areStepsEnough ? !each.isThrough : each.completion === undefined;
-  const error = yield* awaitPeers(role, label, acting, deadline);
+  const error = yield* awaitDeciders(role, label, acting, deadline);
   return error === "late" ? timeout(role, label) : error;
 }
 
@@ -201,21 +218,20 @@ function* awaitReceivers(
   epochs: number,
 ): Task<ProtocolError | undefined> {
   const deadline = role.env.time.epoch() + epochs;
-  const error = yield* awaitPeers(role, label, (each) => !each.hasFinished, deadline);
+  const error = yield* awaitDeciders(role, label, (each) => !each.hasFinished, deadline);
   return error === "late" ? undefined : error;
 }
 
-function* awaitPeers(
+function* awaitDeciders(
   role: Finishing,
   label: string,
   isAwaited: (standing: Standing) => boolean,
   deadline: number,
-  outlook = (): Outlook => outlookOf(role),
 ): Task<ProtocolError | "late" | undefined> {
   const { env, abort } = role;
   let missing: readonly string[] = [];
   const check = (): ProtocolError | "over" | undefined => {
-    const { decision, deciders } = outlook();
+    const { decision, deciders } = outlookOf(role);
     if (abort.failure !== undefined || decision === "keep") return abort.failure ?? "over";
     const ended =
       deciders.find(({ hasFailed }) => hasFailed) ??
@@ -229,7 +245,7 @@ function* awaitPeers(
   };
   const end = yield* waitFor({
     ...abort.waitAt(label),
-    sessions: [...abort.sessions, ...role.callees.map((callee) => callee.env.session.id)],
+    listen: followCalls(env),
     check,
     // An offline peer that only has to receive must not turn a finished session into an expired one.
     deadline: Math.min(deadline, (env.session.expires ?? Infinity) - 1),

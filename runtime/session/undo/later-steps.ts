@@ -40,7 +40,7 @@ export function laterStepsOf(role: Role): LaterSteps | undefined {
     const isLast = (label: string): boolean =>
       required.includes(name)
         ? !remainingAfter(script, [label], course).mayAct
-        : !remainingAfter(script, [label], withoutOptional(course, scripts)).maySend;
+        : !remainingAfter(script, [label], withoutOptional(env, course)).maySend;
     const writes = allNodes(script.steps)
       .filter(isEventWrite)
       .filter(({ toEach }) => toEach === undefined);
@@ -59,10 +59,10 @@ export function laterDecision(
     ({ device, role, last }) =>
       ![completedStep(role), confirmedStep(role), ...last].some((step) => has([device], step)),
   );
-  if (left.length === 0) return "keep";
-  const hasAborted = (role: string): boolean => {
-    const players = membersOf(session.participants, role);
-    return has(players, abortedStep(role)) && !has(players, completedStep(role));
-  };
+  const hasCompleted = (role: string): boolean =>
+    has(membersOf(session.participants, role), completedStep(role));
+  if (left.length === 0 || decisive.every(hasCompleted)) return "keep";
+  const hasAborted = (role: string): boolean =>
+    has(membersOf(session.participants, role), abortedStep(role)) && !hasCompleted(role);
   return decisive.some(hasAborted) ? "undo" : undefined;
 }

@@ -5,13 +5,14 @@ import type { FollowCount } from "../journal/counting.ts";
 import { LATER_STEPS } from "../journal/counting.ts";
 import type { Site } from "../journal/undo.ts";
 import { CausalPast } from "../role/causal-past.ts";
+import { longestRun } from "../role/duration.ts";
 import type { RoleEnv } from "../role/role-env.ts";
 import { messageOf, messageVerdict, requestTallies } from "./counted.ts";
 import type { Author, Message } from "./counted.ts";
 import type { LaterSteps } from "./later-steps.ts";
 import { laterDecision, laterStepsOf } from "./later-steps.ts";
 
-/** Seconds after which a message whose receivers stay silent counts, so that its role's secrets can be erased. */
+/** Seconds past the session's deadlines after which a message whose receivers stay silent counts, so that its role's secrets can be erased. */
 const PATIENCE = { peers: 30 * 86_400, server: 3600 };
 
 interface Entry extends Pick<Author, "session" | "script"> {
@@ -48,7 +49,10 @@ function follow({ env }: Finishing, key: string, subject: Entry["subject"]): voi
     session: { id: session.id, participants: session.participants },
     script: { role: script.role },
     subject,
-    until: time.epoch() + (PATIENCE[hosting.rule.decider] * 1000) / (time.epochMs ?? 1000),
+    until:
+      time.epoch() +
+      Math.min(longestRun(env), Number.MAX_SAFE_INTEGER) +
+      (PATIENCE[hosting.rule.decider] * 1000) / (time.epochMs ?? 1000),
   };
   effects.counts.add(key, JSON.stringify(entry));
 }

@@ -1,5 +1,5 @@
 /** Contracts in which some role ends before the session does. */
-import { choreography, everyone, one } from "../../../dsl/index.ts";
+import { choreography, everyone, many, one, type } from "../../../dsl/index.ts";
 import { text } from "../../../runtime/schema.ts";
 
 export const order = choreography("order", {
@@ -39,6 +39,38 @@ export const market = choreography("market", {
   within: "1d",
 })
   .broadcast("Open", { by: "host" })
-  .send("Pay", { by: "buyer", to: "seller", schema: text() })
+  .send("Pay", { by: "buyer", to: "seller", schema: text(), once: true })
   .send("Ship", { by: "seller", to: "buyer", schema: text() })
+  .returns("nothing");
+
+export const fair = choreography("fair", {
+  roles: { host: one, buyer: one, seller: one },
+  session: "Trade",
+  within: "1d",
+})
+  .call("Trade", {
+    choreography: market,
+    roles: { host: "host", buyer: "buyer", seller: "seller" },
+    params: () => ({}),
+  })
+  .returns("nothing");
+
+export const tender = choreography("tender", {
+  roles: { host: one, buyer: one, seller: many },
+  session: "Open . Pay . Ship{any s ∈ seller}",
+  within: "1d",
+})
+  .broadcast("Open", { by: "host" })
+  .broadcast("Pay", { by: "buyer", schema: text(), once: true })
+  .distribute("Ship", { by: "seller", to: "buyer", schema: text(), atLeast: 1 })
+  .returns("nothing");
+
+export const ticket = choreography("ticket", {
+  roles: { customer: one, bank: one, shop: one },
+  session: "Paid . Ship . Print",
+  within: "1d",
+})
+  .send("Paid", { by: "bank", to: "shop", schema: text(), once: true })
+  .send("Ship", { by: "shop", to: "customer", schema: text() })
+  .local("Print", { at: "customer", result: type<string>() })
   .returns("nothing");

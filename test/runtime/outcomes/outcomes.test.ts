@@ -4,8 +4,11 @@ import { rejected } from "../../../dsl/action.ts";
 import { ask } from "../../../runtime/index.ts";
 import { fleet } from "../../../runtime/simulator/testing.ts";
 import { claim } from "./generated/claim.protocol.ts";
+import { fair } from "./generated/fair.protocol.ts";
 import { market } from "./generated/market.protocol.ts";
 import { order } from "./generated/order.protocol.ts";
+import { tender } from "./generated/tender.protocol.ts";
+import { ticket } from "./generated/ticket.protocol.ts";
 import { bankAccount, endOf, promptOf, soldOut } from "./helpers.ts";
 
 const customer = { Pay: () => "4242" };
@@ -101,17 +104,72 @@ it("undoes the steps of both sides if the server's save throws", async () => {
   ]);
 });
 
-it("undoes a client's step if another client fails after the server has completed", async () => {
+describe.each([true, false])(
+  "a server whose role ends before the delivery (fails: %s)",
+  (fails) => {
+    const Ship = fails ? soldOut : () => "parcel";
+    const participants = { host: "app", buyer: "ann", seller: "bob" };
+    const expected = ["charge", fails ? "refund" : "save"];
+
+    it("waits for it", async () => {
+      const { log, charge, save } = bankAccount();
+      const actions = { buyer: { Pay: charge }, seller: { Ship } };
+      await fleet("ann", "bob", "app").start(market, {
+        server: "app",
+        participants,
+        actions,
+        save,
+      });
+      expect(log).toEqual(expected);
+    });
+
+    it("waits for it inside a call", async () => {
+      const { log, charge, save } = bankAccount();
+      const actions = { buyer: { Trade: { Pay: charge } }, seller: { Trade: { Ship } } };
+      await fleet("ann", "bob", "app").start(fair, { server: "app", participants, actions, save });
+      expect(log).toEqual(expected);
+    });
+
+    it("waits for its quorum, although one member has failed", async () => {
+      const { log, charge, save } = bankAccount();
+      const actions = {
+        buyer: { Pay: charge },
+        seller: { Ship: ({ self }: { self: string }) => (self === "bob" ? soldOut() : Ship()) },
+      };
+      await fleet("ann", "bob", "cy", "app").start(tender, {
+        server: "app",
+        participants: { ...participants, seller: ["bob", "cy"] },
+        actions,
+        save,
+      });
+      expect(log).toEqual(expected);
+    });
+  },
+);
+
+it("counts the hour for a client's last action from the last message", async () => {
   const { log, charge } = bankAccount();
-  const devices = fleet("ann", "bob", "app");
-  const actions = { host: {}, buyer: { Pay: charge }, seller: { Ship: soldOut } };
-  const { runs } = await devices.start(market, {
-    server: "app",
-    participants: { host: "app", buyer: "ann", seller: "bob" },
-    actions,
-  });
-  expect([await endOf(runs.app), log]).toEqual(["done", ["charge", "refund"]]);
+  const devices = fleet("ann", "app");
+  const actions = { bank: { Paid: charge }, shop: { Ship: ask }, customer: { Print: () => "ok" } };
+  const { runs } = await devices.start(ticket, { server: "app", participants: together, actions });
+  await devices.skip("2h");
+  await (await promptOf(runs.app)).answer("parcel");
+  expect([await endOf(runs.ann), log]).toEqual(["done", ["charge"]]);
 });
+
+it.each([{}, { server: "hub" }])(
+  "reports a charge if another party's last action fails: %j",
+  async (rule) => {
+    const devices = fleet("ann", "app", "bob", "hub");
+    const actions = {
+      bank: { Paid: () => "ch_1" },
+      shop: { Ship: () => "parcel" },
+      customer: { Print: soldOut },
+    };
+    const { runs } = await devices.start(ticket, { ...rule, participants: separate, actions });
+    expect(runs.app.orphans).toMatchObject([{ answer: "ch_1" }]);
+  },
+);
 
 /** The clerk closes the page after the claim, and the boss approves it. */
 async function approvedWithoutClerk(more: object, hasUndo = true) {

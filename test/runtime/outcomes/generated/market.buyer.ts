@@ -24,7 +24,13 @@ export const buyer = {
       within: "1d",
     },
     // Pay: write to the ledger, for seller.
-    { instruction: "WriteToLedger", label: "Pay", event: stepEvents.Pay, payload: passedAction },
+    {
+      instruction: "WriteToLedger",
+      label: "Pay",
+      event: stepEvents.Pay,
+      payload: passedAction,
+      once: true,
+    },
     // Ship: wait for seller.
     {
       instruction: "AwaitEvent",
