@@ -11,7 +11,7 @@ import { SessionHost } from "../../session/host/session-host.ts";
 import { isOverFor, sessionOn } from "../../session/journal/erase.ts";
 import type { Orphan } from "../../session/journal/orphan.ts";
 import { Progress } from "../../session/observe/progress.ts";
-import { cancelled } from "../../session/run/cancel.ts";
+import { Cancellation, cancelled } from "../../session/run/cancel.ts";
 import { renewKey } from "../../session/sealing/one-time-keys.ts";
 import type { drive } from "../../task.ts";
 import { waitUntil } from "../../time/wait-until.ts";
@@ -41,6 +41,8 @@ export interface DeviceRunOptions {
   readonly drive: typeof drive;
   readonly isOffline: (device: string) => boolean;
   readonly onChange: () => void;
+  /** A client has cancelled after its roles completed, so no record says that it has left. */
+  readonly onLeave: () => void;
 }
 
 export class DeviceRun {
@@ -55,6 +57,7 @@ export class DeviceRun {
   /** The result of the device's roles, once they have ended. */
   #played: Promise<unknown> | undefined;
   #finish: ((result: Promise<unknown>) => void) | undefined;
+  #host: SessionHost | undefined;
   #readers = 0;
   /** It was stopped at a prompt, which its next process shows again. */
   #hadPrompt = false;
@@ -111,6 +114,7 @@ export class DeviceRun {
       },
       { drafts: group.draftsOf(this.device.id), renewKey },
     );
+    this.#host = host;
     host.group = group;
     this.#hadPrompt = false;
     const { id } = begun.session;
@@ -125,6 +129,12 @@ export class DeviceRun {
   stop(): void {
     this.#hadPrompt = this.hasPrompt;
     this.#off.abort();
+  }
+
+  /** As `serve` does outside a room, ends the roles of a server that still has steps when its client leaves. */
+  loseClient(): void {
+    if (this.#host?.hasReturned(this.#options.begun.session) !== true)
+      this.#cancelling.abort(new Cancellation("Disconnected", "the client left"));
   }
 
   /** A `Home` does not resume a session that was aborted in its absence, even if its roles could still reach their end. */
@@ -184,6 +194,7 @@ export class DeviceRun {
     });
     const outcome = end();
     if (outcome === "completed") return played;
+    if (outcome === undefined && !off.aborted) this.#options.onLeave();
     throw outcome ?? cancelled(signal.reason, { protocol: session.protocol });
   }
 

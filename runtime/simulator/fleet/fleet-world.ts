@@ -112,7 +112,7 @@ export class FleetWorld {
         group: new SimulatedGroup(threshold),
         onChange: this.#time.wake,
       };
-      const runs = devices.map((device) => {
+      const runs: readonly DeviceRun[] = devices.map((device) => {
         const { id } = device;
         const isClient = server !== undefined && id !== server;
         const saving =
@@ -125,6 +125,10 @@ export class FleetWorld {
         return new DeviceRun(device, {
           ...common,
           backlog,
+          onLeave: () => {
+            if (runs.length === 2 && !isOffline(id))
+              runs.find((run) => run.device.id === server)?.loseClient();
+          },
           joining: { actions, ...saving, ...present({ confirmWithin }) },
         });
       });
