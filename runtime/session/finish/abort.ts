@@ -9,13 +9,16 @@ import { placeOf } from "../role/role-env.ts";
 import type { RoleEnv } from "../role/role-env.ts";
 import { isBetweenParties, isSealed } from "../sealing/offers.ts";
 import type { EventWriter } from "../send/write.ts";
+import { hasOnceStep, hasPassedSteps } from "../../monitor/local-types.ts";
 import { abortRecord } from "./abort-record.ts";
+import type { Confirmation } from "./confirmation.ts";
 import type { EndRecords } from "./end-records.ts";
 
 interface AbortHooks {
   readonly records: EndRecords;
   readonly writer: EventWriter;
   readonly notices: Notices;
+  readonly confirmation: Confirmation;
   /** Fired to stop the role's waits and its running `accept` functions. */
   readonly stopped: AbortController;
 }
@@ -45,6 +48,28 @@ export class RoleAbort {
   }
 
   /**
+   * Whether devices that are not running the session must record their ends. They never resume it after the abort of a
+   * single-device role. If a dispensable one has missed their message, nothing else tells roles with side effects of the failure.
+   */
+  #asksForEnds({ code }: ProtocolError): boolean {
+    const { effects, hosting, session, device, script } = this.env;
+    if (effects.hasUndo) return true;
+    if (
+      code !== "Timeout" ||
+      hosting.rule.decider !== "peers" ||
+      session.participants[script.role] !== device.id
+    )
+      return false;
+    const scripts = Object.values(this.env.scripts);
+    const mayHaveEffects = hasOnceStep(scripts) || hasPassedSteps(scripts);
+    return (
+      this.caller === undefined &&
+      mayHaveEffects &&
+      this.#hooks.confirmation.isDispensable(script.role)
+    );
+  }
+
+  /**
    * Writes the abort record, with the error and the blame so far.
    *
    * @returns the role's first error, which is the one that counts
@@ -64,7 +89,7 @@ export class RoleAbort {
         ? concealed(error)
         : error;
     try {
-      const record = abortRecord(shown, notices.blamed(), this.env.effects.hasUndo);
+      const record = abortRecord(shown, notices.blamed(), this.#asksForEnds(error));
       writer.writeRecord(abortedStep(role), event, record);
     } catch (failure) {
       // A ledger that refuses this device's events refuses this one too. The caller needs the first error.

@@ -65,7 +65,11 @@ export function openStages(options: DriverOptions, secret: RoleSecret, caller?: 
     counted: () => collectors.counted(),
     onWritten: () => confirmation.noteConfirmed(),
   });
-  const abort = new RoleAbort(env, { records, writer, notices, stopped }, caller?.abort);
+  const abort = new RoleAbort(
+    env,
+    { records, writer, notices, confirmation, stopped },
+    caller?.abort,
+  );
   const waits = new StepWaits(env, {
     collectors,
     notices,
