@@ -1,5 +1,5 @@
 /** Hosts with one outcome rule end a story in the same way. */
-import { chargesOf, mayFailInPart } from "./bank.ts";
+import { chargesOf } from "./bank.ts";
 import type { History } from "./history.ts";
 import { devicesOf, rolesOf } from "./story.ts";
 import type { Story } from "./story.ts";
@@ -27,9 +27,12 @@ function racesOnOneDevice(story: Story): boolean {
   // One role resumes towards an optional message while the other's wait for it runs out.
   if (fault.kind === "returns late")
     return inner.some(({ isOptional, label }) => isOptional && label >= fault.at.label);
+  const isOptionalLeft = contract.steps.some(
+    ({ by, label, isOptional }) => roles.includes(by) && isOptional && label >= fault.at.label,
+  );
   // Others get an abort that they can do without together with one that ends the session, or just before it.
   return (
-    ["throws", "rejects", "cancels"].includes(fault.kind) && mayFailInPart(story, fault.device)
+    ["throws", "rejects", "cancels"].includes(fault.kind) && roles.length > 1 && isOptionalLeft
   );
 }
 

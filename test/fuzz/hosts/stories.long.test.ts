@@ -24,6 +24,11 @@ it.each([
     582,
     "a simulated device, like a Home, does not resume a session that was aborted in its absence",
   ],
+  [944, "an early charge is reported if only a dispensable role aborts, and a sender returns late"],
+  [
+    982,
+    "a simulated server, like a real one, fails if its only client leaves before its last step",
+  ],
   [1353, "a device does not save while its partly optional role can still be undone"],
 ])("story %i: %s", async (seed) => {
   expect((await playAll([seed])).failed).toEqual([]);

@@ -7,6 +7,7 @@ import { Process } from "../application.ts";
 import type { Application } from "../application.ts";
 import type { Deal } from "../compile.ts";
 import { SERVER, devicesOf, isDirected, participantsOf } from "../story.ts";
+import { CONFIRM_WITHIN } from "./stage.ts";
 import type { Host, Rule, Stage } from "./stage.ts";
 
 export function simulated(name: "fleet" | "fleet with a server"): Host {
@@ -46,7 +47,7 @@ class FleetStage implements Stage {
       participants: participantsOf(story),
       actions: this.#app.actions(story.contract.roles, (self) => this.#process(self)),
       save: (result, device) => this.#process(device).save(result),
-      ...(this.#rule === "server" && { server: SERVER }),
+      ...(this.#rule === "server" ? { server: SERVER } : { confirmWithin: CONFIRM_WITHIN }),
     });
     this.#runs = new Map(Object.entries(runs));
     // A run outlasts the processes of its device.

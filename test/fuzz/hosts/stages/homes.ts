@@ -5,6 +5,7 @@ import { Process } from "../application.ts";
 import type { Application, Run } from "../application.ts";
 import type { Deal } from "../compile.ts";
 import { DEVICES, devicesOf, participantsOf, rolesOf } from "../story.ts";
+import { CONFIRM_WITHIN } from "./stage.ts";
 import type { Host, Stage } from "./stage.ts";
 
 interface Accounts {
@@ -115,8 +116,9 @@ class HomeStage implements Stage {
     const options = {
       actions: app.actions(rolesOf(app.story, device), () => process),
       save,
+      confirmWithin: CONFIRM_WITHIN,
       onRun,
-    };
+    } as const;
     const home = await this.#world.open(device, { onOrphan, onError });
     home.handle(this.#protocol, () => options);
     return options;

@@ -5,6 +5,9 @@ import type { Deal } from "../compile.ts";
 /** Whose records decide whether a session's effects are kept. */
 export type Rule = "peers" | "server";
 
+/** By default the final confirmation lasts as long as a step, so it would end in a race with the next step's timeout. */
+export const CONFIRM_WITHIN = "33s";
+
 export interface Host {
   readonly name: string;
   readonly rule: Rule;
