@@ -98,7 +98,7 @@ export class Process {
     const steps = orphan === undefined ? (doubtOf(error)?.steps ?? []) : [orphan];
     const kind = error.reason === "CompletedElsewhere" ? "kept elsewhere" : "in doubt";
     for (const step of steps) this.#report(kind, step);
-    return steps.length > 0;
+    return steps.length > 0 || kind === "kept elsewhere";
   };
 
   readonly onFailure = (error: unknown): void => {

@@ -46,3 +46,11 @@ export function awaitsTheDecision(play: Play, device: string, absent: string): b
     required.length > 0 && required.every((role) => playersOf(story, role).includes(absent));
   return usesPeersTable(play) && hasUndo && areAbsent;
 }
+
+/** A server cannot see an `undo` that a client passes. Without a `once` step or an effect of its own, it saves at once. */
+export function isHiddenFromTheServer({ story, history, rule, charges }: Play): boolean {
+  const isVisible =
+    story.contract.steps.some(({ once }) => once) ||
+    charges.some(({ device }) => device === SERVER);
+  return rule === "server" && !isVisible && history.has("saved", SERVER);
+}

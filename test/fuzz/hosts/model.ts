@@ -7,6 +7,7 @@ import { answerOf } from "./history.ts";
 import type { History } from "./history.ts";
 import {
   awaitsTheDecision,
+  isHiddenFromTheServer,
   isLeftBehind,
   isNobodyLeftToAbort,
   isOutsideTheDecision,
@@ -69,7 +70,7 @@ function* eachDeviceHasOneOutcome({
 
 function* nobodyPaysWithoutGoods(play: Play): Iterable<string> {
   const missing = missingGoods(play.story, play.history);
-  if (missing === undefined) return;
+  if (missing === undefined || isHiddenFromTheServer(play)) return;
   for (const { name, step, state } of play.charges) {
     if (state === "kept" && isNobodyLeftToAbort(play, step)) continue;
     if (state === "kept elsewhere" && isOutsideTheDecision(play, missing)) continue;
