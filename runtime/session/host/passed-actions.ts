@@ -144,7 +144,12 @@ function bind(script: Script, entries: unknown, keys: readonly string[]): Script
     if (compensate === undefined) return changed(checked, { [field]: run });
     const undo = (_: unknown, orphan: Orphan & { readonly answer: unknown }): unknown =>
       compensate(orphan.answer, orphan);
-    return changed(checked, { [field]: run, undo, once: true });
+    return changed(checked, {
+      [field]: run,
+      undo,
+      once: true,
+      ...(!("once" in node) && { isPrivatelyOnce: true }),
+    });
   };
   const steps = changedBody(script.steps, (body) => body.map(bindNode));
   // Labels begin with a capital letter. Other fields are the object's own, such as a database handle.

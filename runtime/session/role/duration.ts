@@ -8,6 +8,9 @@ import type { RoleEnv } from "./role-env.ts";
 /** Epochs allowed for actions and message delivery. */
 const MARGIN = 60;
 
+/** Epochs allowed for a wait or a loop whose length is a callee's parameter. */
+const UNKNOWN_SPAN = 30 * 86_400;
+
 /** Epochs that the slowest role needs if all its waits reach their deadlines, plus a margin. */
 export function sessionDuration(
   {
@@ -27,26 +30,33 @@ export function sessionDuration(
 /** An upper bound for the whole session, in which the roles may wait for each other in turn. */
 export function longestRun({ scripts, session }: Pick<RoleEnv, "scripts" | "session">): number {
   return Object.values(scripts).reduce(
-    (sum, { steps }) => sum + durationOf(steps, session),
+    (sum, { steps }) => sum + durationOf(steps, session, 0, UNKNOWN_SPAN),
     MARGIN,
   );
 }
 
-/** A callee's params are unknown here: spans that need them count as 0, and loops as one iteration. */
-function durationOf(body: ScriptBody, session: ScriptSession, iteration = 0): number {
+/** A callee's params are unknown here: spans that need them count as `unknown`, and loops as one iteration. */
+function durationOf(body: ScriptBody, session: ScriptSession, iteration = 0, unknown = 0): number {
   let total = 0;
   for (const node of body) {
     const timed = "atLeast" in node ? withoutQuorum(node) : node;
-    const amounts = { within: 0, epochs: 0, atMost: 1, ...amountsOf(timed, session, iteration) };
+    const amounts = {
+      within: unknown,
+      epochs: 0,
+      atMost: 1,
+      ...amountsOf(timed, session, iteration),
+    };
     total += amounts.within * ("failover" in node ? 3 : 1) + amounts.epochs;
     if (node.instruction === "RunSubProtocol") {
-      total += durationOf(node.script.steps, { ...session, params: undefined });
+      total += durationOf(node.script.steps, { ...session, params: undefined }, 0, unknown);
     } else if (node.instruction === "Loop") {
-      const ends = [0, amounts.atMost - 1].map((each) => durationOf(node.steps, session, each));
+      const ends = [0, amounts.atMost - 1].map((each) =>
+        durationOf(node.steps, session, each, unknown),
+      );
       total += amounts.atMost * Math.max(...ends);
     } else {
       total += Math.max(
-        ...bodiesIn<ScriptNode>(node).map((each) => durationOf(each, session, iteration)),
+        ...bodiesIn<ScriptNode>(node).map((each) => durationOf(each, session, iteration, unknown)),
       );
     }
   }

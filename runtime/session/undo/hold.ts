@@ -1,9 +1,10 @@
 /** Keeps a role with side effects from completing while a later step of another role can still fail. */
 import { ProtocolError } from "../../../dsl/errors.ts";
 import { allNodes } from "../../../dsl/projection/script.ts";
+import type { ScriptNode } from "../../../dsl/projection/script.ts";
 import { abortedStep } from "../../event/record.ts";
 import { membersOf } from "../../event/session.ts";
-import { hasOnceStep } from "../../monitor/local-types.ts";
+import { hasOnceStep, nodesWithin } from "../../monitor/local-types.ts";
 import type { Task } from "../../task.ts";
 import { abortedError, abortWatch, startAgain } from "../../wait/aborts.ts";
 import { waitFor } from "../../wait/watch.ts";
@@ -80,7 +81,7 @@ function serverHold(role: Finishing): Hold | undefined {
   const { env } = role;
   const { device, time, effects, script, scripts, keepDeadline } = env;
   const { hasUndo } = effects;
-  if (!hasUndo && !hasOnceStep([script, ...Object.values(scripts)])) return undefined;
+  if (!hasUndo && !nodesWithin(Object.values(scripts)).some(isOnceInContract)) return undefined;
   const isClient = (each: Standing): boolean => each.device !== device.id;
   const acting = (each: Standing): boolean => isClient(each) && !each.isThrough;
   const course = courseOf(env, script.role);
@@ -107,6 +108,11 @@ function serverHold(role: Finishing): Hold | undefined {
       return error === "late" ? timeout(role, label) : error;
     },
   };
+}
+
+/** A simulator has the actions of all roles, but a server cannot see an `undo` that a client passes. */
+function isOnceInContract(node: ScriptNode): boolean {
+  return "once" in node && !("isPrivatelyOnce" in node);
 }
 
 /** A client's side effects are in a result only once the server has completed, and the other clients have sent their messages. */
@@ -168,7 +174,12 @@ function followCalls({ ledger, scripts }: RoleEnv): (wake: () => void) => () => 
 
 /** When a simulated role stops waiting. */
 function doubtEnd({ env }: Finishing): number {
-  return env.time.epoch() + (env.hosting.settings.maxDoubt ?? Infinity);
+  const {
+    rule,
+    settings: { maxDoubt },
+  } = env.hosting;
+  if (maxDoubt === undefined) return Infinity;
+  return env.time.epoch() + maxDoubt + (rule.decider === "server" ? longestRun(env) : 0);
 }
 
 /**

@@ -74,3 +74,14 @@ export const ticket = choreography("ticket", {
   .send("Ship", { by: "shop", to: "customer", schema: text() })
   .local("Print", { at: "customer", result: type<string>() })
   .returns("nothing");
+
+export const swap = choreography("swap", {
+  roles: { host: one, buyer: one, seller: one },
+  session: "Open . Pay . Pack . Ship",
+  within: "1m",
+})
+  .broadcast("Open", { by: "host" })
+  .send("Pay", { by: "buyer", to: "seller", schema: text() })
+  .wait("Pack", { at: "seller", epochs: "10m" })
+  .send("Ship", { by: "seller", to: "buyer", schema: text() })
+  .returns("nothing");

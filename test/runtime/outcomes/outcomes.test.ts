@@ -7,6 +7,7 @@ import { claim } from "./generated/claim.protocol.ts";
 import { fair } from "./generated/fair.protocol.ts";
 import { market } from "./generated/market.protocol.ts";
 import { order } from "./generated/order.protocol.ts";
+import { swap } from "./generated/swap.protocol.ts";
 import { tender } from "./generated/tender.protocol.ts";
 import { ticket } from "./generated/ticket.protocol.ts";
 import { bankAccount, endOf, promptOf, soldOut } from "./helpers.ts";
@@ -216,4 +217,21 @@ it.each([
   expect(runs.bob.latest()?.kind).toBe("waiting");
   await devices.skip("1s");
   expect(runs.bob.latest()?.kind).toBe(kind);
+});
+
+it("shows a simulated server no undo that a client passes, as a real one sees none", async () => {
+  const { log, charge } = bankAccount();
+  const options = {
+    server: "app",
+    participants: { host: "app", buyer: "ann", seller: "bob" } as const,
+    actions: { buyer: { Pay: charge }, seller: { Ship: soldOut } },
+  };
+  const devices = fleet("ann", "bob", "app");
+  await expect(devices.play(swap, options)).rejects.toMatchObject({ reason: "CompletedElsewhere" });
+  const { runs } = await devices.start(swap, options);
+  await devices.skip("1h");
+  expect([log, runs.ann.errors]).toMatchObject([
+    ["charge", "charge"],
+    [{ reason: "CompletedElsewhere" }],
+  ]);
 });
