@@ -153,11 +153,13 @@ function* nobodyWaitsForAnIdleClient(play: Play): Iterable<string> {
   if (rule !== "server" || (fault?.kind !== "leaves" && fault?.kind !== "returns late")) return;
   const left = contract.steps.slice(contract.steps.indexOf(fault.at));
   if (left.some(({ by }) => rolesOf(story, fault.device).includes(by))) return;
+  // A server that loads the session again waits up to ten seconds for replayed functions.
+  const slack = story.onReplay === "hangs" ? 12 : 2;
   const over = history.all("answered", undefined, contract.steps.at(-1)).at(-1)?.time ?? 0;
   for (const device of devicesOf(story).filter((each) => each !== fault.device)) {
     if (awaitsTheDecision(play, device, fault.device)) continue;
     const [end] = history.all("completed", device);
-    if (end === undefined || end.time > over + 2)
+    if (end === undefined || end.time > over + slack)
       yield `${device} had no result after the last step, with ${fault.device} away`;
   }
 }
