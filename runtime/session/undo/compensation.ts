@@ -254,14 +254,17 @@ export class Compensation implements Undoer {
   }
 
   /** Returns false if it has failed too often. */
-  *#undo({ call: { key, undo: name }, orphan: known }: Undoable): Task<boolean> {
+  *#undo(undoable: Undoable): Task<boolean> {
+    const { key, undo: name } = undoable.call;
     const step = this.#steps.get(String(name));
     if (step === undefined) return true;
-    const orphan = yield* this.#answered(key, step, known);
+    const orphan = yield* this.#answered(key, step, undoable.orphan);
     if (orphan.status !== "answered") {
       this.#pass(key, orphan);
       return true;
     }
+    // If `undo` keeps failing, `onOrphan` needs the answer too.
+    if (this.#queue.has(key)) this.#queue.set(key, { ...undoable, orphan });
     const { effects, hosting } = this.#role.env;
     for (let attempt = 1; this.#queue.has(key); attempt += 1) {
       const run = (signal: () => AbortSignal): unknown => {

@@ -235,3 +235,21 @@ it("shows a simulated server no undo that a client passes, as a real one sees no
     [{ reason: "CompletedElsewhere" }],
   ]);
 });
+
+it("reports the answer of an action that was repeated for an undo, if that keeps failing", async () => {
+  const answers = [new Promise<string>(() => undefined), "ch_1"];
+  const Pay = { run: () => answers.shift() ?? "", undo: soldOut };
+  const actions = { customer: { Pay }, bank: { Paid: () => "ok" }, shop: { Ship: () => "parcel" } };
+  const devices = fleet("ann", "app");
+  const { runs } = await devices.start(order, {
+    server: "app",
+    participants: together,
+    actions,
+    actionTimeout: 0,
+  });
+  await devices.stop("ann");
+  runs.app.cancel();
+  await devices.restart("ann");
+  await devices.skip("1m");
+  expect(runs.ann.orphans).toMatchObject([{ status: "answered", answer: "ch_1" }]);
+});
