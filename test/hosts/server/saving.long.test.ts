@@ -2,6 +2,7 @@
 import { describe, expect, test, vi } from "vitest";
 import { passedAction } from "../../../dsl/contract.ts";
 import type { ScriptNode } from "../../../dsl/projection/script.ts";
+import * as holds from "../../../runtime/session/undo/hold.ts";
 import { compute, gather, hear, protocolOf, say, scriptOf } from "../../runtime/scripts.ts";
 import { temporaryFolder } from "../relay/harness.ts";
 import {
@@ -23,7 +24,7 @@ const EVERYWHERE = [["memory", test] as const, ...STORES];
 const TEA = { text: "tea" };
 const undoable = () => ({ run: vi.fn<() => unknown>(() => PAID), undo: vi.fn<() => unknown>() });
 
-/** The shop has ended and saved. The server's other role, a bank, holds money and waits for the order. */
+/** A store as release 2e2f6e88 can leave it: the shop has ended and saved. The server's other role, a bank, holds money and waits for the order. */
 async function banked(name: StoreName) {
   const [think, hold, save] = [stalled(), undoable(), vi.fn<() => void>()];
   const settle = vi.fn<() => unknown>(() => PAID);
@@ -40,8 +41,9 @@ async function banked(name: StoreName) {
   const actions = { bank: { Hold: hold } };
   const cluster = await Cluster.of(name, protocol, { role: ["shop", "bank"], actions, save });
   const folder = temporaryFolder();
+  const early = vi.spyOn(holds, "holdOf").mockReturnValue(undefined);
   const order = cluster.connect({ folder });
-  await cluster.pass(3);
+  await cluster.pass(3).finally(() => early.mockRestore());
   expect([save.mock.calls.length, hold.run.mock.calls.length]).toEqual([1, 1]);
   return { cluster, order, folder, think, hold, save, settle };
 }
