@@ -4,6 +4,7 @@ import { accepted } from "../../../dsl/action.ts";
 import { sha256 } from "../../../runtime/crypto/hash.ts";
 import { StepCollector } from "../../../runtime/session/receive/step-collector.ts";
 import { EndRecords } from "../../../runtime/session/finish/end-records.ts";
+import { deviceHosting } from "../../../runtime/session/journal/hosting.ts";
 import { MemoryLedger, toHex, virtualClock } from "../../../runtime/index.ts";
 import type { EventFilter, Session, SignedEvent } from "../../../runtime/index.ts";
 import { SessionIndex } from "../../../runtime/ledger/session-index.ts";
@@ -118,7 +119,15 @@ function waiting(crowd: readonly string[], count: number): Waiting {
     },
   });
   const device = makeDevice("alice");
-  const endRecords = new EndRecords({ ledger, session, script, device, monitor, past });
+  const endRecords = new EndRecords({
+    hosting: deviceHosting(undefined),
+    ledger,
+    session,
+    script,
+    device,
+    monitor,
+    past,
+  });
   const stop = ledger.subscribe((event) => {
     endRecords.take(event);
     if (event.step === "Votes") collector.take(event);
