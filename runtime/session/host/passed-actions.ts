@@ -152,6 +152,17 @@ function bind(script: Script, entries: unknown, keys: readonly string[]): Script
     });
   };
   const steps = changedBody(script.steps, (body) => body.map(bindNode));
+  refuseUnused(script, entries, path, used);
+  return { ...script, steps };
+}
+
+function refuseUnused(
+  script: Script,
+  entries: unknown,
+  path: string,
+  used: ReadonlySet<string>,
+): void {
+  const { role } = script;
   // Labels begin with a capital letter. Other fields are the object's own, such as a database handle.
   for (const label of Object.keys(entries ?? {})) {
     const entry = fieldOf(entries, label);
@@ -167,7 +178,6 @@ function bind(script: Script, entries: unknown, keys: readonly string[]): Script
         : "An entry holds functions: run and undo at the role's own step, and accept where it receives";
     refuse(script, what, todo, label);
   }
-  return { ...script, steps };
 }
 
 /** @throws ProtocolError `InvalidInput` for an outline */
