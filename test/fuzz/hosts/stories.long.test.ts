@@ -6,12 +6,18 @@ import { expect, it } from "vitest";
 import { seedOfRun, sized } from "../../seed.ts";
 import { playAll, seedsFrom } from "./run.ts";
 
-it(
-  "each story ends as the model allows, and alike under one outcome rule",
+/** A test holds on to its servers until it ends. */
+const PER_TEST = 100;
+const first = seedOfRun();
+const total = Number(process.env["STORIES"] ?? sized(80, 2000));
+const offsets = Array.from({ length: Math.ceil(total / PER_TEST) }, (_, at) => at * PER_TEST);
+
+it.for(offsets)(
+  "each story from offset %i ends as the model allows, and alike under one outcome rule",
   { timeout: 1e9 },
-  async () => {
-    const count = Number(process.env["STORIES"] ?? sized(80, 2000));
-    const { failed, states } = await playAll(seedsFrom(seedOfRun(), count));
+  async (offset) => {
+    const count = Math.min(PER_TEST, total - offset);
+    const { failed, states } = await playAll(seedsFrom(first + offset, count));
     console.info(`${count} stories; their effects on all hosts: ${JSON.stringify(states)}`);
     expect(failed).toEqual([]);
     for (const state of ["kept", "undone", "orphaned"])
