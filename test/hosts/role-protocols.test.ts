@@ -3,6 +3,7 @@ import { readdirSync } from "node:fs";
 import { join } from "node:path";
 import { isDeepStrictEqual } from "node:util";
 import { describe, expect, it } from "vitest";
+import { $ZodType } from "zod/v4/core";
 import { connect } from "../../hosts/client/index.ts";
 import { serve } from "../../hosts/server/index.ts";
 import type { AnyProtocol } from "../../runtime/session/parties/requirements.ts";
@@ -31,6 +32,8 @@ describe("outlines", () => {
       protocol,
       function (this: Record<string, unknown>, key, value: unknown) {
         if (key === "outline") return undefined;
+        // A Zod schema gains a property for each method that was read, also by another test file.
+        if (value instanceof $ZodType) return value["_zod"].def;
         // Zod hides the function of a random default behind a getter.
         if (key === "defaultValue" && !isDeepStrictEqual(value, this[key])) return "code";
         return typeof value === "function" ? "code" : value;
