@@ -15,6 +15,7 @@ import { abortCauseOf } from "../../runtime/session/finish/abort-record.ts";
 import type { Notice } from "../../runtime/session/observe/notices.ts";
 import type { Progress } from "../../runtime/session/observe/progress.ts";
 import type { SessionRun } from "../../runtime/session/host/run.ts";
+import { nowOf } from "../../runtime/time/time-source.ts";
 import { waitUntil } from "../../runtime/time/wait-until.ts";
 import { PartyLedger, countsOf } from "../wire/ledger.ts";
 import { secondAfter } from "../wire/seconds.ts";
@@ -55,8 +56,10 @@ export class ClientRoles {
   run: SessionRun<unknown> | undefined;
   readonly #options: ClientRolesOptions;
   readonly #opened: Session;
-  /** Of the current waits. Each of them is announced again after every event. */
-  #deadline = Infinity;
+  /** Of the current waits, by session and role. Each is announced again after every event, and when it is postponed. */
+  readonly #deadlines = new Map<string, number>();
+  /** When a connection last began with events that the server lacked, and how many had been written by then. */
+  #lateDelivery = { at: -Infinity, offered: 0 };
 
   constructor(given: ClientRolesOptions) {
     const { protocol, version, options, roster, device, link, stored, off, isOffline } = given;
@@ -65,7 +68,7 @@ export class ClientRoles {
     [this.#options, this.roster] = [given, roster];
     const party = (this.party = new PartyLedger(roster.parties, device.id, (events) => {
       for (const { bytes } of events) stored?.keepEvent(bytes);
-      this.#deadline = Infinity;
+      this.#deadlines.clear();
       offer(events);
     }));
     for (const bytes of stored?.events ?? []) party.restore(bytes);
@@ -91,6 +94,7 @@ export class ClientRoles {
       off,
       backlog: {
         watch: link.backlog.watch,
+        lateDelivery: () => this.#lateDelivery.at,
         // A timeout would end a session whose outcome a later connection can still fetch.
         isUnread: () =>
           link.backlog.isUnread() || (stored !== undefined && isOffline() && this.isOverdue),
@@ -118,7 +122,7 @@ export class ClientRoles {
   }
 
   get isOverdue(): boolean {
-    return this.#options.options.time.epoch() >= this.#deadline;
+    return this.#options.options.time.epoch() >= Math.min(...this.#deadlines.values());
   }
 
   /** The current wait, as a room's server is told of it. */
@@ -147,6 +151,16 @@ export class ClientRoles {
           (role) => ledger.events({ session, step: completedStep(role), authors: [id] }).length > 0,
         ),
     );
+  }
+
+  /** Call for each new connection, with the number of this client's events that the server has. Each event counts once. */
+  reconnected(have: number): void {
+    const {
+      link: { offered },
+      options,
+    } = this.#options;
+    if (offered <= Math.max(have, this.#lateDelivery.offered)) return;
+    this.#lateDelivery = { at: nowOf(options.time), offered };
   }
 
   /** Drops the old segments of streams, once the server has this client's events in them. */
@@ -203,7 +217,7 @@ export class ClientRoles {
 
   #observe(notice: Notice): void {
     if (notice.kind === "waiting")
-      this.#deadline = this.isOverdue ? notice.deadline : Math.min(this.#deadline, notice.deadline);
+      this.#deadlines.set(`${notice.session} ${notice.role}`, notice.deadline);
     this.#options.observe(notice);
   }
 }

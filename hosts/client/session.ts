@@ -322,6 +322,7 @@ export class ClientSession {
     if (this.#welcome === undefined) this.#stored?.keepFrame(frame);
     const welcome = (this.#welcome ??= frame);
     [this.#hasEffects, this.#isOnline] = [frame.hasEffects, true];
+    this.#roles?.reconnected(frame.have);
     if (room === undefined && this.#roles === undefined && !this.#isEnded)
       this.#begin(
         applicant,

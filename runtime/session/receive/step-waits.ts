@@ -16,6 +16,8 @@ import { slotKey } from "./collectors.ts";
 import type { Collectors } from "./collectors.ts";
 import { quorumWatch } from "./quorum.ts";
 import type { Contributions, QuorumWait } from "./quorum.ts";
+import { awaitReply } from "./reply.ts";
+import type { ReplyLimit } from "./reply.ts";
 import { silentBehind } from "./silent.ts";
 
 interface StepWaitsHooks {
@@ -69,7 +71,7 @@ export class StepWaits {
     const { label, from, alternatives } = instruction;
     const { collectors, waitAt } = this.#hooks;
     const collector = collectors.ofBranches(alternatives);
-    const { deadline, silent } = this.#limit(
+    const limit = this.#limit(
       `branch ${label} ${alternatives.map(({ wanted }) => wanted.iteration).join()}`,
       instruction,
       alternatives.map(({ wanted }) => wanted.label),
@@ -81,8 +83,7 @@ export class StepWaits {
       need: 1,
       isOptional: false,
       collector,
-      deadline,
-      silent,
+      ...limit,
       equivocation: () => collectors.equivocation(label),
     });
     const branch = collector.branch();
@@ -197,11 +198,11 @@ export class StepWaits {
     );
   }
 
-  quorumWait(instruction: EventsWait): QuorumWait {
+  quorumWait(instruction: EventsWait): QuorumWait & ReplyLimit {
     const { collectors, waitAt } = this.#hooks;
     const { wanted } = instruction;
     const { authors, need, isOptional } = quorumOf(instruction, this.#env.session.participants);
-    const { deadline, silent } = this.#limit(
+    const { slot, within, deadline, silent } = this.#limit(
       slotKey(wanted),
       instruction,
       [wanted.label],
@@ -212,6 +213,8 @@ export class StepWaits {
       authors,
       need,
       isOptional,
+      slot,
+      within,
       deadline,
       silent,
       collector: collectors.of(wanted),
@@ -219,11 +222,15 @@ export class StepWaits {
     };
   }
 
-  *#awaitQuorum(label: string, wait: QuorumWait): Task<Contributions> {
+  *#awaitQuorum(label: string, wait: QuorumWait & ReplyLimit): Task<Contributions> {
     const { collector, need } = wait;
     // The first wait of a branch finds the event that decided the choice, and need not subscribe.
     const isMet = collector.isJudged === true && collector.count >= need;
-    const end = isMet ? collector.accepted() : yield* waitFor(quorumWatch(wait));
+    const end = isMet
+      ? collector.accepted()
+      : yield* awaitReply(this.#env, wait, (deadline) =>
+          quorumWatch(deadline === wait.deadline ? wait : { ...wait, deadline }),
+        );
     if (end instanceof ProtocolError) throw end;
     this.#hooks.notices.tellBlame(label);
     return end;
@@ -235,11 +242,14 @@ export class StepWaits {
     { within, isDelayed }: Pick<EventsWait, "within" | "isDelayed">,
     labels: readonly string[],
     isOptional: boolean,
-  ): Pick<QuorumWait, "deadline" | "silent"> {
+  ): ReplyLimit & Pick<QuorumWait, "silent"> {
     const { time, minDeadline = 0, call, keepDeadline } = this.#env;
     const delay = call ? Math.max(...labels.map((label) => call.delayAt?.(label) ?? 0)) : 0;
     const fresh = Math.max(nowOf(time) + within + delay, isOptional ? 0 : minDeadline);
     return {
+      slot,
+      // The other contributions to its own step are no reply to this role.
+      within: this.#deadlines.has(slot) ? 0 : within + delay,
       deadline: this.#deadlines.get(slot) ?? keepDeadline(slot, fresh),
       silent: (missing) => (isDelayed === true ? silentBehind(missing, this.#env) : missing),
     };

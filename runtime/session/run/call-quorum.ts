@@ -9,7 +9,8 @@ import { sideBySide } from "../../task.ts";
 import type { Task } from "../../task.ts";
 import { nowOf } from "../../time/time-source.ts";
 import { abortedError } from "../../wait/aborts.ts";
-import { waitFor } from "../../wait/watch.ts";
+import { awaitReply } from "../receive/reply.ts";
+import type { ReplyLimit } from "../receive/reply.ts";
 import { placeOf } from "../role/role-env.ts";
 import type { MemberCall } from "./member-call.ts";
 import type { Stages } from "./stages.ts";
@@ -44,7 +45,7 @@ export function* collectCalls(
   const supervise = function* (): Task<void> {
     const earliest = node.onTimeout === undefined ? (env.minDeadline ?? 0) : 0;
     const deadline = env.keepDeadline(slot, Math.max(nowOf(env.time) + amounts.within, earliest));
-    const quorum = { need: amounts.atLeast, within: amounts.within, deadline, listeners };
+    const quorum = { need: amounts.atLeast, within: amounts.within, slot, deadline, listeners };
     shortfall = yield* awaitQuorum(collecting, calls, quorum);
     // The abort of the caller ends its callees, with its own reason.
     if (stages.abort.aborts().decided) return;
@@ -66,10 +67,8 @@ export function* collectCalls(
   return { kind: "SubProtocol", result: detached(result) };
 }
 
-interface Quorum {
+interface Quorum extends ReplyLimit {
   readonly need: number;
-  readonly within: number;
-  readonly deadline: number;
   /** Called when a member's session ends. */
   readonly listeners: Set<() => void>;
 }
@@ -78,8 +77,9 @@ interface Quorum {
 function* awaitQuorum(
   collecting: Collecting,
   calls: readonly MemberCall[],
-  { need, within, deadline, listeners }: Quorum,
+  quorum: Quorum,
 ): Task<ProtocolError | undefined> {
+  const { need, within, listeners } = quorum;
   const { stages, node, family } = collecting;
   const wait = stages.abort.waitAt(node.label, family);
   const have = (): number => calls.filter((call) => call.isCompleted).length;
@@ -96,7 +96,7 @@ function* awaitQuorum(
       (node.onTimeout === undefined ? have() + open.length < need : open.length === 0);
     return isLost ? tooFew(collecting, calls, need) : undefined;
   };
-  const outcome = yield* waitFor({
+  const outcome = yield* awaitReply(stages.env, quorum, (deadline) => ({
     ...wait,
     check,
     deadline,
@@ -109,7 +109,7 @@ function* awaitQuorum(
     need,
     have,
     missing: () => calls.flatMap(({ end, member }) => (end === undefined ? member : [])),
-  });
+  }));
   return outcome === "reached" ? undefined : outcome;
 }
 

@@ -11,6 +11,7 @@ import type { Task } from "../../task.ts";
 import { nowOf } from "../../time/time-source.ts";
 import { abortWatch, startAgain } from "../../wait/aborts.ts";
 import { waitFor } from "../../wait/watch.ts";
+import { awaitReply } from "../receive/reply.ts";
 import type { RoleEnv } from "../role/role-env.ts";
 import type { Stages } from "./stages.ts";
 import { segmentOf } from "./segment.ts";
@@ -54,22 +55,24 @@ export function* awaitLeader(stages: Stages, stream: Stream, wait: Wait): Task<W
   const authors = membersOf(session.participants, from);
   const left = { session: session.id, step: continuedStep(from, stream.loop), authors };
   const delay = Math.max(...all.map((wanted) => call?.delayAt?.(wanted.label) ?? 0));
-  const deadline = env.keepDeadline(
-    `leader ${label} ${all.map(({ iteration }) => iteration).join()}`,
-    Math.max(nowOf(time) + wait.within + delay, minDeadline),
-  );
+  const slot = `leader ${label} ${all.map(({ iteration }) => iteration).join()}`;
+  const within = wait.within + delay;
+  let deadline = env.keepDeadline(slot, Math.max(nowOf(time) + within, minDeadline));
   const scope = abort.waitAt(label, from);
-  const hasLeft = yield* waitFor({
-    ...scope,
-    check: () => {
-      if (scope.aborts().decided || all.some((wanted) => hasArrived(env, wanted))) return false;
-      return ledger.events(left).some((event) => past.isComplete(event)) || undefined;
-    },
-    deadline,
-    atDeadline: () => false,
-    kind: "NewEvents",
-    need: 1,
-    missing: () => authors,
+  const hasLeft = yield* awaitReply(env, { slot, within, deadline }, (until) => {
+    deadline = until;
+    return {
+      ...scope,
+      check: () => {
+        if (scope.aborts().decided || all.some((wanted) => hasArrived(env, wanted))) return false;
+        return ledger.events(left).some((event) => past.isComplete(event)) || undefined;
+      },
+      deadline,
+      atDeadline: () => false,
+      kind: "NewEvents",
+      need: 1,
+      missing: () => authors,
+    };
   });
   return hasLeft ? undefined : { ...wait, within: Math.max(0, deadline - nowOf(time)) - delay };
 }

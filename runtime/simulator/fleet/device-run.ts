@@ -37,7 +37,7 @@ export interface DeviceRunOptions {
   readonly begun: Begun;
   readonly group: SimulatedGroup;
   readonly joining: Pick<RunOptions<unknown>, "actions" | "save" | "confirmWithin">;
-  readonly backlog: Backlog;
+  readonly backlog: Backlog | undefined;
   readonly drive: typeof drive;
   readonly isOffline: (device: string) => boolean;
   readonly onChange: () => void;

@@ -13,6 +13,7 @@ import { epochsOf } from "../../time/durations.ts";
 import { Notifier } from "../../time/notifier.ts";
 import type { TimeSource } from "../../time/time-source.ts";
 import { virtualClock } from "../../time/virtual-clock.ts";
+import type { Backlog } from "../../wait/backlog.ts";
 import type { Trial } from "../trial.ts";
 import { SimulatedGroup } from "../world/group.ts";
 import { patienceOf } from "../world/real-work.ts";
@@ -117,14 +118,9 @@ export class FleetWorld {
         const isClient = server !== undefined && id !== server;
         const saving =
           save === undefined || isClient ? {} : { save: (result: unknown) => save(result, id) };
-        // The server may have answered in time, so no step of a client without a connection times out.
-        const backlog = {
-          isUnread: () => isClient && isOffline(id),
-          watch: this.#connections.watch,
-        };
         return new DeviceRun(device, {
           ...common,
-          backlog,
+          backlog: isClient ? this.#backlogOf(id, session.id) : undefined,
           onLeave: () => {
             if (runs.length === 2 && !isOffline(id))
               runs.find((run) => run.device.id === server)?.loseClient();
@@ -170,6 +166,15 @@ export class FleetWorld {
     });
   }
 
+  /** The server may have answered in time, so no step of a client without a connection times out. */
+  #backlogOf(client: string, session: string): Backlog {
+    return {
+      isUnread: () => !this.#isConnected(client, session),
+      lateDelivery: () => this.#mailboxes.get(session)?.lateDeliveryOf(client) ?? -Infinity,
+      watch: this.#connections.watch,
+    };
+  }
+
   /** A device reads what has waited for it before it acts. */
   #connect(): void {
     for (const { id, ledgers } of this.#simulation.devices)
@@ -192,8 +197,9 @@ export class FleetWorld {
   }
 
   #deliver(): boolean {
+    const { epoch } = this.#simulation.scheduler;
     return [...this.#mailboxes]
-      .map(([name, mailbox]) => mailbox.deliver((id) => this.#isConnected(id, name)))
+      .map(([name, mailbox]) => mailbox.deliver((id) => this.#isConnected(id, name), epoch))
       .includes(true);
   }
 

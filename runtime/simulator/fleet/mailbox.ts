@@ -8,6 +8,8 @@ interface Reader {
   /** How many of the log's events it has read. */
   position: number;
   readonly unsent: SignedEvent[];
+  /** When it last sent events of an earlier epoch. */
+  lateDelivery: number;
 }
 
 export class FleetMailbox {
@@ -25,6 +27,7 @@ export class FleetMailbox {
       ledger: undefined,
       position: 0,
       unsent: [],
+      lateDelivery: -Infinity,
     }));
     if (reader.ledger === ledger) return;
     reader.ledger = ledger;
@@ -35,12 +38,19 @@ export class FleetMailbox {
     });
   }
 
+  lateDeliveryOf(device: string): number {
+    return this.#readers.get(device)?.lateDelivery ?? -Infinity;
+  }
+
   /** Returns whether an event was delivered. */
-  deliver(isConnected: (device: string) => boolean): boolean {
+  deliver(isConnected: (device: string) => boolean, now: number): boolean {
     const readers = [...this.#readers].flatMap(([device, reader]) =>
       isConnected(device) ? reader : [],
     );
-    for (const { unsent } of readers) this.#log.push(...unsent.splice(0));
+    for (const reader of readers) {
+      if (reader.unsent.some(({ epoch }) => epoch < now)) reader.lateDelivery = now;
+      this.#log.push(...reader.unsent.splice(0));
+    }
     const behind = readers.filter(({ position }) => position < this.#log.length);
     for (const reader of behind) {
       for (const { bytes } of this.#log.slice(reader.position)) reader.ledger?.append(bytes);

@@ -54,6 +54,18 @@ describe("a server with a store", () => {
     expect([heard[0], fs.readdirSync(folder).length]).toMatchObject([{ isDurable: true }, 1]);
   });
 
+  it("gets more time once for a message that it lacks on every connection", async () => {
+    const { order, network, pass } = await visit();
+    for (const seconds of [100, 300]) {
+      await pass(seconds);
+      network.drop();
+    }
+    await pass(295);
+    expect(order.isOver).toBe(false);
+    await pass(10);
+    expectFailure(order, { code: "Timeout" });
+  });
+
   it("is dialled for 150 s by a client that has nothing else to do", async () => {
     const { order, cut, pass } = await visit(
       admit,

@@ -85,3 +85,27 @@ export const swap = choreography("swap", {
   .wait("Pack", { at: "seller", epochs: "10m" })
   .send("Ship", { by: "seller", to: "buyer", schema: text() })
   .returns("nothing");
+
+export const quote = choreography("quote", {
+  roles: { customer: one, shop: one },
+  session: "Order . Paid",
+  within: "1m",
+})
+  .send("Order", { by: "customer", to: "shop", schema: text(), within: "1d" })
+  .send("Paid", { by: "shop", to: "customer", schema: text(), once: true })
+  .returns("Paid");
+
+export const review = choreography("review", {
+  roles: { customer: one, shop: one },
+  session: "Order . { Paid | Refused }",
+  within: "1m",
+})
+  .send("Order", { by: "customer", to: "shop", schema: text(), within: "1d" })
+  .choice("Paid | Refused", {
+    by: "shop",
+    branches: {
+      Paid: (b) => b.broadcast("Paid", { by: "shop", schema: text(), once: true }),
+      Refused: (b) => b.broadcast("Refused", { by: "shop" }),
+    },
+  })
+  .returns("nothing");

@@ -105,7 +105,8 @@ const web: Opener = async (protocol, params = {}) => {
         })),
       );
   };
-  const stop = (side: Side) => Promise.all([open[side]?.close(), cluster.pass(1)]);
+  // Closing a server of the cluster moves the time by itself.
+  const stop = (side: Side) => Promise.all([open[side]?.close(), side === "a" && cluster.pass(1)]);
   await resume("a");
   return {
     results,
