@@ -5,7 +5,7 @@ import type { Protocol } from "../../../dsl/protocol.ts";
 import type { Participants } from "../../../dsl/role.ts";
 import { withParsedParams } from "../../origin/params.ts";
 import { abortCauseOf } from "../../session/finish/abort-record.ts";
-import { serverEnd } from "../../session/finish/served.ts";
+import { lateRejection, serverEnd } from "../../session/finish/served.ts";
 import type { PromptingRun, RunOptions } from "../../session/host/run.ts";
 import { SessionHost } from "../../session/host/session-host.ts";
 import { isOverFor, sessionOn } from "../../session/journal/erase.ts";
@@ -174,9 +174,25 @@ export class DeviceRun {
             Promise.resolve().then(work)
           ),
       );
+    if (server === this.device.id && status === "fulfilled") void this.#reportRejection(host, off);
     const outcome = status === "rejected" ? played : this.#awaitServer(host, played, off);
     await Promise.allSettled([outcome]);
     if (host.options.off?.aborted !== true) this.#finish?.(outcome);
+  }
+
+  async #reportRejection(
+    { options: { ledger }, hosting }: SessionHost,
+    off: AbortSignal,
+  ): Promise<void> {
+    const find = (): ProtocolError | undefined =>
+      lateRejection(ledger, this.#options.begun.session.id, hosting);
+    await waitUntil(() => find() !== undefined, {
+      watch: (wake) => ledger.subscribe(wake),
+      signal: off,
+    });
+    const error = off.aborted ? undefined : find();
+    if (error !== undefined && !this.#errors.some(({ reason }) => reason === error.reason))
+      this.#errors.push(error);
   }
 
   /** A client has its result once the server has saved it. */
