@@ -169,7 +169,9 @@ function frozen(participants: Participants): Participants {
 /** The session and the step that called a session. */
 export function callSiteOf(
   origin: SessionOrigin,
-): { readonly parent: string; readonly label: string } | undefined {
+):
+  | { readonly parent: string; readonly label: string; readonly iteration?: number | undefined }
+  | undefined {
   const reading = origin.kind === "called" ? readCbor(origin.bytes, limits) : undefined;
   return reading?.ok === true && v.is(shapes.called, reading.value) ? reading.value : undefined;
 }

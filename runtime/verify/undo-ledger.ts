@@ -59,7 +59,20 @@ export class EntryTable {
         cancellation: abortedStep(role),
       }[kind];
       const [hash, payload] = [String(this.#entries.size), payloads[kind] ?? null];
-      return { author, name, step, hash, payload, kind, decider, index, clock };
+      const iteration = Number(/#(\d+)$/.exec(slot)?.[1] ?? 0);
+      return {
+        author,
+        name,
+        step,
+        iteration,
+        nonce: index,
+        hash,
+        payload,
+        kind,
+        decider,
+        index,
+        clock,
+      };
     });
   }
 }

@@ -13,7 +13,10 @@ import { holdOf } from "../session/undo/hold.ts";
 import type { Player, WorldSetting } from "./world.ts";
 
 /** The fields of an event that the rules read. */
-export type ModelEvent = Pick<SignedEvent, "author" | "step" | "hash" | "payload">;
+export type ModelEvent = Pick<
+  SignedEvent,
+  "author" | "step" | "iteration" | "nonce" | "hash" | "payload"
+>;
 
 export interface ModelLedger {
   readonly events: readonly ModelEvent[];

@@ -77,6 +77,8 @@ export class UndoSearch {
       .map(({ player: { name, script } }) => ({
         author: name,
         step: confirmedStep(script.role),
+        iteration: 0,
+        nonce: 0,
         hash: name,
         payload: null,
       }));

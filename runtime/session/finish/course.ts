@@ -1,6 +1,6 @@
-/** Reads from a session's events which steps are over and which branches were taken, so that nobody waits for a step that never comes. */
-import type { Script, ScriptBody, ScriptNode } from "../../../dsl/projection/script.ts";
-import { allNodes, bodiesIn, isEventWrite } from "../../../dsl/projection/script.ts";
+/** What the ledger shows, at one moment, of a session's messages, choices and calls. */
+import type { Script, ScriptBody } from "../../../dsl/projection/script.ts";
+import { allNodes, isEventWrite } from "../../../dsl/projection/script.ts";
 import { labelOf } from "../../event/addressed.ts";
 import type { SignedEvent } from "../../event/envelope.ts";
 import { completedStep, confirmedStep, openedStep } from "../../event/record.ts";
@@ -9,91 +9,148 @@ import type { Session } from "../../event/session.ts";
 import { getOrMake } from "../../get-or-make.ts";
 import type { Ledger } from "../../ledger/ledger.ts";
 import { recentSessions } from "../../ledger/live.ts";
+import { calledScripts } from "../../monitor/local-types.ts";
 import { sessionOn } from "../journal/erase.ts";
+import type { SharedChoices } from "../role/choices.ts";
 import type { RoleEnv } from "../role/role-env.ts";
-import type { Course } from "./remaining.ts";
 
-export interface SessionCourse extends Course {
-  /** The sessions of a call. Absent if the ledger cannot list them. */
-  readonly callees?: (label: string) => readonly Session[];
-  /** Steps in optional calls count too, although the session can succeed without them. */
-  readonly hasOptionalCalls?: boolean;
+export type Reader = Pick<RoleEnv, "ledger" | "session" | "scripts" | "past" | "choices">;
+
+interface Callee {
+  readonly session: Session;
+  readonly parent: string;
+  readonly label: string;
+  readonly iteration: number;
 }
 
 /** @param returned a role whose script has returned, although no record may show that yet */
-export function courseOf(
-  { ledger, session, scripts }: Pick<RoleEnv, "ledger" | "session" | "scripts">,
-  returned?: string,
-): SessionCourse {
-  const events = ledger.events({ session: session.id });
-  const hasReturned = ({ role }: Script): boolean =>
-    role === returned ||
-    events.some(
-      ({ author, step }) =>
-        author === session.participants[role] &&
-        (step === confirmedStep(role) || step === completedStep(role)),
+export function courseOf(env: Reader, returned?: string): Course {
+  // All devices must reach the same decision on an optional call, so that reads the ledger alone.
+  const choices = env.choices && env.session.origin.kind === "opened" ? env.choices : undefined;
+  return new Course(env, choices, returned);
+}
+
+export class Course {
+  readonly env: Reader;
+  /** The messages and calls that a role has waited for before its script returned. */
+  readonly over: ReadonlySet<string>;
+  readonly #choices: SharedChoices | undefined;
+  /** By label and iteration. */
+  readonly #events = new Map<string, Map<number, SignedEvent[]>>();
+  readonly #callees = new Map<string, ReadonlyMap<number, readonly Course[]>>();
+
+  constructor(env: Reader, choices: SharedChoices | undefined, returned?: string) {
+    const { ledger, session, scripts, past } = env;
+    this.env = env;
+    this.#choices = choices;
+    for (const event of ledger.events({ session: session.id })) {
+      if (!past.isComplete(event)) continue;
+      const step = getOrMake(
+        this.#events,
+        labelOf(event.step),
+        () => new Map<number, SignedEvent[]>(),
+      );
+      getOrMake(step, event.iteration, (): SignedEvent[] => []).push(event);
+    }
+    const hasReturned = ({ role }: Script): boolean => {
+      const device = session.participants[role];
+      return typeof device === "string" && (role === returned || this.hasReturned(role, device));
+    };
+    const nodes = Object.values(scripts)
+      .filter(hasReturned)
+      .flatMap(({ steps }) => allNodes(steps));
+    this.over = new Set(
+      nodes.flatMap((node) => ("from" in node || "script" in node ? node.label : [])),
     );
-  const over = Object.values(scripts)
-    .filter(
-      (script) => typeof session.participants[script.role] === "string" && hasReturned(script),
-    )
-    .flatMap(({ steps }) => allNodes(steps))
-    .flatMap((node) => ("from" in node || node.instruction === "RunSubProtocol" ? node.label : []));
-  const closed = new Map<string, Set<string>>();
-  for (const { role, steps } of Object.values(scripts)) {
-    const players = membersOf(session.participants, role);
-    const sent = new Set(
-      events.flatMap(({ author, step }) => (players.includes(author) ? labelOf(step) : [])),
-    );
-    for (const label of sent)
-      for (const { choice, branch } of closedBy(label, steps))
-        getOrMake(closed, choice, () => new Set()).add(branch);
   }
-  const callees = (label: string): readonly Session[] => calleesOf(ledger, session.id, label);
-  return { over: new Set(over), closed, ...("state" in ledger && { callees }) };
+
+  hasReturned(role: string, device: string): boolean {
+    return (
+      this.hasRecord(confirmedStep(role), device) || this.hasRecord(completedStep(role), device)
+    );
+  }
+
+  hasRecord(record: string, device: string): boolean {
+    const events = this.#events.get(labelOf(record))?.get(0) ?? [];
+    return events.some(({ step, author }) => step === record && author === device);
+  }
+
+  /** The events of one iteration of a step, by any member of the role. */
+  messages(role: string, label: string, iteration: number): readonly SignedEvent[] {
+    const members = membersOf(this.env.session.participants, role);
+    const events = this.#events.get(label)?.get(iteration) ?? [];
+    return events.filter(({ author }) => members.includes(author));
+  }
+
+  /** How many iterations of a step there are up to its last event, or up to the last of this device. */
+  iterations(label: string, device?: string): number {
+    let count = 0;
+    for (const [iteration, events] of this.#events.get(label) ?? [])
+      if (events.some(({ author }) => author === (device ?? author)))
+        count = Math.max(count, iteration + 1);
+    return count;
+  }
+
+  /** The branch of each iteration of a choice by everyone, as far as they are known. */
+  branches(choice: string): readonly string[] {
+    const taken = this.#choices?.at(this.env.session.id, choice) ?? [];
+    if (taken.length > 0) return taken;
+    return Object.values(this.env.scripts)
+      .flatMap((script) => this.#shownBy(script, choice))
+      .slice(0, 1);
+  }
+
+  /** The sessions of a call, by iteration; `undefined` if the ledger cannot list them. */
+  callees(label: string): ReadonlyMap<number, readonly Course[]> | undefined {
+    const {
+      ledger,
+      past,
+      session: { id },
+    } = this.env;
+    if (!("state" in ledger)) return undefined;
+    return getOrMake(this.#callees, label, () => {
+      const scripts = calledScripts(this.env.scripts, label);
+      const found = new Map<number, Course[]>();
+      for (const { session, iteration } of calleesOf(ledger, id, label))
+        getOrMake(found, iteration, (): Course[] => []).push(
+          new Course({ ledger, past, session, scripts }, this.#choices),
+        );
+      return found;
+    });
+  }
+
+  /** Outside a loop, a message that only one branch has shows that branch. */
+  #shownBy({ role, steps }: Script, choice: string): readonly string[] {
+    const nodes = allNodes(steps);
+    const looped = nodes.flatMap((node) =>
+      node.instruction === "Loop" ? allNodes(node.steps) : [],
+    );
+    const node = nodes.find(({ label }) => label === choice);
+    if (node?.instruction !== "Branch" || looped.some(({ label }) => label === choice)) return [];
+    const sent = nodes
+      .filter(isEventWrite)
+      .filter(({ label }) => this.messages(role, label, 0).length > 0);
+    const unique = sent.filter(
+      ({ label }) => sent.filter((each) => each.label === label).length === 1,
+    );
+    const isShown = (body: ScriptBody): boolean =>
+      unique.some((write) => allNodes(body).includes(write));
+    return Object.entries(node.branches).flatMap(([name, body]) => (isShown(body) ? name : []));
+  }
 }
 
 /** By opening record, because each look at a session reads all of them. */
-const calls = new WeakMap<
-  SignedEvent,
-  { readonly session?: Session | undefined; readonly site?: string }
->();
+const calls = new WeakMap<SignedEvent, readonly Callee[]>();
 
-function calleesOf(ledger: Ledger, parent: string, label: string): readonly Session[] {
-  return recentSessions(ledger).flatMap(({ id }) => {
+function calleesOf(ledger: Ledger, parent: string, label: string): readonly Callee[] {
+  const all = recentSessions(ledger).flatMap(({ id }) => {
     const [opening] = ledger.events({ session: id, step: openedStep });
-    const call =
-      opening &&
-      getOrMake(calls, opening, () => {
-        const session = sessionOn(ledger, id);
-        const site = session && callSiteOf(session.origin);
-        return site === undefined ? {} : { session, site: `${site.parent} ${site.label}` };
-      });
-    return call?.site === `${parent} ${label}` ? (call.session ?? []) : [];
+    if (opening === undefined) return [];
+    return getOrMake(calls, opening, () => {
+      const session = sessionOn(ledger, id);
+      const site = session && callSiteOf(session.origin);
+      return session && site ? [{ ...site, session, iteration: site.iteration ?? 0 }] : [];
+    });
   });
-}
-
-/** The branches that a role has left for good once it has sent this message. */
-function closedBy(
-  label: string,
-  body: ScriptBody,
-): readonly { readonly choice: string; readonly branch: string }[] {
-  const sends = (nodes: ScriptBody): boolean =>
-    allNodes(nodes).some((node) => isEventWrite(node) && node.label === label);
-  const [node, other] = body.filter((each) => sends([each]));
-  if (node === undefined || other !== undefined || repeats(body.slice(body.indexOf(node) + 1)))
-    return [];
-  const bodies = bodiesIn<ScriptNode>(node).filter(sends);
-  if (node.instruction === "Loop" && repeats([node])) return [];
-  const inner = bodies.length === 1 ? bodies.flatMap((each) => closedBy(label, each)) : [];
-  if (node.instruction !== "Branch" || bodies.some(repeats)) return inner;
-  const others = Object.entries(node.branches).filter(([, each]) => !sends(each));
-  return [...inner, ...others.map(([branch]) => ({ choice: node.label, branch }))];
-}
-
-/** Whether the body can return to a loop around it. */
-function repeats(body: ScriptBody): boolean {
-  const nodes = allNodes(body);
-  const inner = new Set(nodes.flatMap((node) => (node.instruction === "Loop" ? node.label : [])));
-  return nodes.some((node) => node.instruction === "Again" && !inner.has(node.label));
+  return all.filter((callee) => callee.parent === parent && callee.label === label);
 }

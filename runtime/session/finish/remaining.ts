@@ -1,4 +1,4 @@
-/** What a role has left to do after the last message that it is known to have sent. */
+/** What a role has left to do after the last message that it is known to have sent, read from its script alone. The peers' table uses this. */
 import { bodiesIn } from "../../../dsl/projection/script.ts";
 import type { Script, ScriptBody, ScriptNode } from "../../../dsl/projection/script.ts";
 
@@ -13,30 +13,27 @@ export interface Remaining {
   readonly mustAct: boolean;
 }
 
-export type CallNode = Extract<ScriptNode, { readonly instruction: "RunSubProtocol" }>;
-
-/** What the other roles' events show of the session's course. */
-export interface Course {
-  /** The messages and calls that a role has waited for before its script returned. */
-  readonly over: ReadonlySet<string>;
-  /** What the role has left in a call. Without it, a call may have any step, unless it is optional. */
-  readonly inCall?: (call: CallNode) => Remaining;
-  /** By the label of a choice: the branches that it cannot take any more. */
-  readonly closed: ReadonlyMap<string, ReadonlySet<string>>;
-}
-
-const NOTHING: Remaining = { mayAct: false, maySend: false, mustAct: false, mustSend: false };
-const SENDING: Remaining = { mayAct: true, maySend: true, mustAct: true, mustSend: true };
+export const NOTHING: Remaining = {
+  mayAct: false,
+  maySend: false,
+  mustAct: false,
+  mustSend: false,
+};
+export const ACTING: Remaining = { ...NOTHING, mayAct: true, mustAct: true };
+export const SENDING: Remaining = { mayAct: true, maySend: true, mustAct: true, mustSend: true };
 /** Leaves the other alternatives of a choice as they are. */
-const NO_PATH: Remaining = { ...NOTHING, mustAct: true, mustSend: true };
+export const NO_PATH: Remaining = { ...NOTHING, mustAct: true, mustSend: true };
 
-/** @param sent the labels of the role's messages, oldest first */
+/**
+ * @param sent the labels of the role's messages, oldest first
+ * @param over the messages that do not count
+ */
 export function remainingAfter(
   { steps }: Script,
   sent: readonly string[],
-  course?: Course,
+  over: ReadonlySet<string> = new Set(),
 ): Remaining {
-  const walk = new Walk(sent, course);
+  const walk = new Walk(sent, over);
   const whole = walk.body(steps, NOTHING, new Map());
   return walk.afterLast.length === 0 ? whole : either(walk.afterLast);
 }
@@ -49,10 +46,10 @@ class Walk {
   /** One summary for each place where the last message can be written. */
   readonly afterLast: Remaining[] = [];
   readonly #sent: readonly string[];
-  readonly #course: Course | undefined;
+  readonly #over: ReadonlySet<string>;
 
-  constructor(sent: readonly string[], course: Course | undefined) {
-    this.#course = course;
+  constructor(sent: readonly string[], over: ReadonlySet<string>) {
+    this.#over = over;
     this.#sent = sent;
   }
 
@@ -61,8 +58,7 @@ class Walk {
   }
 
   #node(node: ScriptNode, next: Remaining, loops: Loops): Remaining {
-    const course = this.#course;
-    const isOver = course?.over.has(node.label ?? "") === true;
+    const isOver = this.#over.has(node.label ?? "");
     switch (node.instruction) {
       case "WriteToLedger":
         if (node.label === this.#sent.at(-1)) this.afterLast.push(next);
@@ -72,22 +68,15 @@ class Walk {
       case "AwaitAbort":
         return isOver ? NOTHING : { ...SENDING, maySend: node.instruction === "Abort" };
       case "RunSubProtocol":
-        if (course?.inCall !== undefined) return both([next, course.inCall(node)]);
         return node.onAbort === undefined ? { ...next, mayAct: true, maySend: true } : next;
       case "Return":
         return NOTHING;
       case "Again":
         return loops.get(node.label) ?? NO_PATH;
-      case "Branch": {
-        const paths = Object.entries(node.branches).map(([name, body]) => ({
-          name,
-          rest: this.body(body, next, loops),
-        }));
-        const closed = course?.closed.get(node.label);
-        return either(paths.flatMap(({ name, rest }) => (closed?.has(name) === true ? [] : rest)));
-      }
+      case "Branch":
+        return either(Object.values(node.branches).map((body) => this.body(body, next, loops)));
       case "Loop": {
-        const iteration = new Walk([], course).body(node.steps, next, loops);
+        const iteration = new Walk([], this.#over).body(node.steps, next, loops);
         return this.body(node.steps, next, new Map(loops).set(node.label, iteration));
       }
       case "Fork":
@@ -103,7 +92,7 @@ class Walk {
       const labels = new Set(labelsIn(block));
       const walk = new Walk(
         this.#sent.filter((label) => labels.has(label)),
-        this.#course,
+        this.#over,
       );
       const whole = walk.body(block, NOTHING, loops);
       return { labels, whole, rest: walk.afterLast.length === 0 ? whole : either(walk.afterLast) };
@@ -115,7 +104,7 @@ class Walk {
 }
 
 /** What everyone computes has no side effect. */
-function isAction(node: ScriptNode): boolean {
+export function isAction(node: ScriptNode): boolean {
   if (node.instruction === "WaitEpochs") return node.vetoedBy !== undefined;
   return node.instruction === "Compute" && node.given === undefined;
 }
@@ -126,7 +115,11 @@ function labelsIn(body: ScriptBody): readonly (string | undefined)[] {
   );
 }
 
-function either(paths: readonly Remaining[]): Remaining {
+export function perhaps(left: Remaining): Remaining {
+  return either([left, NOTHING]);
+}
+
+export function either(paths: readonly Remaining[]): Remaining {
   return {
     mayAct: paths.some(({ mayAct }) => mayAct),
     maySend: paths.some(({ maySend }) => maySend),

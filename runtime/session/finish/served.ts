@@ -13,6 +13,7 @@ import type { Hosting } from "../journal/hosting.ts";
 import type { RoleEnv } from "../role/role-env.ts";
 import { abortCauseOf } from "./abort-record.ts";
 import { courseOf } from "./course.ts";
+import type { Reader } from "./course.ts";
 import { standingOf } from "./standing.ts";
 
 type Served = Pick<RoleEnv, "ledger" | "session" | "hosting">;
@@ -58,17 +59,25 @@ export function serverFailure(cause?: AbortCause): ProtocolError {
   });
 }
 
-/** Whether no role has a message left, and no single-device role an action. A family member may have left instead. */
-export function areStepsOver(
-  env: Pick<RoleEnv, "ledger" | "session" | "scripts" | "past">,
-): boolean {
+/** Whether no role has a message left, and no single-device role an action. A family member whose messages are not needed may have left instead. */
+export function areStepsOver(env: Reader): boolean {
   const { participants } = env.session;
-  const course = { ...courseOf(env), hasOptionalCalls: true };
+  const course = courseOf(env);
   return Object.values(env.scripts).every((script) =>
     membersOf(participants, script.role).every((device) => {
-      const { isThrough, maySend, abort } = standingOf(env, script.role, device, script, course);
+      const { isThrough, maySend, abort } = standingOf(
+        env,
+        script.role,
+        device,
+        script,
+        course,
+        "all",
+      );
       if (participants[script.role] === device) return isThrough;
-      return !maySend || abort !== undefined;
+      return (
+        !maySend ||
+        (abort !== undefined && !standingOf(env, script.role, device, script, course).maySend)
+      );
     }),
   );
 }

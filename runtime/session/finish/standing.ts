@@ -1,23 +1,22 @@
 /** How far each role of a session has come, as the ledger shows it. */
 import type { ProtocolError } from "../../../dsl/errors.ts";
-import type { EventWait, Script } from "../../../dsl/projection/script.ts";
+import type { Script, ScriptNode } from "../../../dsl/projection/script.ts";
 import { allNodes, isEventWait, isEventWrite } from "../../../dsl/projection/script.ts";
 import { labelOf } from "../../event/addressed.ts";
 import type { SignedEvent } from "../../event/envelope.ts";
 import { abortedStep, completedStep, confirmedStep } from "../../event/record.ts";
 import { membersOf } from "../../event/session.ts";
-import { amountsOf } from "../../interpreter/amount.ts";
-import { isPartial } from "../../interpreter/wait-rule.ts";
-import { calledScripts, hasStream } from "../../monitor/local-types.ts";
+import { hasStream } from "../../monitor/local-types.ts";
 import { abortedError } from "../../wait/aborts.ts";
 import type { RoleEnv } from "../role/role-env.ts";
 import { placeOf } from "../role/role-env.ts";
 import { abortCauseOf } from "./abort-record.ts";
 import type { Confirmation } from "./confirmation.ts";
 import { courseOf } from "./course.ts";
-import type { SessionCourse } from "./course.ts";
-import { both, remainingAfter } from "./remaining.ts";
-import type { CallNode, Remaining } from "./remaining.ts";
+import type { Course, Reader } from "./course.ts";
+import { remainingAfter } from "./remaining.ts";
+import { trace } from "./trace.ts";
+import type { Counted } from "./trace.ts";
 
 /** What the ledger shows of one role on one device. */
 export interface Standing {
@@ -40,8 +39,6 @@ export interface Standing {
   readonly hasCalls: boolean;
 }
 
-type Reader = Pick<RoleEnv, "ledger" | "session" | "scripts" | "past">;
-
 export interface Role {
   readonly env: RoleEnv;
   readonly confirmation: Confirmation;
@@ -60,7 +57,8 @@ export function standingOf(
   role: string,
   device: string,
   script?: Script,
-  course?: SessionCourse,
+  course?: Course,
+  counted: Counted = "needed",
 ): Standing {
   const { ledger, session, past } = env;
   const own = { session: session.id, authors: [device] };
@@ -85,23 +83,26 @@ export function standingOf(
   const sent = ledger
     .events(own)
     .filter((event) => labels.has(labelOf(event.step)) && past.isComplete(event));
-  const { mayAct, maySend, mustAct, mustSend } = remainingAfter(
-    script,
-    sent.map(({ step }) => labelOf(step)),
-    course?.callees === undefined
-      ? course
-      : { ...course, inCall: (call) => remainingIn(env, device, script, call, course) },
-  );
+  const traced = course && trace(course, script, device, counted);
+  const { mayAct, maySend, mustAct, mustSend } =
+    traced?.left ??
+    remainingAfter(
+      script,
+      sent.map(({ step }) => labelOf(step)),
+      course?.over,
+    );
   // A `send` to a family has an event for each member.
-  const isMidway = writes.some(({ label, toEach, toOnly }) => {
-    const events = sent.filter(({ step }) => labelOf(step) === label);
-    const latest = events.filter(({ iteration }) => iteration === events.at(-1)?.iteration);
-    const needed =
-      toEach !== undefined && toOnly === undefined
-        ? membersOf(session.participants, toEach).length
-        : 1;
-    return latest.length > 0 && latest.length < needed;
-  });
+  const isMidway =
+    traced === undefined &&
+    writes.some(({ label, toEach, toOnly }) => {
+      const events = sent.filter(({ step }) => labelOf(step) === label);
+      const latest = events.filter(({ iteration }) => iteration === events.at(-1)?.iteration);
+      const needed =
+        toEach !== undefined && toOnly === undefined
+          ? membersOf(session.participants, toEach).length
+          : 1;
+      return latest.length > 0 && latest.length < needed;
+    });
   const isThrough = hasFinished || !(mayAct || isMidway);
   // The message that it timed out on may be the session's last, and its author may have completed.
   const isTimeout = abort !== undefined && abortCauseOf(abort)?.code === "Timeout";
@@ -120,48 +121,6 @@ export function standingOf(
   };
 }
 
-/** What a device has left in the sessions of a call, and in those that may still begin. */
-function remainingIn(
-  env: Reader,
-  device: string,
-  caller: Script,
-  { label, script, onAbort }: CallNode,
-  course: SessionCourse,
-): Remaining {
-  if (onAbort !== undefined && course.hasOptionalCalls !== true) return both([]);
-  const scripts = calledScripts(env.scripts, label);
-  const sessions = (course.callees?.(label) ?? []).filter(({ participants }) =>
-    membersOf(participants, script.role).includes(device),
-  );
-  const begun = sessions.flatMap((session) => {
-    const completion = { session: session.id, step: completedStep(script.role), authors: [device] };
-    if (env.ledger.events(completion).length > 0) return [];
-    const inner = { ledger: env.ledger, past: env.past, session, scripts };
-    const own = withoutOptional(inner, { ...course, ...courseOf(inner) });
-    const { abort, isThrough, maySend, mustSend, hasFailed } = standingOf(
-      inner,
-      script.role,
-      device,
-      script,
-      own,
-    );
-    if (abort !== undefined && onAbort !== undefined) return [];
-    const isNeeded = typeof session.participants[script.role] === "string";
-    return {
-      mayAct: !isThrough,
-      maySend,
-      mustSend: mustSend && isNeeded,
-      mustAct: hasFailed && isNeeded,
-    };
-  });
-  const mayRepeat = allNodes(caller.steps).some(
-    (node) =>
-      node.instruction === "Loop" && allNodes(node.steps).some((each) => each.label === label),
-  );
-  if (course.over.has(label) || (sessions.length > 0 && !mayRepeat)) return both(begun);
-  return both([...begun, { ...remainingAfter(script, []), mustSend: false, mustAct: false }]);
-}
-
 /** The error that an abort record stands for. */
 export function abortOf(env: RoleEnv, label: string, record: SignedEvent): ProtocolError {
   const aborts = { by: [record.author], left: [], decided: true, cause: abortCauseOf(record) };
@@ -172,20 +131,14 @@ export function abortOf(env: RoleEnv, label: string, record: SignedEvent): Proto
  * The roles that may have a message left without which its receiver fails. That includes the members of a family that has not
  * sent enough. A session with a stream has none, because a cancellation is its normal end.
  */
-export function sendersOf(
-  role: Role,
-  course: SessionCourse = courseOf(role.env),
-): readonly Standing[] {
+export function sendersOf(role: Role, course: Course = courseOf(role.env)): readonly Standing[] {
   const { env } = role;
   const scripts = Object.values(env.scripts);
   if (scripts.some(hasStream)) return [];
-  const required = requiredRoles(role);
   return scripts.flatMap((script) => {
-    const isRequired = required.includes(script.role);
-    const own = isRequired ? course : withoutOptional(env, course);
     const members = membersOf(env.session.participants, script.role);
     const senders = members
-      .map((device) => standingOf(env, script.role, device, script, own))
+      .map((device) => standingOf(env, script.role, device, script, course))
       .filter(({ maySend }) => maySend);
     // Another member may fill a quorum. If none can, its receiver aborts.
     const isReplaceable = members.length > 1 && role.confirmation.isOptional(script.role);
@@ -195,31 +148,18 @@ export function sendersOf(
   });
 }
 
-/** Takes optional messages for over, and those of a family that has sent enough of them. */
-export function withoutOptional(
-  { ledger, session, scripts }: Reader,
-  course: SessionCourse,
-): SessionCourse {
-  const isSatisfied = (wait: EventWait): boolean => {
-    if (wait.onTimeout !== undefined) return true;
-    const events = ledger
-      .events({ session: session.id })
-      .filter(({ step }) => labelOf(step) === wait.label);
-    const iteration = events.reduce((last, event) => Math.max(last, event.iteration), 0);
-    const authors = new Set(
-      events.flatMap((event) => (event.iteration === iteration ? event.author : [])),
-    );
-    const { atLeast } = {
-      atLeast: 1,
-      ...(wait.only === undefined && amountsOf(wait, session, iteration)),
-    };
-    return authors.size >= atLeast;
-  };
-  const waits = Object.values(scripts)
-    .flatMap(({ steps }) => allNodes(steps))
-    .filter(isEventWait);
-  const optional = waits.filter((wait) => isPartial(wait) && isSatisfied(wait));
-  return { ...course, over: new Set([...course.over, ...optional.map(({ label }) => label)]) };
+/** The families that wait for these senders. The abort of all of one's members shows that their messages will not come. */
+export function receivingFamilies(
+  { session, scripts }: Reader,
+  senders: readonly Pick<Standing, "role">[],
+): readonly string[] {
+  const isAwaited = (node: ScriptNode): boolean =>
+    isEventWait(node) &&
+    node.onTimeout === undefined &&
+    senders.some(({ role }) => role === node.from);
+  return Object.values(scripts).flatMap(({ role, steps }) =>
+    typeof session.participants[role] !== "string" && allNodes(steps).some(isAwaited) ? role : [],
+  );
 }
 
 /** The roles whose abort ends the session for all others. */

@@ -17,6 +17,7 @@ import type { Hosting } from "../journal/hosting.ts";
 import type { RoleEffects } from "../journal/role-effects.ts";
 import type { RoleSecret } from "../journal/secret.ts";
 import type { CausalPast } from "./causal-past.ts";
+import type { SharedChoices } from "./choices.ts";
 import type { ComputedValues } from "./computed.ts";
 import type { Readings } from "../journal/readings.ts";
 
@@ -39,6 +40,7 @@ export interface RoleEnv {
   readonly past: CausalPast;
   readonly monitor: SessionMonitor;
   readonly computed: ComputedValues;
+  readonly choices?: SharedChoices | undefined;
   readonly time: TimeSource;
   /** Set by `untilExpiry`. No required wait times out before this epoch, and completion skips devices that never wrote. */
   readonly minDeadline: number | undefined;

@@ -1,5 +1,6 @@
 /** Passes an instruction to the stage that performs it. */
 import { openedStep } from "../../event/record.ts";
+import { nodeOf } from "../../interpreter/frames.ts";
 import type {
   Ending,
   Instruction,
@@ -73,8 +74,18 @@ function* dispatch(
   const { env, actions, writer, receiver, waits, abort, notices, options } = stages;
   const { ledger, session, device, time } = env;
   switch (instruction.kind) {
-    case "Compute":
-      return yield* actions.run(instruction, state);
+    case "Compute": {
+      const result = yield* actions.run(instruction, state);
+      const node = env.choices && state && nodeOf(state.frames);
+      if (
+        node?.instruction === "Branch" &&
+        "given" in node &&
+        result.kind === "Computed" &&
+        typeof result.value === "string"
+      )
+        env.choices?.note(session.id, node.label, result.value);
+      return result;
+    }
     case "WriteToLedger": {
       const { label, event } = instruction;
       const wait = abort.waitAt(label);

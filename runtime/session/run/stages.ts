@@ -24,6 +24,7 @@ import { Receiver } from "../receive/receive.ts";
 import { StepWaits } from "../receive/step-waits.ts";
 import { CausalPast } from "../role/causal-past.ts";
 import type { RoleEnv } from "../role/role-env.ts";
+import { choicesFor } from "../role/choices.ts";
 import { ComputedValues } from "../role/computed.ts";
 import { clockFrom, lastEpoch } from "../role/written.ts";
 import { EventWriter } from "../send/write.ts";
@@ -174,6 +175,7 @@ function roleEnv(options: DriverOptions, secret: RoleSecret, caller: RoleEnv | u
       parserOf: (event) => readings.at(event),
     }),
     computed: new ComputedValues(script, session, caller?.computed.describer ?? new Describer()),
+    choices: caller === undefined ? choicesFor(script, session, hosting) : caller.choices,
     // The clock may have gone back during a restart.
     time: clockFrom(options.time, lastEpoch(ledger, device.id, session.id)),
     minDeadline: options.waitUntil,

@@ -23,6 +23,7 @@ import type { Standing } from "../finish/standing.ts";
 import {
   abortOf,
   decisiveRoles,
+  receivingFamilies,
   requiredRoles,
   sendersOf,
   standingOf,
@@ -143,12 +144,12 @@ function* awaitMessages(
   const check = (): ProtocolError | "over" | undefined => {
     senders = sendersOf(role, courseOf(env, env.script.role));
     if (senders.length === 0) return abort.failure ?? "over";
-    const decisive = decisiveRoles(role).flatMap((name) =>
-      membersOf(env.session.participants, name).map((device) => standingOf(env, name, device)),
-    );
-    const record = (
-      senders.find(({ hasFailed }) => hasFailed) ?? decisive.find((each) => each.abort)
-    )?.abort;
+    const aborted = [...decisiveRoles(role), ...receivingFamilies(env, senders)]
+      .map((name) =>
+        membersOf(env.session.participants, name).map((device) => standingOf(env, name, device)),
+      )
+      .find((members) => members.every((each) => each.abort));
+    const record = (senders.find(({ hasFailed }) => hasFailed) ?? aborted?.[0])?.abort;
     return abort.failure ?? (record && abortOf(env, label, record));
   };
   const end = yield* waitFor({

@@ -2,14 +2,14 @@
  * Among peers, a role without `undo` has its result as soon as its own steps are done. If the session fails at a later step,
  * its `once` actions are orphans after all. The journal describes those steps, because a restart may not have the scripts.
  */
-import { allNodes, isEventWrite } from "../../../dsl/projection/script.ts";
+import { allNodes, isEventWait, isEventWrite } from "../../../dsl/projection/script.ts";
 import { abortedStep, completedStep, confirmedStep } from "../../event/record.ts";
 import { membersOf } from "../../event/session.ts";
 import { hasStream } from "../../monitor/local-types.ts";
 import { courseOf } from "../finish/course.ts";
 import { remainingAfter } from "../finish/remaining.ts";
 import type { Role } from "../finish/standing.ts";
-import { decisiveRoles, requiredRoles, sendersOf, withoutOptional } from "../finish/standing.ts";
+import { decisiveRoles, receivingFamilies, requiredRoles, sendersOf } from "../finish/standing.ts";
 import type { Author } from "./counted.ts";
 import type { Decision } from "./decision.ts";
 import { outlookOf } from "./decision.ts";
@@ -21,7 +21,7 @@ export interface LaterSteps {
     readonly role: string;
     readonly last: readonly string[];
   }[];
-  /** The roles whose abort ends the session. */
+  /** The roles whose abort ends the session. Of a family, that takes all members. */
   readonly decisive: readonly string[];
 }
 
@@ -34,19 +34,25 @@ export function laterStepsOf(role: Role): LaterSteps | undefined {
   const required = requiredRoles(role);
   const acting = outlookOf(role, course).deciders.filter(({ isThrough }) => !isThrough);
   const sending = sendersOf(role, course).filter((each) => !required.includes(each.role));
+  const waits = scripts.flatMap(({ steps }) => allNodes(steps)).filter(isEventWait);
+  const unneeded = new Set([
+    ...course.over,
+    ...waits.flatMap(({ label, onTimeout }) => (onTimeout === undefined ? [] : label)),
+  ]);
   const awaited = [...acting, ...sending].flatMap(({ device, role: name }) => {
     const script = env.scripts[name];
     if (script === undefined || (device === env.device.id && name === env.script.role)) return [];
     const isLast = (label: string): boolean =>
       required.includes(name)
-        ? !remainingAfter(script, [label], course).mayAct
-        : !remainingAfter(script, [label], withoutOptional(env, course)).maySend;
+        ? !remainingAfter(script, [label], course.over).mayAct
+        : !remainingAfter(script, [label], unneeded).maySend;
     const writes = allNodes(script.steps)
       .filter(isEventWrite)
       .filter(({ toEach }) => toEach === undefined);
     return { device, role: name, last: writes.map(({ label }) => label).filter(isLast) };
   });
-  return awaited.length === 0 ? undefined : { awaited, decisive: decisiveRoles(role) };
+  const decisive = [...decisiveRoles(role), ...receivingFamilies(env, awaited)];
+  return awaited.length === 0 ? undefined : { awaited, decisive };
 }
 
 export function laterDecision(
@@ -63,6 +69,7 @@ export function laterDecision(
     has(membersOf(session.participants, role), completedStep(role));
   if (left.length === 0 || decisive.every(hasCompleted)) return "keep";
   const hasAborted = (role: string): boolean =>
-    has(membersOf(session.participants, role), abortedStep(role)) && !hasCompleted(role);
+    membersOf(session.participants, role).every((member) => has([member], abortedStep(role))) &&
+    !hasCompleted(role);
   return decisive.some(hasAborted) ? "undo" : undefined;
 }

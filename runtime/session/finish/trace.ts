@@ -1,0 +1,341 @@
+/**
+ * Follows a role's script through a session's events, iteration by iteration, to find what the role has left to do. Where no
+ * event shows a branch, it follows all of them.
+ */
+import type {
+  CallingNode,
+  EventWait,
+  EventWrite,
+  Script,
+  ScriptBody,
+  ScriptNode,
+} from "../../../dsl/projection/script.ts";
+import { allNodes, isEventWait, isEventWrite } from "../../../dsl/projection/script.ts";
+import { UNTIL_CANCELLED } from "../../../dsl/stream.ts";
+import type { SignedEvent } from "../../event/envelope.ts";
+import { abortedStep } from "../../event/record.ts";
+import { membersOf } from "../../event/session.ts";
+import type { Session } from "../../event/session.ts";
+import { getOrMake } from "../../get-or-make.ts";
+import { amountsOf } from "../../interpreter/amount.ts";
+import { leading } from "../../interpreter/frames.ts";
+import { isPartial } from "../../interpreter/wait-rule.ts";
+import type { Course } from "./course.ts";
+import {
+  ACTING,
+  NOTHING,
+  NO_PATH,
+  SENDING,
+  both,
+  either,
+  isAction,
+  perhaps,
+  remainingAfter,
+} from "./remaining.ts";
+import type { Remaining } from "./remaining.ts";
+
+/** Which steps count: those that the session needs, or also optional messages and calls. */
+export type Counted = "needed" | "all";
+
+interface Traced {
+  readonly left: Remaining;
+  /** The role has written an event here, so its earlier steps are done. */
+  readonly hasWritten: boolean;
+}
+
+interface Path extends Traced {
+  /** The next iteration of each step. All iterations after the last known one are alike, so the count stops there. */
+  readonly counts: Readonly<Record<string, number>>;
+  /** It skips the following nodes, up to the end of the script or of this loop. */
+  readonly exit?: string | undefined;
+}
+
+type Of<Kind> = Extract<ScriptNode, { readonly instruction: Kind }>;
+
+const END = "the end";
+const START: Path = { counts: {}, left: NOTHING, hasWritten: false };
+/** Unknown choices in a loop can multiply the paths with each iteration. */
+const MAX_PATHS = 64;
+
+/** `undefined` if no path fits the role's events, or too many do. */
+export function trace(
+  course: Course,
+  script: Script,
+  device: string,
+  counted: Counted,
+): Traced | undefined {
+  if (course.hasReturned(script.role, device)) return { left: NOTHING, hasWritten: true };
+  const tracer = new Tracer(course, script, device, counted);
+  const writes = allNodes(script.steps).filter(isEventWrite);
+  const paths = tracer
+    .body(script.steps, [START])
+    .filter((path) =>
+      writes.every((node) => iterationAt(node, path) >= course.iterations(node.label, device)),
+    );
+  if (tracer.isCut || paths.length === 0) return undefined;
+  return {
+    left: either(paths.map(({ left }) => left)),
+    hasWritten: paths.some((path) => path.hasWritten),
+  };
+}
+
+class Tracer {
+  isCut = false;
+  readonly #course: Course;
+  readonly #role: string;
+  readonly #device: string;
+  readonly #counted: Counted;
+  /** The waits of all roles that can end without some message. */
+  readonly #partial: readonly EventWait[];
+  readonly #known = new Map<string, number>();
+
+  constructor(course: Course, { role }: Script, device: string, counted: Counted) {
+    this.#course = course;
+    this.#role = role;
+    this.#device = device;
+    this.#counted = counted;
+    this.#partial = Object.values(course.env.scripts)
+      .flatMap(({ steps }) => allNodes(steps))
+      .filter(isEventWait)
+      .filter(isPartial);
+  }
+
+  body(body: ScriptBody, from: readonly Path[]): readonly Path[] {
+    return body.reduce(
+      (paths, node) =>
+        this.#distinct(
+          paths.flatMap((path) => (path.exit === undefined ? this.#node(node, path) : path)),
+        ),
+      from,
+    );
+  }
+
+  #distinct(paths: readonly Path[]): readonly Path[] {
+    if (paths.length < 2) return paths;
+    const distinct = [...new Map(paths.map((path) => [keyOf(path), path])).values()];
+    this.isCut ||= distinct.filter(({ exit }) => exit !== END).length > MAX_PATHS;
+    return this.isCut ? [] : distinct;
+  }
+
+  #node(node: ScriptNode, path: Path): Path | readonly Path[] {
+    switch (node.instruction) {
+      case "WriteToLedger":
+        return this.#write(node, path);
+      case "AwaitEvent":
+      case "AwaitThreshold":
+        return this.#pastMessage(node, path);
+      case "RunSubProtocol":
+        return this.#call(node, path);
+      case "Abort":
+      case "AwaitAbort": {
+        const left = this.#course.over.has(node.label)
+          ? NOTHING
+          : { ...SENDING, maySend: node.instruction === "Abort" };
+        return { ...followedBy(path, left), exit: END };
+      }
+      case "Return":
+        return { ...path, exit: END };
+      case "Again":
+        return { ...path, exit: node.label };
+      case "Branch":
+        return "given" in node ? this.#sharedChoice(node, path) : this.#choice(node, path);
+      case "Loop":
+        return this.#loop(node, path);
+      case "Fork":
+        return this.#fork(node, path);
+      default:
+        return isAction(node) ? followedBy(path, ACTING) : path;
+    }
+  }
+
+  #pastMessage(node: EventWrite | EventWait, path: Path): Path {
+    return past(
+      node,
+      path,
+      getOrMake(this.#known, node.label, () => this.#course.iterations(node.label)),
+    );
+  }
+
+  #write(node: EventWrite, path: Path): Path {
+    const { label, only } = node;
+    const {
+      env: { session },
+      over,
+    } = this.#course;
+    const iteration = iterationAt(node, path);
+    const events = this.#course.messages(this.#role, label, iteration);
+    const own = events.filter(({ author }) => author === this.#device).length;
+    const next = followedBy(this.#pastMessage(node, path), NOTHING, own > 0);
+    if (own >= eventsAt(node, session) || (own === 0 && over.has(label))) return next;
+    if (only !== undefined && own === 0 && events.length > 0) return next;
+    const wait = this.#partial.find((each) => each.label === label);
+    if ((wait ?? only) === undefined) return { ...followedBy(next, SENDING), exit: END };
+    const others = new Set(events.flatMap(({ author }) => (author === this.#device ? [] : author)));
+    const isOptional =
+      (wait ?? node).onTimeout !== undefined ||
+      others.size >= this.#quorumAt(wait ?? node, iteration);
+    if (isOptional && this.#counted === "needed") return next;
+    return followedBy(next, only === undefined ? SENDING : perhaps(SENDING));
+  }
+
+  #quorumAt(node: ScriptNode, iteration: number): number {
+    const amounts = amountsOf(node, this.#course.env.session, iteration);
+    return Math.max("atLeast" in amounts ? amounts.atLeast : 0, 1);
+  }
+
+  #sharedChoice(node: Of<"Branch">, path: Path): readonly Path[] {
+    const known = this.#course.branches(node.label);
+    const taken = known[iterationAt(node, path)];
+    return Object.entries(node.branches).flatMap(([name, body]) =>
+      name === (taken ?? name) ? this.body(body, [past(node, path, known.length)]) : [],
+    );
+  }
+
+  /** The branch whose first message comes first. That of another branch belongs to a later iteration. */
+  #choice(node: Of<"Branch">, path: Path): readonly Path[] {
+    const branches = Object.values(node.branches).map((body) => ({
+      body,
+      firsts: leading(body).flatMap((head) =>
+        isEventWrite(head) || isEventWait(head)
+          ? this.#course.messages(
+              "from" in head ? head.from : this.#role,
+              head.label,
+              iterationAt(head, path),
+            )
+          : [],
+      ),
+    }));
+    const events = branches.flatMap(({ firsts }) => firsts);
+    const first = events.find((event) => !events.some((other) => this.#isBefore(other, event)));
+    return branches.flatMap(({ body, firsts }) =>
+      first === undefined || firsts.includes(first) ? this.body(body, [path]) : [],
+    );
+  }
+
+  #isBefore(one: SignedEvent, other: SignedEvent): boolean {
+    if (one.author === other.author) return one.nonce < other.nonce;
+    return this.#course.env.past.isBefore(one.hash, other.hash);
+  }
+
+  #loop({ label, steps, atMost }: Of<"Loop">, first: Path): readonly Path[] {
+    const seen = new Set<string>();
+    const ends: Path[] = [];
+    for (let open = [first]; open.length > 0;) {
+      const paths = this.body(steps, open);
+      open = [];
+      for (const path of paths) {
+        const key = keyOf(path);
+        if (path.exit !== label) ends.push(path);
+        else if (!seen.has(key)) open.push({ ...path, exit: undefined });
+        else if (atMost === UNTIL_CANCELLED) ends.push({ ...followedBy(path, NO_PATH), exit: END });
+        seen.add(key);
+      }
+    }
+    return ends;
+  }
+
+  /** An event in one block says nothing about the steps of another. */
+  #fork({ blocks }: Of<"Fork">, path: Path): readonly Path[] {
+    let joined: readonly Path[] = [{ ...START, counts: path.counts }];
+    for (const block of Object.values(blocks))
+      joined = this.#distinct(
+        joined.flatMap((others) =>
+          this.body(block, [{ ...START, counts: others.counts }]).map((end) => ({
+            counts: end.counts,
+            left: both([others.left, end.left]),
+            hasWritten: others.hasWritten || end.hasWritten,
+            exit: others.exit ?? end.exit,
+          })),
+        ),
+      );
+    return joined.map(({ counts, exit, left, hasWritten }) =>
+      followedBy({ ...path, counts, exit }, left, hasWritten),
+    );
+  }
+
+  #call(node: CallingNode, path: Path): Path {
+    const { label, script, onAbort } = node;
+    const callees = this.#course.callees(label);
+    if (callees === undefined)
+      return onAbort === undefined ? followedBy(path, perhaps(SENDING)) : path;
+    const iteration = iterationAt(node, path);
+    const sessions = (callees.get(iteration) ?? []).filter(({ env }) =>
+      membersOf(env.session.participants, script.role).includes(this.#device),
+    );
+    const parts = sessions.map((callee) => this.#partIn(callee, script, this.#device));
+    const known = callees.has(iteration) ? iteration + 1 : iteration;
+    const next = followedBy(
+      past(node, path, known),
+      NOTHING,
+      parts.some(({ hasWritten }) => hasWritten),
+    );
+    if (onAbort !== undefined && this.#counted === "needed") return next;
+    const isOver = this.#course.over.has(label);
+    const mayFail = (onAbort ?? node.each) !== undefined;
+    const open = parts.filter(({ hasAborted }) => !(mayFail && hasAborted));
+    const left = both(open.map((part) => part.left));
+    // The quorum of a call with `each` stands for the messages that its members owe.
+    if (node.atLeast !== undefined && node.onTimeout === undefined && !isOver) {
+      const complete = open.filter(({ callee }) => !this.#hasMessageLeft(callee));
+      if (complete.length < this.#quorumAt(node, iteration))
+        return followedBy(next, perhaps(SENDING));
+    }
+    if (parts.length > 0) return followedBy(next, mayFail ? perhaps(left) : left);
+    return isOver ? next : followedBy(next, perhaps(remainingAfter(script, [])));
+  }
+
+  #partIn(
+    callee: Course,
+    script: Script,
+    device: string,
+  ): Traced & { readonly callee: Course; readonly hasAborted: boolean } {
+    const { left = perhaps(SENDING), hasWritten = false } =
+      trace(callee, script, device, this.#counted) ?? {};
+    const hasAborted = callee.hasRecord(abortedStep(script.role), device);
+    const isNeeded = callee.env.session.participants[script.role] === device;
+    return {
+      callee,
+      hasAborted,
+      left: isNeeded ? left : perhaps(left),
+      hasWritten: hasWritten || hasAborted,
+    };
+  }
+
+  #hasMessageLeft(callee: Course): boolean {
+    const { scripts, session } = callee.env;
+    return Object.values(scripts).some((script) =>
+      membersOf(session.participants, script.role).some(
+        (device) => this.#partIn(callee, script, device).left.maySend,
+      ),
+    );
+  }
+}
+
+/** A `send` to a family has an event for each member, except the sender. */
+function eventsAt({ toEach, toOnly, addressed }: EventWrite, { participants }: Session): number {
+  if (toEach === undefined || toOnly !== undefined) return 1;
+  return membersOf(participants, toEach).length - (addressed ? 1 : 0);
+}
+
+function followedBy(path: Path, left: Remaining, hasWritten = false): Path {
+  return hasWritten ? { ...path, left, hasWritten } : { ...path, left: both([path.left, left]) };
+}
+
+function iterationAt({ instruction, label }: ScriptNode, { counts }: Path): number {
+  return counts[`${instruction} ${label}`] ?? 0;
+}
+
+/** @param known how many iterations of the node the ledger shows */
+function past(node: ScriptNode, path: Path, known: number): Path {
+  const next = iterationAt(node, path) + 1;
+  return next > known
+    ? path
+    : { ...path, counts: { ...path.counts, [`${node.instruction} ${node.label}`]: next } };
+}
+
+function keyOf({ counts, left, hasWritten, exit }: Path): string {
+  const steps = Object.entries(counts).map(String).sort();
+  return [steps, left.mayAct, left.maySend, left.mustAct, left.mustSend, hasWritten, exit].join(
+    " ",
+  );
+}
