@@ -56,7 +56,7 @@ export class ClientRoles {
   run: SessionRun<unknown> | undefined;
   readonly #options: ClientRolesOptions;
   readonly #opened: Session;
-  /** Of the current waits, by session and role. Each is announced again after every event, and when it is postponed. */
+  /** Of the current waits, by session, role and step. Each is announced again after every event, and when it is postponed. */
   readonly #deadlines = new Map<string, number>();
   /** When a connection last began with events that the server lacked, and how many had been written by then. */
   #lateDelivery = { at: -Infinity, offered: 0 };
@@ -216,8 +216,9 @@ export class ClientRoles {
   }
 
   #observe(notice: Notice): void {
-    if (notice.kind === "waiting")
-      this.#deadlines.set(`${notice.session} ${notice.role}`, notice.deadline);
+    const wait = `${notice.session} ${notice.role} ${notice.step}`;
+    if (notice.kind === "waiting") this.#deadlines.set(wait, notice.deadline);
+    else if (notice.kind === "received" || notice.kind === "slept") this.#deadlines.delete(wait);
     this.#options.observe(notice);
   }
 }

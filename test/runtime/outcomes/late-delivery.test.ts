@@ -84,3 +84,29 @@ it("completes on a real server that was down past both deadlines", async () => {
   await web.pass(10);
   expect(web.results).toEqual({ a: { text: "paid" }, b: { text: "paid" } });
 });
+
+it("lets no parallel block of an offline client time out", async () => {
+  const blocks = { Paid: [waits("Paid", "b", { within: 30 })], Mail: [waits("Mail", "b")] };
+  const web = await hosts["the web"](
+    pair(
+      [
+        say("Order", "tea"),
+        { instruction: "Fork", label: "Paid || Mail", blocks },
+        say("Thanks", "thanks"),
+      ],
+      [
+        waits("Order", "a"),
+        sleep("Work", 10),
+        say("Paid", "paid"),
+        say("Mail", "sent"),
+        waits("Thanks", "a"),
+      ],
+    ),
+  );
+  await web.pass(2);
+  web.connect(false);
+  await web.pass(60);
+  web.connect(true);
+  await web.pass(10);
+  expect(web.results).toEqual({ a: { text: "thanks" }, b: { text: "thanks" } });
+});
