@@ -20,7 +20,10 @@ export function arrival(state: InterpreterState, node: ScriptNode): Arrival {
 const none: readonly Turn[] = Object.freeze([]);
 
 /** Where a role stands that comes to the step, or decides on the branch, of this label. */
-export function arrivalAt(state: InterpreterState, step: string): Arrival {
+export function arrivalAt(
+  state: Pick<InterpreterState, "script" | "facts" | "latest">,
+  step: string,
+): Arrival {
   const { script, latest, facts } = state;
   const last = latest?.step;
   const turns = latest?.turns ?? none;

@@ -11,6 +11,7 @@ import type {
   ScriptNode,
 } from "../../../dsl/projection/script.ts";
 import { allNodes, isEventWait, isEventWrite } from "../../../dsl/projection/script.ts";
+import { isStep } from "../../../dsl/projection/turns.ts";
 import { UNTIL_CANCELLED } from "../../../dsl/stream.ts";
 import type { SignedEvent } from "../../event/envelope.ts";
 import { abortedStep } from "../../event/record.ts";
@@ -19,6 +20,8 @@ import type { Session } from "../../event/session.ts";
 import { getOrMake } from "../../get-or-make.ts";
 import { amountsOf } from "../../interpreter/amount.ts";
 import { leading } from "../../interpreter/frames.ts";
+import { arrivalAt, turnIn } from "../../interpreter/turns.ts";
+import type { Arrival } from "../../interpreter/turns.ts";
 import { isPartial } from "../../interpreter/wait-rule.ts";
 import type { Course } from "./course.ts";
 import {
@@ -43,7 +46,7 @@ interface Traced {
   readonly hasWritten: boolean;
 }
 
-interface Path extends Traced {
+interface Path extends Traced, Pick<Arrival, "turns" | "latest"> {
   /** The next iteration of each step. All iterations after the last known one are alike, so the count stops there. */
   readonly counts: Readonly<Record<string, number>>;
   /** It skips the following nodes, up to the end of the script or of this loop. */
@@ -53,7 +56,8 @@ interface Path extends Traced {
 type Of<Kind> = Extract<ScriptNode, { readonly instruction: Kind }>;
 
 const END = "the end";
-const START: Path = { counts: {}, left: NOTHING, hasWritten: false };
+const IDLE: Traced = { left: NOTHING, hasWritten: false };
+const START: Path = { ...IDLE, counts: {}, turns: [], latest: undefined };
 /** Unknown choices in a loop can multiply the paths with each iteration. */
 const MAX_PATHS = 64;
 
@@ -82,16 +86,16 @@ export function trace(
 class Tracer {
   isCut = false;
   readonly #course: Course;
-  readonly #role: string;
+  readonly #script: Script;
   readonly #device: string;
   readonly #counted: Counted;
   /** The waits of all roles that can end without some message. */
   readonly #partial: readonly EventWait[];
   readonly #known = new Map<string, number>();
 
-  constructor(course: Course, { role }: Script, device: string, counted: Counted) {
+  constructor(course: Course, script: Script, device: string, counted: Counted) {
     this.#course = course;
-    this.#role = role;
+    this.#script = script;
     this.#device = device;
     this.#counted = counted;
     this.#partial = Object.values(course.env.scripts)
@@ -117,7 +121,24 @@ class Tracer {
     return this.isCut ? [] : distinct;
   }
 
-  #node(node: ScriptNode, path: Path): Path | readonly Path[] {
+  /** Counts the turns as the interpreter does, because a quorum can depend on them. */
+  #arrive(path: Path, step: string): Path {
+    const { turns, latest } = arrivalAt(
+      { script: this.#script, facts: {}, latest: path.latest },
+      step,
+    );
+    return { ...path, turns, latest };
+  }
+
+  #take({ decide, only, branches }: Of<"Branch">, name: string, path: Path): readonly Path[] {
+    return this.body(branches[name] ?? [], [
+      (decide ?? only) === undefined ? path : this.#arrive(path, name),
+    ]);
+  }
+
+  #node(node: ScriptNode, from: Path): Path | readonly Path[] {
+    const isUnderWay = node.instruction === "AwaitThreshold" && node.from === this.#script.role;
+    const path = isStep(node) && !isUnderWay ? this.#arrive(from, node.label ?? "") : from;
     switch (node.instruction) {
       case "WriteToLedger":
         return this.#write(node, path);
@@ -163,7 +184,7 @@ class Tracer {
       over,
     } = this.#course;
     const iteration = iterationAt(node, path);
-    const events = this.#course.messages(this.#role, label, iteration);
+    const events = this.#course.messages(this.#script.role, label, iteration);
     const own = events.filter(({ author }) => author === this.#device).length;
     const next = followedBy(this.#pastMessage(node, path), NOTHING, own > 0);
     if (own >= eventsAt(node, session) || (own === 0 && over.has(label))) return next;
@@ -172,33 +193,32 @@ class Tracer {
     if ((wait ?? only) === undefined) return { ...followedBy(next, SENDING), exit: END };
     const others = new Set(events.flatMap(({ author }) => (author === this.#device ? [] : author)));
     const isOptional =
-      (wait ?? node).onTimeout !== undefined ||
-      others.size >= this.#quorumAt(wait ?? node, iteration);
+      (wait ?? node).onTimeout !== undefined || others.size >= this.#quorumAt(wait ?? node, path);
     if (isOptional && this.#counted === "needed") return next;
     return followedBy(next, only === undefined ? SENDING : perhaps(SENDING));
   }
 
-  #quorumAt(node: ScriptNode, iteration: number): number {
-    const amounts = amountsOf(node, this.#course.env.session, iteration);
+  #quorumAt(node: ScriptNode, path: Path): number {
+    const amounts = amountsOf(node, this.#course.env.session, turnIn(path));
     return Math.max("atLeast" in amounts ? amounts.atLeast : 0, 1);
   }
 
   #sharedChoice(node: Of<"Branch">, path: Path): readonly Path[] {
     const known = this.#course.branches(node.label);
     const taken = known[iterationAt(node, path)];
-    return Object.entries(node.branches).flatMap(([name, body]) =>
-      name === (taken ?? name) ? this.body(body, [past(node, path, known.length)]) : [],
+    return (taken === undefined ? Object.keys(node.branches) : [taken]).flatMap((name) =>
+      this.#take(node, name, past(node, path, known.length)),
     );
   }
 
   /** The branch whose first message comes first. That of another branch belongs to a later iteration. */
   #choice(node: Of<"Branch">, path: Path): readonly Path[] {
-    const branches = Object.values(node.branches).map((body) => ({
-      body,
+    const branches = Object.entries(node.branches).map(([name, body]) => ({
+      name,
       firsts: leading(body).flatMap((head) =>
         isEventWrite(head) || isEventWait(head)
           ? this.#course.messages(
-              "from" in head ? head.from : this.#role,
+              "from" in head ? head.from : this.#script.role,
               head.label,
               iterationAt(head, path),
             )
@@ -207,8 +227,8 @@ class Tracer {
     }));
     const events = branches.flatMap(({ firsts }) => firsts);
     const first = events.find((event) => !events.some((other) => this.#isBefore(other, event)));
-    return branches.flatMap(({ body, firsts }) =>
-      first === undefined || firsts.includes(first) ? this.body(body, [path]) : [],
+    return branches.flatMap(({ name, firsts }) =>
+      first === undefined || firsts.includes(first) ? this.#take(node, name, path) : [],
     );
   }
 
@@ -236,11 +256,13 @@ class Tracer {
 
   /** An event in one block says nothing about the steps of another. */
   #fork({ blocks }: Of<"Fork">, path: Path): readonly Path[] {
-    let joined: readonly Path[] = [{ ...START, counts: path.counts }];
+    let joined: readonly Path[] = [{ ...path, ...IDLE }];
     for (const block of Object.values(blocks))
       joined = this.#distinct(
         joined.flatMap((others) =>
-          this.body(block, [{ ...START, counts: others.counts }]).map((end) => ({
+          this.body(block, [{ ...path, ...IDLE, counts: others.counts }]).map((end) => ({
+            turns: path.turns,
+            latest: path.latest,
             counts: end.counts,
             left: both([others.left, end.left]),
             hasWritten: others.hasWritten || end.hasWritten,
@@ -277,8 +299,7 @@ class Tracer {
     // The quorum of a call with `each` stands for the messages that its members owe.
     if (node.atLeast !== undefined && node.onTimeout === undefined && !isOver) {
       const complete = open.filter(({ callee }) => !this.#hasMessageLeft(callee));
-      if (complete.length < this.#quorumAt(node, iteration))
-        return followedBy(next, perhaps(SENDING));
+      if (complete.length < this.#quorumAt(node, path)) return followedBy(next, perhaps(SENDING));
     }
     if (parts.length > 0) return followedBy(next, mayFail ? perhaps(left) : left);
     return isOver ? next : followedBy(next, perhaps(remainingAfter(script, [])));
