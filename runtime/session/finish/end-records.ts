@@ -113,8 +113,9 @@ export class EndRecords {
   }
 
   #validAborts(): readonly SignedEvent[] {
+    // A member's abort ends only a wait that needs it, such as a quorum that has rejected another's message.
     this.#aborts ??= this.#recordedAborts().filter(
-      (event) => this.#counts(event) && !this.isLate(event),
+      (event) => this.#counts(event) && !(this.#isDecisive(event) && this.isLate(event)),
     );
     return this.#aborts;
   }

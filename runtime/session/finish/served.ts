@@ -4,7 +4,7 @@
  */
 import { ProtocolError } from "../../../dsl/errors.ts";
 import type { SignedEvent } from "../../event/envelope.ts";
-import { abortedStep, completedStep, confirmedStep } from "../../event/record.ts";
+import { abortedStep, completedStep, confirmedStep, readRecord } from "../../event/record.ts";
 import { membersOf, rolesPlayedBy } from "../../event/session.ts";
 import type { Ledger } from "../../ledger/ledger.ts";
 import type { AbortCause } from "../../wait/aborts.ts";
@@ -100,10 +100,8 @@ export function lateRejection(
   hosting: Hosting,
 ): ProtocolError | undefined {
   if (ledger.state.session(id)?.status === "Completed") return undefined;
-  const cause = ledger
-    .events({ session: id })
-    .map(abortCauseOf)
-    .find((each) => each?.reason === "Rejected");
+  const abort = ledger.events({ session: id }).find(isRejection);
+  const cause = abort && abortCauseOf(abort);
   const session = cause && sessionOn(ledger, id);
   if (cause === undefined || session === undefined) return undefined;
   const env = { ledger, session, hosting };
@@ -116,6 +114,18 @@ export function lateRejection(
     todo: "Settle it with that user. To let a rejection undo the session, end the contract with a message from that client",
     where: { protocol: session.protocol },
   });
+}
+
+/** A quorum that has rejected a contribution fails for another reason, when no further one comes. */
+function isRejection(event: SignedEvent): boolean {
+  const cause = abortCauseOf(event);
+  if (cause === undefined) return false;
+  const record = readRecord(event);
+  const isShort = cause.isPassedOn === true || cause.code === "Timeout";
+  return (
+    cause.reason === "Rejected" ||
+    (isShort && record.kind === "aborted" && record.blamed.length > 0)
+  );
 }
 
 /** Whether to wait for this party's commitment to the result. A client that is offline compares when it returns. */
