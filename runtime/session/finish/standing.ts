@@ -153,12 +153,20 @@ export function receivingFamilies(
   { session, scripts }: Reader,
   senders: readonly Pick<Standing, "role">[],
 ): readonly string[] {
-  const isAwaited = (node: ScriptNode): boolean =>
-    isEventWait(node) &&
-    node.onTimeout === undefined &&
-    senders.some(({ role }) => role === node.from);
+  const sends = (name: string): boolean => senders.some(({ role }) => role === name);
+  const isAwaitedBy =
+    (role: string) =>
+    (node: ScriptNode): boolean => {
+      if (isEventWait(node)) return node.onTimeout === undefined && sends(node.from);
+      // Within one family, the receivers wait at the write.
+      return (
+        isEventWrite(node) && node.addressed === true && node.onTimeout === undefined && sends(role)
+      );
+    };
   return Object.values(scripts).flatMap(({ role, steps }) =>
-    typeof session.participants[role] !== "string" && allNodes(steps).some(isAwaited) ? role : [],
+    typeof session.participants[role] !== "string" && allNodes(steps).some(isAwaitedBy(role))
+      ? role
+      : [],
   );
 }
 

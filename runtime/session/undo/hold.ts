@@ -8,6 +8,7 @@ import { hasOnceStep, nodesWithin } from "../../monitor/local-types.ts";
 import type { Task } from "../../task.ts";
 import { abortedError, abortWatch, startAgain } from "../../wait/aborts.ts";
 import { waitFor } from "../../wait/watch.ts";
+import { abortCauseOf } from "../finish/abort-record.ts";
 import type { Finishing, Hold } from "../finish/complete.ts";
 import { courseOf } from "../finish/course.ts";
 import { COMPARE_WITHIN } from "../finish/result-check.ts";
@@ -33,6 +34,7 @@ import { placeOf } from "../role/role-env.ts";
 import type { RoleEnv } from "../role/role-env.ts";
 import { requestTallies } from "./counted.ts";
 import { isRequired, outlookOf, ownRecord } from "./decision.ts";
+import { waitPaced } from "./paced.ts";
 import { laterStepsHold } from "./uncounted.ts";
 
 /** Epochs: for a server's clients to finish their steps, and for a callee's receivers to finish. */
@@ -149,10 +151,14 @@ function* awaitMessages(
         membersOf(env.session.participants, name).map((device) => standingOf(env, name, device)),
       )
       .find((members) => members.every((each) => each.abort));
-    const record = (senders.find(({ hasFailed }) => hasFailed) ?? aborted?.[0])?.abort;
+    // Within one family, a member that waited in vain for another is among the senders.
+    const stranded = senders.every((each) => each.abort)
+      ? senders.find((each) => each.abort && abortCauseOf(each.abort)?.isPassedOn)
+      : undefined;
+    const record = (senders.find(({ hasFailed }) => hasFailed) ?? aborted?.[0] ?? stranded)?.abort;
     return abort.failure ?? (record && abortOf(env, label, record));
   };
-  const end = yield* waitFor({
+  const end = yield* waitPaced({
     ...abort.waitAt(label),
     listen: followCalls(env),
     check,
@@ -255,7 +261,7 @@ function* awaitDeciders(
     missing = [...new Set(deciders.filter(isAwaited).map(({ device }) => device))];
     return missing.length === 0 ? "over" : undefined;
   };
-  const end = yield* waitFor({
+  const end = yield* waitPaced({
     ...abort.waitAt(label),
     listen: followCalls(env),
     check,

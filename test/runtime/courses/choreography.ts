@@ -8,7 +8,7 @@ export const parcels = choreography("parcels", {
   within: "1d",
 })
   .broadcast("Fee", { by: "shop", schema: text(), once: true })
-  .rec("Next", { atMost: 3 }, (loop) =>
+  .rec("Next", { atMost: 200 }, (loop) =>
     loop.choice("More | Stop", {
       by: "shop",
       branches: {
@@ -126,4 +126,37 @@ export const gifts = choreography("gifts", {
 })
   .broadcast("Fee", { by: "shop", schema: text(), once: true })
   .distribute("Gift", { by: "guest", to: "lead", schema: text(), atLeast: 2 })
+  .returns("nothing");
+
+export const rising = choreography("rising", {
+  roles: { shop: one, lead: one, guest: many },
+  session: "Fee . rec Next { { Skip . Next | Last . Pledge* } }",
+  within: "1d",
+})
+  .broadcast("Fee", { by: "shop", schema: text(), once: true })
+  .rec("Next", { atMost: 2 }, (loop) =>
+    loop.choice("Skip | Last", {
+      by: "shop",
+      decide: ({ turn }) => (turn < 1 ? "Skip" : "Last"),
+      branches: {
+        Skip: (b) => b.broadcast("Skip", { by: "shop" }).again("Next"),
+        Last: (b) =>
+          b.broadcast("Last", { by: "shop" }).distribute("Pledge", {
+            by: "guest",
+            to: "lead",
+            schema: text(),
+            atLeast: ({ turn }) => turn + 1,
+          }),
+      },
+    }),
+  )
+  .returns("nothing");
+
+export const whisper = choreography("whisper", {
+  roles: { shop: one, lead: one, guest: many },
+  session: "Fee . Word",
+  within: "1d",
+})
+  .broadcast("Fee", { by: "shop", schema: text(), once: true })
+  .send("Word", { by: "guest", to: "guest", schema: text(), only: () => "cy", toOnly: () => "bob" })
   .returns("nothing");

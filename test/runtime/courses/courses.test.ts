@@ -1,7 +1,8 @@
 /** A fee stands once the last needed step is done: no earlier, and without waiting for anyone who has left. */
-import { describe, expect, it } from "vitest";
-import { rejected } from "../../../dsl/action.ts";
+import { describe, expect, it, vi } from "vitest";
+import { accepted, rejected } from "../../../dsl/action.ts";
 import { ask } from "../../../runtime/index.ts";
+import { Course } from "../../../runtime/session/finish/course.ts";
 import { fleet } from "../../../runtime/simulator/testing.ts";
 import { bankAccount, endOf, promptOf } from "../outcomes/helpers.ts";
 import { cart } from "./generated/cart.protocol.ts";
@@ -10,7 +11,9 @@ import { gifts } from "./generated/gifts.protocol.ts";
 import { parcels } from "./generated/parcels.protocol.ts";
 import { pledges } from "./generated/pledges.protocol.ts";
 import { rent } from "./generated/rent.protocol.ts";
+import { rising } from "./generated/rising.protocol.ts";
 import { split } from "./generated/split.protocol.ts";
+import { whisper } from "./generated/whisper.protocol.ts";
 
 const pair = { shop: "app", buyer: "ann" } as const;
 const trio = { ...pair, seller: "bob" } as const;
@@ -49,6 +52,8 @@ describe.each(["save", "refund"])("a server waits, and ends with a %s", (end) =>
 
   it.each([
     ["the quorum of the last iteration", pledges, party, { Pledge: ask }, ["bob", "cy", "bob"]],
+    ["a quorum that grows with the turn", rising, party, { Pledge: ask }, ["bob"]],
+    ["a message within a family", whisper, party, { Word: ask }, []],
     ["the quorum of a call", split, party, { Pay: { Card: ask } }, ["bob"]],
     ["a quorum that a family receives", gifts, { ...party, lead: ["ann"] }, { Gift: ask }, ["bob"]],
   ] as const)("for %s", async (_, protocol, participants, guest, answers) => {
@@ -156,4 +161,45 @@ it("tells a simulated server once that its last message was rejected", async () 
     ["charge", "save"],
     [{ reason: "CompletedElsewhere" }],
   ]);
+});
+
+it("ends a quorum that has rejected a contribution, and tells the server that has counted it", async () => {
+  const { devices, charge, answer, served } = world();
+  const accept = (pledge: string) => (pledge === "none" ? rejected("Low", "too low") : accepted);
+  const actions = { shop: { Fee: charge }, guest: { Pledge: ask }, lead: { Pledge: { accept } } };
+  const { runs } = await devices.start(rising, { ...served, participants: party, actions });
+  await answer(runs.bob, "none");
+  await answer(runs.cy);
+  runs.di.cancel();
+  await devices.skip("1m");
+  expect(runs.app.errors).toMatchObject([{ reason: "CompletedElsewhere" }]);
+  expect(await endOf(runs.ann)).toBe("Cancelled");
+});
+
+it("does not read a long loop again for each of its messages", async () => {
+  const { devices, log, charge, served } = world();
+  const shop = {
+    Fee: charge,
+    "More | Stop": ({ turn }: { turn: number }) => (turn < 150 ? "More" : "Stop"),
+  };
+  const { runs } = await devices.start(parcels, {
+    ...served,
+    participants: trio,
+    actions: { shop, seller: { Ship: ask } },
+  });
+  const ship = async (count: number) => {
+    for (let sent = 0; sent < count; sent += 1) {
+      await (await promptOf(runs.bob)).answer("parcel");
+      await devices.skip(0);
+    }
+  };
+  await devices.skip("1m");
+  await ship(50);
+  const read = vi.spyOn(Course.prototype, "messages");
+  await ship(99);
+  const reads = read.mock.calls.length;
+  read.mockRestore();
+  expect([reads, log]).toEqual([0, ["charge"]]);
+  await ship(1);
+  expect(log).toEqual(["charge", "save"]);
 });

@@ -11,17 +11,17 @@ interface ScriptOfToday extends ScriptOf<typeof parcels, "seller"> {}
 export const seller = {
   protocol: "parcels",
   role: "seller",
-  digest: "f5922c95debeeb959df865291a729f13f5432b37b2503ddb24710159f1f4aec9",
+  digest: "47d6bacd79ef8f5a75395acba53047263d6e937df2a437baf147a5066030f1b2",
   format: 2,
   abort: stepEvents.abort,
   steps: [
     // Fee: wait for shop.
     { instruction: "AwaitEvent", label: "Fee", from: "shop", event: stepEvents.Fee, within: "1d" },
-    // Next: repeat, up to 3 turns.
+    // Next: repeat, up to 200 turns.
     {
       instruction: "Loop",
       label: "Next",
-      atMost: 3,
+      atMost: 200,
       steps: [
         // More | Stop: go on as shop tells.
         {
@@ -69,7 +69,7 @@ export const seller = {
     // Next: a turn begins where More or Stop comes after Ship.
     {
       label: "Next",
-      atMost: 3,
+      atMost: 200,
       steps: ["More", "Ship", "Stop"],
       begins: ["More", "Stop"],
       ends: ["Ship"],

@@ -11,7 +11,7 @@ interface ScriptOfToday extends ScriptOf<typeof parcels, "shop"> {}
 export const shop = {
   protocol: "parcels",
   role: "shop",
-  digest: "f5922c95debeeb959df865291a729f13f5432b37b2503ddb24710159f1f4aec9",
+  digest: "47d6bacd79ef8f5a75395acba53047263d6e937df2a437baf147a5066030f1b2",
   format: 2,
   abort: stepEvents.abort,
   steps: [
@@ -23,11 +23,11 @@ export const shop = {
       payload: passedAction,
       once: true,
     },
-    // Next: repeat, up to 3 turns.
+    // Next: repeat, up to 200 turns.
     {
       instruction: "Loop",
       label: "Next",
-      atMost: 3,
+      atMost: 200,
       steps: [
         // More | Stop: decide.
         {
@@ -66,7 +66,7 @@ export const shop = {
     // Next: a turn begins where More | Stop comes after More.
     {
       label: "Next",
-      atMost: 3,
+      atMost: 200,
       steps: ["More | Stop", "More", "Stop"],
       begins: ["More | Stop"],
       ends: ["More"],

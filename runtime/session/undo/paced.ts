@@ -1,0 +1,34 @@
+/** A check that reads a whole session would take quadratic time if it ran after each event of a long loop. */
+import { recordStep } from "../../event/record.ts";
+import type { Task } from "../../task.ts";
+import { nowOf } from "../../time/time-source.ts";
+import { waitFor } from "../../wait/watch.ts";
+import type { Watch } from "../../wait/watch.ts";
+
+const FREE_CHECKS = 32;
+const BUSY = Symbol("busy");
+
+/** As `waitFor`. After many checks, the next waits for an epoch, unless a role of the session records its end. */
+export function* waitPaced<Answer, Late>(watch: Watch<Answer, Late>): Task<Answer | Late> {
+  const { ledger, sessions, time, deadline } = watch;
+  for (let checks = FREE_CHECKS; ; checks = 2) {
+    const end = yield* waitFor({
+      ...watch,
+      check: () => watch.check() ?? ((checks -= 1) > 0 ? undefined : BUSY),
+    });
+    if (end !== BUSY) return end;
+    let hasRecord = false;
+    yield* waitFor({
+      ...watch,
+      listen: (wake) =>
+        ledger.subscribe(({ session, step }) => {
+          hasRecord ||= sessions.includes(session) && recordStep(step) !== undefined;
+          if (hasRecord) wake();
+        }),
+      check: () => hasRecord || undefined,
+      deadline: Math.min(deadline, nowOf(time) + 1),
+      atDeadline: () => true,
+      onWaiting: () => undefined,
+    });
+  }
+}
