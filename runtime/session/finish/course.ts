@@ -34,6 +34,8 @@ export class Course {
   readonly env: Reader;
   /** The messages and calls that a role has waited for before its script returned. */
   readonly over: ReadonlySet<string>;
+  /** The number of events. */
+  readonly size: number;
   readonly #choices: SharedChoices | undefined;
   /** By label and iteration. */
   readonly #events = new Map<string, Map<number, SignedEvent[]>>();
@@ -43,7 +45,9 @@ export class Course {
     const { ledger, session, scripts, past } = env;
     this.env = env;
     this.#choices = choices;
-    for (const event of ledger.events({ session: session.id })) {
+    const events = ledger.events({ session: session.id });
+    this.size = events.length;
+    for (const event of events) {
       if (!past.isComplete(event)) continue;
       const step = getOrMake(
         this.#events,

@@ -60,6 +60,8 @@ const IDLE: Traced = { left: NOTHING, hasWritten: false };
 const START: Path = { ...IDLE, counts: {}, turns: [], latest: undefined };
 /** Unknown choices in a loop can multiply the paths with each iteration. */
 const MAX_PATHS = 64;
+/** Iterations without any event. A faulty device can give its event any number. */
+const MAX_GAP = 1000;
 
 /** `undefined` if no path fits the role's events, or too many do. */
 export function trace(
@@ -170,11 +172,9 @@ class Tracer {
   }
 
   #pastMessage(node: EventWrite | EventWait, path: Path): Path {
-    return past(
-      node,
-      path,
-      getOrMake(this.#known, node.label, () => this.#course.iterations(node.label)),
-    );
+    const known = getOrMake(this.#known, node.label, () => this.#course.iterations(node.label));
+    this.isCut ||= known > this.#course.size + MAX_GAP;
+    return past(node, path, known);
   }
 
   #write(node: EventWrite, path: Path): Path {
@@ -240,7 +240,7 @@ class Tracer {
   #loop({ label, steps, atMost }: Of<"Loop">, first: Path): readonly Path[] {
     const seen = new Set<string>();
     const ends: Path[] = [];
-    for (let open = [first]; open.length > 0;) {
+    for (let open = [first]; open.length > 0 && !this.isCut;) {
       const paths = this.body(steps, open);
       open = [];
       for (const path of paths) {

@@ -3,6 +3,7 @@ import { describe, expect, it, vi } from "vitest";
 import { accepted, rejected } from "../../../dsl/action.ts";
 import { ask } from "../../../runtime/index.ts";
 import { Course } from "../../../runtime/session/finish/course.ts";
+import { trace } from "../../../runtime/session/finish/trace.ts";
 import { fleet } from "../../../runtime/simulator/testing.ts";
 import { bankAccount, endOf, promptOf } from "../outcomes/helpers.ts";
 import { cart } from "./generated/cart.protocol.ts";
@@ -202,4 +203,22 @@ it("does not read a long loop again for each of its messages", async () => {
   expect([reads, log]).toEqual([0, ["charge"]]);
   await ship(1);
   expect(log).toEqual(["charge", "save"]);
+});
+
+it("does not count up to the iteration that a faulty device claims", () => {
+  const { scripts } = parcels;
+  const tracedWith = (iteration: number) => {
+    const ledger = { events: () => [{ author: "bob", step: "Ship", iteration }] };
+    const env = {
+      ledger,
+      scripts,
+      session: { participants: trio },
+      past: { isComplete: () => true },
+    };
+    return trace(new Course(env as never, undefined), scripts.buyer, "ann", "needed");
+  };
+  expect([tracedWith(0), tracedWith(2 ** 31)]).toMatchObject([
+    { left: { maySend: false } },
+    undefined,
+  ]);
 });
