@@ -59,6 +59,11 @@ export async function applicantFor(
   };
 }
 
+/** Whether the client lacks the version of its stored session. */
+export function isOutdated({ hello, version }: Applicant): boolean {
+  return hello.digest !== version.digest;
+}
+
 export function versionOf(
   protocol: AnyProtocol,
   digest: string | undefined,

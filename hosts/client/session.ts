@@ -17,7 +17,7 @@ import { Notifier } from "../../runtime/time/notifier.ts";
 import { waitUntil } from "../../runtime/time/wait-until.ts";
 import { sameValue } from "../../runtime/value/canonical.ts";
 import { secondAfter } from "../wire/seconds.ts";
-import { applicantFor, versionOf } from "./applicant.ts";
+import { applicantFor, isOutdated, versionOf } from "./applicant.ts";
 import type { Applicant } from "./applicant.ts";
 import { cancelled, finalError, invalid, invalidMessage, noRooms, otherVersion } from "./errors.ts";
 import { paused, refused, resumable, slowHandshake } from "./errors.ts";
@@ -32,7 +32,7 @@ import { Link } from "../wire/link.ts";
 import { LinkBacklog } from "../wire/link-backlog.ts";
 import { encodeParams } from "../wire/opening.ts";
 import { SERVER } from "../wire/roles.ts";
-import { FINISHED, subprotocolOf } from "../wire/web-frames.ts";
+import { FINISHED, RESUME_SECONDS, subprotocolOf } from "../wire/web-frames.ts";
 import type { Frame } from "../wire/web-frames.ts";
 
 /** Who takes part in a session. */
@@ -136,25 +136,41 @@ export class ClientSession {
     const applicant = await applicantFor(this.#protocol, this.#options, this.#stored, (secret) =>
       this.#sealingKey(secret, deadline),
     );
-    const isKnown = applicant.hello.digest === applicant.version.digest;
+    const isKnown = !isOutdated(applicant);
     const roster = this.#stored?.roster;
     if (isKnown && roster !== undefined) this.#begin(applicant, roster);
-    if (!isKnown && !this.#isClosed) {
-      this.#isEnded = true;
-      const dropped = this.#stored?.dropped?.counts[this.#welcome?.client ?? ""] ?? 0;
-      this.#link.rebase(dropped, (await this.#stored?.decline(applicant, this.#options)) ?? []);
-      this.#connect(applicant);
-      await this.#leave();
-      throw otherVersion(this.#protocol.name, roster !== undefined);
-    }
+    if (!isKnown && !this.#isClosed) return this.#endOutdated(applicant, deadline, seconds);
     const refusal = this.#stored?.refusal;
     if (refusal !== undefined) return this.#close(this.#refusedWith(refusal));
     // Even a cancelled run tells the server of a stored session.
-    if (!signal.aborted || this.#welcome !== undefined) this.#connect(applicant);
-    if (await this.#until(() => this.#isOnline, signal, deadline)) return;
-    const isUnreachable = this.#welcome !== undefined && this.#socket?.isOpen === false;
-    if (!signal.aborted)
-      this.#lose(isUnreachable ? this.#socket?.failure : slowHandshake(seconds), true);
+    if (!signal.aborted || this.#welcome !== undefined)
+      await this.#reach(applicant, deadline, seconds);
+  }
+
+  async #reach(applicant: Applicant, deadline: number, seconds: number): Promise<void> {
+    const { signal } = this.#options;
+    this.#connect(applicant);
+    if ((await this.#until(() => this.#isOnline, signal, deadline)) || signal.aborted) return;
+    const isUnreachable = this.#welcome !== undefined && this.#socket?.isFailing === true;
+    this.#lose(isUnreachable ? this.#socket?.failure : slowHandshake(seconds), true);
+  }
+
+  /** Aborts a stored session whose version this client lacks. A store would wait for it unless the server can be told. */
+  async #endOutdated(applicant: Applicant, deadline: number, seconds: number): Promise<never> {
+    const stored = this.#stored;
+    if (this.#welcome?.isDurable === true && stored?.refusal === undefined) {
+      await this.#reach(applicant, deadline, seconds);
+      this.#pausing.signal.throwIfAborted();
+      this.#socket?.close();
+      this.#isOnline = false;
+      this.#failure = undefined;
+    }
+    this.#isEnded = true;
+    const dropped = stored?.dropped?.counts[this.#welcome?.client ?? ""] ?? 0;
+    this.#link.rebase(dropped, (await stored?.decline(applicant, this.#options)) ?? []);
+    this.#connect(applicant);
+    await this.#leave();
+    throw otherVersion(this.#protocol.name, stored?.roster !== undefined);
   }
 
   /** A page first downloads the code for it. A cancelled run needs no key to end its stored session. */
@@ -254,12 +270,25 @@ export class ClientSession {
         greeting: () =>
           this.#welcome === undefined
             ? hello
-            : { type: "resume", token: hello.token, have: link.received },
+            : {
+                type: "resume",
+                token: hello.token,
+                have: link.received,
+                ...present({
+                  isOutdated: isOutdated(applicant) || undefined,
+                  isLeaving: this.#isEnded || this.#options.signal.aborted || undefined,
+                }),
+              },
         ping: () => link.flush(),
         isPatient: (wasAdmitted) =>
           wasAdmitted
             ? this.#welcome?.isDurable === true && this.#isPlaying()
             : this.#welcome !== undefined && !this.#hasAllEvents(),
+        outwaits: ({ code }, seconds) =>
+          // A missing version takes a deployment, so a client that can come back says so.
+          (code !== "Outdated" || this.#stored === undefined) &&
+          !this.#hasAllEvents() &&
+          (seconds < RESUME_SECONDS || this.#roles?.isOverdue !== true),
         onLoss: () => {
           this.#isOnline = false;
           link.detach();
@@ -288,6 +317,8 @@ export class ClientSession {
       if (frame.hasFailed === true && roles?.aborted.length === 0) this.#stored?.keepFrame(frame);
       throw this.#refusedWith(frame);
     }
+    // This connection only asks whether the session may be ended.
+    if (isOutdated(applicant) && !this.#isEnded) return void (this.#isOnline = true);
     if (frame.type === "welcome") this.#admitted(applicant, frame, send);
     // A run that has ended without a session only waits to say so.
     else if (welcome === undefined || (this.#isEnded && roles === undefined)) return;

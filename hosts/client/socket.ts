@@ -25,6 +25,8 @@ interface ClientSocketOptions {
    * @param wasAdmitted whether the server has ever answered this socket
    */
   readonly isPatient: (wasAdmitted: boolean) => boolean;
+  /** Whether to keep dialling a server that has the session, and has refused it for this many seconds. */
+  readonly outwaits: (refusal: Frame<"refusal">, seconds: number) => boolean;
   /** No connection follows. If the failure is temporary, the server may still have the session. */
   readonly onFailure: (error: unknown, isTemporary: boolean) => void;
 }
@@ -32,7 +34,7 @@ interface ClientSocketOptions {
 const PING_SECONDS = 5;
 /** For so long after the last frame, the client dials every second. */
 const EAGER_SECONDS = 15;
-/** How long temporary refusals may last, before admission and afterwards. */
+/** How long temporary refusals may last in any case, before admission and afterwards. */
 const [REFUSED_SECONDS, REFUSED_RESUME_SECONDS] = [4, 15];
 const [PATIENCE, FIRST_ATTEMPTS, MAX_RETRY_SECONDS] = [4, 3, 2];
 const OPTIONS = { maxPayload: MAX_FRAME_BYTES, perMessageDeflate: false, closeTimeout: 1000 };
@@ -45,6 +47,7 @@ export class ClientSocket {
   #refusedAt: number | undefined;
   /** Why the latest connection failed. */
   #cause = "";
+  #refusal: Frame<"refusal"> | undefined;
 
   constructor(options: ClientSocketOptions) {
     const { url, subprotocol, time, greeting, ping } = options;
@@ -73,8 +76,14 @@ export class ClientSocket {
     return this.#socket.isOpen;
   }
 
-  /** The error for a server that cannot be reached. */
+  /** Whether the server cannot be reached, or has refused the latest connection for now. */
+  get isFailing(): boolean {
+    return !this.isOpen || this.#refusedAt !== undefined;
+  }
+
+  /** The error for that. */
   get failure(): ProtocolError {
+    if (this.#refusedAt !== undefined && this.#refusal !== undefined) return refused(this.#refusal);
     const cause = this.#cause && ` (${printable(this.#cause)})`;
     return new ProtocolError({
       code: "InvalidState",
@@ -108,11 +117,15 @@ export class ClientSocket {
 
   /** The next connection may reach another process. */
   #retry(refusal: Frame<"refusal">): void {
-    const { time, greeting, onLoss } = this.#options;
-    const seconds = greeting().type === "hello" ? REFUSED_SECONDS : REFUSED_RESUME_SECONDS;
-    this.#cause = refusal.what;
+    const { time, greeting, outwaits, onLoss } = this.#options;
+    const seconds = time.epoch() - (this.#refusedAt ??= time.epoch());
+    const isEarly =
+      greeting().type === "hello"
+        ? seconds < REFUSED_SECONDS
+        : seconds < REFUSED_RESUME_SECONDS || outwaits(refusal, seconds);
+    this.#refusal = refusal;
     this.#socket.reconnect();
-    if (time.epoch() < (this.#refusedAt ??= time.epoch()) + seconds) onLoss();
+    if (isEarly) onLoss();
     else this.#giveUp(refused(refusal));
   }
 

@@ -16,6 +16,7 @@ import { sizesOf } from "./state/room-sizes.ts";
 import type { ServiceContext } from "./session/context.ts";
 import { isOpen } from "./state/head.ts";
 import type { Head, Room } from "./state/head.ts";
+import { awaitsVersion } from "./state/stall.ts";
 import type { ServerSession } from "./session/server-session.ts";
 import type { ServedSessions } from "./sessions.ts";
 import { Turns } from "./turns.ts";
@@ -73,8 +74,7 @@ export class Reception {
     frame: Frame<"hello" | "resume">,
   ): Promise<Outcome> {
     const token = sha256Hex(frame.token);
-    const have = frame.type === "resume" ? frame.have : 0;
-    const known = await this.#return(socket, token, have);
+    const known = await this.#return(socket, token, frame);
     if (known !== undefined) return known;
     if (frame.type === "resume") return this.#sessions.endingOf(token) ?? refusals.UNKNOWN_SESSION;
     if (this.#isClosing) return this.#closed;
@@ -95,16 +95,20 @@ export class Reception {
   }
 
   /** Returns nothing if the token has no seat. */
-  async #return(socket: WebSocket, token: string, have: number): Promise<Outcome | undefined> {
+  async #return(
+    socket: WebSocket,
+    token: string,
+    frame: Frame<"hello" | "resume">,
+  ): Promise<Outcome | undefined> {
     const id = await this.#sessions.find("token", token);
     if (id === undefined) return undefined;
     const outcome = await this.#sessions.use(id, (session): Outcome | "ended" => {
-      const { protocol, opening, served } = session.context;
-      const { ending, isDone, room } = session.head;
+      const { protocol, opening, served, time } = session.context;
+      const { ending } = session.head;
       if (opening === undefined && ending !== undefined) return "ended";
-      if (protocol === undefined && ending === undefined && !(isDone && room === undefined))
+      if (protocol === undefined && awaitsVersion(session.head, frame, time.epoch()))
         return refusals.versionGone(served.name);
-      session.attach(socket, token, have, true);
+      session.attach(socket, token, frame.type === "resume" ? frame.have : 0, true);
       return "seated";
     });
     return outcome === "ended" ? undefined : outcome;

@@ -53,7 +53,15 @@ const frame = v.union([
     isDurable: flag,
     ...keys,
   }),
-  v.object({ type: v.literal("resume"), token, have }),
+  v.object({
+    type: v.literal("resume"),
+    token,
+    have,
+    /** The client lacks the session's version, and will abort its roles if it is admitted. */
+    isOutdated: flag,
+    /** The client's run is over, and it only wants to say so. */
+    isLeaving: flag,
+  }),
   v.object({
     type: v.literal("welcome"),
     client: id,

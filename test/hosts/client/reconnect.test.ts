@@ -97,20 +97,39 @@ describe("a temporary refusal", () => {
     expectFailure(order, { reason: "ServerClosing", what: "it is busy" });
   });
 
-  it("of every resumption fails the run after 15 s, and leaves the session in its folder", async () => {
-    const folder = temporaryFolder();
-    const server = await visit(admit, { folder });
-    server.greet = () => [BUSY];
-    server.send(BUSY);
-    await server.pass(14);
-    expect(server.order.isOver).toBe(false);
-    await server.pass(3);
-    expectFailure(server.order, {
-      what: "it is busy",
-      todo: expect.stringMatching(/^Wait.*to resume/),
-    });
-    expect(fs.readdirSync(folder)).toHaveLength(1);
-  });
+  it.each([
+    ["the role's deadline", BUSY, 599],
+    ["15 s if the server lacks the version", { ...BUSY, code: "Outdated" } as const, 14],
+  ])(
+    "of every resumption fails the run after %s, and leaves the session in its folder",
+    async (_, refusal, seconds) => {
+      const folder = temporaryFolder();
+      const server = await visit(admit, { folder });
+      server.greet = () => [refusal];
+      server.send(refusal);
+      await server.pass(seconds);
+      expect(server.order.isOver).toBe(false);
+      await server.pass(3);
+      expectFailure(server.order, {
+        what: "it is busy",
+        todo: expect.stringMatching(/^Wait.*to resume/),
+      });
+      expect(fs.readdirSync(folder)).toHaveLength(1);
+    },
+  );
+
+  it.each(["Aborted", "Outdated"] as const)(
+    "as %s is outwaited by a client without a folder",
+    async (code) => {
+      const server = await visit();
+      server.greet = () => [{ ...BUSY, code }];
+      server.network.drop();
+      await server.pass(500);
+      server.greet = admit;
+      await server.pass(5);
+      expect([server.order.isOver, server.heard.at(-1)?.type]).toEqual([false, "events"]);
+    },
+  );
 
   it("counts from the start after a connection that worked", async () => {
     const server = await visit();
