@@ -35,6 +35,7 @@ export const REASONS = [
   "CompletedElsewhere",
   "DownloadFailed",
   "Unverified",
+  "Stalled",
   "Failed",
 ] as const;
 

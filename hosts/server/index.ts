@@ -133,6 +133,10 @@ class ProtocolService implements SessionService {
     return (await this.#use(id, (session) => session.cancel(why))) ?? false;
   }
 
+  async retry(id: string): Promise<boolean> {
+    return (await this.#use(id, (session) => session.retry())) ?? false;
+  }
+
   async receipt(id: string): Promise<Receipt | undefined> {
     return (await this.#use(id, (session) => ({ receipt: session.receipt() })))?.receipt;
   }

@@ -31,9 +31,9 @@ export interface ServedSession<Params, User> extends ServedClient<Params, User> 
   readonly users?: Readonly<Record<string, User>>;
 }
 
-/** A session that has not ended, as `service.list()` shows it. */
+/** A session that has not ended or is stalled, as `service.list()` shows it. */
 export interface OpenSession {
-  /** For `service.cancel`. */
+  /** For `service.cancel` and `service.retry`. */
   readonly id: string;
   /** The id that callbacks and receipts have. Absent until the session has begun. */
   readonly session?: string;
@@ -55,6 +55,14 @@ export interface OpenSession {
     /** The latest possible date while a stream waits for a client to catch up. */
     readonly deadline: Date;
   }[];
+  /** The server cannot run the session for now. It may have ended, and have steps left to undo. */
+  readonly stalled?: {
+    readonly cause: string;
+    /** How many attempts in a row have failed. None is made without the session's version. */
+    readonly attempts: number;
+    /** Absent during an attempt, and without the session's version. */
+    readonly retryAt?: Date;
+  };
 }
 
 /** How many clients each family of a room takes. With `min`, the session also begins with fewer, at `roomTimeout`. */
@@ -72,6 +80,8 @@ export interface ServeLimits {
   readonly sessionsPerUser?: number;
   /** Bytes that a client may send in one session. Defaults to 4 MiB. */
   readonly sessionBytes?: number;
+  /** Stored sessions that one process wakes in a second because they are due. Defaults to 50. */
+  readonly wakesPerSecond?: number;
 }
 
 interface ServerSettings<Params, Who, Result, User> {
@@ -194,15 +204,23 @@ export interface Service {
 export interface SessionService extends Service {
   /** Resolves when the store is open. If it rejects, `onError` is told too, and the service keeps trying. */
   readonly ready: Promise<void>;
-  /** The open sessions, of all processes on the store, the oldest first. */
+  /** The open and the stalled sessions, of all processes on the store, the oldest first. */
   list(): Promise<readonly OpenSession[]>;
   /**
-   * Aborts a session. Its clients can read the reason.
+   * Aborts a session. Its clients can read the reason. A stalled one gets a last attempt at its `undo` functions, and
+   * otherwise its steps go to `onOrphan`.
    *
    * @param id its `id` or its `session`
-   * @returns false if it has ended, or its `save` has begun
+   * @returns false if it has ended or its `save` has begun, unless it is stalled
    */
   cancel(id: string, reason?: string): Promise<boolean>;
+  /**
+   * Starts the next attempt at a stalled session now. It does not wait for the outcome.
+   *
+   * @param id its `id` or its `session`
+   * @returns false if it is not stalled, or only lacks its version
+   */
+  retry(id: string): Promise<boolean>;
   /** The signed record of a session that is open, or that the store still keeps. */
   receipt(id: string): Promise<Receipt | undefined>;
 }

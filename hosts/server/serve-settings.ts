@@ -86,8 +86,9 @@ function limitsOf({ limits: given, store }: Settings): ServiceContext["limits"] 
     sessions = store === undefined ? 1000 : 100_000,
     sessionsPerUser = store === undefined ? Infinity : 100,
     sessionBytes = 4 * 1024 * 1024,
+    wakesPerSecond = 50,
   } = given ?? {};
-  const limits = { handshakes, sessions, sessionsPerUser, sessionBytes };
+  const limits = { handshakes, sessions, sessionsPerUser, sessionBytes, wakesPerSecond };
   for (const [name, limit] of Object.entries(limits)) requirePositive(`limits.${name}`, limit);
   return limits;
 }

@@ -1,6 +1,6 @@
 /** The sessions of a service: those in memory, and the way to those in its store. */
 import { ProtocolError } from "../../dsl/errors.ts";
-import { versionsOf } from "../../runtime/session/open/versions.ts";
+import { versionFor, versionsOf } from "../../runtime/session/open/versions.ts";
 import { Notifier } from "../../runtime/time/notifier.ts";
 import { MemoryIndex } from "./memory-index.ts";
 import * as refusals from "./refusals.ts";
@@ -11,9 +11,10 @@ import { isOpen } from "./state/head.ts";
 import type { Head } from "./state/head.ts";
 import { listed } from "./session/served-session.ts";
 import { ServerSession } from "./session/server-session.ts";
+import { needsVersion } from "./state/stall.ts";
 import type { ServerKey } from "./store/server-keys.ts";
 import type { ServerStore } from "./store/server-store.ts";
-import type { SessionTables } from "./store/session-tables.ts";
+import type { SessionTables, StoredHead } from "./store/session-tables.ts";
 import { SessionRow, kindOf, roomHash } from "./store/session-row.ts";
 import type { Revision } from "./store/session-row.ts";
 import { Sweeper } from "./store/sweeper.ts";
@@ -32,6 +33,9 @@ const OTHER_KEY = {
   todo: "Pass the secretKey that it began with, or restore the folder's server.key",
 } as const;
 const PAGE = 500;
+/** A session of a missing version that is this overdue has no other process either. */
+const STRANDED_SECONDS = 60;
+const NAMED_SESSIONS = 5;
 /** A store that fails does so for every session, and is reported this seldom. */
 const QUIET_SECONDS = 60;
 
@@ -46,6 +50,8 @@ export class ServedSessions {
   readonly #loads = new Turns();
   readonly #index: MemoryIndex;
   readonly #quiet = new Map<string, number>();
+  /** The kinds of sessions that have been reported as overdue. */
+  readonly #stranded = new Set<string>();
   #count = 0;
   #countedAt = -Infinity;
   #isClosing = false;
@@ -60,10 +66,12 @@ export class ServedSessions {
     [this.#store, this.#keys] = [keeping, keeping.keys];
     this.#sweeper = new Sweeper({
       time: context.time,
+      rate: context.limits.wakesPerSecond,
       tables: () => this.#tables(keeping),
       kinds: () => this.#kinds(),
       attend: (id) => this.#attend(id),
-      onTick: async (tables) => void (await this.#recount(tables)),
+      onTick: async (tables) =>
+        this.#reportStranded(tables, context.time.epoch() - STRANDED_SECONDS),
       onError: (error) => this.reportStoreError(error),
     });
   }
@@ -173,7 +181,7 @@ export class ServedSessions {
       onWrite: (id, version) => this.resident.get(id)?.hear(version),
       onReconnect: () => this.resident.forEach((session) => session.hear()),
     });
-    if (this.#countedAt === -Infinity) this.#reportStranded(await this.#recount(tables));
+    if (this.#countedAt === -Infinity) await this.#reportStranded(tables);
     return tables;
   }
 
@@ -195,36 +203,63 @@ export class ServedSessions {
     return counts;
   }
 
-  /** They stay as they are, so that a corrected deployment can finish them. */
-  #reportStranded(counts: ReadonlyMap<string, number>): void {
+  /**
+   * Counts the sessions, and reports those that this process cannot run. They stay as they are, so that a corrected
+   * deployment can finish them.
+   *
+   * @param dueBy leaves out those that are due later
+   */
+  async #reportStranded(tables: SessionTables, dueBy = Infinity): Promise<void> {
     const { name } = this.#context.served;
-    for (const [kind, count] of counts) {
-      if (this.#kinds().includes(kind)) continue;
+    for (const [kind, count] of await this.#recount(tables)) {
+      if (this.#kinds().includes(kind) || this.#stranded.has(kind)) continue;
+      const first = await tables.due(kind, undefined, NAMED_SESSIONS);
+      if ((first[0]?.due ?? Infinity) > dueBy) continue;
+      if (dueBy < Infinity) this.#stranded.add(kind);
       const { code, reason, what, todo } = this.#store?.keyOf(kind)
         ? refusals.versionGone(name)
         : OTHER_KEY;
-      const all = `${what} (${count} open, of version ${kind.split(" ")[0]})`;
+      const ids =
+        first.length === 0
+          ? ""
+          : `; stalled: ${first.map(({ id }) => id).join(", ")}${count > first.length ? " and others" : ""}`;
+      const all = `${what} (${count} open, of version ${kind.split(" ")[0]}${ids})`;
       this.reportStoreError(new ProtocolError({ code, reason, what: all, todo }));
     }
   }
 
-  /** Leaves out the sessions that this process cannot read. */
   async #listStored(tables: SessionTables): Promise<readonly OpenSession[]> {
-    const list: OpenSession[] = [];
-    for (let last: string | undefined = ""; last !== undefined;) {
-      const rows = await tables.list(last, PAGE);
-      for (const row of rows) {
-        const key = this.#store?.keyOf(row.kind);
-        try {
-          const head = key && new SessionRow(tables, row.id, key).headOf(row);
-          if (head !== undefined) list.push(listed(row.id, head, head.waits ?? [], new Map()));
-        } catch (error) {
-          this.reportStoreError(error);
+    // A session may end between the two queries.
+    const list = new Map<string, OpenSession>();
+    for (const page of [tables.list, tables.unsettled])
+      for (let last: string | undefined = ""; last !== undefined;) {
+        const rows = await page(last, PAGE);
+        for (const row of rows) {
+          const entry = this.#listed(tables, row);
+          if (entry !== undefined) list.set(row.id, entry);
         }
+        last = rows[PAGE - 1]?.id;
       }
-      last = rows[PAGE - 1]?.id;
+    return [...list.values()];
+  }
+
+  /** Nothing for a session that this process cannot read, or that has ended and is not stalled. */
+  #listed(tables: SessionTables, row: StoredHead): OpenSession | undefined {
+    const { served } = this.#context;
+    const key = this.#store?.keyOf(row.kind);
+    if (key === undefined) return undefined;
+    try {
+      const head = new SessionRow(tables, row.id, key).headOf(row);
+      const isStranded =
+        versionFor(served, head.digest) === undefined && (isOpen(head) || needsVersion(head));
+      const cause = `this process does not serve version ${head.digest} of ${served.name}`;
+      const stall = isStranded ? { cause, attempts: 0 } : head.stall;
+      if (!isOpen(head) && stall === undefined) return undefined;
+      return listed(row.id, { ...head, stall }, head.waits ?? [], new Map());
+    } catch (error) {
+      this.reportStoreError(error);
+      return undefined;
     }
-    return list;
   }
 
   async #attend(id: string): Promise<void> {

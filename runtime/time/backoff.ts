@@ -1,6 +1,6 @@
 /** Capped exponential backoff. */
 
-interface BackoffPolicy {
+export interface BackoffPolicy {
   /** The first pause. It sets the unit of `max` and of the result. */
   readonly first: number;
   readonly max: number;

@@ -9,6 +9,7 @@ import type { Asking } from "../../../protocols/index.ts";
 import type { DeviceAgent, Invitation, Joining, Orphan, Session } from "../../../runtime/index.ts";
 import { peerText } from "../../../runtime/event/peer-text.ts";
 import { mayUndo } from "../../../runtime/session/finish/late-abort.ts";
+import { retryStalled } from "../../../runtime/session/host/stall.ts";
 import { answerInvitations } from "../../../runtime/session/open/answer-invitations.ts";
 import { requireProtocol } from "../../../runtime/session/open/arguments.ts";
 import { fieldOf } from "../../../runtime/session/host/passed-actions.ts";
@@ -78,9 +79,23 @@ export class Handlers {
     this.#handled.add(name);
     let listening = new AbortController();
     let current: DeviceAgent | undefined;
+    const answer = (
+      agent: DeviceAgent,
+      invitation: Invitation<Params, Who, Inputs, Result, Actions> & FromContact,
+      stopped: AbortSignal,
+      onJoined?: () => void,
+    ): Promise<void> => {
+      const signal = AbortSignal.any([stopped, open.closing]);
+      return retryStalled(agent.host, invitation, {
+        signal,
+        onError: open.options.onError,
+        attempt: (joined) =>
+          this.#answer(agent, invitation, handler, signal, () => (joined(), onJoined?.())),
+      });
+    };
     const listen = (agent: DeviceAgent, signal: AbortSignal): Promise<void> =>
       answerInvitations(agent, protocol, {
-        answer: (invitation) => this.#answer(agent, invitation, handler, signal),
+        answer: (invitation) => answer(agent, invitation, signal),
         onError: (error) => agent === this.#activeAgent() && open.options.onError(error),
         signal,
       });
@@ -93,9 +108,7 @@ export class Handlers {
     const unwatch = open.watch(attach);
     attach();
     const removed = new AbortController();
-    this.#contacts.listen(protocol, removed.signal, (agent, invitation, signal, onJoined) =>
-      this.#answer(agent, invitation, handler, signal, onJoined),
-    );
+    this.#contacts.listen(protocol, removed.signal, answer);
     return () => {
       if (!listening.signal.aborted) this.#handled.delete(name);
       unwatch();
@@ -113,10 +126,9 @@ export class Handlers {
     agent: DeviceAgent,
     invitation: Invitation<Params, Who, Inputs, Result, Actions> & FromContact,
     handler: Handler<Params, Who, Inputs, Result, Actions>,
-    stopped: AbortSignal,
-    onJoined?: () => void,
+    signal: AbortSignal,
+    onJoined: () => void,
   ): Promise<void> {
-    const signal = AbortSignal.any([stopped, this.#open.closing]);
     const { session, from, outdated, resumed } = invitation;
     if (this.#starts.hasFailed(session.id)) return;
     let run: PromptingRun<Result, PromptsIn<Actions>, ValuesIn<Actions>> | undefined;
@@ -161,10 +173,10 @@ export class Handlers {
       // A peer with steps to undo waits for this role's end without a deadline.
       const { scripts } = invitation.protocol;
       if (Object.values(scripts).some(mayUndo)) this.#starts.follow({ agent, scripts, run });
-      onJoined?.();
+      onJoined();
       await (answer.onRun === undefined ? run.result : answer.onRun(run));
     } catch (error) {
-      // An interrupted session stays open, so that a corrected program can finish it.
+      // An interrupted session stays open, for the next attempt or a corrected program.
       if (run === undefined && resumed !== true && !signal.aborted)
         agent.decline(
           invitation,

@@ -1,6 +1,7 @@
 /** Decides when this process runs a session's role, and records in the head what the role waits for. */
 import { ProtocolError } from "../../../dsl/errors.ts";
 import { systemEntropy as random } from "../../../runtime/crypto/system-entropy.ts";
+import { stalledError } from "../../../runtime/session/host/stall.ts";
 import { withSealingSecret } from "../../../runtime/session/parties/sealing.ts";
 import type { WakeCondition } from "../../../runtime/task.ts";
 import { Notifier } from "../../../runtime/time/notifier.ts";
@@ -9,10 +10,19 @@ import { secondAfter } from "../../wire/seconds.ts";
 import type { LinkBacklog } from "../../wire/link-backlog.ts";
 import { castOf } from "../../wire/opening.ts";
 import { SERVER } from "../../wire/roles.ts";
+import {
+  afterFailure,
+  attempted,
+  isExpendable,
+  isStalled,
+  withoutStall,
+  withStall,
+} from "../state/stall.ts";
 import type { SessionContext } from "./context.ts";
 import { isAway, NEVER, withEnding } from "../state/head.ts";
-import type { Ending, Head, Wait } from "../state/head.ts";
+import type { Ending, Head, Stall, Wait } from "../state/head.ts";
 import type { SessionLease } from "./lease.ts";
+import { ResumeFailure } from "./resume-failure.ts";
 import { clientOf } from "./served-session.ts";
 import { ServerRole } from "./server-role.ts";
 import { hasAborted } from "./session-ledger.ts";
@@ -20,6 +30,7 @@ import type { SessionLedger } from "./session-ledger.ts";
 import type { SessionReplica } from "./session-replica.ts";
 
 export interface RoleHostOptions {
+  readonly id: string;
   readonly context: SessionContext;
   readonly log: SessionReplica;
   readonly lease: SessionLease;
@@ -82,8 +93,8 @@ export class RoleHost {
   /** When the role next needs a process: 0 while it works, and nothing if only a message can wake it. */
   get wake(): number | undefined {
     const { log, context } = this.#options;
-    const { wake, ending } = log.draft;
-    if (this.#stage === "absent") return wake;
+    const { wake, ending, stall } = log.draft;
+    if (this.#stage === "absent") return stall?.retryAt ?? wake;
     if (this.isActing) return 0;
     const isRetried = context.opening !== undefined && !log.secrets.isEmpty;
     if (this.#stage === "played") return isRetried ? this.#retryAt : undefined;
@@ -103,6 +114,8 @@ export class RoleHost {
     const head = log.draft;
     if (head.isOpened !== true) return void (isReportDue && this.#finish());
     const isNeeded = (this.wake ?? Infinity) <= nowOf(context.time);
+    if (isNeeded && isStalled(head)) log.update(attempted);
+    if (isStalled(head) || isStalled(log.head)) return;
     const isRetry = this.#stage === "played" && isNeeded && !this.isActing;
     if (isRetry || (this.#stage === "absent" && (isNeeded || isReportDue))) this.#start(head);
     // Waking the role causes another call, so it is woken only if it was held up, and is free.
@@ -114,6 +127,20 @@ export class RoleHost {
     if (head.ending !== undefined && !this.#isCancelled) this.#obey(this.#role, head.ending);
     if (isReportDue && this.#stage !== "concluding" && log.draft.reportedAt === undefined)
       void this.#conclude(this.#role);
+  }
+
+  reportStall(stall: Stall | undefined, cause?: unknown): void {
+    const { id, context, log, events } = this.#options;
+    if (stall === undefined) return;
+    const error = stalledError({
+      protocol: context.served.name,
+      session: log.draft.session ?? id,
+      attempts: stall.attempts,
+      why: stall.cause,
+      todo: `Correct the cause. It is tried again by itself, or at once with service.retry("${id}"), and service.cancel ends it`,
+      cause,
+    });
+    context.reporter.error(error, clientOf(context, log.draft, events.ledger));
   }
 
   /** Stops the role without a record. */
@@ -155,11 +182,20 @@ export class RoleHost {
       },
       client: clientOf(context, head, ledger),
       isResumed: head.wasJoined === true,
+      isWoken:
+        head.wasJoined === true ||
+        (opening !== undefined &&
+          head.room !== undefined &&
+          head.seats.some((seat) => isAway(seat, context.time.epoch()))),
       mayHaveSaved: head.saved !== undefined,
       isSaved: head.isSaved === true,
       stored: opening === undefined ? undefined : () => this.#stored(),
       onJoin: () =>
         log.update((now) => (now.wasJoined === true ? now : { ...now, wasJoined: true })),
+      isBare: head.lastTry === "report",
+      distrustsCutOff: head.lastTry !== undefined && head.crashes !== undefined,
+      mayStall: () => opening !== undefined && !isExpendable(log.draft),
+      onRun: () => log.update(withoutStall),
       isOffline: (id) =>
         log.draft.seats.some(
           (seat) =>
@@ -169,6 +205,7 @@ export class RoleHost {
       onChange,
     });
     [this.#role, this.#stage] = [role, "playing"];
+    this.#isCancelled = false;
     this.#playing = this.#play(role, head);
   }
 
@@ -177,8 +214,10 @@ export class RoleHost {
     const { protocol = context.served, time, opening } = context;
     const participants = castOf(protocol, [{ id: SERVER, roles: head.serverRoles }, ...head.seats]);
     const ending = await (head.isDone ? role.finishUndo() : role.play(participants, head.digest));
+    if (ending instanceof ResumeFailure) return this.#stall(role, head, ending);
     if (opening !== undefined) await role.tidy();
     if (this.#isPaused) return;
+    log.update(withoutStall);
     void log.secrets.erasable.erase(SEALING_SECRET);
     const age = time.epoch() - (log.head.overAt ?? time.epoch());
     this.#retryAt = time.epoch() + Math.min(Math.max(age, MIN_RETRY_SECONDS), MAX_RETRY_SECONDS);
@@ -192,6 +231,20 @@ export class RoleHost {
       now.isDone ? now : { ...now, isDone: true, isAborted: isAborted || now.isAborted },
     );
     events.closeIfOver();
+    onChange();
+  }
+
+  /** @param head as of the role's start */
+  async #stall(role: ServerRole, head: Head, { message, cause }: ResumeFailure): Promise<void> {
+    const { context, log, onChange } = this.#options;
+    await role.conclude(undefined);
+    if (this.#isPaused) return;
+    role.pause();
+    this.#role = undefined;
+    this.#stage = "absent";
+    const stall = afterFailure(head, message, context.time.epoch());
+    log.update((now) => withStall(stall)({ ...now, waits: head.waits }));
+    this.reportStall(stall, cause);
     onChange();
   }
 
@@ -211,6 +264,7 @@ export class RoleHost {
     const { log, context, events, onChange } = this.#options;
     this.#stage = "concluding";
     await this.#playing;
+    if (this.#role !== role) return;
     const hasCallback = context.opening !== undefined && context.settings.onReceipt !== undefined;
     // The receipt must not show an end that a crash could still undo.
     if (this.#isPaused || (hasCallback && !(await log.flushed()))) return;

@@ -9,8 +9,8 @@ import { vacancies } from "../state/gathering.ts";
 import { SERVER } from "../../wire/roles.ts";
 import type { OpenSession, ServedSession } from "../serve-options.ts";
 import type { SessionContext } from "./context.ts";
-import { NEVER, hasFinished, isGathering } from "../state/head.ts";
-import type { Head, Seat, Wait } from "../state/head.ts";
+import { hasFinished, isGathering, isOpen, NEVER } from "../state/head.ts";
+import type { Head, Seat, Stall, Wait } from "../state/head.ts";
 
 export type Client = ServedSession<unknown, unknown>;
 
@@ -44,7 +44,7 @@ export function clientOf(
 
 /** @param waits those of the server's role */
 export function listed(id: string, head: Head, waits: readonly Wait[], known: Users): OpenSession {
-  const { room, session, seats, serverRoles, since } = head;
+  const { room, session, seats, serverRoles, since, stall } = head;
   const rolesOf = (party: string): readonly string[] =>
     party === SERVER ? serverRoles : (seats.find((seat) => seat.id === party)?.roles ?? []);
   const shown = ({ step, from, deadline }: Wait): OpenSession["waiting"][number] => ({
@@ -55,14 +55,18 @@ export function listed(id: string, head: Head, waits: readonly Wait[], known: Us
   });
   return {
     id,
-    ...present({ session, room: room?.name }),
+    ...present({ session, room: room?.name, stalled: stall && shownStall(stall) }),
     since: dateOf(since),
     clients: seats.map((seat) => ({ id: seat.id, roles: seat.roles, user: userOf(seat, known) })),
     waiting:
       room !== undefined && isGathering(head)
         ? [{ roles: vacancies(head), from: [], deadline: dateOf(room.deadline) }]
-        : (head.isDone ? clientWaits(seats) : waits).map(shown),
+        : (!isOpen(head) ? [] : head.isDone ? clientWaits(seats) : waits).map(shown),
   };
+}
+
+function shownStall({ cause, attempts, retryAt }: Stall): OpenSession["stalled"] {
+  return { cause, attempts, ...(retryAt !== undefined && { retryAt: dateOf(retryAt) }) };
 }
 
 /** Clients that wait for the same step count once. */

@@ -34,11 +34,12 @@ import type { TimeSource } from "../../../runtime/time/time-source.ts";
 import { waitUntil } from "../../../runtime/time/wait-until.ts";
 import { sameValue } from "../../../runtime/value/canonical.ts";
 import type { Backlog } from "../../../runtime/wait/backlog.ts";
-import { secondAfter } from "../../wire/seconds.ts";
 import { Reporter } from "../reporter.ts";
 import { SERVER } from "../../wire/roles.ts";
 import type { SessionContext } from "./context.ts";
 import type { Ending } from "../state/head.ts";
+import type { ResumeFailure } from "./resume-failure.ts";
+import { callToResume, resumeFailure, thrownBy } from "./resume-failure.ts";
 import type { Client } from "./served-session.ts";
 
 export interface ServerRoleOptions extends Required<Pick<ServerRule, "isOffline">> {
@@ -51,12 +52,22 @@ export interface ServerRoleOptions extends Required<Pick<ServerRule, "isOffline"
   readonly client: Client | undefined;
   /** The role has run before, so it may have effects to report. */
   readonly isResumed: boolean;
+  /** The role is resumed, or begins in a stored room of which a client has left its request and gone. */
+  readonly isWoken: boolean;
   /** An earlier run began `save`, and was cut off. */
   readonly mayHaveSaved: boolean;
   /** An earlier run finished `save`, for another of the server's roles. */
   readonly isSaved: boolean;
   /** Given with a store. Resolves when all changes so far are stored under a valid lease. */
   readonly stored: (() => Promise<void>) | undefined;
+  /** The role is only to be aborted and its steps reported, without a call of `actions` or `inputs`. */
+  readonly isBare: boolean;
+  /** As in `HostSettings`. */
+  readonly distrustsCutOff: boolean;
+  /** Whether a role that cannot resume is left for another attempt. Otherwise it is aborted. */
+  readonly mayStall: () => boolean;
+  /** The role has its actions and inputs. */
+  readonly onRun: () => void;
   /** The role has accepted the opening. */
   readonly onJoin: () => void;
   /** Resolves when `save` may begin, or with the ending that came first. */
@@ -69,6 +80,8 @@ type Invited = Invitation<unknown, Participants, unknown, unknown>;
 
 const CLIENT_FAULTS: ReadonlySet<string> = new Set(["Aborted", "Timeout", "Rejected"]);
 const OWN_FAULTS: ReadonlySet<unknown> = new Set(["ActionFailed", "OutcomeUnknown"]);
+
+const GIVEN_UP: Ending = { reason: "Cancelled", why: "it was stalled, and has been cancelled" };
 
 /** Stands in for an error of `inputs` or `save` that `onError` already has. */
 class Reported extends Error {}
@@ -83,7 +96,9 @@ export class ServerRole {
   readonly #off = new AbortController();
   /** A `save` was cut off, and none has succeeded since. */
   #isInDoubt: boolean;
+  /** Set once the roles have started with it. */
   #joining: object | undefined;
+  #hasResult = false;
   #save: "unused" | "running" | "over" = "unused";
 
   constructor(options: ServerRoleOptions) {
@@ -120,7 +135,10 @@ export class ServerRole {
         isOffline: options.isOffline,
         serverState: () => (this.#isInDoubt ? "unknown" : undefined),
       },
-      settings: stored === undefined ? PRESETS.memory : PRESETS.store,
+      settings:
+        stored === undefined
+          ? PRESETS.memory
+          : { ...PRESETS.store, distrustsCutOff: options.distrustsCutOff },
       flush: stored,
     });
     this.settlement.watch(onChange);
@@ -175,9 +193,9 @@ export class ServerRole {
   /**
    * Plays the session that a client has opened. Never rejects.
    *
-   * @returns the end, if the ledger may have no record of it
+   * @returns the end, if the ledger may have no record of it, or why the role is stalled
    */
-  async play(expected: Participants, digest: string): Promise<Ending | undefined> {
+  async play(expected: Participants, digest: string): Promise<Ending | ResumeFailure | undefined> {
     const { context, backlog, client, isResumed, onJoin } = this.#options;
     const { signal } = this.#cancelling;
     await waitUntil(() => !backlog.isUnread(), { watch: (wake) => backlog.watch(wake), signal });
@@ -196,6 +214,7 @@ export class ServerRole {
     if (!isAgreed || session.pace !== undefined || session.digest !== digest)
       return { reason: "Rejected", why: "it does not match the client's greeting" };
     onJoin();
+    if (this.#options.isBare) return this.#abort(invitation, GIVEN_UP);
     try {
       await this.#join(invitation, client);
       return undefined;
@@ -211,14 +230,21 @@ export class ServerRole {
   }
 
   /** Joins the session again if a role that has ended still has steps to undo. Never rejects. */
-  async finishUndo(): Promise<undefined> {
+  async finishUndo(): Promise<ResumeFailure | undefined> {
     const { context, client } = this.#options;
     await this.#erase();
     if (client === undefined || !this.settlement.awaitsUndo(client.session)) return;
     const invitation = invitationsOn(this.#host, context.served).to(client.session);
-    if (invitation === undefined || invitation.outdated === true) return;
-    // The session's own error has been reported before. Steps that get no `undo` here go to `onOrphan`.
-    await this.#join(invitation, client).catch(() => undefined);
+    if (invitation === undefined || invitation.outdated === true || this.#options.isBare) return;
+    try {
+      await this.#join(invitation, client);
+    } catch (error) {
+      // The session's own error has been reported before. Steps that get no `undo` here go to `onOrphan`.
+      if (this.#joining !== undefined || this.#off.signal.aborted) return;
+      if (this.#options.mayStall()) return resumeFailure(error);
+      this.#reporter.error(thrownBy(error), client);
+    }
+    return undefined;
   }
 
   async #erase(): Promise<void> {
@@ -256,13 +282,15 @@ export class ServerRole {
     // `serve` has checked actions that are the same for all sessions.
     if (typeof this.#options.context.settings.actions === "function")
       refusePrompts(invitation, joining);
-    if (!this.#off.signal.aborted) await this.#run(invitation, (this.#joining = joining));
+    if (!this.#off.signal.aborted) await this.#run(invitation, joining);
   }
 
   /** A role that joins with a fired signal gets no actions, and so no `undo`. So it is cancelled after joining. */
   async #run(invitation: Invited, joining: object): Promise<void> {
     const { signal } = this.#cancelling;
     const run = joinOn(this.#host, invitation, { ...joining, progress: this.#progress });
+    this.#joining = joining;
+    this.#options.onRun();
     const cancel = (): void => {
       const cause: unknown = signal.reason;
       if (cause instanceof Cancellation) cancelRun(run, cause.reason, cause.detail);
@@ -274,13 +302,19 @@ export class ServerRole {
 
   /** An option that can be a function of the client. */
   async #option(name: "inputs" | "actions", client: Client): Promise<unknown> {
-    const { context, ledger, isResumed } = this.#options;
+    const { context, ledger, time, isWoken } = this.#options;
     const option = context.settings[name];
     if (typeof option !== "function") return option;
     const call = (): unknown => Reflect.apply(option, undefined, [client]);
-    if (isResumed) return this.#callResumed(call);
-    // The session may have ended while the other option was computed.
     const { signal } = this.#cancelling;
+    if (isWoken)
+      return callToResume(name, call, {
+        time,
+        cancelled: signal,
+        abandoned: this.#abandoning.signal,
+        closeSeconds: context.seconds.close,
+      });
+    // The session may have ended while the other option was computed.
     if (signal.aborted) throw cancelled(signal.reason, { protocol: context.served.name });
     // No role runs yet that would notice the client's abort.
     const onEvent = (event: SignedEvent): void => {
@@ -293,24 +327,10 @@ export class ServerRole {
     return this.#callUntil(signal, call).finally(stop);
   }
 
-  /** A cancelled role still needs its `undo` functions, so it waits `closeTimeout` for them. */
-  #callResumed(call: () => unknown): Promise<unknown> {
-    const [{ time, context }, { signal }] = [this.#options, this.#cancelling];
-    const late = new AbortController();
-    let cancelTimer: (() => void) | undefined;
-    const limit = (): void => {
-      cancelTimer = time.at(secondAfter(time, context.seconds.close), () => late.abort());
-    };
-    if (signal.aborted) limit();
-    else signal.addEventListener("abort", limit);
-    return this.#callUntil(AbortSignal.any([this.#abandoning.signal, late.signal]), call).finally(
-      () => (signal.removeEventListener("abort", limit), cancelTimer?.()),
-    );
-  }
-
   async #saveResult(result: unknown, client: Client): Promise<void> {
     const { context, beginSave, isSaved } = this.#options;
     const { settings, served } = context;
+    this.#hasResult = true;
     if (settings.save === undefined || isSaved) return;
     const ending = await beginSave();
     if (ending !== undefined) this.cancel(ending.reason, ending.why);
@@ -353,8 +373,16 @@ export class ServerRole {
     return rolesPlayedBy(participants, SERVER).every((role) => hasEnded(place, session, role));
   }
 
-  async #fail(failure: unknown, invitation: Invited, client: Client): Promise<Ending | undefined> {
+  async #fail(
+    failure: unknown,
+    invitation: Invited,
+    client: Client,
+  ): Promise<Ending | ResumeFailure | undefined> {
+    const { isWoken, mayStall, stored } = this.#options;
     if (this.#off.signal.aborted) return undefined;
+    const isOpen = stored !== undefined && !this.#hasEnded(client);
+    if (isOpen && isWoken && !this.#hasResult && mayStall() && (await this.#needsActions(client)))
+      return resumeFailure(failure);
     const isSaveFailure = failure instanceof Reported && this.#save !== "unused";
     const isKnown = (this.#hasEnded(client) && !isSaveFailure) || this.#cancelling.signal.aborted;
     const isRoutine =
@@ -362,20 +390,26 @@ export class ServerRole {
       failure instanceof ProtocolError &&
       CLIENT_FAULTS.has(failure.code) &&
       !OWN_FAULTS.has(failure.reason);
-    if (!(failure instanceof Reported)) this.#reporter.error(failure, client, isRoutine);
+    if (!(failure instanceof Reported)) this.#reporter.error(thrownBy(failure), client, isRoutine);
     const ending: Ending =
       this.#save === "unused"
         ? { reason: "ActionFailed", why: "it could not start its role" }
         : { reason: "SaveFailed", why: "it could not save the result" };
-    const isOpen = this.#options.stored !== undefined && !this.#hasEnded(client);
-    if (isOpen) await this.#abort(invitation, ending).catch(() => undefined);
+    if (isOpen) await this.#abort(invitation, ending);
     return isKnown ? undefined : ending;
   }
 
+  /** A cancelled role needs them only for its `undo` functions. */
+  async #needsActions({ session }: Client): Promise<boolean> {
+    return !this.#cancelling.signal.aborted || (await this.settlement.mayUndo(session));
+  }
+
   /** A stored role without a record of its end could resume, and so reports no orphans. */
-  async #abort(invitation: Invited, { reason, why }: Ending): Promise<void> {
+  async #abort(invitation: Invited, { reason, why }: Ending): Promise<undefined> {
     this.cancel(reason, why);
-    await this.#run(invitation, this.#joining ?? { signal: this.#cancelling.signal });
+    await this.#run(invitation, this.#joining ?? { signal: this.#cancelling.signal }).catch(
+      () => undefined,
+    );
   }
 }
 

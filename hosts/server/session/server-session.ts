@@ -17,9 +17,17 @@ import { SERVER } from "../../wire/roles.ts";
 import { entered, gathered, gatheringTime } from "../state/gathering.ts";
 import type { Entrant } from "../state/gathering.ts";
 import type { OpenSession } from "../serve-options.ts";
+import {
+  givenUp,
+  isNewCulprit,
+  isStalled,
+  needsVersion,
+  retriedBy,
+  takenOver,
+} from "../state/stall.ts";
 import type { Revision, SessionRow } from "../store/session-row.ts";
 import type { SessionContext } from "./context.ts";
-import { isGathering, isOpen, withEnding, withSeat } from "../state/head.ts";
+import { HOLDER_SECONDS, isGathering, isOpen, withEnding, withSeat } from "../state/head.ts";
 import type { Ending, Head } from "../state/head.ts";
 import { SessionLease } from "./lease.ts";
 import { RoleHost, SEALING_SECRET } from "./role-host.ts";
@@ -84,6 +92,7 @@ export class ServerSession {
       onWritten: (head, before) => (
         lease.written(head),
         options.onWritten(head, before),
+        isNewCulprit(head, before) && this.#host.reportStall(head.stall),
         onChange()
       ),
       onRead: (head) => (lease.wasHeld && !lease.isOwn(head) ? this.#lose() : onChange()),
@@ -105,7 +114,7 @@ export class ServerSession {
     });
     const [{ backlog }, events] = [this.#clients, this.#ledger];
     backlog.watch(onRoleChange);
-    this.#host = new RoleHost({ context, log, lease, backlog, events, onChange: onRoleChange });
+    this.#host = new RoleHost({ id, context, log, lease, backlog, events, onChange: onRoleChange });
   }
 
   get head(): Head {
@@ -178,6 +187,8 @@ export class ServerSession {
     if (this.isResident || this.context.opening === undefined)
       this.#clients.attach(socket, token, have, isResumed);
     else socket.close();
+    // A deployment may have removed the cause.
+    this.#log.update(retriedBy(this.head.stall?.earliest ?? Infinity));
   }
 
   /** Another process may have written this version. */
@@ -191,16 +202,29 @@ export class ServerSession {
     await this.#log.flushed();
   }
 
-  /** Resolves with whether the session was open and `save` was not running, or with nothing if it has left memory. */
+  /** Resolves with whether the session was stalled, or open while `save` was not running; with nothing if it has left memory. */
   async cancel(why: string): Promise<boolean | undefined> {
-    let wasOpen = false;
-    const ending = withEnding({ reason: "Cancelled", why });
-    this.#log.update((head) => {
-      const isSaving = head.saved !== undefined && !head.isDone;
-      wasOpen = isOpen(head) && (!isSaving || this.context.protocol === undefined);
-      return wasOpen ? this.#needing(ending(head)) : head;
+    const { protocol, time } = this.context;
+    let isCancelled = false;
+    this.#log.update((given) => {
+      const isStuck = given.stall !== undefined || (protocol === undefined && needsVersion(given));
+      const isSaving = given.saved !== undefined && !given.isDone;
+      isCancelled = isStuck
+        ? !isSaving || isStalled(given) || protocol === undefined
+        : isOpen(given) && !isSaving;
+      if (!isCancelled) return given;
+      const head = isStuck && given.isOpened === true ? givenUp(given, time.epoch()) : given;
+      return isOpen(head) ? this.#needing(withEnding({ reason: "Cancelled", why })(head)) : head;
     });
-    return (await this.#log.flushed()) ? wasOpen : undefined;
+    return (await this.#log.flushed()) ? isCancelled : undefined;
+  }
+
+  /** Resolves with whether the session was stalled, or with nothing if it has left memory. */
+  async retry(): Promise<boolean | undefined> {
+    const wasStalled = this.#log.draft.stall !== undefined;
+    this.#log.update(retriedBy(this.context.time.epoch() - HOLDER_SECONDS));
+    this.#review();
+    return (await this.#log.flushed()) ? wasStalled : undefined;
   }
 
   receipt(): Receipt | undefined {
@@ -307,8 +331,16 @@ export class ServerSession {
     if (this.context.opening === undefined || !lease.isOwn(head)) return head;
     if (host.role === undefined) return lease.taken(head);
     const wake = this.#wake();
-    const isBusy = wake === 0 && !head.isDone;
-    return { ...lease.taken(head), wake, isBusy, waits: host.waits, hasActed: this.#hasActed() };
+    const isWorking = wake === 0;
+    return {
+      ...lease.taken(head),
+      wake,
+      isWorking,
+      isBusy: isWorking && !head.isDone,
+      crashes: isWorking ? head.crashes : undefined,
+      waits: host.waits,
+      hasActed: this.#hasActed(),
+    };
   }
 
   #wake(): number | undefined {
@@ -391,17 +423,19 @@ export class ServerSession {
     return isWorking;
   }
 
-  /** A process that lacks the session's version can only end it. */
-  #mayRun({ ending, isDone }: Head): boolean {
-    return this.context.protocol !== undefined || isDone || ending !== undefined;
+  #mayRun(head: Head): boolean {
+    return this.context.protocol !== undefined || !needsVersion(head);
   }
 
   #claimed(given: Head): Head {
-    const { protocol, hasEffects } = this.context;
+    const { protocol, hasEffects, time } = this.context;
+    // A write that seemed to fail may have taken the lease.
+    if (this.#lease.isOwn(given)) return given;
     const head = this.#lease.claim((each) => neededTime(each, this.context))(given);
     if (head === given) return head;
     const mayHaveActed = head.isBusy === true && (protocol === undefined || hasEffects(protocol));
-    return { ...head, hasActed: head.hasActed === true || mayHaveActed, isBusy: false };
+    const hasActed = head.hasActed === true || mayHaveActed;
+    return takenOver({ ...head, hasActed, isBusy: false }, time.epoch());
   }
 
   #mayLeave(isWorking: boolean): boolean {
@@ -418,11 +452,20 @@ export class ServerSession {
     this.#state = "leaving";
     this.#timer?.cancel();
     const { version, draft } = log;
-    const { wake, waits, hasActed } = this.#stamp(draft);
+    const { wake, waits, hasActed, crashes } = this.#stamp(draft);
     const release = (head: Head): Head => {
       // What was written meanwhile may be for the role.
       const next = log.version === version || head.isDone || head.isOpened !== true ? wake : 0;
-      return { ...head, lease: undefined, wake: next, waits, hasActed, isBusy: false };
+      return {
+        ...head,
+        lease: undefined,
+        wake: next,
+        waits,
+        hasActed,
+        crashes,
+        isBusy: false,
+        isWorking: false,
+      };
     };
     const isFinished = draft.reportedAt !== undefined && (draft.wake ?? wake) === undefined;
     if (!isFinished) log.update((head) => (lease.isOwn(head) ? release(head) : head));

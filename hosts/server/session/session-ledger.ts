@@ -191,6 +191,8 @@ export class SessionLedger {
       event.author === SERVER && isRecord("completed", event, log.draft);
     const party = new PartyLedger(partiesOf(head, serverKey), SERVER, (added) => {
       log.append(added);
+      if (log.draft.crashes !== undefined && added.some(({ author }) => author === SERVER))
+        log.update((now) => ({ ...now, crashes: undefined }));
       if (log.draft.saved !== undefined && added.some(isCompletion))
         log.update((now) => ({ ...now, saved: undefined, isSaved: true }));
     });

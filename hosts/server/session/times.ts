@@ -1,5 +1,6 @@
 /** When a session's head next asks for something, in seconds. `Infinity` stands for never. */
 import { RESUME_SECONDS } from "../../wire/web-frames.ts";
+import { isStalled } from "../state/stall.ts";
 import type { SessionContext } from "./context.ts";
 import { hasFinished, isGathering, isOpen } from "../state/head.ts";
 import type { Head, Seat } from "../state/head.ts";
@@ -11,7 +12,10 @@ const ALONE_SECONDS = 3;
 
 /** From when the session needs the lease's holder. */
 export function neededTime(head: Head, context: SessionContext): number {
-  return Math.min(head.wake ?? Infinity, reportTime(head, context), desertedTime(head, context));
+  return (
+    head.stall?.retryAt ??
+    Math.min(head.wake ?? Infinity, reportTime(head, context), desertedTime(head, context))
+  );
 }
 
 /** When a session with a stream ends because a client that it requires is gone, or all its clients are. */
@@ -50,7 +54,7 @@ export function lapseTime(head: Head, context: SessionContext, heardAt: number):
 /** When the session stops waiting for its clients' last events, and is reported. */
 export function reportTime(head: Head, { opening, seconds }: SessionContext): number {
   const { room, activeAt, overAt } = head;
-  if (head.reportedAt !== undefined || isGathering(head)) return Infinity;
+  if (head.reportedAt !== undefined || isGathering(head) || isStalled(head)) return Infinity;
   if (head.ending !== undefined) return 0;
   // In memory, a report also ends the connections.
   if (opening === undefined) return Infinity;

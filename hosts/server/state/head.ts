@@ -49,6 +49,22 @@ export interface Head {
   readonly waits?: readonly Wait[] | undefined;
   /** Set at the opening, if the protocol has a stream. */
   readonly stream?: StreamTerms | undefined;
+  /** The lease's holder was running the application's code at its last write, or was about to. */
+  readonly isWorking?: boolean | undefined;
+  /** How many holders in a row have stopped at such a time, without a new event of the server. */
+  readonly crashes?: number | undefined;
+  readonly stall?: Stall | undefined;
+  /** A stalled session was cancelled. Its steps are undone if its actions can be had now, or they are only reported. */
+  readonly lastTry?: "undo" | "report" | undefined;
+}
+
+export interface Stall {
+  readonly cause: string;
+  readonly attempts: number;
+  /** Absent while an attempt runs. */
+  readonly retryAt?: number | undefined;
+  /** From when a client that returns may cause an attempt. Absent after a crash. */
+  readonly earliest?: number | undefined;
 }
 
 export interface StreamTerms {

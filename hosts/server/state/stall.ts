@@ -1,6 +1,91 @@
 /** A stored session that the server cannot run is stalled: it stays as it is, and is tried again. */
+import { stallPause } from "../../../runtime/session/host/stall.ts";
 import type { Frame } from "../../wire/web-frames.ts";
-import type { Head } from "./head.ts";
+import type { Change, Head, Stall } from "./head.ts";
+
+/** One crash is routine. After two, the sessions that were running spread out, so that only the culprit has a third. */
+const [SUSPECT, CULPRIT] = [2, 3];
+const SPREAD = { first: 10, max: 10 };
+/** Each attempt may end a process. */
+const AFTER_CRASHES = { first: 120, factor: 4, max: 24 * 60 * 60 };
+const RETURN_SECONDS = 5;
+
+/** Whether the session waits for its next attempt. */
+export function isStalled({ stall }: Head): boolean {
+  return stall?.retryAt !== undefined;
+}
+
+/** @param before the head at the beginning of the attempt */
+export function afterFailure(before: Head, cause: string, now: number): Stall {
+  const retries = before.stall?.attempts ?? 0;
+  const retryAt = now + stallPause(before.session ?? "", retries);
+  return { cause, attempts: retries + 1, retryAt, earliest: now + RETURN_SECONDS };
+}
+
+export function withStall(stall: Stall): Change {
+  return (head) => ({ ...head, stall, wake: 0, isWorking: false, isBusy: false });
+}
+
+export function withoutStall(head: Head): Head {
+  return head.stall === undefined ? head : { ...head, stall: undefined };
+}
+
+/** This is stored before the application's code runs, so that the next process can tell that it never returned. */
+export function attempted(head: Head): Head {
+  return { ...head, isWorking: true, stall: head.stall && { ...head.stall, retryAt: undefined } };
+}
+
+/** For a process that has just taken the lease. */
+export function takenOver(head: Head, now: number): Head {
+  if (head.isWorking !== true || head.isOpened !== true) return attempted(head);
+  const { session = "", lastTry } = head;
+  const crashes = (head.crashes ?? 0) + 1;
+  if (lastTry === "undo") return attempted({ ...head, crashes, lastTry: "report" });
+  if (crashes < SUSPECT) return attempted({ ...head, crashes });
+  const pause =
+    crashes < CULPRIT
+      ? stallPause(session, 0, SPREAD) - SPREAD.first / 2
+      : stallPause(session, crashes - CULPRIT, AFTER_CRASHES);
+  const cause = `${crashes} processes in a row have stopped while they ran it`;
+  return withStall({ cause, attempts: crashes, retryAt: now + pause })({ ...head, crashes });
+}
+
+/** Whether this write has stalled a session that seems to end its processes. */
+export function isNewCulprit(head: Head, before: Head | undefined): boolean {
+  return isStalled(head) && (head.crashes ?? 0) >= CULPRIT && head.crashes !== before?.crashes;
+}
+
+/** Brings the next attempt forward. */
+export function retriedBy(time: number): Change {
+  return (head) => {
+    const { stall } = head;
+    return stall?.retryAt === undefined || stall.retryAt <= time
+      ? head
+      : { ...head, stall: { ...stall, retryAt: time } };
+  };
+}
+
+/** A `save` that was cut off must not complete a cancelled session, and an `undo` that ends its process must not run again. */
+export function givenUp(head: Head, now: number): Head {
+  const isUnsafe = head.saved !== undefined || ((head.crashes ?? 0) >= CULPRIT && head.isDone);
+  return retriedBy(now)({
+    ...head,
+    wake: 0,
+    lastTry: isUnsafe ? "report" : (head.lastTry ?? "undo"),
+  });
+}
+
+/** Whether the session is to be ended even without its version or its actions. */
+export function isExpendable(head: Head): boolean {
+  const isOver = head.ending !== undefined || head.isAborted === true;
+  return head.lastTry !== undefined || (isOver && !mayHaveActed(head));
+}
+
+/** Whether a process that lacks the session's version must leave it to another. */
+export function needsVersion(head: Head): boolean {
+  const isSettled = head.isDone && (head.isErased === true || !mayHaveActed(head));
+  return !isSettled && !isExpendable(head);
+}
 
 /** For a process that lacks the session's version: whether this client is to come back after the next deployment. */
 export function awaitsVersion(head: Head, frame: Frame<"hello" | "resume">, now: number): boolean {

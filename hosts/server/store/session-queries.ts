@@ -21,6 +21,11 @@ const DUE = `
   ORDER BY due, id LIMIT $5`;
 const LIST = `
   SELECT id, version, kind, head FROM aura_sessions WHERE service = $1 AND id > $2 AND is_open ORDER BY id LIMIT $3`;
+/** Materialized, so that the index of due sessions is read, and not all sessions in the order of their ids. */
+const UNSETTLED = `
+  WITH ended AS MATERIALIZED (SELECT id FROM aura_sessions WHERE service = $1 AND due IS NOT NULL AND NOT is_open)
+  SELECT id, version, kind, head FROM aura_sessions
+  WHERE service = $1 AND id IN (SELECT id FROM ended WHERE id > $2 ORDER BY id LIMIT $3) ORDER BY id`;
 const COUNTS = `
   SELECT kind, CAST(count(*) AS INTEGER) AS count FROM aura_sessions WHERE service = $1 AND is_open GROUP BY kind`;
 const COUNT_OF = `
@@ -46,7 +51,7 @@ const values = v.array(v.object({ value: text }));
 
 type Queries = Pick<
   SessionTables,
-  "read" | "truncate" | "find" | "due" | "list" | "counts" | "countOf" | "setting"
+  "read" | "truncate" | "find" | "due" | "list" | "unsettled" | "counts" | "countOf" | "setting"
 >;
 
 export function sessionQueries(query: SessionDatabase["query"], service: string): Queries {
@@ -71,6 +76,8 @@ export function sessionQueries(query: SessionDatabase["query"], service: string)
     due: async (kind, { due, id } = { due: -Number.MAX_VALUE, id: "" }, limit) =>
       v.parse(dues, await query(DUE, [service, kind, due, id, limit])),
     list: async (after, limit) => v.parse(heads, await query(LIST, [service, after, limit])),
+    unsettled: async (after, limit) =>
+      v.parse(heads, await query(UNSETTLED, [service, after, limit])),
     counts: async () =>
       new Map(
         v.parse(kinds, await query(COUNTS, [service])).map(({ kind, count }) => [kind, count]),

@@ -87,6 +87,8 @@ export interface SessionTables {
   ) => Promise<readonly DueSession[]>;
   /** The open sessions, ordered by id. */
   readonly list: (after: string, limit: number) => Promise<readonly StoredHead[]>;
+  /** The same for those that have ended and still need a process. */
+  readonly unsettled: SessionTables["list"];
   /** The number of open sessions, by kind. */
   readonly counts: () => Promise<ReadonlyMap<string, number>>;
   /** The number of open sessions in which this user has a seat. */

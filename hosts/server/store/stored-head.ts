@@ -73,6 +73,12 @@ const head = v.object({
   hasActed: flag,
   waits: v.optional(v.array(wait)),
   stream: v.optional(v.object({ required: names, patience: v.number() })),
+  isWorking: flag,
+  crashes: v.optional(v.number()),
+  stall: v.optional(
+    v.object({ cause: v.string(), attempts: v.number(), retryAt: time, earliest: time }),
+  ),
+  lastTry: v.optional(v.picklist(["undo", "report"])),
 });
 
 export function encodeHead(value: Head): Uint8Array {

@@ -6,6 +6,8 @@ import type { DueSession, SessionTables } from "./session-tables.ts";
 
 export interface SweeperOptions {
   readonly time: TimeSource;
+  /** The most sessions to wake in a second. */
+  readonly rate: number;
   readonly tables: () => Promise<SessionTables>;
   /** The kinds of sessions that this process can run. */
   readonly kinds: () => readonly string[];
@@ -29,6 +31,7 @@ export class Sweeper {
   #tickAt = 0;
   #expiryAt = 0;
   #isStopped = false;
+  #budget = { until: -Infinity, left: 0 };
 
   constructor(options: SweeperOptions) {
     this.#options = options;
@@ -82,14 +85,30 @@ export class Sweeper {
     return Math.min(next, tables.isShared ? now + SHARED_SECONDS : this.#expiryAt);
   }
 
+  /** Waits until sessions may be woken, and returns how many. After an outage, all at once would flood what their actions call. */
+  async #allowance(): Promise<number> {
+    const { time, rate } = this.#options;
+    const { until: epoch, left } = this.#budget;
+    if (left > 0 && time.epoch() < epoch) return left;
+    if (time.epoch() < epoch)
+      await waitUntil(() => this.#isStopped, {
+        watch: this.#changes.watch,
+        deadline: { time, epoch },
+      });
+    this.#budget = { until: time.epoch() + 1, left: Math.ceil(rate) };
+    return this.#budget.left;
+  }
+
   async #sweepKind(tables: SessionTables, kind: string): Promise<number> {
     const { time, attend } = this.#options;
     const now = time.epoch();
     for (let last: DueSession | undefined; !this.#isStopped;) {
-      const batch = await tables.due(kind, last, BATCH);
+      const limit = Math.min(BATCH, await this.#allowance());
+      const batch = await tables.due(kind, last, limit);
       const due = batch.filter((session) => session.due <= now);
+      this.#budget.left -= due.length;
       await Promise.all(due.map(({ id }) => attend(id)));
-      if (due.length < BATCH) return batch[due.length]?.due ?? Infinity;
+      if (due.length < limit) return batch[due.length]?.due ?? Infinity;
       last = batch.at(-1);
     }
     return Infinity;

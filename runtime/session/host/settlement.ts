@@ -10,7 +10,7 @@ import { waitUntil } from "../../time/wait-until.ts";
 import type { Callbacks } from "../../wait/callbacks.ts";
 import type { Effects, TrackedRole } from "../journal/effects.ts";
 import type { Eraser } from "../journal/erase.ts";
-import { eraseLeftOver, eraseRole, isOverFor } from "../journal/erase.ts";
+import { eraseLeftOver, eraseRole, hasStoredUndo, isOverFor } from "../journal/erase.ts";
 import type { Participant } from "../send/write.ts";
 import { countsOn } from "../undo/uncounted.ts";
 import { acknowledgeAbort } from "./acknowledge.ts";
@@ -87,6 +87,11 @@ export class Settlement {
   onAwaitingUndo(listener: (session: EndedSession) => void): () => void {
     this.#undoListeners.add(listener);
     return () => void this.#undoListeners.delete(listener);
+  }
+
+  /** For a session that is not running: whether its journals may have a step with an `undo`. */
+  mayUndo(session: string): Promise<boolean> {
+    return drive(hasStoredUndo(this.#owner, session));
   }
 
   /** No session is joined again from now on, so settling one gives its steps to `onOrphan`. */

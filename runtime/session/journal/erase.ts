@@ -68,6 +68,18 @@ export function isOverFor(
   return roles.every((role) => hasEnded({ ledger, device: device.id }, id, role));
 }
 
+/** Also true if a journal cannot be read. */
+export function* hasStoredUndo({ device, ledger }: Eraser, id: string): Task<boolean> {
+  const session = sessionOn(ledger, id);
+  if (session === undefined) return false;
+  for (const role of rolesPlayedBy(session.participants, device.id)) {
+    const journal = new Journal(device.erasable, roleSecretName(id, role));
+    if (!(yield* isReadable(journal))) return true;
+    if (new RoleEffects(new Effects({}), { session, role, journal }).hasUndo) return true;
+  }
+  return false;
+}
+
 /** A damaged journal, or one of a newer format, must not stop the erasure. */
 function* isReadable(journal: Journal): Task<boolean> {
   try {

@@ -28,6 +28,8 @@ export interface HostSettings {
   readonly undoAttempts: number;
   /** Epochs after which a role stops waiting for the outcome. Such a role also ends only after its `undo`. */
   readonly maxDoubt?: number;
+  /** An action that a crash cut off may have caused it, so it goes to `onOrphan` and is not finished for its `undo`. */
+  readonly distrustsCutOff?: boolean;
 }
 
 export const PRESETS = {

@@ -79,6 +79,7 @@ export class Machine {
       find: (by, value) => call(() => tables.find(by, value)),
       due: (kind, after, limit) => call(() => tables.due(kind, after, limit)),
       list: (after, limit) => call(() => tables.list(after, limit)),
+      unsettled: (after, limit) => call(() => tables.unsettled(after, limit)),
       counts: () => call(() => tables.counts()),
       countOf: (owner) => call(() => tables.countOf(owner)),
       expire: (now) => call(() => tables.expire(now)),

@@ -360,17 +360,16 @@ describe.each(STORES)("an end without a result on %s", (name, it) => {
     expect([cluster.orphans, cluster.outcomes]).toMatchObject([[{ step: "Quote" }], ["aborted"]]);
   });
 
-  it.each([
-    ["save", "SaveFailed", ["Quote", "Paid"]],
-    ["actions", "ActionFailed", ["Quote"]],
-  ])("comes from %s that throws after a restart", async (option, reason, steps) => {
+  it("comes from save that throws after a restart", async () => {
     const { cluster, order, think } = await quoted(name);
     await cluster.first.close();
-    await cluster.start({ [option]: () => Promise.reject(new Error("secret")) });
+    await cluster.start({ save: () => Promise.reject(new Error("secret")) });
     think.resolve(TEA);
     await cluster.pass(30);
-    expect(expectFailure(order, { reason })?.message).not.toContain("secret");
-    expect(cluster.orphans).toMatchObject(steps.map((step) => ({ step, resumes: false })));
+    expect(expectFailure(order, { reason: "SaveFailed" })?.message).not.toContain("secret");
+    expect(cluster.orphans).toMatchObject(
+      ["Quote", "Paid"].map((step) => ({ step, resumes: false })),
+    );
     expect([cluster.errors, cluster.outcomes]).toMatchObject([
       [{ message: "secret" }],
       ["aborted"],
@@ -514,11 +513,17 @@ describe.each(STORES)("a process that is killed on %s", (name, it) => {
     const cluster = await Cluster.of(name, protocol, { actions, save });
     cluster.connect();
     await cluster.pass();
-    await cluster.start({ [option]: () => Promise.reject(new Error("duplicate key")) });
+    const { service } = await cluster.start({
+      [option]: () => Promise.reject(new Error("duplicate key")),
+    });
     await cluster.pass(30);
+    const stuck = await service.list();
+    expect(stuck).toHaveLength(option === "actions" ? 1 : 0);
+    for (const { id } of stuck) await service.cancel(id);
+    await cluster.pass(5);
     expect([undo.mock.calls, cluster.orphans]).toEqual([[], []]);
     expect(cluster.errors).toMatchObject([
-      {},
+      ...Array.from({ length: stuck[0]?.stalled?.attempts ?? 1 }, () => ({})),
       { reason: "OutcomeUnknown", where: { step: "Paid" } },
     ]);
   });
