@@ -285,8 +285,8 @@ export class ClientSession {
             ? this.#welcome?.isDurable === true && this.#isPlaying()
             : this.#welcome !== undefined && !this.#hasAllEvents(),
         outwaits: ({ code }, seconds) =>
-          // A missing version takes a deployment, so a client that can come back says so.
-          (code !== "Outdated" || this.#stored === undefined) &&
+          // A missing version takes a deployment, so a new visit says so.
+          (code !== "Outdated" || this.#hasHeard) &&
           !this.#hasAllEvents() &&
           (seconds < RESUME_SECONDS || this.#roles?.isOverdue !== true),
         onLoss: () => {

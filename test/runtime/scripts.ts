@@ -171,3 +171,13 @@ export function sessionOf(
     sealingKeys,
   });
 }
+
+/** The same protocol with another digest, as after an edit. */
+export function edited<Edited extends { readonly scripts: object }>(protocol: Edited): Edited {
+  const digest = "11".repeat(32);
+  const scripts = Object.entries(protocol.scripts).map(([role, each]) => [
+    role,
+    { ...each, digest },
+  ]);
+  return { ...protocol, digest, scripts: Object.fromEntries(scripts) };
+}

@@ -97,17 +97,15 @@ describe("a temporary refusal", () => {
     expectFailure(order, { reason: "ServerClosing", what: "it is busy" });
   });
 
-  it.each([
-    ["the role's deadline", BUSY, 599],
-    ["15 s if the server lacks the version", { ...BUSY, code: "Outdated" } as const, 14],
-  ])(
-    "of every resumption fails the run after %s, and leaves the session in its folder",
-    async (_, refusal, seconds) => {
+  it.each(["Aborted", "Outdated"] as const)(
+    "as %s fails the run after its deadline, and leaves the session in its folder",
+    async (code) => {
+      const refusal = { ...BUSY, code };
       const folder = temporaryFolder();
       const server = await visit(admit, { folder });
       server.greet = () => [refusal];
       server.send(refusal);
-      await server.pass(seconds);
+      await server.pass(599);
       expect(server.order.isOver).toBe(false);
       await server.pass(3);
       expectFailure(server.order, {

@@ -3,7 +3,7 @@ import { readdirSync } from "node:fs";
 import { describe, expect, vi } from "vitest";
 import { passedAction } from "../../../dsl/contract.ts";
 import { withVersions } from "../../../runtime/index.ts";
-import { protocolOf, say, scriptOf } from "../../runtime/scripts.ts";
+import { edited, protocolOf, say, scriptOf } from "../../runtime/scripts.ts";
 import { temporaryFolder } from "../relay/harness.ts";
 import { Cluster, STORES, usePostgres } from "./cluster.ts";
 import type { AnyProtocol, Options, StoreName } from "./cluster.ts";
@@ -63,15 +63,6 @@ async function held(name: StoreName, more: { room?: string } = {}, options: Opti
     supervise,
     crash,
   };
-}
-
-function edited(protocol: AnyProtocol): AnyProtocol {
-  const digest = "11".repeat(32);
-  const scripts = Object.entries(protocol.scripts).map(([role, each]) => [
-    role,
-    { ...each, digest },
-  ]);
-  return { ...protocol, digest, scripts: Object.fromEntries(scripts) };
 }
 
 const BROKEN: [string, Options, string][] = [

@@ -7,7 +7,7 @@ import { ServedSessions } from "../../../hosts/server/sessions.ts";
 import { passedAction } from "../../../dsl/contract.ts";
 import type { ScriptNode } from "../../../dsl/projection/script.ts";
 import { checkReceipt, withVersions } from "../../../runtime/index.ts";
-import { Said, compute, protocolOf, say, scriptOf, sleep } from "../../runtime/scripts.ts";
+import { Said, compute, edited, protocolOf, say, scriptOf, sleep } from "../../runtime/scripts.ts";
 import { temporaryFolder } from "../relay/harness.ts";
 import {
   LINGER,
@@ -542,26 +542,21 @@ describe.each(STORES)("a process that is killed on %s", (name, it) => {
 });
 
 describe.each(STORES)("a new version on %s", (name, it) => {
-  const next = (protocol: ReturnType<typeof sale>["protocol"]) => {
-    const digest = "11".repeat(32);
-    const scripts = Object.entries(protocol.scripts).map(([role, script]) => [
-      role,
-      { ...script, digest },
-    ]);
-    return { ...protocol, digest, scripts: Object.fromEntries(scripts) as typeof protocol.scripts };
-  };
-
   it("loses no session that it forgot to serve, which withVersions then finishes", async () => {
     const { cluster, order, protocol, folder, think, calls } = await quoted(name);
     await cluster.first.close();
-    const forgetful = await cluster.start({}, next(protocol));
+    const forgetful = await cluster.start({}, edited(protocol));
     await cluster.pass(30);
     expect(cluster.errors).toMatchObject([
       { code: "Outdated", todo: expect.stringContaining("withVersions") },
     ]);
-    expectFailure(order, { code: "Outdated" });
+    expect(order.isOver).toBe(false);
+    await order.run.close();
+    const visit = cluster.connect({ folder });
+    await cluster.pass(20);
+    expectFailure(visit, { code: "Outdated" });
     await forgetful.close();
-    await cluster.start({}, withVersions(next(protocol), protocol));
+    await cluster.start({}, withVersions(edited(protocol), protocol));
     think.resolve(TEA);
     const back = cluster.connect({ folder });
     await cluster.pass();
@@ -571,7 +566,7 @@ describe.each(STORES)("a new version on %s", (name, it) => {
   it("can cancel such a session, and gets its orphans", async () => {
     const { cluster, protocol } = await quoted(name);
     await cluster.first.close();
-    const { service } = await cluster.start({}, next(protocol));
+    const { service } = await cluster.start({}, edited(protocol));
     const [open] = await service.list();
     expect(await service.cancel(open?.id ?? "")).toBe(true);
     await cluster.pass(5);
