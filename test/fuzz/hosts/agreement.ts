@@ -1,10 +1,18 @@
 /** Hosts with one outcome rule end a story in the same way. */
 import { chargesOf } from "./bank.ts";
 import type { History } from "./history.ts";
-import { devicesOf, rolesOf } from "./story.ts";
+import type { Rule } from "./stages/stage.ts";
+import { devicesOf, isServerLate, rolesOf } from "./story.ts";
 import type { Story } from "./story.ts";
 
-export function differences(story: Story, one: History, other: History): readonly string[] {
+export function differences(
+  story: Story,
+  rule: Rule,
+  one: History,
+  other: History,
+): readonly string[] {
+  // A stalled server still forwards messages, which a stopped one does not, and one without a store has no deployments.
+  if (isServerLate(story) && rule === "server") return [];
   if (story.hasRaces || racesOnOneDevice(story)) return [];
   const first = outcomeOf(story, one);
   const second = outcomeOf(story, other);

@@ -8,7 +8,7 @@ import type { Step } from "./contract.ts";
 import { History, answerOf } from "./history.ts";
 import type { Fact } from "./history.ts";
 import { hasEffect, isDirected } from "./story.ts";
-import type { Incident, Story } from "./story.ts";
+import type { Defect, Incident, Story } from "./story.ts";
 
 interface Context {
   readonly self: string;
@@ -28,6 +28,13 @@ export interface Call {
   readonly device: string;
   readonly step: Step;
   readonly finish: () => void;
+}
+
+const DOWN = new Error("the customer table is down");
+
+/** The stray action makes them invalid for a role that only receives, too. */
+export function lackingActions(roles: readonly string[]): object {
+  return Object.fromEntries(roles.map((role) => [role, { Renamed: () => ({}) }]));
 }
 
 export class Application {
@@ -68,6 +75,7 @@ export class Process {
   readonly #app: Application;
   readonly #device: string;
   #isAlive = true;
+  #resumes = 0;
 
   constructor(app: Application, device: string) {
     this.#app = app;
@@ -83,6 +91,17 @@ export class Process {
 
   record(fact: Omit<Fact, "device">): void {
     if (this.#isAlive) this.#app.history.add({ ...fact, device: this.#device });
+  }
+
+  /** As a handler or an `actions` function gives them. */
+  actions(roles: readonly string[], defect?: Defect): object {
+    const { story, history } = this.#app;
+    const isBlip =
+      story.failsToResume === true && history.has("resumed", this.#device) && this.#resumes++ === 0;
+    if (defect === "throws" || isBlip) throw DOWN;
+    return defect === "lacks an action"
+      ? lackingActions(roles)
+      : this.#app.actions(roles, () => this);
   }
 
   readonly save = (value: unknown): void => this.record({ kind: "saved", value });

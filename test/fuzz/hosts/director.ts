@@ -8,12 +8,13 @@ import type { Deal } from "./compile.ts";
 import { WITHIN } from "./contract.ts";
 import type { History } from "./history.ts";
 import type { Host, Stage } from "./stages/stage.ts";
-import { SERVER, devicesOf, incidentsOf } from "./story.ts";
+import { SERVER, devicesOf, incidentsOf, isServerLate } from "./story.ts";
 import type { Incident, Story } from "./story.ts";
 
 /** Seconds: for everyone to reconnect, for the waits that follow a role's end, and for all deadlines of a contract. */
 const RECONNECT = 6;
 const GRACE = 25;
+const LONGEST_STALL = 610;
 const ALL_DEADLINES = 8 * WITHIN;
 
 export async function play(story: Story, protocol: Deal, host: Host): Promise<History> {
@@ -47,6 +48,9 @@ class Director {
     if (delay === undefined) return;
     this.#delay = undefined;
     if (delay.kind === "returns late") await this.#resume(delay.device);
+    // A stalled server makes its next attempt by itself.
+    if (isServerLate(this.#app.story))
+      await this.#answerCalls(LONGEST_STALL, () => this.#app.history.hasEnded(SERVER));
     await this.#playOut();
   }
 
@@ -93,6 +97,7 @@ class Director {
     if (kind === "cancels") await this.#cancel(device);
     if (kind === "leaves" || kind === "returns late" || kind === "restarts")
       await this.#stop(device);
+    if (kind === "returns late" || kind === "restarts") await this.#misdeploy(device);
     if (kind === "restarts") {
       await this.#resume(device);
       await this.#pass(RECONNECT);
@@ -113,8 +118,16 @@ class Director {
     await this.#pass(0);
   }
 
+  async #misdeploy(device: string): Promise<void> {
+    const { story, history } = this.#app;
+    if (story.defect === undefined) return;
+    if (history.isAway(device)) await this.#stage.misdeploy?.(device, story.defect);
+    await this.#pass(RECONNECT);
+  }
+
   async #resume(device: string): Promise<void> {
     if (!this.#app.history.isAway(device)) return;
+    if (this.#app.story.defect !== undefined) await this.#stage.stop(device);
     this.#app.history.add({ kind: "resumed", device });
     await this.#stage.resume(device);
   }

@@ -151,6 +151,7 @@ function* nobodyWaitsForAnIdleClient(play: Play): Iterable<string> {
   const { story, history, rule } = play;
   const { fault, contract } = story;
   if (rule !== "server" || (fault?.kind !== "leaves" && fault?.kind !== "returns late")) return;
+  if (fault.device === SERVER) return;
   const left = contract.steps.slice(contract.steps.indexOf(fault.at));
   if (left.some(({ by }) => rolesOf(story, fault.device).includes(by))) return;
   // A server that loads the session again waits up to ten seconds for replayed functions.

@@ -57,7 +57,7 @@ async function judge(story: Story, protocol: Deal, hosts: readonly Host[]): Prom
     const wrong = violations(story, history, rule).map((text) => `! ${name}: ${text}`);
     const reference = plays.find((each) => each.rule === rule);
     if (reference !== undefined && history.lastAbsence < maxAbsence)
-      for (const text of differences(story, reference.history, history)) {
+      for (const text of differences(story, rule, reference.history, history)) {
         wrong.push(`! ${reference.name} and ${name} differ: ${text}`);
         shown.add(reference.name);
       }

@@ -22,6 +22,9 @@ export interface Incident {
   readonly at: Step;
 }
 
+/** What is wrong with the application that runs on a device during its absence from the story. */
+export type Defect = "throws" | "lacks an action" | "lacks the version";
+
 export interface Story {
   readonly seed: number;
   readonly contract: Contract;
@@ -36,6 +39,10 @@ export interface Story {
   /** They must change nothing. None comes after the fault. */
   readonly restarts: readonly Incident[];
   readonly fault: Incident | undefined;
+  /** A device that restarts or returns late has a bad deployment in between. */
+  readonly defect?: Defect | undefined;
+  /** After a device's return, the first call of its handler or its `actions` function throws. */
+  readonly failsToResume?: boolean;
   /** Clients that have no result soon after the last step cancel. */
   readonly isImpatient: boolean;
   /** Actions without an incident answer at once, so they race with messages, and hosts may differ. */
@@ -45,6 +52,28 @@ export interface Story {
 type Setting = Pick<Story, "contract" | "cast">;
 
 export function randomStory(seed: number): Story {
+  return withBadResumes(plainStory(seed), new Chance(seed, "resumes"));
+}
+
+/** For every second contract. Only a bad deployment keeps the server away for long. */
+function withBadResumes(story: Story, chance: Chance): Story {
+  if (story.contract.seed % 2 === 0) return story;
+  const defect = chance.happens(0.25)
+    ? undefined
+    : pick<Defect>(chance, ["throws", "lacks an action", "lacks the version"]);
+  const isLate = defect !== undefined && devicesOf(story).includes(SERVER) && chance.happens(0.4);
+  return {
+    ...story,
+    defect,
+    failsToResume: defect === undefined || chance.happens(0.3),
+    fault:
+      isLate && story.fault
+        ? { ...story.fault, kind: "returns late", device: SERVER }
+        : story.fault,
+  };
+}
+
+function plainStory(seed: number): Story {
   const chance = new Chance(seed, "story");
   const contract = randomContract(Math.floor(seed / STORIES_PER_CONTRACT));
   const { steps } = contract;
@@ -138,6 +167,10 @@ export function isDirected(story: Story, step: Step): boolean {
   return !story.hasRaces || outside.some(({ at }) => at === step);
 }
 
+export function isServerLate({ fault }: Story): boolean {
+  return fault?.kind === "returns late" && fault.device === SERVER;
+}
+
 export function hasEffect(story: Story, step: Step): boolean {
   return step.once || story.undone.includes(step);
 }
@@ -147,6 +180,8 @@ export function storyText(story: Story): string {
     steps.map(({ label }) => label).join("") || "-";
   const plot = incidentsOf(story).map(({ device, kind, at }) => `${device} ${kind} at ${at.label}`);
   if (story.isImpatient) plot.push("waiting clients cancel at the end");
+  if (story.defect !== undefined) plot.push(`an absent device ${story.defect}`);
+  if (story.failsToResume === true) plot.push("each first resume fails");
   if (story.hasRaces) plot.push("with races");
   return [
     contractText(story.contract),

@@ -41,6 +41,11 @@ vi.doMock(import("../../../runtime/session/actions/step-over.ts"), async (origin
   };
 });
 
+vi.doMock(import("../../../hosts/server/state/stall.ts"), async (original) => {
+  const actual = await original();
+  return { ...actual, isExpendable: (head) => off.has("stalls") || actual.isExpendable(head) };
+});
+
 // Test files share their modules, so these are loaded afresh, and dropped again afterwards.
 vi.resetModules();
 const { HOSTS, seedsFrom, verdicts } = await import("./run.ts");
@@ -48,6 +53,7 @@ const { HOSTS, seedsFrom, verdicts } = await import("./run.ts");
 afterAll(() => {
   for (const name of ["finish/siblings", "journal/replay", "finish/served", "actions/step-over"])
     vi.doUnmock(`../../../runtime/session/${name}.ts`);
+  vi.doUnmock("../../../hosts/server/state/stall.ts");
   vi.resetModules();
 });
 afterEach(() => off.clear());
@@ -75,4 +81,13 @@ it.each([
   expect((await firstFailure(seeds))?.failure).toContain(`serve with a store: ${law}`);
   off.clear();
   expect(await firstFailure(seeds)).toBeUndefined();
+});
+
+it("a story fails if a server aborts what it cannot resume", { timeout: 300_000 }, async () => {
+  off.add("stalls");
+  const store = HOSTS.filter(({ name }) => name === "serve with a store");
+  const found = await firstFailure(seedsFrom(1, 500), store);
+  expect(found?.failure).toContain("thePastStands");
+  off.clear();
+  expect(await firstFailure([found?.seed ?? 0], store)).toBeUndefined();
 });

@@ -1,10 +1,12 @@
 /** Stories on whole `Home`s: the devices of one account, or contacts with an account each. */
 import { contact } from "../../../../hosts/device/index.ts";
 import { World } from "../../../hosts/device/world/world.ts";
+import { edited } from "../../../runtime/scripts.ts";
 import { Process } from "../application.ts";
 import type { Application, Run } from "../application.ts";
 import type { Deal } from "../compile.ts";
 import { DEVICES, devicesOf, participantsOf, rolesOf } from "../story.ts";
+import type { Defect } from "../story.ts";
 import { CONFIRM_WITHIN } from "./stage.ts";
 import type { Host, Stage } from "./stage.ts";
 
@@ -95,6 +97,10 @@ class HomeStage implements Stage {
     await this.#open(device);
   }
 
+  async misdeploy(device: string, defect: Defect): Promise<void> {
+    await this.#open(device, defect);
+  }
+
   cancel(device: string): void {
     this.#runs.get(device)?.cancel();
   }
@@ -104,7 +110,7 @@ class HomeStage implements Stage {
     this.#accounts.reset();
   }
 
-  async #open(device: string) {
+  async #open(device: string, defect?: Defect) {
     const app = this.#app;
     const process = new Process(app, device);
     const { save, onOrphan, onError } = process;
@@ -120,7 +126,10 @@ class HomeStage implements Stage {
       onRun,
     } as const;
     const home = await this.#world.open(device, { onOrphan, onError });
-    home.handle(this.#protocol, () => options);
+    home.handle(defect === "lacks the version" ? edited(this.#protocol) : this.#protocol, () => ({
+      ...options,
+      actions: process.actions(rolesOf(app.story, device), defect),
+    }));
     return options;
   }
 }

@@ -2,14 +2,18 @@
 import { existsSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { expect } from "vitest";
+import { ProtocolError } from "../../../../dsl/errors.ts";
 import { connect } from "../../../../hosts/client/index.ts";
 import type { ConnectedRun } from "../../../../hosts/client/index.ts";
 import { Cluster } from "../../../hosts/server/cluster.ts";
-import { Process } from "../application.ts";
+import { edited } from "../../../runtime/scripts.ts";
+import { Process, lackingActions } from "../application.ts";
 import type { Application } from "../application.ts";
 import type { Deal } from "../compile.ts";
 import { FAMILY } from "../contract.ts";
 import { SERVER, devicesOf, playersOf, rolesOf } from "../story.ts";
+import type { Defect } from "../story.ts";
 import type { Host, Stage } from "./stage.ts";
 
 /** In memory where possible, since syncing to a disk would take much of a story's time. */
@@ -74,7 +78,29 @@ class ServedStage implements Stage {
     const process = new Process(this.#app, device);
     this.#processes.set(device, process);
     if (device === SERVER) await this.#serve(process);
-    else this.#connect(device, process);
+    else this.#visit(device, process);
+  }
+
+  /** A run that says that its session is kept is started again, as its advice says. */
+  #visit(device: string, process: Process): void {
+    const run = this.#connect(device, process);
+    run.result.catch(({ code, todo }: ProtocolError) => {
+      if (code !== "Outdated" || !todo.endsWith("to resume the session")) return;
+      process.kill();
+      void this.resume(device);
+    });
+    void process.follow(run);
+  }
+
+  /** A client has no function for its actions, and one that alone lacks the version aborts. So it always lacks an action. */
+  async misdeploy(device: string, defect: Defect): Promise<void> {
+    const process = new Process(this.#app, device);
+    this.#processes.set(device, process);
+    if (device === SERVER) await this.#serve(process, defect);
+    else
+      await expect(this.#connect(device, process, true).result).rejects.toMatchObject({
+        code: "InvalidInput",
+      });
   }
 
   cancel(device: string): void {
@@ -90,7 +116,7 @@ class ServedStage implements Stage {
     rmSync(this.#folder, { recursive: true });
   }
 
-  async #serve(process: Process): Promise<void> {
+  async #serve(process: Process, defect?: Defect): Promise<void> {
     const { story } = this.#app;
     const role = rolesOf(story, SERVER);
     const members = playersOf(story, FAMILY).length;
@@ -98,17 +124,25 @@ class ServedStage implements Stage {
       process.save(value);
       process.record({ kind: "completed", value });
     };
-    process.record({ kind: "joined" });
-    await this.#cluster.start({
-      role,
-      ...(members > 0 && { families: { [FAMILY]: members } }),
-      ...(role.length > 0 && { actions: this.#app.actions(role, () => process), save }),
-      onOrphan: process.onOrphan,
-      onError: (error) => void (process.onError(error) || process.onFailure(error)),
-    });
+    const isFunction = story.defect !== undefined || story.failsToResume === true;
+    if (defect === undefined) process.record({ kind: "joined" });
+    await this.#cluster.start(
+      {
+        role,
+        ...(members > 0 && { families: { [FAMILY]: members } }),
+        ...(role.length > 0 && {
+          actions: isFunction ? () => process.actions(role, defect) : process.actions(role),
+          save,
+        }),
+        onOrphan: process.onOrphan,
+        onError: (error) =>
+          void (isStall(error) || process.onError(error) || process.onFailure(error)),
+      },
+      defect === "lacks the version" ? edited(this.#protocol) : this.#protocol,
+    );
   }
 
-  #connect(device: string, process: Process): void {
+  #connect(device: string, process: Process, isLacking = false): ConnectedRun<unknown> {
     const { network, time } = this.#cluster;
     const role = rolesOf(this.#app.story, device);
     const run = connect(this.#protocol, {
@@ -118,11 +152,17 @@ class ServedStage implements Stage {
       credential: device,
       room: this.#clients.length > 1 ? "room" : undefined,
       folder: join(this.#folder, device),
-      actions: this.#app.actions(role, () => process),
+      actions: isLacking ? lackingActions(role) : this.#app.actions(role, () => process),
       onOrphan: process.onOrphan,
       onError: process.onError,
     });
     this.#runs.set(device, run);
-    void process.follow(run);
+    return run;
   }
+}
+
+function isStall(error: unknown): boolean {
+  return (
+    error instanceof ProtocolError && (error.reason === "Stalled" || error.code === "Outdated")
+  );
 }

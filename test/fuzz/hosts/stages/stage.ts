@@ -1,6 +1,7 @@
 /** What a host must offer to have stories played on it. */
 import type { Application } from "../application.ts";
 import type { Deal } from "../compile.ts";
+import type { Defect } from "../story.ts";
 
 /** Whose records decide whether a session's effects are kept. */
 export type Rule = "peers" | "server";
@@ -28,6 +29,8 @@ export interface Stage {
   /** As a crash, or closing a page. */
   stop(device: string): Promise<void>;
   resume(device: string): Promise<void>;
+  /** Starts a stopped device with a defect, until the next `stop`. A fleet has no deployments. */
+  misdeploy?(device: string, defect: Defect): Promise<void>;
   cancel(device: string): void;
   close(): Promise<void>;
 }
