@@ -77,18 +77,8 @@ export class SymbolicScripts {
         Object.entries(parts).map(([name, part]) => [name, this.#body(part, folder)]),
       );
     switch (node.instruction) {
-      case "WriteToLedger": {
-        const { accept: _, undo, only, toOnly, within, delay: _delay, ...write } = node;
-        const wait = within === undefined ? {} : { within: amountIn(within) };
-        return {
-          ...write,
-          ...naming(only, toOnly),
-          ...wait,
-          ...(undo && { undo: notRun }),
-          event: named(node.event),
-          payload: notRun,
-        };
-      }
+      case "WriteToLedger":
+        return symbolicWrite(node);
       case "AwaitEvent":
       case "AwaitThreshold": {
         const { accept: _, only, toOnly, delay: _delay, ...more } = node;
@@ -99,7 +89,7 @@ export class SymbolicScripts {
           : { ...wait, atLeast: amountIn(wait.atLeast) };
       }
       case "Compute": {
-        const { undo, ...compute } = node;
+        const { undo, retry: _, ...compute } = node;
         return { ...compute, ...(undo && { undo: notRun }), action: notRun };
       }
       case "WaitEpochs":
@@ -107,7 +97,7 @@ export class SymbolicScripts {
       case "CheckForEvent":
         return { ...node, event: named(node.event) };
       case "Branch": {
-        const { only, ...choice } = node;
+        const { only, retry: _, ...choice } = { retry: undefined, ...node };
         const parts = { ...naming(only), branches: each(node.branches) };
         return "from" in choice ? { ...choice, ...parts } : { ...choice, ...parts, decide: notRun };
       }
@@ -176,6 +166,21 @@ function naming(only: SourceCode | undefined, toOnly?: SourceCode) {
 
 function named(code: SourceCode) {
   return event(eventName(code) ?? code.text, anything(), "device");
+}
+
+function symbolicWrite(
+  node: Extract<ProjectedNode<SourceCode>, { readonly instruction: "WriteToLedger" }>,
+): ScriptNode {
+  const { accept: _, retry: _retry, undo, only, toOnly, within, delay: _delay, ...write } = node;
+  const wait = within === undefined ? {} : { within: amountIn(within) };
+  return {
+    ...write,
+    ...naming(only, toOnly),
+    ...wait,
+    ...(undo && { undo: notRun }),
+    event: named(node.event),
+    payload: notRun,
+  };
 }
 
 function symbolicWait({

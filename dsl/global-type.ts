@@ -83,6 +83,7 @@ interface Writers<Ones, Families> {
   readonly sealed: Ones;
   readonly once: Ones;
   readonly undo: Ones;
+  readonly retry: Ones;
   readonly only: Families;
   readonly toOnly: Ones;
   readonly failover: Ones;
@@ -108,6 +109,7 @@ interface Supplied<Defaults> {
   readonly failover: never;
   readonly once: never;
   readonly undo: never;
+  readonly retry: never;
   readonly pins: "payload";
   readonly sealed: never;
 }

@@ -26,6 +26,7 @@ interface Communication<Code> {
   readonly once?: true;
   /** Compensates the step if the session fails. It implies `once`. */
   readonly undo?: Code;
+  readonly retry?: Code;
 }
 
 /** What one device writes: that of a role, or one of a family. */
@@ -83,6 +84,7 @@ export interface Local<Code> {
   readonly once?: true;
   /** Compensates the step if the session fails. It implies `once`. */
   readonly undo?: Code;
+  readonly retry?: Code;
 }
 
 /** A sleep, at one role or at everyone. */
@@ -122,6 +124,7 @@ export interface Choice<Code> {
   /** Selects the member that decides, where `by` is a family. */
   readonly only?: Code;
   readonly decide: Code;
+  readonly retry?: Code;
   readonly branches: readonly Branch<Code>[];
 }
 

@@ -20,6 +20,7 @@ export type {
   Judged,
   PayloadOf,
   RandomBytes,
+  Retry,
   RoleActions,
   Verdict,
   View,

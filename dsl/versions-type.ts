@@ -11,6 +11,7 @@ import type {
 } from "./projection/actions-type.ts";
 import type { OfRoles } from "./passing.ts";
 import type { Protocol } from "./protocol.ts";
+import type { Retry } from "./retry.ts";
 import type { Participants } from "./role.ts";
 
 export type AnyVersion = Protocol<unknown, Participants, unknown, unknown>;
@@ -190,6 +191,7 @@ type Entry<All, Given, HasInline> = [AnswerOf<All>] extends [never]
         readonly accept: Check<ChecksIn<All>, Given, HasInline>;
         readonly run?: never;
         readonly undo?: never;
+        readonly retry?: never;
       }
   : Action<
       Known<ContextOf<All>, Given>,
@@ -205,6 +207,8 @@ type Action<Context, Answer, Accept> =
       readonly run: (context: Context) => Awaitable<Answer>;
       readonly accept?: Accept;
       readonly undo?: (answer: Answer, call: Undone) => unknown;
+      /** Calls `run` again if it throws. */
+      readonly retry?: Retry;
     };
 
 type ContextOf<One> = One extends (context: infer Context) => unknown ? Context : never;

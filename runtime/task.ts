@@ -20,6 +20,17 @@ export interface Pause {
   readonly acting?: ErrorPlace;
   /** It waits for a write to the device's storage, which nothing may interrupt. */
   readonly isWriting?: true;
+  /** @internal The actions that are running or wait for their next attempt: one for each parallel block. */
+  readonly attempts?: readonly Attempt[];
+}
+
+/** One call of a step's action. */
+export interface Attempt {
+  readonly step: string;
+  /** It counts from 1. */
+  readonly attempt: number;
+  /** The epoch at which it starts, perhaps with a fraction. Absent while it runs. */
+  readonly retryAt?: number;
 }
 
 /** What a waiting role needs in order to continue. */
@@ -62,6 +73,22 @@ export function* settled<T>(value: Awaitable<T>, kind?: Pick<Pause, "isWriting">
 /** Awaits a write to the device's storage. */
 export function stored(write: Awaitable<void>): Task<void> {
   return settled(write, { isWriting: true });
+}
+
+/** Runs the task, and names the attempt in its pauses. */
+export function* attempting<Result>(
+  attempt: Attempt,
+  task: Iterator<Pause, Result, void>,
+): Task<Result> {
+  try {
+    for (;;) {
+      const next = task.next();
+      if (next.done === true) return next.value;
+      yield { ...next.value, attempts: [attempt] };
+    }
+  } finally {
+    task.return?.();
+  }
 }
 
 /** Like `then`, but synchronous if `value` is not a promise. */
@@ -172,8 +199,8 @@ function pauseOf(pauses: readonly Pause[], until: Pause["until"]): Pause {
   const wakes = pauses.flatMap(({ wake }) => wake ?? []);
   const acting = pauses.find((pause) => pause.acting !== undefined)?.acting;
   const calls = pauses.flatMap((pause) => pause.calls ?? []);
-  if (wakes.length < pauses.length)
-    return acting === undefined ? { until, calls } : { until, calls, acting };
+  const common = { until, calls, attempts: pauses.flatMap((pause) => pause.attempts ?? []) };
+  if (wakes.length < pauses.length) return acting === undefined ? common : { ...common, acting };
   const asking = pauses.some(({ isAsking }) => isAsking) ? ({ isAsking: true } as const) : {};
-  return { until, calls, ...asking, wake: () => wakes.flatMap((wake) => wake()) };
+  return { ...common, ...asking, wake: () => wakes.flatMap((wake) => wake()) };
 }

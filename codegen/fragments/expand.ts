@@ -21,6 +21,7 @@ const roleCode: ReadonlySet<string> = new Set([
   "decide",
   "accept",
   "undo",
+  "retry",
   "inputs",
 ]);
 

@@ -24,6 +24,7 @@ import type { Defaults } from "./contract.ts";
 import { headDefaults } from "./head.ts";
 import { requireResultType } from "./mistaken-values.ts";
 import type { Language } from "./modules.ts";
+import { readRetry } from "./retry.ts";
 import { placeOfNode, refuse } from "./source.ts";
 import type { SourceCode } from "./source.ts";
 
@@ -88,18 +89,8 @@ function readStep(call: CallExpression, reading: Reading): GlobalStep<SourceCode
     case "collect":
     case "distribute":
       return readEventStep(verb, call, reading);
-    case "local": {
-      const options = stepOptions(call);
-      if (options.has("result")) requireResultType(options.value("result"));
-      const combines = options.has("combines") ? options.text("combines") : undefined;
-      const at = readPlace(options, "at", reading);
-      const action = readFunction(call, options, "action", at, reading);
-      const [unblinds, once] = [readMark(options, "unblinds"), readMark(options, "once")];
-      if (options.has("undo") && at === everyone)
-        throw refuse(options.key("undo"), sharedUndo.what, sharedUndo.todo, "AURA1020");
-      const more = { ...present({ combines, unblinds, once }), ...readUndo(options) };
-      return { verb, label: labelOf(call), at, action, ...more };
-    }
+    case "local":
+      return readLocal(call, reading);
     case "wait": {
       const options = stepOptions(call);
       const at = readPlace(options, "at", reading);
@@ -150,12 +141,37 @@ function readStep(call: CallExpression, reading: Reading): GlobalStep<SourceCode
   }
 }
 
+function readLocal(call: CallExpression, reading: Reading): GlobalStep<SourceCode> {
+  const options = stepOptions(call);
+  if (options.has("result")) requireResultType(options.value("result"));
+  const combines = options.has("combines") ? options.text("combines") : undefined;
+  const at = readPlace(options, "at", reading);
+  const action = readFunction(call, options, "action", at, reading);
+  const [unblinds, once] = [readMark(options, "unblinds"), readMark(options, "once")];
+  if (options.has("undo") && at === everyone)
+    throw refuse(options.key("undo"), sharedUndo.what, sharedUndo.todo, "AURA1020");
+  const more = {
+    ...present({ combines, unblinds, once }),
+    ...readUndo(options),
+    ...readRetry(options),
+  };
+  return { verb: "local", label: labelOf(call), at, action, ...more };
+}
+
 function readChoice(call: CallExpression, reading: Reading): GlobalStep<SourceCode> {
   const options = stepOptions(call);
   const [label, by] = [labelOf(call), readPlace(options, "by", reading)];
   const decide = readFunction(call, options, "decide", by, reading);
   const branches = readParts(options.value("branches"), reading);
-  return { verb: "choice", label, by, ...readOnly(options), decide, branches };
+  return {
+    verb: "choice",
+    label,
+    by,
+    ...readOnly(options),
+    decide,
+    ...readRetry(options),
+    branches,
+  };
 }
 
 /** A step that puts an event on the ledger. */
@@ -212,6 +228,7 @@ function readEvent(call: CallExpression, options: Options, reading: Reading) {
     payload,
     ...present({ once }),
     ...readUndo(options),
+    ...readRetry(options),
   };
 }
 
@@ -231,8 +248,14 @@ function readFunction(
 
 /** The event of a pin is the runtime's, and says which events its role has collected. */
 function readPin(options: Options, reading: Reading) {
-  if (options.has("undo"))
-    throw refuse(options.key("undo"), "a pin has no action to undo", "Leave undo out", "AURA1020");
+  const stray = ["undo", "retry"].find((option) => options.has(option));
+  if (stray !== undefined)
+    throw refuse(
+      options.key(stray),
+      `a pin has no action to ${stray}`,
+      `Leave ${stray} out`,
+      "AURA1020",
+    );
   const { module } = reading.language;
   const pins = options.text("pins");
   const place = placeOfNode(options.value("pins"));

@@ -97,6 +97,7 @@ function outlineOf(
     const removed = Object.keys(whole).filter((field) => functionFields.has(field));
     const standIns = Object.fromEntries(removed.map((field) => [field, standIn]));
     const node = { ...whole, ...standIns };
+    Reflect.deleteProperty(node, "retry");
     if (node.instruction === "Branch") return { ...node, branches: each(node.branches) };
     if (node.instruction === "Fork") return { ...node, blocks: each(node.blocks) };
     return node.instruction === "Loop" ? { ...node, steps: inner(node.steps) } : node;

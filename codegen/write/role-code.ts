@@ -19,6 +19,7 @@ export const actionFields: ReadonlySet<string> = new Set([
   "action",
   "accept",
   "undo",
+  "retry",
   "inputs",
 ]);
 

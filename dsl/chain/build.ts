@@ -127,7 +127,7 @@ const eventVerbs: ReadonlySet<string> = new Set(["broadcast", "send", "collect",
  * only generated scripts run.
  */
 function completed(verb: string, label: string, given: StepOptions, within: unknown): StepOptions {
-  const { schema, result: _, ...options } = given;
+  const { schema, result: _, retry: _retry, ...options } = given;
   if (verb === "local") return { action: passedAction, ...options };
   if (verb === "choice") return { decide: passedAction, ...options };
   const isTimed = within === undefined || options["within"] !== undefined;
@@ -189,6 +189,7 @@ const communication = [
   "accept",
   "once",
   "undo",
+  "retry",
 ];
 
 const single = [...communication, "only"];
@@ -203,10 +204,10 @@ const optionNames: Readonly<Record<Verb, readonly string[]>> = Object.freeze({
   send: [...single, "to", "toOnly", "sealed"],
   collect: [...communication, "atLeast"],
   distribute: [...communication, "to", "atLeast", "sealed"],
-  local: ["at", "action", "result", "combines", "unblinds", "once", "undo"],
+  local: ["at", "action", "result", "combines", "unblinds", "once", "undo", "retry"],
   wait: ["at", "epochs", "vetoedBy", "atLeast"],
   check: ["at", "of"],
-  choice: ["by", "only", "decide", "branches"],
+  choice: ["by", "only", "decide", "branches", "retry"],
   rec: ["atMost", "until", "last"],
   again: [],
   parallel: [],

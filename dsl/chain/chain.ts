@@ -297,7 +297,7 @@ export interface Chain<
         : Lacking<"local">,
     options: OptionsOf<
       "local",
-      "at" | "action" | "result" | "combines" | "unblinds" | "once" | "undo",
+      "at" | "action" | "result" | "combines" | "unblinds" | "once" | "undo" | "retry",
       Given
     > &
       LocalOptions<

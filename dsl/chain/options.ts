@@ -2,6 +2,7 @@
 import type { Accept, Awaitable, Collected, View, ViewMark } from "../action.ts";
 import type { AnyEvent, InputOf, PayloadOf } from "../event.ts";
 import type { AnyFacts, HeadType, OfPin, TypeWitness } from "../global-type.ts";
+import type { Retry } from "../retry.ts";
 import type { Everyone } from "../role.ts";
 import type { Carried, ClearEvent, SchemaSecrecy, Unsealed } from "../secret.ts";
 import type { SessionRest } from "../session/expect-type.ts";
@@ -54,6 +55,8 @@ export interface EventOptions<
   readonly payload?: (context: PayloadContext<H, Facts, By, Beside>) => AnswerOf<E>;
   /** After a restart, the journalled answer is used and the function is not called again. */
   readonly once?: true;
+  /** Calls the function again if it throws. */
+  readonly retry?: Retry;
   /** Compensates the action if the session fails, with its answer under the step's label. It implies `once`. */
   readonly undo?: Undo<Rest["label"], InputOf<E>, H["own"] & Facts[By] & Beside>;
   /**
@@ -89,6 +92,8 @@ export interface BroadcastOptions<
   readonly payload?: (context: OwnContext<H, Facts, By>) => AnswerOf<E>;
   /** After a restart, the journalled answer is used and the function is not called again. */
   readonly once?: true;
+  /** Calls the function again if it throws. */
+  readonly retry?: string extends Pins ? Retry : "a pin has no action to retry: leave retry out";
   /** Compensates the action if the session fails, with its answer under the step's label. It implies `once`. */
   readonly undo?: string extends Pins
     ? Undo<Rest["label"], InputOf<E>, OwnContext<H, Facts, By>>
@@ -191,6 +196,8 @@ export interface CollectOptions<
   readonly payload?: (context: OwnContext<H, Facts, By>) => AnswerOf<E>;
   /** After a restart, the journalled answer is used and the function is not called again. */
   readonly once?: true;
+  /** Calls the function again if it throws. */
+  readonly retry?: Retry;
   /** Compensates the action if the session fails, with its answer under the step's label. It implies `once`. */
   readonly undo?: Undo<Rest["label"], InputOf<E>, OwnContext<H, Facts, By>>;
   /**
@@ -234,7 +241,8 @@ export type EventOption =
   | "within"
   | "onTimeout"
   | "once"
-  | "undo";
+  | "undo"
+  | "retry";
 
 /**
  * The options that are written, `Given`, by name: so a step's type knows whether it has a check, and
@@ -295,6 +303,8 @@ export interface LocalOptions<At, Combines, Unblinds, Result, Context, Label = n
   readonly result?: TypeWitness<Result>;
   /** After a restart, the journalled answer is used and the function is not called again. */
   readonly once?: true;
+  /** Calls the function again if it throws. */
+  readonly retry?: Retry;
   /** Compensates the action if the session fails, with its answer under the step's label. It implies `once`. */
   readonly undo?: (At extends Everyone ? NoSharedUndo : unknown) &
     Undo<Label, Result & OrderHints[OrderOf<Result>], Context>;
@@ -350,6 +360,8 @@ export interface ChoiceOptions<
   readonly only?: (context: NamingContext<H, Facts>) => string;
   /** Returns the first label of the branch to take. A role can pass it in `actions` instead. */
   readonly decide?: (context: Context) => Awaitable<Labels>;
+  /** Calls the function again if it throws. */
+  readonly retry?: Retry;
   /** The branches, by their first labels. Each is a function that adds its steps to the chain. */
   readonly branches: Branches;
 }

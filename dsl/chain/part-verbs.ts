@@ -198,7 +198,7 @@ export interface ChoiceVerb<
           ? "only selects a member of a family: name a family in by, or leave only out"
           : ChoiceLabel<H, Rest, By, B, L>
       : Lacking<"choice">,
-    options: OptionsOf<"choice", "by" | "only" | "decide" | "branches", Given> &
+    options: OptionsOf<"choice", "by" | "only" | "decide" | "branches" | "retry", Given> &
       ChoiceOptions<
         H,
         Facts,

@@ -16,6 +16,7 @@ import type {
   StepAfter,
   StepsPart,
 } from "../global-type.ts";
+import type { Retry } from "../retry.ts";
 import type { Everyone } from "../role.ts";
 
 /** What `undo` learns of the call that it compensates. */
@@ -306,6 +307,8 @@ interface ActionParts<Context, Answer, S extends AnySite, P extends AnyPasser> {
     : `${P["role"]} receives nothing at '${S["step"]["label"]}': leave accept out`;
   /** Compensates a `run` whose answer is in no result. It makes the step `once` for this role. */
   readonly undo?: (answer: Answer, call: Undone) => unknown;
+  /** Calls `run` again if it throws. */
+  readonly retry?: Retry;
 }
 
 type OtherEntry<S extends AnySite, P extends AnyPasser> = S["step"]["verb"] extends "call"
@@ -328,6 +331,7 @@ export interface OnlyCheck<_Sentence extends string, S extends AnySite, P extend
   readonly accept: CheckAt<S, P>;
   readonly run?: never;
   readonly undo?: never;
+  readonly retry?: never;
 }
 
 type CheckAt<S extends AnySite, P extends AnyPasser> =

@@ -41,17 +41,18 @@ function select<Code>(
 ): Projection<Code> {
   const bodies = branchesOf(choice, next, env);
   if (bodies.conflict !== undefined) return bodies;
-  const { label, by, only, decide: action } = choice;
+  const { label, by, only, retry } = choice;
+  const own = { decide: choice.decide, ...(retry !== undefined && { retry }) };
   const branches = Object.fromEntries(
     choice.branches.map((branch, index) => [branch.label, bodies.bodies[index] ?? []]),
   );
   if (only !== undefined) {
-    const part = by === env.role ? { decide: action } : { from: by };
+    const part = by === env.role ? own : { from: by };
     const agreed = agreedAt(choice, env).given;
     return { body: [{ instruction: "Branch", label, ...part, only, agreed, branches }] };
   }
   const given = choice.by === everyone ? agreedAt(choice, env) : {};
-  return { body: [{ instruction: "Branch", label, decide: action, ...given, branches }] };
+  return { body: [{ instruction: "Branch", label, ...own, ...given, branches }] };
 }
 
 /**

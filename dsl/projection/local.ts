@@ -45,6 +45,7 @@ interface ProjectedWrite<Code> extends Selecting<Code>, Delayed<Code> {
   /** Not called again after a restart. */
   readonly once?: true;
   readonly undo?: Code;
+  readonly retry?: Code;
   /** The collect of which it names the events that count. */
   readonly pins?: string;
   readonly sealedTo?: string;
@@ -74,6 +75,7 @@ interface ProjectedCompute<Code> {
   /** Not called again after a restart. */
   readonly once?: true;
   readonly undo?: Code;
+  readonly retry?: Code;
   /** What everyone computes alike is given; what one role computes is given all that it knows. */
   readonly given?: readonly string[];
   /** The collect that it is given too, as a quorum. */
@@ -87,6 +89,7 @@ interface ProjectedSelect<Code> extends Naming<Code> {
   readonly instruction: "Branch";
   readonly label: string;
   readonly decide: Code;
+  readonly retry?: Code;
   /** What the decision is made from, where everyone makes it. */
   readonly given?: readonly string[];
   readonly branches: Readonly<Record<string, ProjectedBody<Code>>>;

@@ -79,6 +79,7 @@ function mergeDecisions<Code>(
   if (right?.instruction !== "Branch" || "from" in right) return undefined;
   if (left.only !== undefined || right.only !== undefined) return undefined;
   if (left.label !== right.label || !same(left.decide, right.decide)) return undefined;
+  if (!same(left.retry, right.retry)) return undefined;
   const branches: [string, ProjectedBody<Code>][] = [];
   for (const [label, branch] of Object.entries(left.branches)) {
     const other = right.branches[label] ?? [];

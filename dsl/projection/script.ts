@@ -5,6 +5,7 @@
 import type { AnyAccept, Awaitable } from "../action.ts";
 import type { AnyAmount, Delay } from "../amount.ts";
 import type { AbortEvent, AnyEvent, InputOf, PayloadSchema } from "../event.ts";
+import type { Retry } from "../retry.ts";
 
 /** Append an event of this role to the ledger. */
 export interface WriteNode<L extends string, E extends AnyEvent, Context> {
@@ -15,6 +16,7 @@ export interface WriteNode<L extends string, E extends AnyEvent, Context> {
   readonly undo?: (context: Context & Readonly<Record<L, InputOf<E>>>) => unknown;
   /** Not called again after a restart. */
   readonly once?: true;
+  readonly retry?: Retry;
 }
 
 /** A wait that judges each event. */
@@ -99,6 +101,7 @@ export interface ComputeNode<L extends string, Result, Context> {
   readonly undo?: (context: Context & Readonly<Record<L, Result>>) => unknown;
   /** Not called again after a restart. */
   readonly once?: true;
+  readonly retry?: Retry;
 }
 
 /** Read a snapshot of the account's state: nonce, causal heads, epoch. */
@@ -152,6 +155,7 @@ export interface SelectNode<L extends string, Labels extends string, Context, Br
   readonly instruction: "Branch";
   readonly label: L;
   readonly decide: (context: Context) => Awaitable<Labels>;
+  readonly retry?: Retry;
   readonly branches: Branches;
 }
 

@@ -41,12 +41,18 @@ export function projectStep<Code>(step: PlainStep<Code>, env: Env<Code>): Projec
       const wait = { instruction: "AwaitThreshold", label, from, event, atLeast, within } as const;
       const gather = { ...wait, ...optional(step, commonAt(step, env)) };
       if (role === from)
-        return [{ instruction: "WriteToLedger", label, event, payload, ...once(step) }, gather];
+        return [{ instruction: "WriteToLedger", label, event, payload, ...durable(step) }, gather];
       return [gather];
     }
     case "distribute": {
       const { label, by: from, to, event, atLeast, within, payload, sealed } = step;
-      const write = { instruction: "WriteToLedger", label, event, payload, ...once(step) } as const;
+      const write = {
+        instruction: "WriteToLedger",
+        label,
+        event,
+        payload,
+        ...durable(step),
+      } as const;
       const wait = { instruction: "AwaitThreshold", label, from, event, atLeast, within } as const;
       const isOpen = atLeast !== "all" || step.onTimeout !== undefined;
       const late = isOpen ? ({ within, onTimeout: "absent" } as const) : {};
@@ -61,7 +67,7 @@ export function projectStep<Code>(step: PlainStep<Code>, env: Env<Code>): Projec
     }
     case "local": {
       const { label, at, action, combines, unblinds } = step;
-      const compute = { instruction: "Compute", label, action, ...once(step) } as const;
+      const compute = { instruction: "Compute", label, action, ...durable(step) } as const;
       if (at !== everyone) return role === at ? [compute] : [];
       return [{ ...compute, ...agreedAt(step, env), ...present({ combines, unblinds }) }];
     }
@@ -94,7 +100,7 @@ function projectBroadcast<Code>(step: Broadcast<Code>, env: Env<Code>): Projecte
     label,
     event,
     payload,
-    ...once(step),
+    ...durable(step),
     ...pins,
   } as const;
   // Of a family, those who are not named wait for the one who is.
@@ -104,10 +110,14 @@ function projectBroadcast<Code>(step: Broadcast<Code>, env: Env<Code>): Projecte
 interface Durable<Code> {
   readonly once?: true;
   readonly undo?: Code;
+  readonly retry?: Code;
 }
 
-function once<Code>(step: Durable<Code>): Durable<Code> {
-  return step.undo === undefined ? present({ once: step.once }) : { once: true, undo: step.undo };
+function durable<Code>({ once, undo, retry }: Durable<Code>): Durable<Code> {
+  return {
+    ...(undo === undefined ? present({ once }) : { once: true, undo }),
+    ...(retry !== undefined && { retry }),
+  };
 }
 
 /** Until when a step that may be missing is still to be written. */
@@ -120,7 +130,13 @@ function projectSend<Code>(step: Send<Code>, env: Env<Code>): ProjectedBody<Code
   const each = env.global.roles[to] === "many";
   const mine = { ...(sealed && { sealed }), ...(each && ({ addressed: true } as const)) };
   if (env.role === from) {
-    const write = { instruction: "WriteToLedger", label, event, payload, ...once(step) } as const;
+    const write = {
+      instruction: "WriteToLedger",
+      label,
+      event,
+      payload,
+      ...durable(step),
+    } as const;
     const more = { ...(sealed && { sealedTo: to }), ...(each && { toEach: to }) };
     const late = step.only === undefined ? lateness(step) : {};
     // Within one family, the receivers wait at the write.

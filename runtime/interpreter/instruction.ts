@@ -4,6 +4,7 @@ import type { AnyAmount } from "../../dsl/amount.ts";
 import type { AnyEvent } from "../../dsl/event.ts";
 import type { ProtocolError } from "../../dsl/errors.ts";
 import type { Script, ScriptBody } from "../../dsl/projection/script.ts";
+import type { Retry } from "../../dsl/retry.ts";
 import type { Participants } from "../../dsl/role.ts";
 
 /** The values that a role knows, by label. */
@@ -140,6 +141,7 @@ export type Instruction =
         | "inputs";
       /** Not called again after a restart. */
       readonly once?: true;
+      readonly retry?: Retry;
       /** Every device of the session must come to the same value. */
       readonly isAgreed?: true;
       /** The value is the payload of this event. */

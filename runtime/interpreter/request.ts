@@ -185,12 +185,27 @@ function compute(
   label: string,
   action: Action,
   state: InterpreterState,
-  { given, combines, unblinds, once }: Pick<Computing, "given" | "combines" | "unblinds" | "once">,
+  {
+    given,
+    combines,
+    unblinds,
+    once,
+    retry,
+  }: Pick<Computing, "given" | "combines" | "unblinds" | "once" | "retry">,
 ) {
   const kind = "Compute" as const;
   const { facts, turns } = state;
   if (given === undefined)
-    return { kind, purpose, label, action, facts, turns, ...(once && { once }) };
+    return {
+      kind,
+      purpose,
+      label,
+      action,
+      facts,
+      turns,
+      ...(once && { once }),
+      ...(retry && { retry }),
+    };
   const quorum = combines === undefined ? {} : { [combines]: quorumOf(combines, state) };
   return {
     kind,
@@ -200,6 +215,7 @@ function compute(
     facts: { ...factsFor(given, state), ...quorum },
     turns: commonTurns(state),
     ...(once && { once }),
+    ...(retry && { retry }),
     ...((purpose === "value" || purpose === "branch") && { isAgreed: true as const }),
     ...(unblinds !== true && { isCommon: true as const }),
   };
@@ -244,6 +260,7 @@ function payloadFor(
     event,
     sealedTo,
     once,
+    retry,
   }: Extract<ScriptNode, { readonly instruction: "WriteToLedger" }>,
   state: InterpreterState,
 ): Instruction {
@@ -261,6 +278,7 @@ function payloadFor(
       turns: state.turns,
       writes,
       ...(once && { once }),
+      ...(retry && { retry }),
       ...(to !== undefined && { to }),
       ...(open && { open }),
     };

@@ -6,7 +6,7 @@ import { nowOf } from "./time-source.ts";
 import type { TimeSource } from "./time-source.ts";
 
 /** A century. It keeps a deadline a safe integer on any clock. */
-const MAX_SECONDS = 36_500 * 86_400;
+export const MAX_SECONDS = 36_500 * 86_400;
 
 /**
  * The option's value in epochs, rounded up.

@@ -17,7 +17,7 @@ import type {
   OpenStep,
 } from "../../interpreter/instruction.ts";
 import { hasPassedSteps } from "../../monitor/local-types.ts";
-import { stored } from "../../task.ts";
+import { attempting, stored } from "../../task.ts";
 import type { Task } from "../../task.ts";
 import { canonicalText } from "../../value/canonical.ts";
 import { restore, snapshotOf } from "../../value/snapshot.ts";
@@ -36,6 +36,7 @@ import { readBack } from "../send/send.ts";
 import { actionContext, commonContext, idempotencyKeyOf } from "./action-context.ts";
 import { isAsk } from "./asking.ts";
 import type { Audience, Question } from "./asking.ts";
+import { Attempts } from "./attempts.ts";
 import { rethrowOwn } from "./own-error.ts";
 import { watchReads } from "./reads.ts";
 import { rerunAction } from "./rerun.ts";
@@ -59,6 +60,8 @@ interface ActionsHooks {
   readonly sessions: readonly string[];
   /** Waits until an action may start. Throws if the session has ended. */
   readonly mayAct: (label: string, once: boolean) => Task<void>;
+  /** The error that the role has aborted with. */
+  readonly failure: () => ProtocolError | undefined;
   /** The action computed a value that all devices must agree on. */
   readonly onAgreed: (call: string, label: string, value: unknown) => void;
   /** A `once` action without `undo` has given a payload. */
@@ -70,6 +73,15 @@ interface Answer {
   readonly value: unknown;
   /** Why it could not be journalled, if it differs from the answer before the restart. */
   readonly diverged?: string;
+}
+
+/** A call whose answer the role still needs from its action. */
+interface OpenCall {
+  readonly step: Compute;
+  readonly call: string;
+  /** Absent if the step has an answer already. */
+  readonly state: InterpreterState | undefined;
+  readonly isWritten: boolean;
 }
 
 /** Starts the entry of an answer that is not plain data; its hash follows. */
@@ -179,8 +191,8 @@ export class Actions {
 
   /** `undefined` if the step ended without this device's part. */
   *#answer(step: Compute, call: string, at?: InterpreterState): Task<Answer | undefined> {
-    const { secret, effects } = this.#env;
-    const { label, open, once, writes, purpose, isCommon, action } = step;
+    const { secret } = this.#env;
+    const { label, open, once, writes, purpose, isCommon, action, retry } = step;
     const state = open === undefined ? "open" : contributionState(this.#env, open);
     if (state === "passed") return undefined;
     const key = this.#keyOf(call);
@@ -199,25 +211,10 @@ export class Actions {
       yield* this.#rerun(step, call, replay, state === "written");
       return earlier;
     }
-    if (once === true) {
-      secret.requireJournal();
-      if (!(yield* this.#mayStart(step, at))) return undefined;
-      this.#intend(step, call);
-      yield* secret.journal.flush();
-    }
-    // Neither the intent of this action nor the answer of an earlier `once` action may be lost in it.
-    if (once === true || effects.device.hasNewAnswer) yield* stored(effects.device.stored());
-    // A shared computation has no access to the device. A `once` action is checked again, because the flush takes time.
-    const unanswered = earlier === undefined ? at : undefined;
-    if ((once === true || isCommon !== true) && !(yield* this.#mayStart(step, unanswered))) {
-      if (once === true && !effects.all.has(key)) effects.drop(key);
-      return undefined;
-    }
-    const answer = yield* this.#call(
-      step,
-      call,
-      this.#watch(step, unanswered, state === "written"),
-    );
+    const wanted = { step, call, state: earlier ? undefined : at, isWritten: state === "written" };
+    const answer = yield* retry === undefined || earlier !== undefined
+      ? this.#attempt(wanted)
+      : this.#retried(wanted, new Attempts(this.#env, { key, label, retry }));
     if (earlier !== undefined || answer === undefined) return earlier;
     if (!isJournalled(step)) return answer;
     if (writes === undefined)
@@ -227,6 +224,49 @@ export class Actions {
     const wire = yield* encodePayload({ ...writes, label: step.label }, answer.value, this.#env);
     yield* this.#record(step, key, wire);
     return { value: new EncodedPayload(wire) };
+  }
+
+  *#retried(wanted: OpenCall, attempts: Attempts): Task<Answer | undefined> {
+    const { step, state, isWritten } = wanted;
+    try {
+      for (;;) {
+        const { number } = attempts;
+        const isDue =
+          number === 1 ||
+          (yield* attempts.awaitNext(this.#watch(step, state, isWritten), this.#hooks.notices));
+        const answer = isDue ? yield* this.#attempt(wanted, attempts) : undefined;
+        if (attempts.number > number) continue;
+        yield* attempts.end(answer !== undefined);
+        return answer;
+      }
+    } catch (error) {
+      attempts.explain(this.#hooks.failure() ?? error);
+      throw error;
+    }
+  }
+
+  /** `undefined` if the step is over, or `attempts` has scheduled another. */
+  *#attempt(wanted: OpenCall, attempts?: Attempts): Task<Answer | undefined> {
+    const { secret, effects } = this.#env;
+    const { step, call, state } = wanted;
+    const { label, once, isCommon } = step;
+    const attempt = { step: label, attempt: attempts?.number ?? 1 };
+    if (once === true) {
+      secret.requireJournal();
+      if (!(yield* this.#mayStart(step, state))) return undefined;
+      this.#intend(step, call);
+      yield* secret.journal.flush();
+    }
+    // Neither the intent of this action nor the answer of an earlier `once` action may be lost in it.
+    if (once === true || effects.device.hasNewAnswer)
+      yield* attempting(attempt, stored(effects.device.stored()));
+    // A shared computation has no access to the device. A `once` action is checked again, because the flush takes time.
+    if ((once === true || isCommon !== true) && !(yield* this.#mayStart(step, state))) {
+      const key = this.#keyOf(call);
+      if (once === true && !effects.all.has(key)) effects.drop(key);
+      return undefined;
+    }
+    return yield* attempting(attempt, this.#call(wanted, attempts));
   }
 
   /**
@@ -322,7 +362,11 @@ export class Actions {
     return written && { value: new EncodedPayload(written.payload) };
   }
 
-  *#call(step: Compute, call: string, watch: Watch<unknown, unknown>): Task<Answer | undefined> {
+  *#call(
+    { step, call, state, isWritten }: OpenCall,
+    attempts?: Attempts,
+  ): Task<Answer | undefined> {
+    const watch = this.#watch(step, state, isWritten);
     const { isCommon } = step;
     const { effects } = this.#env;
     const effect = step.once === true ? this.#effectOf(step, call) : undefined;
@@ -334,9 +378,13 @@ export class Actions {
       if (effect !== undefined || isCommon !== true)
         effects.late(effect ?? this.#effectOf(step, call), late, effect !== undefined);
     });
+    // A role that has just failed keeps its first error.
+    const isLost = end.status === "threw" && watch.signals.some(({ aborted }) => aborted);
+    if (end.status === "threw" && !isLost && attempts?.retries(end.error) === true) {
+      if (effect !== undefined) effects.failed(effect, end.error);
+      return undefined;
+    }
     if (effect !== undefined && end.status !== "over") {
-      // A role that has just failed keeps its first error.
-      const isLost = end.status === "threw" && watch.signals.some(({ aborted }) => aborted);
       if (isLost) effects.late(effect, end, true);
       else effects.ended(effect, end);
     }

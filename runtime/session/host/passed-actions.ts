@@ -2,6 +2,7 @@
 import type { AnyAccept, Verdict } from "../../../dsl/action.ts";
 import { isPassed } from "../../../dsl/contract.ts";
 import { ProtocolError } from "../../../dsl/errors.ts";
+import { present } from "../../../dsl/present.ts";
 import { changedBody, isEventWait } from "../../../dsl/projection/script.ts";
 import type { Script, ScriptNode } from "../../../dsl/projection/script.ts";
 import type { Participants } from "../../../dsl/role.ts";
@@ -13,6 +14,7 @@ import { andThen } from "../../task.ts";
 import { isAsk } from "../actions/asking.ts";
 import type { Orphan } from "../journal/orphan.ts";
 import type { Versions } from "../../../dsl/protocol.ts";
+import { retryFault } from "../../../dsl/retry.ts";
 
 type Part = "run" | "accept" | "undo" | "inputs";
 
@@ -140,20 +142,41 @@ function bind(script: Script, entries: unknown, keys: readonly string[]): Script
     const run =
       take(label, "run") ??
       refuse(script, `${role} has no action for '${label}'`, `Pass a function as ${name}`, label);
-    const compensate = take(label, "undo");
-    if (compensate === undefined) return changed(checked, { [field]: run });
-    const undo = (_: unknown, orphan: Orphan & { readonly answer: unknown }): unknown =>
-      compensate(orphan.answer, orphan);
-    return changed(checked, {
-      [field]: run,
-      undo,
-      once: true,
-      ...(!("once" in node) && { isPrivatelyOnce: true }),
-    });
+    const retry = retryOf(fieldOf(entries, label));
+    used.add(`${label}.retry`);
+    if (retry !== undefined && isAsk(run))
+      refuse(
+        script,
+        "a prompt stays open until its answer is valid",
+        `Remove ${name}.retry`,
+        label,
+      );
+    return withUndo(changed(checked, { [field]: run, ...present({ retry }) }), take(label, "undo"));
   };
-  const steps = changedBody(script.steps, (body) => body.map(bindNode));
+  const steps = changedBody(script.steps, (body) =>
+    body.map((node) => requireRetry(script, bindNode(node))),
+  );
   refuseUnused(script, entries, path, used);
   return { ...script, steps };
+}
+
+function withUndo(node: ScriptNode, compensate?: (...given: unknown[]) => unknown): ScriptNode {
+  if (compensate === undefined) return node;
+  const undo = (_: unknown, orphan: Orphan & { readonly answer: unknown }): unknown =>
+    compensate(orphan.answer, orphan);
+  return changed(node, { undo, once: true, ...(!("once" in node) && { isPrivatelyOnce: true }) });
+}
+
+/** A class's method of that name, or a function's field, is the application's own. */
+export function retryOf(entry: unknown): unknown {
+  if (typeof entry !== "object" || entry === null) return undefined;
+  const retry = fieldOf(entry, "retry");
+  return isFunction(retry) && !Object.hasOwn(entry, "retry") ? undefined : retry;
+}
+
+function requireRetry(script: Script, node: ScriptNode): ScriptNode {
+  const fault = retryFault(fieldOf(node, "retry"));
+  return fault === undefined ? node : refuse(script, fault.what, fault.todo, node.label);
 }
 
 function refuseUnused(
@@ -175,7 +198,7 @@ function refuseUnused(
     const todo =
       extra === "run"
         ? `Remove it from ${path}: the step is another role's, has its code in the contract, or does not exist`
-        : "An entry holds functions: run and undo at the role's own step, and accept where it receives";
+        : "An entry holds the functions run and undo and the option retry at the role's own step, and accept where it receives";
     refuse(script, what, todo, label);
   }
 }

@@ -8,6 +8,8 @@ import type { Journal } from "./journal.ts";
 export const ANSWER = "undo answer ";
 /** Of an answer that is not plain data, such as a database row, the fields that are. */
 const FIELDS = "answer fields ";
+const ERROR = "error ";
+const MAX_MESSAGE = 500;
 
 /** It is durable after the journal's next flush. */
 export function keepAnswer(journal: Journal, key: string, answer: unknown): void {
@@ -36,4 +38,15 @@ export function keptAnswer(
   const sent = fromWire(restore(entry));
   const fields = restore(journal.recovered(FIELDS + key) ?? "null");
   return { answer: isPlainObject(sent) && isPlainObject(fields) ? { ...sent, ...fields } : sent };
+}
+
+/** Keeps the message of a failed attempt's error. It is durable after the journal's next flush. */
+export function keepError(journal: Journal, key: string, error: unknown): void {
+  const text: unknown = typeof error === "string" ? error : Reflect.get(Object(error), "message");
+  journal.record(ERROR + key, typeof text === "string" ? text.slice(0, MAX_MESSAGE) : "");
+}
+
+/** Stands for what the action threw in an earlier run. */
+export function keptError(journal: Journal, key: string): Error {
+  return new Error(journal.recovered(ERROR + key));
 }

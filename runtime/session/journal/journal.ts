@@ -28,6 +28,8 @@ export class Journal {
   readonly #store: ErasableSecrets;
   readonly #name: string;
   readonly #recovered = new Map<string, string>();
+  /** The recovered keys that this run has written again. */
+  readonly #replaced = new Set<string>();
   /** This run's entries, if it may compact the journal. */
   readonly #recorded: Map<string, string> | undefined;
   readonly #unsaved: string[] = [];
@@ -82,7 +84,8 @@ export class Journal {
 
   /** Adds an entry, which is durable after the next {@link flush}. */
   record(key: string, entry: string): void {
-    if (this.#recovered.get(key) === entry) return;
+    if (this.#recovered.get(key) === entry && !this.#replaced.has(key)) return;
+    if (this.#recovered.has(key)) this.#replaced.add(key);
     this.#recorded?.set(key, entry);
     this.#write(key, entry);
   }

@@ -7,7 +7,7 @@ import type { Awaitable } from "../../../dsl/action.ts";
 import type { Session } from "../../event/session.ts";
 import { andThen, drive, isPromise } from "../../task.ts";
 import type { Task } from "../../task.ts";
-import { keepAnswer, keptAnswer } from "./answers.ts";
+import { keepAnswer, keptAnswer, keptError } from "./answers.ts";
 import { Counts, LATER_STEPS } from "./counting.ts";
 import type { Effects, TrackedRole } from "./effects.ts";
 import type { Journal } from "./journal.ts";
@@ -28,7 +28,7 @@ export interface Effect {
   isDiscarded?: true;
   /** A run before a restart discarded it. */
   readonly wasDiscarded?: boolean;
-  /** A run before a restart had begun it too. */
+  /** A restart has cut off a call of it, which may have succeeded. */
   readonly isRepeat?: boolean;
 }
 
@@ -51,6 +51,8 @@ const entryShape = v.object({
   step: v.string(),
   idempotencyKey: v.string(),
   undo: v.optional(v.string()),
+  /** Set between two attempts. */
+  threw: v.optional(v.object({ isRepeat: v.boolean() })),
 });
 
 export class RoleEffects implements TrackedRole {
@@ -84,9 +86,14 @@ export class RoleEffects implements TrackedRole {
       const key = name.slice(PREFIX.length);
       this.counts.add(key);
       const kept = keptAnswer(journal, key);
+      const { threw, ...call } = v.parse(entryShape, JSON.parse(entry));
+      const unanswered: ActionEnd = threw
+        ? { status: "threw", error: keptError(journal, key) }
+        : { status: "unknown" };
       this.#effects.set(key, {
-        call: { key, ...v.parse(entryShape, JSON.parse(entry)) },
-        end: kept === undefined ? { status: "unknown" } : { status: "answered", ...kept },
+        call: { key, ...call },
+        end: kept === undefined ? unanswered : { status: "answered", ...kept },
+        isRepeat: threw?.isRepeat ?? true,
         isJournalled: true,
         wasDiscarded: journal.recovered(DISCARDED + key) !== undefined,
       });
@@ -156,7 +163,21 @@ export class RoleEffects implements TrackedRole {
 
   began(call: ActionCall): void {
     this.device.hasBegun = true;
-    this.#effects.set(call.key, { call, isRepeat: this.#effects.has(call.key) });
+    this.#effects.set(call.key, { call, isRepeat: this.#isRepeat(call) });
+  }
+
+  /** The action threw, and waits for its next attempt. If that never starts, it is an orphan. */
+  failed(call: ActionCall, error: unknown): void {
+    const { key, ...entry } = call;
+    const isRepeat = this.#isRepeat(call);
+    this.#void.delete(key);
+    this.#effects.set(key, { call, end: { status: "threw", error }, isRepeat, isJournalled: true });
+    this.options.journal.record(PREFIX + key, JSON.stringify({ ...entry, threw: { isRepeat } }));
+    this.review();
+  }
+
+  #isRepeat({ key }: ActionCall): boolean {
+    return this.#effects.get(key)?.isRepeat === true;
   }
 
   /**
@@ -164,8 +185,9 @@ export class RoleEffects implements TrackedRole {
    * run before a restart may have succeeded.
    */
   ended(call: ActionCall, end: ActionEnd): void {
-    const isEffect = end.status === "answered" || this.#effects.get(call.key)?.isRepeat === true;
+    const isEffect = end.status === "answered" || this.#isRepeat(call);
     if (isEffect) this.#void.delete(call.key);
+    else if (call.undo !== undefined) this.#void.add(call.key);
     if (isEffect) this.#effects.set(call.key, { call, end });
     else this.#effects.delete(call.key);
     this.review();

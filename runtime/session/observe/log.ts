@@ -24,7 +24,7 @@ const levels: Readonly<Record<Notice["kind"], keyof Logger>> = {
 /** An `observe` that writes each notice to the log. */
 export function loggingTo(logger: Logger): Observer {
   return (notice) => {
-    const level = "uncompared" in notice ? "warn" : levels[notice.kind];
+    const level = "uncompared" in notice || "attempt" in notice ? "warn" : levels[notice.kind];
     logger[level](notice, `${notice.step} ${notice.kind}`);
   };
 }

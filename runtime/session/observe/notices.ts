@@ -17,6 +17,8 @@ export type Notice = NoticePlace &
         readonly have: number;
         readonly need: number;
         readonly deadline: number;
+        /** The step's action has thrown, and this attempt at it starts at `deadline`. */
+        readonly attempt?: number;
       }
     | { readonly kind: "received"; readonly from: readonly string[] }
     | { readonly kind: "slept"; readonly epochs: number }

@@ -83,6 +83,7 @@ class RoleSpans {
         "aura.from": [...from],
         "aura.until": deadline,
         "aura.epoch": epoch,
+        ...(notice.attempt !== undefined && { "aura.attempt": notice.attempt }),
       });
       this.#waiting.set(step, span);
       return false;

@@ -4,9 +4,9 @@ import { allNodes } from "../../../dsl/projection/script.ts";
 import type { Script } from "../../../dsl/projection/script.ts";
 import type { ScriptsByRole } from "../../monitor/local-types.ts";
 import { isAsk } from "../actions/asking.ts";
-import { fieldOf, isWait, passedField } from "../host/passed-actions.ts";
+import { fieldOf, isWait, passedField, retryOf } from "../host/passed-actions.ts";
 
-const PARTS: ReadonlySet<string> = new Set(["run", "accept", "undo"]);
+const PARTS: ReadonlySet<string> = new Set(["run", "accept", "undo", "retry"]);
 
 /**
  * Leaves out what only other versions use. What no version uses stays, for `bindRoles` to refuse.
@@ -64,7 +64,10 @@ function entriesOf(
     if (typeof entry !== "object" || entry === null) return partAt("run", entry, entries);
     const keys = Object.keys(entry).filter((key) => callees.length === 0 || PARTS.has(key));
     return Object.fromEntries(
-      [...keys, ...PARTS].map((part) => [part, partAt(part, fieldOf(entry, part), entry)]),
+      [...keys, ...PARTS].map((part) => [
+        part,
+        partAt(part, part === "retry" ? retryOf(entry) : fieldOf(entry, part), entry),
+      ]),
     );
   };
   return Object.fromEntries(

@@ -86,6 +86,7 @@ export function openStages(options: DriverOptions, secret: RoleSecret, caller?: 
       waits,
       sessions: abort.sessions,
       mayAct: (label, once) => mayAct(stages, label, once, options.off),
+      failure: () => abort.failure,
       onAgreed: (call, label, value) => results.note(call, label, value),
       onPayload: (key, site) => followMessage(stages, key, site),
       audience: {

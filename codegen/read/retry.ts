@@ -1,0 +1,32 @@
+/** The option `retry`: one role's code, outside the digest. */
+import { Node } from "ts-morph";
+import { retryFault } from "../../dsl/retry.ts";
+import type { Options } from "./calls.ts";
+import { refuse } from "./source.ts";
+import type { SourceCode } from "./source.ts";
+
+/** Checks its literals. Other values are checked before the role starts. */
+export function readRetry(options: Options): { readonly retry?: SourceCode } {
+  if (!options.has("retry")) return {};
+  const value = options.value("retry");
+  const fault = retryFault(literalsOf(value));
+  if (fault !== undefined) throw refuse(value, fault.what, fault.todo, "AURA1020");
+  return { retry: options.code("retry") };
+}
+
+function literalsOf(retry: Node): unknown {
+  if (!Node.isObjectLiteralExpression(retry)) return literalOf(retry);
+  const fields = retry.getProperties().flatMap((field) => {
+    const value = Node.isPropertyAssignment(field) ? literalOf(field.getInitializer()) : undefined;
+    const name = field.getFirstChild();
+    return value !== undefined && Node.isIdentifier(name) ? [[name.getText(), value] as const] : [];
+  });
+  const isWhole = fields.length === retry.getProperties().length;
+  return { ...(!isWhole && { attempts: 1 }), ...Object.fromEntries(fields) };
+}
+
+function literalOf(node: Node | undefined): unknown {
+  if (Node.isStringLiteral(node)) return node.getLiteralValue();
+  const number = Number(node?.getText());
+  return Number.isNaN(number) ? undefined : number;
+}

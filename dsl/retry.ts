@@ -1,0 +1,46 @@
+/** The option `retry` of a step or of a passed action. */
+import { secondsOf } from "./duration.ts";
+import type { Duration } from "./duration.ts";
+
+/** Calls an action again if it throws, with the same `idempotencyKey`, until its step or its session is over. */
+export interface Retry {
+  /** The most calls, including the first. */
+  readonly attempts: number;
+  /** The pause after the first failure, which doubles after each further one. A number counts epochs. Default: `"1s"`. */
+  readonly delay?: Duration | number;
+  /** The longest pause. */
+  readonly maxDelay?: Duration | number;
+  /** Returns true for an error that no further attempt can cure. */
+  isFinal?(error: unknown): boolean;
+}
+
+const isCount = (value: unknown): boolean => Number.isSafeInteger(value) && Number(value) >= 1;
+const isSpan = (value: unknown): boolean => isCount(secondsOf(value) ?? value);
+const SPAN = 'a duration of at least "1s", as a whole number with s, m, h or d';
+
+const FIELDS: Readonly<Record<string, readonly [(value: unknown) => boolean, string]>> = {
+  attempts: [isCount, "a whole number of at least 1, which includes the first call"],
+  delay: [isSpan, SPAN],
+  maxDelay: [isSpan, SPAN],
+  isFinal: [(value) => typeof value === "function", "a function of the error"],
+};
+
+/** What is wrong with a `retry` that was not type-checked, or whose numbers are out of range. */
+export function retryFault(
+  retry: unknown,
+): { readonly what: string; readonly todo: string } | undefined {
+  if (retry === undefined) return undefined;
+  if (typeof retry !== "object" || retry === null)
+    return { what: "retry is not an object", todo: 'Write retry: { attempts: 3, delay: "1s" }' };
+  const names = Object.keys(FIELDS);
+  const stray = Object.keys(retry).find((name) => !names.includes(name));
+  if (stray !== undefined)
+    return { what: `'${stray}' is not an option of retry`, todo: `Use ${names.join(", ")}` };
+  for (const [name, [isValid, expected]] of Object.entries(FIELDS)) {
+    const value: unknown = Reflect.get(retry, name);
+    if (value === undefined ? name !== "attempts" : isValid(value)) continue;
+    const state = value === undefined ? "missing" : "invalid";
+    return { what: `retry.${name} is ${state}`, todo: `Write ${expected}` };
+  }
+  return undefined;
+}
