@@ -7,7 +7,7 @@ import type { Notice, Orphan } from "../../../runtime/index.ts";
 import type { Step } from "./contract.ts";
 import { History, answerOf } from "./history.ts";
 import type { Fact } from "./history.ts";
-import { hasEffect, isDirected } from "./story.ts";
+import { RETRY_DELAY, hasEffect, isDirected } from "./story.ts";
 import type { Defect, Incident, Story } from "./story.ts";
 
 interface Context {
@@ -50,13 +50,18 @@ export class Application {
 
   /** The option `actions` for these roles. */
   actions(roles: readonly string[], processOf: (self: string) => Process): object {
-    const { contract, asked, undone } = this.story;
+    const { contract, asked, undone, flaky } = this.story;
     const own = (step: Step): object => {
       const act = (context: Context) => processOf(context.self).act(step, context);
       const undo = (value: unknown, { idempotencyKey: key }: Orphan) =>
         processOf(this.history.deviceOf(key)).record({ kind: "undone", step, key, value });
       const run = asked.includes(step) ? ask : act;
-      return undone.includes(step) ? { run, undo } : run;
+      const retry =
+        flaky?.step === step
+          ? { attempts: flaky.failures + 1, delay: `${RETRY_DELAY}s` }
+          : undefined;
+      if (undone.includes(step)) return { run, undo, retry };
+      return retry === undefined ? run : { run, retry };
     };
     const check = (step: Step, role: string): object => ({
       accept: ({ from }: { from: string }, { self }: Context) =>
@@ -146,6 +151,11 @@ export class Process {
         : answer;
     this.record({ kind: "started", step, key: context.idempotencyKey });
     const finish = (): object => {
+      const failures = story.flaky?.step === step ? story.flaky.failures : 0;
+      if (history.all("stumbled", this.#device, step).length < failures) {
+        this.record({ kind: "stumbled", step });
+        throw new Error("busy");
+      }
       const throws = this.#isFault("throws", step);
       this.record({ kind: throws ? "threw" : "answered", step });
       if (throws) throw new Error("out of stock");

@@ -8,7 +8,7 @@ import type { Deal } from "./compile.ts";
 import { WITHIN } from "./contract.ts";
 import type { History } from "./history.ts";
 import type { Host, Stage } from "./stages/stage.ts";
-import { SERVER, devicesOf, incidentsOf, isServerLate } from "./story.ts";
+import { RETRY_DELAY, SERVER, devicesOf, incidentsOf, isServerLate } from "./story.ts";
 import type { Incident, Story } from "./story.ts";
 
 /** Seconds: for everyone to reconnect, for the waits that follow a role's end, and for all deadlines of a contract. */
@@ -70,11 +70,25 @@ class Director {
       const call = this.#nextCall();
       if (call === undefined) return;
       const incident = [...this.#incidents].find(({ at }) => at === call.step);
-      if (incident === undefined) {
-        this.#app.calls.delete(call);
-        call.finish();
-      } else await this.#cause(incident);
+      const { flaky } = this.#app.story;
+      const failures = this.#app.history.all("stumbled", call.device, call.step).length;
+      const stumbles = flaky?.step === call.step && failures < flaky.failures;
+      if (incident !== undefined && !(stumbles && flaky.isHitInPause)) {
+        await this.#cause(incident);
+        continue;
+      }
+      this.#app.calls.delete(call);
+      call.finish();
+      if (stumbles) await this.#passPause(RETRY_DELAY * 2 ** failures, incident);
     }
+  }
+
+  /** No other action answers before the next attempt has started. */
+  async #passPause(seconds: number, incident: Incident | undefined): Promise<void> {
+    const end = this.#stage.now() + seconds + 1;
+    await this.#pass(0);
+    if (incident !== undefined) await this.#cause(incident);
+    await this.#pass(end - this.#stage.now());
   }
 
   #nextCall(): Call | undefined {

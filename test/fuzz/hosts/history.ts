@@ -6,6 +6,8 @@ export interface Fact {
     | "started"
     | "answered"
     | "threw"
+    // It threw, and has attempts left.
+    | "stumbled"
     // A receiver's `accept` has passed the device's message.
     | "delivered"
     // Of an effect.

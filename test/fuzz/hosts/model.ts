@@ -13,7 +13,7 @@ import {
   isOutsideTheDecision,
 } from "./limits.ts";
 import type { Rule } from "./stages/stage.ts";
-import { SERVER, devicesOf, playersOf, rolesOf } from "./story.ts";
+import { RETRY_DELAY, SERVER, devicesOf, playersOf, rolesOf } from "./story.ts";
 import type { Story } from "./story.ts";
 
 const laws = [
@@ -27,6 +27,7 @@ const laws = [
   thePastStands,
   nobodyWaitsForAnIdleClient,
   noActionAfterItsStep,
+  retriesKeepTheirTerms,
 ];
 
 export function violations(story: Story, history: History, rule: Rule): readonly string[] {
@@ -183,5 +184,26 @@ function* noActionAfterItsStep({ story, history }: Play): Iterable<string> {
       );
     if (step.to.every((role) => playersOf(story, role).every((each) => hasMovedOn(role, each))))
       yield `${device} started ${step.label} after its receivers had continued without it`;
+  }
+}
+
+/** Neither the count, the pause nor the key starts again after a restart. */
+function* retriesKeepTheirTerms({ story, history }: Play): Iterable<string> {
+  if (story.flaky === undefined) return;
+  const { step } = story.flaky;
+  for (const device of playersOf(story, step.by)) {
+    const name = `${step.label} of ${device}`;
+    const starts = history.all("started", device, step);
+    const startAfter = (index = Infinity) => starts.find((each) => each.index > index);
+    if (new Set(starts.map(({ key }) => key)).size > 1) yield `${name} has several keys`;
+    for (const [count, { index, time }] of history.all("stumbled", device, step).entries()) {
+      const next = startAfter(index);
+      if (next === undefined) continue;
+      if (next.time < time + RETRY_DELAY * 2 ** count) yield `${name} was tried again too early`;
+      if (history.all("failed", device).some((end) => end.index < next.index))
+        yield `${name} was tried again after the end`;
+    }
+    if (story.fault?.kind === "throws" && startAfter(history.all("threw", device, step)[0]?.index))
+      yield `${name} had too many attempts`;
   }
 }

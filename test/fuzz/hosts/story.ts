@@ -6,6 +6,8 @@ import type { Contract, Step } from "./contract.ts";
 /** The device that is the server on hosts that have one. It may play no role. */
 export const SERVER = "app";
 export const DEVICES = [SERVER, "ann", "bob", "cy"];
+/** Seconds before the second attempt at a flaky action. */
+export const RETRY_DELAY = 2;
 const STORIES_PER_CONTRACT = 5;
 
 /** It happens while the action of step `at` runs, or its prompt is open. */
@@ -25,6 +27,15 @@ export interface Incident {
 /** What is wrong with the application that runs on a device during its absence from the story. */
 export type Defect = "throws" | "lacks an action" | "lacks the version";
 
+/** A step with `retry`. If it is also the step that `throws`, its attempts run out. */
+export interface Flaky {
+  readonly step: Step;
+  /** Each device's action throws so often first. It has one attempt more. */
+  readonly failures: number;
+  /** The step's first incident happens in the pause after a failure. */
+  readonly isHitInPause: boolean;
+}
+
 export interface Story {
   readonly seed: number;
   readonly contract: Contract;
@@ -34,6 +45,7 @@ export interface Story {
   readonly undone: readonly Step[];
   readonly asked: readonly Step[];
   readonly fetching: readonly Step[];
+  readonly flaky: Flaky | undefined;
   /** What an action or an `accept` does when it is called again although its answer has been used. */
   readonly onReplay: "repeats" | "differs" | "throws" | "hangs";
   /** They must change nothing. None comes after the fault. */
@@ -86,8 +98,9 @@ function plainStory(seed: number): Story {
       !playersOf(setting, step.by).includes(SERVER) &&
       !(fault?.kind === "throws" && fault.at === step),
   );
-  return {
+  const story: Story = {
     seed,
+    flaky: undefined,
     ...setting,
     undone: some(pick(chance, [0, 0.4, 0.7])),
     asked,
@@ -102,6 +115,16 @@ function plainStory(seed: number): Story {
     isImpatient: chance.happens(0.3),
     hasRaces: chance.happens(0.2),
   };
+  return { ...story, flaky: randomFlaky(story) };
+}
+
+function randomFlaky(story: Story): Flaky | undefined {
+  const chance = new Chance(story.seed, "stumbles");
+  if (!chance.happens(0.4)) return undefined;
+  const eventful = incidentsOf(story).map(({ at }) => at);
+  const step = pick(chance, [...eventful, pick(chance, story.contract.steps)]);
+  if (story.asked.includes(step)) return undefined;
+  return { step, failures: pick(chance, [1, 2]), isHitInPause: chance.happens(0.7) };
 }
 
 function randomCast(chance: Chance, contract: Contract): Story["cast"] {
@@ -164,7 +187,7 @@ export function incidentsOf({ restarts, fault }: Story): readonly Incident[] {
 /** Whether the step's actions and prompts wait for the director. */
 export function isDirected(story: Story, step: Step): boolean {
   const outside = incidentsOf(story).filter(({ kind }) => kind !== "throws" && kind !== "rejects");
-  return !story.hasRaces || outside.some(({ at }) => at === step);
+  return !story.hasRaces || story.flaky?.step === step || outside.some(({ at }) => at === step);
 }
 
 export function isServerLate({ fault }: Story): boolean {
@@ -179,6 +202,10 @@ export function storyText(story: Story): string {
   const labels = (steps: readonly Step[]): string =>
     steps.map(({ label }) => label).join("") || "-";
   const plot = incidentsOf(story).map(({ device, kind, at }) => `${device} ${kind} at ${at.label}`);
+  if (story.flaky !== undefined) {
+    const { step, failures, isHitInPause } = story.flaky;
+    plot.push(`${step.label} has ${failures} failures${isHitInPause ? ", hit in a pause" : ""}`);
+  }
   if (story.isImpatient) plot.push("waiting clients cancel at the end");
   if (story.defect !== undefined) plot.push(`an absent device ${story.defect}`);
   if (story.failsToResume === true) plot.push("each first resume fails");
