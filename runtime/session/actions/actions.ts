@@ -99,10 +99,14 @@ export class Actions {
     this.#hooks = hooks;
   }
 
-  *run(step: Compute, state?: InterpreterState): Task<InstructionResult> {
+  *run(given: Compute, state?: InterpreterState): Task<InstructionResult> {
     const { notices, onAgreed } = this.#hooks;
-    const { label, firsts, isAgreed } = step;
-    const call = this.#nameCall(step);
+    const { label, firsts, isAgreed } = given;
+    const call = this.#nameCall(given);
+    // A side effect stays one, even if a deployment has dropped the `undo` that made it so.
+    const step: Compute = this.#env.effects.all.has(this.#keyOf(call))
+      ? { ...given, once: true }
+      : given;
     const { computed, rules } = this.#env;
     if (step.writes !== undefined) computed.writing.set(label, step);
     if (isAgreed === true && rules.comparesResults) computed.beforeSharedStep(step);
