@@ -55,6 +55,15 @@ export interface OpenSession {
     /** The latest possible date while a stream waits for a client to catch up. */
     readonly deadline: Date;
   }[];
+  /** The server's actions that run or wait for their next attempt, if any. Those of another process can be seconds old. */
+  readonly running?: readonly {
+    /** The step's label, or `"save"`. */
+    readonly step: string;
+    /** It counts from 1. */
+    readonly attempt: number;
+    /** When the attempt starts. Absent while it runs. */
+    readonly retryAt?: Date;
+  }[];
   /** The server cannot run the session for now. It may have ended, and have steps left to undo. */
   readonly stalled?: {
     readonly cause: string;

@@ -255,7 +255,8 @@ export class ServedSessions {
       const cause = `this process does not serve version ${head.digest} of ${served.name}`;
       const stall = isStranded ? { cause, attempts: 0 } : head.stall;
       if (!isOpen(head) && stall === undefined) return undefined;
-      return listed(row.id, { ...head, stall }, head.waits ?? [], new Map());
+      const running = this.resident.get(row.id)?.running ?? head.running;
+      return listed(row.id, { ...head, stall, running }, head.waits ?? [], new Map());
     } catch (error) {
       this.reportStoreError(error);
       return undefined;

@@ -3,7 +3,7 @@ import { ProtocolError } from "../../../dsl/errors.ts";
 import { systemEntropy as random } from "../../../runtime/crypto/system-entropy.ts";
 import { stalledError } from "../../../runtime/session/host/stall.ts";
 import { withSealingSecret } from "../../../runtime/session/parties/sealing.ts";
-import type { WakeCondition } from "../../../runtime/task.ts";
+import type { Attempt, WakeCondition } from "../../../runtime/task.ts";
 import { Notifier } from "../../../runtime/time/notifier.ts";
 import { nowOf } from "../../../runtime/time/time-source.ts";
 import { secondAfter } from "../../wire/seconds.ts";
@@ -88,6 +88,12 @@ export class RoleHost {
       from,
       deadline: Math.min(epoch, NEVER),
     }));
+  }
+
+  /** The actions that run or wait for their next attempt. Nothing unless the role is in this process. */
+  get running(): readonly Attempt[] | undefined {
+    if (this.#role?.isSaving === true) return [{ step: "save", attempt: 1 }];
+    return this.#role?.pauses.flatMap(({ attempts = [] }) => attempts);
   }
 
   /** When the role next needs a process: 0 while it works, and nothing if only a message can wake it. */

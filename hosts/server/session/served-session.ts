@@ -44,7 +44,7 @@ export function clientOf(
 
 /** @param waits those of the server's role */
 export function listed(id: string, head: Head, waits: readonly Wait[], known: Users): OpenSession {
-  const { room, session, seats, serverRoles, since, stall } = head;
+  const { room, session, seats, serverRoles, since, stall, running = [] } = head;
   const rolesOf = (party: string): readonly string[] =>
     party === SERVER ? serverRoles : (seats.find((seat) => seat.id === party)?.roles ?? []);
   const shown = ({ step, from, deadline }: Wait): OpenSession["waiting"][number] => ({
@@ -56,6 +56,13 @@ export function listed(id: string, head: Head, waits: readonly Wait[], known: Us
   return {
     id,
     ...present({ session, room: room?.name, stalled: stall && shownStall(stall) }),
+    ...(running.length > 0 && {
+      running: running.map(({ step, attempt, retryAt }) => ({
+        step,
+        attempt,
+        ...shownRetry(retryAt),
+      })),
+    }),
     since: dateOf(since),
     clients: seats.map((seat) => ({ id: seat.id, roles: seat.roles, user: userOf(seat, known) })),
     waiting:
@@ -66,7 +73,11 @@ export function listed(id: string, head: Head, waits: readonly Wait[], known: Us
 }
 
 function shownStall({ cause, attempts, retryAt }: Stall): OpenSession["stalled"] {
-  return { cause, attempts, ...(retryAt !== undefined && { retryAt: dateOf(retryAt) }) };
+  return { cause, attempts, ...shownRetry(retryAt) };
+}
+
+function shownRetry(retryAt: number | undefined): { readonly retryAt?: Date } {
+  return retryAt === undefined ? {} : { retryAt: dateOf(retryAt) };
 }
 
 /** Clients that wait for the same step count once. */

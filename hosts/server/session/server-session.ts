@@ -127,7 +127,16 @@ export class ServerSession {
   }
 
   get listed(): OpenSession {
-    return listed(this.id, this.head, this.#host.waits, this.context.users);
+    return listed(
+      this.id,
+      { ...this.head, running: this.running },
+      this.#host.waits,
+      this.context.users,
+    );
+  }
+
+  get running(): Head["running"] {
+    return this.#host.running;
   }
 
   get callbacks(): Callbacks | undefined {
@@ -339,6 +348,7 @@ export class ServerSession {
       isBusy: isWorking && !head.isDone,
       crashes: isWorking ? head.crashes : undefined,
       waits: host.waits,
+      running: host.running,
       hasActed: this.#hasActed(),
     };
   }
@@ -452,7 +462,7 @@ export class ServerSession {
     this.#state = "leaving";
     this.#timer?.cancel();
     const { version, draft } = log;
-    const { wake, waits, hasActed, crashes } = this.#stamp(draft);
+    const { wake, waits, running, hasActed, crashes } = this.#stamp(draft);
     const release = (head: Head): Head => {
       // What was written meanwhile may be for the role.
       const next = log.version === version || head.isDone || head.isOpened !== true ? wake : 0;
@@ -461,6 +471,7 @@ export class ServerSession {
         lease: undefined,
         wake: next,
         waits,
+        running,
         hasActed,
         crashes,
         isBusy: false,

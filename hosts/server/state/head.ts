@@ -1,4 +1,5 @@
 /** The state of a served session beside its events. It changes only through pure functions, which a store can apply again after a conflict. */
+import type { Attempt } from "../../../runtime/task.ts";
 import type { Ending } from "../refusals.ts";
 
 export type { Ending };
@@ -47,6 +48,7 @@ export interface Head {
   readonly isBusy?: boolean | undefined;
   readonly hasActed?: boolean | undefined;
   readonly waits?: readonly Wait[] | undefined;
+  readonly running?: readonly Attempt[] | undefined;
   /** Set at the opening, if the protocol has a stream. */
   readonly stream?: StreamTerms | undefined;
   /** The lease's holder was running the application's code at its last write, or was about to. */

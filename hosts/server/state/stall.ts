@@ -23,7 +23,14 @@ export function afterFailure(before: Head, cause: string, now: number): Stall {
 }
 
 export function withStall(stall: Stall): Change {
-  return (head) => ({ ...head, stall, wake: 0, isWorking: false, isBusy: false });
+  return (head) => ({
+    ...head,
+    stall,
+    wake: 0,
+    running: undefined,
+    isWorking: false,
+    isBusy: false,
+  });
 }
 
 export function withoutStall(head: Head): Head {
@@ -38,7 +45,7 @@ export function attempted(head: Head): Head {
 /** For a process that has just taken the lease. */
 export function takenOver(head: Head, now: number): Head {
   if (head.isWorking !== true || head.isOpened !== true) return attempted(head);
-  const { session = "", lastTry } = head;
+  const { session = "", lastTry, running = [] } = head;
   const crashes = (head.crashes ?? 0) + 1;
   if (lastTry === "undo") return attempted({ ...head, crashes, lastTry: "report" });
   if (crashes < SUSPECT) return attempted({ ...head, crashes });
@@ -46,7 +53,9 @@ export function takenOver(head: Head, now: number): Head {
     crashes < CULPRIT
       ? stallPause(session, 0, SPREAD) - SPREAD.first / 2
       : stallPause(session, crashes - CULPRIT, AFTER_CRASHES);
-  const cause = `${crashes} processes in a row have stopped while they ran it`;
+  const place =
+    running.length === 0 ? "" : `, last seen in ${running.map(({ step }) => step).join(" and ")}`;
+  const cause = `${crashes} processes in a row have stopped while they ran it${place}`;
   return withStall({ cause, attempts: crashes, retryAt: now + pause })({ ...head, crashes });
 }
 

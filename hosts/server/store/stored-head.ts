@@ -73,6 +73,11 @@ const head = v.object({
   hasActed: flag,
   waits: v.optional(v.array(wait)),
   stream: v.optional(v.object({ required: names, patience: v.number() })),
+  running: v.optional(
+    v.array(
+      v.object({ step: v.string(), attempt: v.number(), retryAt: v.exactOptional(v.number()) }),
+    ),
+  ),
   isWorking: flag,
   crashes: v.optional(v.number()),
   stall: v.optional(

@@ -1,6 +1,6 @@
 /** A stored session that the server cannot run waits for it, and loses nothing. */
 import { readdirSync } from "node:fs";
-import { describe, expect, vi } from "vitest";
+import { describe, expect, test, vi } from "vitest";
 import { passedAction } from "../../../dsl/contract.ts";
 import { withVersions } from "../../../runtime/index.ts";
 import { edited, protocolOf, say, scriptOf } from "../../runtime/scripts.ts";
@@ -257,6 +257,7 @@ describe.each(STORES)("a session that ends its process on %s", (name, it) => {
     charge.run.mockImplementation(crash);
     think.resolve(TEA);
     await supervise(80);
+    expect((await service().list())[0]?.stalled?.cause).toContain("in Paid");
     await service().cancel(session);
     expect(await supervise(30)).toBe(0);
     expect(cluster.orphans).toMatchObject([{ step: "Paid", status: "unknown", resumes: false }]);
@@ -348,3 +349,50 @@ describe.each(STORES)("after an outage of %s", (name, it) => {
     expect(times).toEqual([3, 3, 3, 4, 4, 4, 5, 5]);
   });
 });
+
+describe.each([["memory", test] as const, ...STORES])("the list of sessions in %s", (name, it) => {
+  it("shows a running action with its attempt, and save", async () => {
+    const slow = stalled();
+    const run = vi.fn<() => unknown>(slow.run).mockImplementationOnce(fail);
+    const actions = { shop: { Paid: { run, retry: { attempts: 2, delay: "30s" } } } };
+    const cluster = await Cluster.of(name, shopProtocol([ORDER, charges("Paid", passedAction)]), {
+      actions,
+      save: stalled().run,
+    });
+    cluster.connect();
+    await cluster.pass();
+    const { service } = name === "memory" ? cluster.first : await cluster.start();
+    const running = async (seconds: number) =>
+      cluster.pass(seconds).then(async () => (await service.list())[0]?.running);
+    expect(await running(5)).toEqual([{ step: "Paid", attempt: 2, retryAt: new Date(30_000) }]);
+    expect(await running(30)).toEqual([{ step: "Paid", attempt: 2 }]);
+    slow.resolve(PAID);
+    expect(await running(5)).toEqual([{ step: "save", attempt: 1 }]);
+  });
+});
+
+test.each([true, false])(
+  "a step whose undo a deployment drops is not repeated; completed: %s",
+  async (completes) => {
+    const think = stalled();
+    const run = vi.fn<() => unknown>(() => HELD);
+    const protocol = shopProtocol(
+      [say("Quote", passedAction), ORDER, say("Paid", "paid")],
+      [awaits("Quote", "shop"), say("Order", think.run), awaits("Paid", "shop")],
+    );
+    const cluster = await Cluster.of("SQLite", protocol, {
+      actions: { shop: { Quote: { run, undo: () => 0 } } },
+    });
+    const order = cluster.connect();
+    await cluster.pass();
+    await cluster.first.close();
+    await cluster.start({ actions: { shop: { Quote: run } } });
+    if (completes) think.resolve(TEA);
+    else order.run.cancel();
+    await cluster.pass(10);
+    expect([run.mock.calls.length, cluster.orphans]).toMatchObject([
+      1,
+      completes ? [] : [{ answer: HELD }],
+    ]);
+  },
+);

@@ -20,7 +20,8 @@ interface Played {
   /** Cuts or restores the connection between the sides. */
   connect(isOnline: boolean): void;
   stop(side: Side): Promise<unknown>;
-  resume(side: Side): Promise<unknown>;
+  /** @param onResume runs in the handler, or in the server's `inputs` */
+  resume(side: Side, onResume?: () => void): Promise<unknown>;
 }
 
 export type Opener = (protocol: ReturnType<typeof pair>, params?: object) => Promise<Played>;
@@ -54,10 +55,11 @@ const homes =
   async (protocol, params = {}) => {
     const world = new World();
     const { results, orphans, onOrphan, follow } = reports();
-    const resume = async (side: Side) =>
-      (await world.open(side, { onOrphan })).handle(protocol, () => ({
-        onRun: (run) => follow(side, run),
-      }));
+    const resume = async (side: Side, onResume?: () => void) =>
+      (await world.open(side, { onOrphan })).handle(protocol, () => {
+        onResume?.();
+        return { onRun: (run) => follow(side, run) };
+      });
     if (isAccount) await world.account(["a", "b"]).then(() => world.close("a", "b"));
     for (const side of ["a", "b"] as const) {
       if (!isAccount)
@@ -90,8 +92,8 @@ const web: Opener = async (protocol, params = {}) => {
   const { network, time } = cluster;
   const folder = temporaryFolder();
   const open: Partial<Record<Side, { close(): Promise<void> }>> = { b: cluster.first };
-  const resume = async (side: Side) => {
-    if (side === "b") open.b = await cluster.start();
+  const resume = async (side: Side, inputs?: () => void) => {
+    if (side === "b") open.b = await cluster.start({ inputs });
     else
       follow(
         "a",
