@@ -173,7 +173,9 @@ export function sessionOf(
 }
 
 /** The same protocol with another digest, as after an edit. */
-export function edited<Edited extends { readonly scripts: object }>(protocol: Edited): Edited {
+export function edited<Edited extends { readonly scripts: Readonly<Record<string, object>> }>(
+  protocol: Edited,
+): Edited {
   const digest = "11".repeat(32);
   const scripts = Object.entries(protocol.scripts).map(([role, each]) => [
     role,

@@ -295,7 +295,7 @@ export class Compensation implements Undoer {
 
   /** An action that a crash cut off is finished under the same idempotency key, because `undo` needs its answer. */
   *#answered(key: string, { action }: UndoableStep, orphan: Orphan): Task<Orphan> {
-    if (orphan.status !== "unknown" || this.#role.env.hosting.settings.distrustsCutOff)
+    if (orphan.status !== "unknown" || this.#role.env.hosting.settings.distrustsCutOff === true)
       return orphan;
     const end = yield* answerOf(
       (signal) =>

@@ -210,7 +210,7 @@ describe.each(STORES)("a role that cannot resume on %s", (name, it) => {
     await cluster.pass();
     await request.run.close();
     await cluster.pass(10);
-    const manager = cluster.connect({ room: "a", role: "manager", credential: "mia" } as never);
+    const manager = cluster.connect({ room: "a", role: "manager", credential: "mia" });
     await cluster.pass(10);
     expect([manager.value, cluster.errors]).toMatchObject([
       PAID,

@@ -1,8 +1,8 @@
 /** Stories between `serve` and clients with folders. Several clients share a room. */
+import { rejects } from "node:assert/strict";
 import { existsSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { expect } from "vitest";
 import { ProtocolError } from "../../../../dsl/errors.ts";
 import { connect } from "../../../../hosts/client/index.ts";
 import type { ConnectedRun } from "../../../../hosts/client/index.ts";
@@ -98,7 +98,7 @@ class ServedStage implements Stage {
     this.#processes.set(device, process);
     if (device === SERVER) await this.#serve(process, defect);
     else
-      await expect(this.#connect(device, process, true).result).rejects.toMatchObject({
+      await rejects(this.#connect(device, process, true).result, {
         code: "InvalidInput",
       });
   }
