@@ -132,6 +132,13 @@ export const unreadable: readonly Wrong[] = [
     ],
   },
   {
+    name: "a retry without an attempt",
+    edits: [['combines: "Answer" }', 'combines: "Answer", retry: { attempts: 0 } }']],
+    says: [
+      "poll.ts:12:77: retry.attempts is invalid. Write a whole number of at least 1, which includes the first call.",
+    ],
+  },
+  {
     name: "a step without options",
     edits: [[', { at: everyone, action: count, combines: "Answer" }', ""]],
     says: [
