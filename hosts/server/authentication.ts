@@ -11,6 +11,7 @@ import { fieldOf } from "../../runtime/session/host/passed-actions.ts";
 import { versionsOf } from "../../runtime/session/open/versions.ts";
 import { isSealed } from "../../runtime/session/sealing/offers.ts";
 import { canonicalText, sameValue } from "../../runtime/value/canonical.ts";
+import { loggable } from "../../runtime/value/loggable.ts";
 import { snapshotOf } from "../../runtime/value/snapshot.ts";
 import { fromWire } from "../../runtime/value/wire.ts";
 import { castOf, decodeParams, headOf } from "../wire/opening.ts";
@@ -57,7 +58,9 @@ export async function authenticate(
   try {
     for (const role of asked)
       if (users.every(Boolean))
-        users.push(await settings.authenticate({ credential, request, participants, role, room }));
+        users.push(
+          await settings.authenticate(loggable({ credential, request, participants, role, room })),
+        );
   } catch (error) {
     reporter.error(error);
     return refusals.AUTHENTICATE_THREW;

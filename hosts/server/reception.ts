@@ -80,6 +80,8 @@ export class Reception {
     if (this.#isClosing) return this.#closed;
     const admitted = await this.#asking(socket, authenticate(this.#context, request, frame));
     if ("code" in admitted) return admitted;
+    if (admitted.room !== undefined)
+      this.#context.unsealed.warn(admitted.protocol, frame.roles, true);
     const { token: tokens, owner: owners, room: rooms } = this.#turns;
     const isLimited = this.#context.limits.sessionsPerUser < Infinity;
     return tokens.take(token, () =>

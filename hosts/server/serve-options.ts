@@ -10,7 +10,7 @@ import type { TimeSource } from "../../runtime/time/time-source.ts";
 import type { RolesOf } from "../wire/roles.ts";
 import type { HttpServer } from "./upgrades.ts";
 
-/** The client of one session, as passed to `actions`, `inputs`, `save` and the callbacks. */
+/** The client of one session, as passed to `actions`, `inputs`, `save` and the callbacks. It is logged without `user` and `params`. */
 export interface ServedClient<Params, User> {
   /** The value that `authenticate` returned. */
   readonly user: User;
@@ -93,6 +93,15 @@ export interface ServeLimits {
   readonly wakesPerSecond?: number;
 }
 
+/**
+ * A function that needs only the error, and may have optional parameters of its own. With two unlike signatures it gives no
+ * contextual type, so an inline `onError` still gets that of its client.
+ */
+interface ErrorReporter {
+  (error: unknown): void;
+  <Thrown>(error: Thrown): void;
+}
+
 interface ServerSettings<Params, Who, Result, User> {
   /** An `http` or `https` server, or that of a framework. */
   readonly server: HttpServer;
@@ -141,7 +150,9 @@ interface ServerSettings<Params, Who, Result, User> {
    * Receives failed sessions and errors thrown by these callbacks, with the client if the error is its session's. By
    * default, all but a client's faults are process warnings.
    */
-  readonly onError?: (error: unknown, client?: ServedSession<Params, NoInfer<User>>) => void;
+  readonly onError?:
+    | ((error: unknown, client?: ServedSession<Params, NoInfer<User>>) => void)
+    | ErrorReporter;
   /** How long a client has to greet and be authenticated: a duration, or seconds. Defaults to `"10s"`. */
   readonly handshakeTimeout?: number | Duration;
   /**
@@ -180,7 +191,8 @@ export type ServeOptions<
   /** By role and by label, the functions that a contract leaves out; or a function that returns them for each session. */
   readonly actions?:
     | Listed
-    | ((client: ServedSession<Params, NoInfer<User>>) => Awaitable<Actions>);
+    // Inference would fix the return type too early, and widen a literal such as `delay: "1s"`.
+    | NoInfer<(client: ServedSession<Params, User>) => Awaitable<Actions>>;
 } & (unknown extends Inputs ? unknown : { readonly inputs: unknown }) &
   (unknown extends Actions ? unknown : object extends Actions ? unknown : { readonly actions: {} });
 

@@ -16,6 +16,7 @@ import { sizesOf } from "./state/room-sizes.ts";
 import type { Settings } from "./serve-options.ts";
 import { mayHaveEffects, servedScripts } from "./served-scripts.ts";
 import type { ServiceContext } from "./session/context.ts";
+import { UnsealedSteps } from "./unsealed-steps.ts";
 import { requireHttpServer } from "./upgrades.ts";
 
 /** A lease is renewed after a third of its time, on a clock that counts whole seconds. */
@@ -46,6 +47,11 @@ export function contextOf(served: AnyProtocol, given: Settings): ServiceContext 
   if (settings.families !== undefined && typeof settings.families !== "function")
     sizesOf(served, clientRoles, settings.families);
   const time = inSeconds(settings.time ?? wallClock({ epochMs: 1000 }));
+  const unsealed = new UnsealedSteps(served);
+  for (const version of versionsOf(served)) {
+    const others = Object.keys(version.roles).filter((role) => !roles.includes(role));
+    unsealed.warn(version, others, false);
+  }
   const effects = new Map<AnyProtocol, boolean>();
   return {
     settings,
@@ -53,6 +59,7 @@ export function contextOf(served: AnyProtocol, given: Settings): ServiceContext 
     roles,
     time,
     reporter: new Reporter(settings),
+    unsealed,
     limits: limitsOf(settings),
     seconds: secondsOf(settings, time),
     hasEffects: (version) =>

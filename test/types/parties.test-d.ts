@@ -6,6 +6,7 @@ import type { ClientRun, ConnectOptions } from "../../hosts/client/index.ts";
 import { serve } from "../../hosts/server/index.ts";
 import type { RoleActions } from "../../dsl/index.ts";
 import type { Protocol } from "../../dsl/protocol.ts";
+import type { ServeOptions } from "../../hosts/server/index.ts";
 import type { SessionRun } from "../../runtime/index.ts";
 import { sale as saleForCustomer } from "../contracts/shop/generated/sale.customer.protocol.ts";
 import type { sale } from "../contracts/shop/generated/sale.protocol.ts";
@@ -89,3 +90,13 @@ declare const pair: Protocol<{ q: string }, Pair, unknown, string>;
 declare const options: ConnectOptions<{ q: string }, Pair, unknown>;
 connect<{ q: string }, Pair, unknown, string>(pair, options);
 serve(pair, { server, role: "a", authenticate: ({ role }) => expectType<"a" | "b">(role) });
+
+// A reporter may have optional parameters of its own.
+declare const reportTo: (
+  onError: NonNullable<ServeOptions<object, object, unknown, unknown, string>["onError"]>,
+) => void;
+declare const capture: (error: unknown, hint?: { level?: string }) => string;
+reportTo(capture);
+reportTo((error) => expectType<unknown>(error));
+expectError(reportTo((error: unknown, where: string) => [error, where]));
+expectError(reportTo((error: string) => error));

@@ -5,6 +5,7 @@ import { CONTINUED } from "../../../runtime/event/continued.ts";
 import { rolesPlayedBy } from "../../../runtime/event/session.ts";
 import { DeviceAgent } from "../../../runtime/session/open/agent.ts";
 import { hasEnded } from "../../../runtime/session/journal/secret.ts";
+import { loggable } from "../../../runtime/value/loggable.ts";
 import { relayOf } from "../../wire/inbox-address.ts";
 import type { Card } from "./card.ts";
 import { PATIENCE_SECONDS } from "./context.ts";
@@ -41,7 +42,7 @@ export class OpenSession {
       ledger,
       time,
       backlog,
-      onOrphan: (orphan) => onOrphan({ ...orphan, ...stored.parties }),
+      onOrphan: (orphan) => onOrphan(loggable({ ...orphan, ...stored.parties })),
       onError,
       off: this.signal,
       ...present({ observe }),

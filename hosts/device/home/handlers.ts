@@ -15,6 +15,7 @@ import { requireProtocol } from "../../../runtime/session/open/arguments.ts";
 import { fieldOf } from "../../../runtime/session/host/passed-actions.ts";
 import type { PromptingRun } from "../../../runtime/session/host/run.ts";
 import { refusePrompts } from "../../../runtime/session/open/joining.ts";
+import { loggable } from "../../../runtime/value/loggable.ts";
 import { askWhileWanted } from "../account/asking.ts";
 import type { OpenDevice } from "./lifecycle.ts";
 import type { FromContact } from "../contacts/card.ts";
@@ -148,7 +149,7 @@ export class Handlers {
         return agent.decline(invitation, `it has no actions for the role ${foreign}`);
       const players = playersOf(session.participants, (id) => identify(id, agent, invitation));
       const asked = await askUntilEnd(agent, invitation, signal, (asking) =>
-        handler({ ...invitation, players }, asking),
+        handler(loggable({ ...invitation, players }), asking),
       );
       if (asked === undefined) return;
       const { answer } = asked;
@@ -194,7 +195,7 @@ function withContact<Inputs, Result, Actions>(
   const { onOrphan } = joining;
   if (onOrphan === undefined) return joining;
   const about = present({ contact, contacts });
-  return { ...joining, onOrphan: (orphan: Orphan) => onOrphan({ ...orphan, ...about }) };
+  return { ...joining, onOrphan: (orphan: Orphan) => onOrphan(loggable({ ...orphan, ...about })) };
 }
 
 function identify(id: string, { device, ledger }: DeviceAgent, { contacts }: FromContact): Player {

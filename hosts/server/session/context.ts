@@ -4,6 +4,7 @@ import type { TimeSource } from "../../../runtime/time/time-source.ts";
 import type { Reporter } from "../reporter.ts";
 import type { ServeLimits, Settings } from "../serve-options.ts";
 import type { ServerKey } from "../store/server-keys.ts";
+import type { UnsealedSteps } from "../unsealed-steps.ts";
 
 export interface ServiceContext {
   readonly settings: Settings;
@@ -12,6 +13,7 @@ export interface ServiceContext {
   readonly roles: readonly string[];
   readonly time: TimeSource;
   readonly reporter: Reporter;
+  readonly unsealed: UnsealedSteps;
   readonly limits: Required<ServeLimits>;
   readonly seconds: Readonly<
     Record<"handshake" | "close" | "lease" | "retention" | "room", number>

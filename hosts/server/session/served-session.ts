@@ -4,6 +4,7 @@ import { openedStep, readRecord } from "../../../runtime/event/record.ts";
 import { readOrigin } from "../../../runtime/event/session.ts";
 import type { Ledger } from "../../../runtime/ledger/ledger.ts";
 import { joinedParams, withParsedParams } from "../../../runtime/origin/params.ts";
+import { loggable } from "../../../runtime/value/loggable.ts";
 import { restore } from "../../../runtime/value/snapshot.ts";
 import { vacancies } from "../state/gathering.ts";
 import { SERVER } from "../../wire/roles.ts";
@@ -39,7 +40,7 @@ export function clientOf(
   const params = versions === undefined ? own : versions.paramsFor(own, readOrigin(origin)?.params);
   const users = seats.map((seat) => [seat.id, userOf(seat, known)] as const);
   const inRoom = room && { room: room.name, users: Object.fromEntries(users) };
-  return { user: users[0]?.[1], params, session: id, participants, ...inRoom };
+  return loggable({ user: users[0]?.[1], params, session: id, participants, ...inRoom });
 }
 
 /** @param waits those of the server's role */

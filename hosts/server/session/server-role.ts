@@ -33,6 +33,7 @@ import type { Pause } from "../../../runtime/task.ts";
 import type { TimeSource } from "../../../runtime/time/time-source.ts";
 import { waitUntil } from "../../../runtime/time/wait-until.ts";
 import { sameValue } from "../../../runtime/value/canonical.ts";
+import { loggable, printedWithout } from "../../../runtime/value/loggable.ts";
 import type { Backlog } from "../../../runtime/wait/backlog.ts";
 import { Reporter } from "../reporter.ts";
 import { SERVER } from "../../wire/roles.ts";
@@ -111,7 +112,8 @@ export class ServerRole {
     const onOrphan: HostOptions["onOrphan"] =
       client &&
       handler &&
-      ((orphan) => reporter.track(() => handler({ ...orphan, user: client.user }, client)));
+      ((orphan) =>
+        reporter.track(() => handler(loggable({ ...orphan, user: client.user }), client)));
     const off = this.#off.signal;
     [this.#options, this.#reporter, this.#isInDoubt] = [options, reporter, options.mayHaveSaved];
     const own: HostOptions = {
@@ -266,7 +268,11 @@ export class ServerRole {
     if (rejection !== undefined) this.#reporter.error(rejection, client, true);
     if (ledger !== undefined && client !== undefined && onReceipt !== undefined)
       void this.#reporter.call(
-        () => onReceipt(makeReceipt(ledger, client.session), client),
+        () =>
+          onReceipt(
+            printedWithout(makeReceipt(ledger, client.session), ["params", "events", "proof"]),
+            client,
+          ),
         client,
       );
     await this.settlement.drain({ signal: this.#abandoning.signal });

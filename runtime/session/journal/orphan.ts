@@ -3,6 +3,7 @@ import type { Awaitable } from "../../../dsl/action.ts";
 import { ProtocolError } from "../../../dsl/errors.ts";
 import type { Session } from "../../event/session.ts";
 import { isPromise } from "../../task.ts";
+import { loggable } from "../../value/loggable.ts";
 
 /** How an action ended. It is `"unknown"` if the device stopped while the action was running. */
 export type ActionEnd =
@@ -44,7 +45,7 @@ export function reportOrphan(orphan: Orphan, handlers: OrphanHandlers): Awaitabl
   };
   if (onOrphan === undefined) return !orphan.once || warn();
   try {
-    const handled = onOrphan(orphan);
+    const handled = onOrphan(loggable(orphan));
     return isPromise(handled) ? handled.then(() => true, warn) : true;
   } catch (cause) {
     return warn(cause);
@@ -74,7 +75,7 @@ function orphanError(orphan: Orphan, hasHandler: boolean, cause: unknown): Proto
     where: { protocol: session.protocol, role, step },
     cause,
   });
-  return Object.defineProperty(error, "orphan", { value: orphan });
+  return Object.defineProperty(error, "orphan", { value: loggable(orphan) });
 }
 
 interface Host {

@@ -12,6 +12,7 @@ import type { Session } from "../../event/session.ts";
 import type { Ledger } from "../../ledger/ledger.ts";
 import { recentSessions } from "../../ledger/live.ts";
 import { joinedParams, withParsedParams } from "../../origin/params.ts";
+import { loggable } from "../../value/loggable.ts";
 import type { Backlog } from "../../wait/backlog.ts";
 import type { Settlement } from "../host/settlement.ts";
 import type { RestoredInputs } from "../journal/inputs.ts";
@@ -265,7 +266,7 @@ export class Invitations<Params, Who extends Participants, Device, Result, Actio
       const outdated = version === undefined || undefined;
       const inputs = before?.data;
       const marks = present({ inputs, brought: inputs, outdated, resumed, undoes });
-      return { protocol: version ?? this.#protocol, ...about, ...marks };
+      return loggable({ protocol: version ?? this.#protocol, ...about, ...marks });
     }
     return undefined;
   }

@@ -5,6 +5,7 @@ import { stored } from "../../task.ts";
 import type { Task } from "../../task.ts";
 import { backoff } from "../../time/backoff.ts";
 import { Notifier } from "../../time/notifier.ts";
+import { loggable } from "../../value/loggable.ts";
 import { abortWatch } from "../../wait/aborts.ts";
 import { answerOf } from "../../wait/user-function.ts";
 import { waitFor } from "../../wait/watch.ts";
@@ -269,7 +270,7 @@ export class Compensation implements Undoer {
     for (let attempt = 1; this.#queue.has(key); attempt += 1) {
       const run = (signal: () => AbortSignal): unknown => {
         const context = this.#sites.contextAt(key, signal, { [orphan.step]: orphan.answer });
-        return effects.follow(callAuthor(step.undo, context, orphan));
+        return effects.follow(callAuthor(step.undo, context, loggable(orphan)));
       };
       const end = yield* answerOf<unknown, Error>(run, {
         ...this.#watch(orphan.step),

@@ -1,6 +1,7 @@
 /** What compensation tells the application, through `onError`. */
 import { ProtocolError } from "../../../dsl/errors.ts";
 import type { Session } from "../../event/session.ts";
+import { loggable } from "../../value/loggable.ts";
 import type { Doubt } from "../journal/doubt.ts";
 import type { Orphan } from "../journal/orphan.ts";
 
@@ -18,7 +19,9 @@ export function inDoubt(doubt: Doubt, hasFailed: boolean): ProtocolError {
     missing,
   });
   // Its steps hold answers, which loggers must not print.
-  return Object.defineProperty(error, "doubt", { value: doubt });
+  return Object.defineProperty(error, "doubt", {
+    value: loggable({ ...doubt, steps: steps.map(loggable) }),
+  });
 }
 
 /** @param session the role's own, or that of an optional call */
@@ -64,7 +67,7 @@ function about(orphan: Orphan, { reason, ...wording }: Wording): ProtocolError {
   const { session, role, step } = orphan;
   const where = { protocol: session.protocol, role, step };
   const error = new ProtocolError({ code: "Aborted", reason, ...wording, where });
-  return Object.defineProperty(error, "orphan", { value: orphan });
+  return Object.defineProperty(error, "orphan", { value: loggable(orphan) });
 }
 
 function labelsOf(steps: readonly Orphan[]): string {

@@ -1,0 +1,93 @@
+/** What a server's log and its clients get to read. */
+import { format, inspect } from "node:util";
+import { describe, expect, it, onTestFinished, vi } from "vitest";
+import { withVersions } from "../../../runtime/index.ts";
+import { claim } from "../../contracts/claim/generated/claim.protocol.ts";
+import { vetted } from "../../contracts/claim/generated/vetted.protocol.ts";
+import { edited } from "../../runtime/scripts.ts";
+import { Cluster } from "./cluster.ts";
+import type { AnyProtocol } from "./cluster.ts";
+
+it("the callbacks' arguments are safe to log, and can still be read and copied", async () => {
+  const user = { id: "ann", hash: "PRIVATE hash" };
+  const params = { card: "PRIVATE card" };
+  const given: Record<string, object[]> = {};
+  const noting =
+    <Answer>(name: string, answer: () => Answer) =>
+    (...values: unknown[]) => (
+      (given[name] = values.map((value): object => Object(value))),
+      answer()
+    );
+  const fail = () => Promise.reject(new Error("locked"));
+  const shop = { Hold: { run: () => "held", undo: noting("undo", fail) }, Paid: () => "paid" };
+  const cluster = await Cluster.of("memory", claim as AnyProtocol, {
+    authenticate: noting("authenticate", () => user),
+    actions: noting("actions", () => ({ shop })),
+    save: noting("save", fail),
+    ...Object.fromEntries(
+      ["inputs", "onError", "onOrphan", "onReceipt", "observe"].map((name) => [
+        name,
+        noting(name, () => undefined),
+      ]),
+    ),
+  });
+  cluster.connect({ params, credential: "PRIVATE token", room: "desk" });
+  await cluster.pass(30);
+  expect(Object.keys(given)).toHaveLength(9);
+  const [receipt] = given["onReceipt"] ?? [];
+  for (const [name, values] of Object.entries(given)) {
+    const json = JSON.stringify(values.filter((value) => value !== receipt));
+    const log = format(...values) + inspect(values, { depth: null, showHidden: true }) + json;
+    expect(log, name).not.toContain("PRIVATE");
+  }
+  expect(JSON.stringify(receipt)).toContain(params.card);
+  const [orphan, client] = given["onOrphan"] ?? [];
+  expect(JSON.parse(JSON.stringify(orphan))).toMatchObject({ step: "Hold", answer: "held" });
+  expect(structuredClone(orphan)).toMatchObject({ user, session: { params } });
+  expect(JSON.parse(JSON.stringify({ ...client }))).toMatchObject({ user, params });
+});
+
+describe("serve warns of steps that a client can read without receiving them", () => {
+  const protocol = vetted as AnyProtocol;
+  const actions = {
+    shop: { Brief: () => "the brief" },
+    bank: { Risk: () => "the risk", Limit: () => "the limit", Rate: { Score: () => "the score" } },
+  };
+  const juror = { actions: { juror: { Vote: () => "yes" } } };
+
+  async function served(version = protocol, more = {}) {
+    const warnings: string[] = [];
+    const spy = vi
+      .spyOn(process, "emitWarning")
+      .mockImplementation((text) => void warnings.push(String(text)));
+    onTestFinished(() => spy.mockRestore());
+    return {
+      warnings,
+      cluster: await Cluster.of("memory", version, { role: ["shop", "bank"], actions, ...more }),
+    };
+  }
+
+  it("between its own roles and in their calls, unless they are sealed or empty", async () => {
+    const { cluster, warnings } = await served();
+    const { run } = cluster.connect({ role: ["customer", "juror"], ...juror });
+    await cluster.pass(20);
+    await run.result;
+    expect(warnings).toEqual([expect.stringContaining("at Risk, Rate.Score, because")]);
+    const receipt = JSON.stringify(await run.receipt());
+    expect(receipt).toContain("the risk");
+    expect(receipt).not.toContain("the limit");
+  });
+
+  it("in an earlier version", async () => {
+    const { warnings } = await served(withVersions(edited(protocol), protocol));
+    expect(warnings[1]).toMatch(/^vetted, version .* Risk.* stop serving it/);
+  });
+
+  it("to other clients of a room, once", async () => {
+    const { cluster, warnings } = await served(protocol, { families: { juror: 2 } });
+    for (const credential of ["bob", "cy"])
+      cluster.connect({ role: "juror", room: "court", credential, ...juror });
+    await cluster.pass();
+    expect(warnings.slice(1)).toEqual([expect.stringMatching(/plays juror .* at Brief, because/)]);
+  });
+});
