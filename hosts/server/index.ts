@@ -14,7 +14,7 @@ import { Handshakes } from "./handshakes.ts";
 import { Reception } from "./reception.ts";
 import { CLOSING, HANDING_OVER } from "./refusals.ts";
 import type { Playing } from "../wire/roles.ts";
-import type { IfListed, OpenSession, ServeOptions } from "./serve-options.ts";
+import type { IfListed, KeepDurations, OpenSession, ServeOptions } from "./serve-options.ts";
 import type { SessionService, Settings } from "./serve-options.ts";
 import { contextOf } from "./serve-settings.ts";
 import type { ServiceContext } from "./session/context.ts";
@@ -64,7 +64,7 @@ export function serve<
     NoInfer<Inputs>,
     NoInfer<Result>,
     User,
-    NoInfer<OfRoles<Actions, Role>>,
+    NoInfer<OfRoles<Actions, Role>> | KeepDurations<Written>,
     IfListed<OfRoles<NoInfer<Actions>, NoInfer<Role>>, Written>
   > &
     Playing<Role>,

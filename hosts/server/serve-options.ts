@@ -99,7 +99,7 @@ export interface ServeLimits {
  */
 interface ErrorReporter {
   (error: unknown): void;
-  <Thrown>(error: Thrown): void;
+  <Thrown>(errors: Record<string, Thrown>): void;
 }
 
 interface ServerSettings<Params, Who, Result, User> {
@@ -191,8 +191,7 @@ export type ServeOptions<
   /** By role and by label, the functions that a contract leaves out; or a function that returns them for each session. */
   readonly actions?:
     | Listed
-    // Inference would fix the return type too early, and widen a literal such as `delay: "1s"`.
-    | NoInfer<(client: ServedSession<Params, User>) => Awaitable<Actions>>;
+    | ((client: ServedSession<Params, NoInfer<User>>) => Awaitable<Actions>);
 } & (unknown extends Inputs ? unknown : { readonly inputs: unknown }) &
   (unknown extends Actions ? unknown : object extends Actions ? unknown : { readonly actions: {} });
 
@@ -203,6 +202,16 @@ export type ServeOptions<
 export type IfListed<Actions, Written> =
   | ([Written] extends [(client: never) => unknown] ? never : Actions)
   | (Written & null);
+
+/**
+ * `never`, once `Written` is inferred. The compiler fixes the return type of an `actions` function before that, and
+ * without this context would widen `delay: "1s"` to `string`.
+ */
+export type KeepDurations<Written> = [Written] extends [unknown] ? never : Durations;
+
+interface Durations {
+  readonly [key: string]: Durations | Duration;
+}
 
 /** A protocol that `serve` is serving. */
 export interface Service {

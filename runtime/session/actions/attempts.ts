@@ -107,11 +107,11 @@ export class Attempts {
       Reflect.defineProperty(error, "cause", { value: this.#error, configurable: true });
   }
 
-  #isFinal(error: unknown): boolean {
-    const reason = error instanceof ProtocolError ? error.reason : undefined;
+  #isFinal(thrown: unknown): boolean {
+    const reason = thrown instanceof ProtocolError ? thrown.reason : undefined;
     if (reason === "Declined" || reason === "Rejected") return true;
     try {
-      const verdict: unknown = this.#call.retry.isFinal?.(error);
+      const verdict: unknown = this.#call.retry.isFinal?.(thrown);
       if (!isPromise(verdict)) return Boolean(verdict);
       verdict.then(undefined, () => undefined);
       this.#tellFault("returned a promise");

@@ -14,13 +14,10 @@ it("the callbacks' arguments are safe to log, and can still be read and copied",
   const given: Record<string, object[]> = {};
   const noting =
     <Answer>(name: string, answer: () => Answer) =>
-    (...values: unknown[]) => (
-      (given[name] = values.map((value): object => Object(value))),
-      answer()
-    );
+    (...values: unknown[]) => ((given[name] = values as object[]), answer());
   const fail = () => Promise.reject(new Error("locked"));
   const shop = { Hold: { run: () => "held", undo: noting("undo", fail) }, Paid: () => "paid" };
-  const cluster = await Cluster.of("memory", claim as AnyProtocol, {
+  const cluster = await Cluster.of("memory", claim, {
     authenticate: noting("authenticate", () => user),
     actions: noting("actions", () => ({ shop })),
     save: noting("save", fail),
