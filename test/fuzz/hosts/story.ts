@@ -28,7 +28,7 @@ export interface Incident {
 export type Defect = "throws" | "lacks an action" | "lacks the version";
 
 /** A step with `retry`. If it is also the step that `throws`, its attempts run out. */
-export interface Flaky {
+interface Flaky {
   readonly step: Step;
   /** Each device's action throws so often first. It has one attempt more. */
   readonly failures: number;
