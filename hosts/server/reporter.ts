@@ -3,6 +3,7 @@ import { inspect } from "node:util";
 import { aMoment } from "../../runtime/task.ts";
 import { Notifier } from "../../runtime/time/notifier.ts";
 import { waitUntil } from "../../runtime/time/wait-until.ts";
+import { forLoggers } from "../../runtime/value/loggable.ts";
 import type { ServedSession, Settings } from "./serve-options.ts";
 
 type Client = ServedSession<unknown, unknown>;
@@ -27,7 +28,8 @@ export class Reporter {
   /** @param isRoutine a client's doing, which is worth no warning */
   error(failure: unknown, client?: Client, isRoutine = false): void {
     const onError = this.#onError;
-    if (onError !== undefined) this.track(() => onError(failure, client)).catch(warn);
+    if (onError !== undefined)
+      this.track(() => onError(failure, client && forLoggers(client))).catch(warn);
     else if (!isRoutine) warn(failure);
   }
 

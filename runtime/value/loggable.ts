@@ -1,7 +1,4 @@
-/**
- * Makes the arguments of callbacks safe to log. The fields stay enumerable and the hooks are not, so an application can
- * still read, spread, clone and compare them.
- */
+/** Makes the arguments of callbacks safe to log. */
 import { isPlainObject } from "./plain.ts";
 
 const INSPECT = Symbol.for("nodejs.util.inspect.custom");
@@ -17,24 +14,27 @@ const PRIVATE: readonly string[] = [
   "earlier",
   "inputs",
   "brought",
+  "answer",
 ];
 
 /**
- * A copy that shows no private field, of its own or of its `session`, when it is printed or turned into JSON. An orphan's
- * JSON keeps its `answer`, which a queue of refunds needs.
+ * A copy that prints without these fields, of its own or of its `session`. Its JSON and its copies are whole, because
+ * applications store them.
  */
-export function loggable<Value extends object>(value: Value): Value {
-  const copy = printedWithout(value, [...PRIVATE, "answer"]);
-  return Object.defineProperty(copy, "toJSON", { value: () => masked(copy, PRIVATE) });
-}
-
-/** A copy that prints without these fields. Its JSON is whole. */
-export function printedWithout<Value extends object>(
+export function loggable<Value extends object>(
   value: Value,
-  names: readonly string[],
+  names: readonly string[] = PRIVATE,
 ): Value {
   const copy = { ...value };
   return Object.defineProperty(copy, INSPECT, { value: () => masked(copy, names) });
+}
+
+/** For a callback that may be a logger, which can serialise or merge the fields. The private ones can only be read by name. */
+export function forLoggers<Value extends object>(value: Value): Value {
+  const copy = loggable(value);
+  for (const name of PRIVATE)
+    if (Object.hasOwn(copy, name)) Object.defineProperty(copy, name, { enumerable: false });
+  return copy;
 }
 
 function masked(value: object, names: readonly string[]): object {

@@ -33,7 +33,7 @@ import type { Pause } from "../../../runtime/task.ts";
 import type { TimeSource } from "../../../runtime/time/time-source.ts";
 import { waitUntil } from "../../../runtime/time/wait-until.ts";
 import { sameValue } from "../../../runtime/value/canonical.ts";
-import { loggable, printedWithout } from "../../../runtime/value/loggable.ts";
+import { loggable } from "../../../runtime/value/loggable.ts";
 import type { Backlog } from "../../../runtime/wait/backlog.ts";
 import { Reporter } from "../reporter.ts";
 import { SERVER } from "../../wire/roles.ts";
@@ -270,7 +270,7 @@ export class ServerRole {
       void this.#reporter.call(
         () =>
           onReceipt(
-            printedWithout(makeReceipt(ledger, client.session), ["params", "events", "proof"]),
+            loggable(makeReceipt(ledger, client.session), ["params", "events", "proof"]),
             client,
           ),
         client,

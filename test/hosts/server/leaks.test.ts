@@ -33,15 +33,22 @@ it("the callbacks' arguments are safe to log, and can still be read and copied",
   expect(Object.keys(given)).toHaveLength(9);
   const [receipt] = given["onReceipt"] ?? [];
   for (const [name, values] of Object.entries(given)) {
-    const json = JSON.stringify(values.filter((value) => value !== receipt));
-    const log = format(...values) + inspect(values, { depth: null, showHidden: true }) + json;
+    const log = format(...values) + inspect(values, { depth: null, showHidden: true });
     expect(log, name).not.toContain("PRIVATE");
   }
   expect(JSON.stringify(receipt)).toContain(params.card);
   const [orphan, client] = given["onOrphan"] ?? [];
-  expect(JSON.parse(JSON.stringify(orphan))).toMatchObject({ step: "Hold", answer: "held" });
+  expect(JSON.parse(JSON.stringify(orphan))).toMatchObject({
+    step: "Hold",
+    answer: "held",
+    user,
+    session: { params },
+  });
+  const [, reported] = given["onError"] ?? [];
+  expect(JSON.stringify([reported, { ...reported }])).not.toContain("PRIVATE");
+  expect(reported).toMatchObject({ user, params });
   expect(structuredClone(orphan)).toMatchObject({ user, session: { params } });
-  expect(JSON.parse(JSON.stringify({ ...client }))).toMatchObject({ user, params });
+  expect(JSON.parse(JSON.stringify(client))).toMatchObject({ user, params });
 });
 
 describe("serve warns of steps that a client can read without receiving them", () => {
