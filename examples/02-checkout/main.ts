@@ -19,6 +19,7 @@ const service = serve(checkout, {
   server,
   role: "shop",
   authenticate: ({ credential }) => credential === "token-of-ann" && "Ann",
+  reauthenticate: true,
   actions: ({ user }) => ({ shop: shop(till, user) }),
 });
 const address = server.address();

@@ -16,6 +16,7 @@ import type { Frame } from "../wire/web-frames.ts";
 export interface Applicant {
   /** The version with the hello's digest. If the client lacks that one, the current version. */
   readonly version: AnyProtocol;
+  /** Each connection adds its credential. */
   readonly hello: Frame<"hello">;
   /** The server chooses its id. */
   readonly device: Omit<Device, "id">;
@@ -23,7 +24,7 @@ export interface Applicant {
 
 export async function applicantFor(
   protocol: AnyProtocol,
-  { room, roles, credential, params, actions }: ClientOptions,
+  { room, roles, params, actions }: ClientOptions,
   stored: StoredSession | undefined,
   sealingKeyOf: (secret: Uint8Array) => Promise<Uint8Array | undefined>,
   wanted?: string,
@@ -40,7 +41,6 @@ export async function applicantFor(
     bindRoles(version.scripts, roles, protocol.versions?.actionsFor(version.scripts, actions));
   const signing = signatures.keyPair(seed);
   const optional = present({
-    credential,
     room,
     sealingKey: isSealed(Object.values(version.scripts))
       ? await sealingKeyOf(sealingSecret)

@@ -89,6 +89,19 @@ export function paused(): ProtocolError {
   });
 }
 
+/** For a client without a folder whose login has failed. The server's side of the session goes on unseen. */
+export function lockedOut({ code, reason, what, todo, cause }: ProtocolError): ProtocolError {
+  return new ProtocolError({ code, reason, what, todo: `${todo}. ${CHECK_FIRST}`, cause });
+}
+
+export function noStore(): ProtocolError {
+  return new ProtocolError({
+    code: "InvalidState",
+    what: "the server stores no sessions",
+    todo: "Pass store to serve, or await the run's result",
+  });
+}
+
 /** For a failure that leaves the session in its folder. */
 export function resumable({ code, reason, what, todo, cause }: ProtocolError): ProtocolError {
   const advice = [CONNECT_AGAIN, CHECK_FIRST].includes(todo) ? RESUME : `${todo}. ${RESUME}`;

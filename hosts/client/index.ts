@@ -10,7 +10,7 @@ import type { Receipt } from "../../runtime/receipt/receipt.ts";
 import type { Orphan } from "../../runtime/session/journal/orphan.ts";
 import type { Observer } from "../../runtime/session/observe/notices.ts";
 import { Progress } from "../../runtime/session/observe/progress.ts";
-import type { FollowedRun } from "../../runtime/session/observe/progress.ts";
+import type { Connection, FollowedRun } from "../../runtime/session/observe/progress.ts";
 import type { TimeSource } from "../../runtime/time/time-source.ts";
 import type { AnyProtocol } from "../../runtime/session/parties/requirements.ts";
 import { finalError } from "./errors.ts";
@@ -29,8 +29,8 @@ interface ClientSettings<Who> {
   readonly url: string | URL;
   /** The role or roles that the client plays. Without a `room`, the server plays the rest. */
   readonly role: RolesOf<Who>;
-  /** Passed to the server's `authenticate`. It is not written to the ledger. */
-  readonly credential?: string | undefined;
+  /** Passed to the server's `authenticate`. It is not stored. A function is called for each connection. */
+  readonly credential?: string | (() => Awaitable<string | null | undefined>) | undefined;
   /** Clients that pass the same room share one session. At most 256 characters. */
   readonly room?: string | undefined;
   /**
@@ -94,7 +94,9 @@ export interface ConnectedRun<
   Asked = Prompt,
   Known = Values,
 >
-  extends ClientRun<Result>, FollowedRun<Asked, Known> {
+  extends ClientRun<Result>, FollowedRun<Asked, Known>, Connection {
+  /** Resolves once `isStored` holds. Rejects if the run fails first, or with `InvalidState` if the server has no store. */
+  readonly stored: () => Promise<void>;
   /** Stops the run as a reload does: `result` rejects with the reason `Paused`. Without a `folder`, it cancels the session. */
   readonly close: () => Promise<void>;
   /** Resolves when the session begins: in a room, once every role is taken. */
@@ -153,6 +155,15 @@ export function connect(protocol: AnyProtocol, options: GivenOptions): Connected
   return {
     ...progress.followed,
     result,
+    get isStored() {
+      return progress.connection.isStored;
+    },
+    get isReconnecting() {
+      return progress.connection.isReconnecting;
+    },
+    stored: async () => {
+      if ((await session?.stored()) !== true) await result;
+    },
     cancel: (reason) => cancelling.abort(reason),
     close: async () => {
       if (session?.pause() === false) cancelling.abort();

@@ -17,7 +17,7 @@ import { MAX_ROOM_NAME } from "../wire/web-frames.ts";
 export interface GivenOptions extends OrphanHandlers {
   readonly url: string | URL;
   readonly role: string | readonly string[];
-  readonly credential?: string | undefined;
+  readonly credential?: string | (() => unknown) | undefined;
   readonly room?: string | undefined;
   readonly folder?: string | undefined;
   readonly params?: unknown;
@@ -60,7 +60,7 @@ export function checked(
       "invalid server URL",
       "Pass a whole URL, such as wss://shop.example or location.origin",
     );
-  requireText("credential", credential, 0, MAX_CREDENTIAL);
+  if (typeof credential !== "function") requireText("credential", credential, 0, MAX_CREDENTIAL);
   requireText("room", room, 1, MAX_ROOM_NAME);
   requireText("folder", folder, 1, 4096);
   const time = inSeconds(options.time ?? wallClock({ epochMs: 1000 }));
@@ -72,7 +72,24 @@ export function requireNewParams(protocol: AnyProtocol, { room, params }: GivenO
   if (room === undefined || params !== undefined) requireParams(protocol, params ?? {});
 }
 
-function requireText(name: string, text: unknown, min: number, max: number): void {
+/** @throws ProtocolError `InvalidInput` if the function throws, or returns no valid credential */
+export async function freshCredential(get: () => unknown): Promise<string | undefined> {
+  let credential: unknown;
+  try {
+    credential = (await get()) ?? undefined;
+  } catch (error) {
+    throw invalid("the credential function threw", "See this error's cause", error);
+  }
+  requireText("credential", credential, 0, MAX_CREDENTIAL);
+  return credential;
+}
+
+function requireText(
+  name: string,
+  text: unknown,
+  min: number,
+  max: number,
+): asserts text is string | undefined {
   if (text === undefined) return;
   if (typeof text !== "string" || text.length < min || text.length > max || /\p{Cs}/u.test(text))
     throw invalid(

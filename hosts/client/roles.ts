@@ -17,7 +17,7 @@ import type { Progress } from "../../runtime/session/observe/progress.ts";
 import type { SessionRun } from "../../runtime/session/host/run.ts";
 import { nowOf } from "../../runtime/time/time-source.ts";
 import { waitUntil } from "../../runtime/time/wait-until.ts";
-import { PartyLedger, countsOf } from "../wire/ledger.ts";
+import { PartyLedger } from "../wire/ledger.ts";
 import { secondAfter } from "../wire/seconds.ts";
 import type { ClientOptions } from "./options.ts";
 import type { StoredSession } from "./folder/session.ts";
@@ -74,8 +74,6 @@ export class ClientRoles {
     for (const bytes of stored?.events ?? []) party.restore(bytes);
     party.dropped = stored?.dropped;
     this.#offerKept();
-    const counts = Object.values(countsOf(party.events, party.dropped?.counts));
-    link.received = counts.reduce((sum, count) => sum + count, 0) - link.offered;
     const session = (this.#opened = sessionOf(
       version,
       party.ledger,

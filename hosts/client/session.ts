@@ -19,8 +19,9 @@ import { sameValue } from "../../runtime/value/canonical.ts";
 import { secondAfter } from "../wire/seconds.ts";
 import { applicantFor, isOutdated, versionOf } from "./applicant.ts";
 import type { Applicant } from "./applicant.ts";
+import { followConnection } from "./connection.ts";
 import { cancelled, finalError, invalid, invalidMessage, noRooms, otherVersion } from "./errors.ts";
-import { paused, refused, resumable, slowHandshake } from "./errors.ts";
+import { lockedOut, noStore, paused, refused, resumable, slowHandshake } from "./errors.ts";
 import { requireNewParams } from "./options.ts";
 import type { ClientOptions } from "./options.ts";
 import { ClientRoles } from "./roles.ts";
@@ -56,7 +57,17 @@ export class ClientSession {
   readonly #link: Link;
   readonly #changes = new Notifier();
   readonly #pausing = new AbortController();
+  /** The keys of the folder's sessions that are other users'. */
+  readonly #foreign = new Set<string>();
   #stored: StoredSession | undefined;
+  /** The stored session may be another user's. Nothing of it is run, shown or removed until the server has agreed. */
+  #isUnconfirmed = false;
+  /** What connections ask for. Absent while the folder is searched. */
+  #applicant: Applicant | undefined;
+  #wasAdmitted = false;
+  #hasLostConnection = false;
+  /** The run has failed for its login, while the server had the session. */
+  #isLockedOut = false;
   #socket: ClientSocket | undefined;
   #welcome: Frame<"welcome"> | undefined;
   #roles: ClientRoles | undefined;
@@ -80,6 +91,14 @@ export class ClientSession {
     [this.#protocol, this.#options] = [protocol, options];
     const backlog = new LinkBacklog(options.time, () => this.#socket?.isOpen === true);
     this.#link = new Link(backlog, options.folder !== undefined || options.room !== undefined);
+    const update = followConnection(options.progress, this.#link, () => ({
+      isStored:
+        this.#wasAdmitted &&
+        this.#welcome?.isDurable === true &&
+        (options.room !== undefined || this.#link.offered > 0),
+      isReconnecting: this.#wasAdmitted && !this.#isOnline && !this.#isClosed && !this.#isEnded,
+    }));
+    this.#changes.watch(update);
   }
 
   async run(): Promise<unknown> {
@@ -92,9 +111,12 @@ export class ClientSession {
       this.#isEnded = true;
       this.#cancelTimer?.();
       this.#changes.notify();
-      void this.#leave();
       // An invalid option of this call must not cost a stored session.
-      const isUntouched = !this.#socket && this.#welcome !== undefined && !this.#isRefused;
+      const isUntouched =
+        this.#isUnconfirmed ||
+        (!this.#applicant && this.#welcome !== undefined && !this.#isRefused);
+      if (isUntouched) this.#pause(paused());
+      void this.#leave();
       if (this.#stored !== undefined)
         await this.#stored.close(
           !this.#pausing.signal.aborted && !isUntouched,
@@ -118,6 +140,20 @@ export class ClientSession {
     return { session: id, self: this.#welcome.client, participants, params };
   }
 
+  /** Returns false if the run ends before the server has stored all that it has sent. */
+  async stored(): Promise<boolean> {
+    const { progress } = this.#options;
+    const hasNoStore = (): boolean => this.#wasAdmitted && this.#welcome?.isDurable !== true;
+    const stop = progress.watch(() => this.#changes.notify());
+    await waitUntil(
+      () => progress.connection.isStored || hasNoStore() || this.#isEnded,
+      this.#changes,
+    );
+    stop();
+    if (hasNoStore()) throw noStore();
+    return !this.#isEnded;
+  }
+
   /** Call once `run` has ended. Returns nothing if no session was opened. */
   async receipt(): Promise<Receipt | undefined> {
     const party = this.#roles?.party;
@@ -127,41 +163,75 @@ export class ClientSession {
   }
 
   async #handshake(): Promise<void> {
-    const { folder, signal, time, handshakeTimeout = 60 } = this.#options;
+    const { time, handshakeTimeout = 60 } = this.#options;
     const seconds = epochsOf("handshakeTimeout", handshakeTimeout, time);
     const deadline = secondAfter(time, seconds);
     // An invalid clock must throw here, and not in a socket's listener.
     time.at(deadline, () => undefined)();
+    await this.#apply(deadline, seconds);
+    while (this.#isForeign && !this.#isClosed) {
+      await this.#stored?.close(false);
+      this.#stored = undefined;
+      await this.#apply(deadline, seconds);
+    }
+  }
+
+  get #isForeign(): boolean {
+    return this.#foreign.has(this.#stored?.key ?? "");
+  }
+
+  /** Asks the server for a session of the folder, or for a new one. */
+  async #apply(deadline: number, seconds: number): Promise<void> {
+    const { folder, signal } = this.#options;
     if (folder !== undefined) await this.#openFolder(folder, deadline);
     const applicant = await applicantFor(this.#protocol, this.#options, this.#stored, (secret) =>
       this.#sealingKey(secret, deadline),
     );
-    const isKnown = !isOutdated(applicant);
-    const roster = this.#stored?.roster;
-    if (isKnown && roster !== undefined) this.#begin(applicant, roster);
-    if (!isKnown && !this.#isClosed) return this.#endOutdated(applicant, deadline, seconds);
-    const refusal = this.#stored?.refusal;
-    if (refusal !== undefined) return this.#close(this.#refusedWith(refusal));
+    if (isOutdated(applicant) && !this.#isClosed)
+      return this.#endOutdated(applicant, deadline, seconds);
+    if (!this.#isUnconfirmed) this.#restore(applicant);
     // Even a cancelled run tells the server of a stored session.
     if (!signal.aborted || this.#welcome !== undefined)
       await this.#reach(applicant, deadline, seconds);
   }
 
+  /** Takes the stored session for this user's. */
+  #restore(applicant: Applicant): void {
+    const { roster, refusal } = this.#stored ?? {};
+    this.#isUnconfirmed = false;
+    if (isOutdated(applicant)) return;
+    if (roster !== undefined) this.#begin(applicant, roster);
+    if (refusal !== undefined) this.#close(this.#refusedWith(refusal));
+  }
+
   async #reach(applicant: Applicant, deadline: number, seconds: number): Promise<void> {
-    const { signal } = this.#options;
+    const { signal, time } = this.#options;
+    const isAnswered = (): boolean => this.#isOnline || this.#isForeign;
     this.#connect(applicant);
-    if ((await this.#until(() => this.#isOnline, signal, deadline)) || signal.aborted) return;
+    if (await this.#until(isAnswered, signal, deadline)) return;
+    if (signal.aborted) {
+      if (!this.#isUnconfirmed) return;
+      // Only its own user can cancel a session.
+      const isDecided = (): boolean => isAnswered() || this.#hasLostConnection;
+      await this.#until(isDecided, undefined, time.epoch() + FAREWELL_SECONDS);
+      if (this.#isUnconfirmed && !this.#isForeign) this.#lose(cancelled(signal), true);
+      return;
+    }
     const isUnreachable = this.#welcome !== undefined && this.#socket?.isFailing === true;
     this.#lose(isUnreachable ? this.#socket?.failure : slowHandshake(seconds), true);
   }
 
   /** Aborts a stored session whose version this client lacks. A store would wait for it unless the server can be told. */
-  async #endOutdated(applicant: Applicant, deadline: number, seconds: number): Promise<never> {
+  async #endOutdated(applicant: Applicant, deadline: number, seconds: number): Promise<void> {
     const stored = this.#stored;
-    if (this.#welcome?.isDurable === true && stored?.refusal === undefined) {
+    if (
+      this.#isUnconfirmed ||
+      (this.#welcome?.isDurable === true && stored?.refusal === undefined)
+    ) {
       await this.#reach(applicant, deadline, seconds);
       this.#pausing.signal.throwIfAborted();
-      this.#socket?.close();
+      if (this.#isForeign) return;
+      this.#hangUp();
       this.#isOnline = false;
       this.#failure = undefined;
     }
@@ -189,10 +259,15 @@ export class ClientSession {
   }
 
   async #openFolder(folder: string, deadline: number): Promise<void> {
-    const { room, roles, params, time, signal } = this.#options;
+    const { room, roles, params, credential, time, signal } = this.#options;
     this.#stored = await openFolder({
       folder,
-      name: [this.#protocol.name, room, roles, params ?? {}],
+      protocol: this.#protocol.name,
+      room,
+      roles,
+      params,
+      credential,
+      foreign: this.#foreign,
       time,
       deadline,
       signal: AbortSignal.any([signal, this.#pausing.signal]),
@@ -200,7 +275,11 @@ export class ClientSession {
       onError: (error) => this.#pause(resumable(error)),
     });
     this.#welcome = this.#stored.welcome;
+    this.#link.received = this.#stored.received;
     this.#hasEffects = this.#welcome?.hasEffects;
+    this.#isUnconfirmed =
+      this.#welcome !== undefined &&
+      (this.#welcome.reauthenticates === true || !this.#stored.hasCredential(credential));
     if (this.#stored.roster === undefined) requireNewParams(this.#protocol, this.#options);
   }
 
@@ -239,6 +318,7 @@ export class ClientSession {
       (this.#hasEffects !== false ||
         roles.host.settlement.hasBegun ||
         (hasOthersActions && hasOnceStep(Object.values(this.#protocol.scripts))));
+    if (mayHaveActed && this.#isLockedOut && this.#failure) return lockedOut(this.#failure);
     const isExplained = this.#cancelTimer !== undefined;
     return finalError(isExplained ? thrown : (this.#failure ?? thrown), mayHaveActed);
   }
@@ -261,41 +341,39 @@ export class ClientSession {
 
   #connect(applicant: Applicant): void {
     if (this.#isClosed) return;
-    const [{ url, time }, { hello }, link] = [this.#options, applicant, this.#link];
+    this.#applicant = applicant;
+    // The server has authenticated this connection, and its credential may not work twice.
+    if (this.#socket !== undefined) return this.#socket.greet();
+    const { url, time, credential } = this.#options;
+    const link = this.#link;
     try {
       this.#socket = new ClientSocket({
         url,
         subprotocol: subprotocolOf(this.#protocol),
         time,
-        greeting: () =>
-          this.#welcome === undefined
-            ? hello
-            : {
-                type: "resume",
-                token: hello.token,
-                have: link.received,
-                ...present({
-                  isOutdated: isOutdated(applicant) || undefined,
-                  isLeaving: this.#isEnded || this.#options.signal.aborted || undefined,
-                }),
-              },
+        credential,
+        greeting: (current) => this.#applicant && this.#greeting(this.#applicant, current),
+        onDenied: (refusal) => this.#denied(refusal),
         ping: () => link.flush(),
         isPatient: (wasAdmitted) =>
           wasAdmitted
             ? this.#welcome?.isDurable === true && this.#isPlaying()
             : this.#welcome !== undefined && !this.#hasAllEvents(),
-        outwaits: ({ code }, seconds) =>
-          // A missing version takes a deployment, so a new visit says so.
-          (code !== "Outdated" || this.#hasHeard) &&
+        outwaits: ({ code, isDenied }, seconds) =>
+          isDenied !== true &&
+          // A missing version takes a deployment, and authenticate may throw for a bad credential, so a new visit says so.
+          ((code !== "Outdated" && code !== "NotAdmitted") || this.#hasHeard) &&
           !this.#hasAllEvents() &&
           (seconds < RESUME_SECONDS || this.#roles?.isOverdue !== true),
         onLoss: () => {
           this.#isOnline = false;
+          this.#hasLostConnection = true;
           link.detach();
+          this.#changes.notify();
         },
         onFailure: (error, isTemporary) => this.#lose(error, isTemporary),
         onFrame: (frame, send) => {
-          if (!this.#isClosed) this.#receive(applicant, frame, send);
+          if (!this.#isClosed && this.#applicant) this.#receive(this.#applicant, frame, send);
           this.#changes.notify();
         },
       });
@@ -308,7 +386,45 @@ export class ClientSession {
     }
   }
 
+  /** The next `#connect` opens a new connection. */
+  #hangUp(): void {
+    this.#socket?.close();
+    this.#socket = undefined;
+  }
+
+  #greeting(applicant: Applicant, credential: string | undefined): Frame<"hello" | "resume"> {
+    if (this.#welcome === undefined) return applicant.hello;
+    const { token, room, roles } = applicant.hello;
+    const isKnown = this.#wasAdmitted || this.#stored?.hasCredential(credential) === true;
+    return {
+      type: "resume",
+      token,
+      have: this.#link.received,
+      login: { isKnown, roles, ...present({ room, user: this.#welcome.user }) },
+      ...present({
+        isOutdated: isOutdated(applicant) || undefined,
+        isLeaving: this.#isEnded || this.#options.signal.aborted || undefined,
+      }),
+    };
+  }
+
+  /** A run that has not begun leaves the stored session as it is. Returns false for any other. */
+  #denied(refusal: Frame<"refusal">): boolean {
+    if (!this.#stored || this.#wasAdmitted || this.#roles?.run || this.#isEnded) return false;
+    this.#isUnconfirmed = true;
+    this.#applicant = undefined;
+    this.#roles = undefined;
+    this.#link.rebase(0, []);
+    if (refusal.isOtherUser === true) this.#foreign.add(this.#stored.key);
+    else this.#lose(refused(refusal), true);
+    this.#changes.notify();
+    return true;
+  }
+
   #receive(applicant: Applicant, frame: Frame, send: (frame: Frame) => void): void {
+    // The server checks the user before it says anything of the session.
+    if (this.#isUnconfirmed) this.#restore(applicant);
+    if (this.#isClosed) return;
     const [{ version, hello }, welcome, roles] = [applicant, this.#welcome, this.#roles];
     if (frame.type === "refusal") {
       const wanted = versionOf(this.#protocol, frame.digest);
@@ -341,7 +457,7 @@ export class ClientSession {
 
   /** For a room that began to fill under another version. */
   #applyAgain({ digest }: AnyProtocol): void {
-    this.#socket?.close();
+    this.#hangUp();
     applicantFor(this.#protocol, this.#options, this.#stored, sealingKeyOf, digest)
       .then((applicant) => this.#connect(applicant))
       .catch((error: unknown) => this.#close(error));
@@ -350,8 +466,12 @@ export class ClientSession {
   #admitted(applicant: Applicant, frame: Frame<"welcome">, send: (frame: Frame) => void): void {
     const [{ version, hello }, { room, params }] = [applicant, this.#options];
     if (room !== undefined && frame.isRoom !== true) throw noRooms();
-    if (this.#welcome === undefined) this.#stored?.keepFrame(frame);
-    const welcome = (this.#welcome ??= frame);
+    const { user, reauthenticates = false } = frame;
+    const welcome = { ...(this.#welcome ?? frame), ...present({ user }), reauthenticates };
+    if (this.#socket?.greeting) this.#stored?.keepCredential(this.#socket.greeting);
+    this.#stored?.keepFrame(welcome);
+    this.#welcome = welcome;
+    this.#wasAdmitted = true;
     [this.#hasEffects, this.#isOnline] = [frame.hasEffects, true];
     this.#roles?.reconnected(frame.have);
     if (room === undefined && this.#roles === undefined && !this.#isEnded)
@@ -427,7 +547,9 @@ export class ClientSession {
     const [failure, hasEffects] = [this.#failure, this.#hasEffects !== false];
     const isStored = this.#welcome?.isDurable === true || this.#stored?.roster !== undefined;
     if (failure === undefined) return hasEffects && (!this.#isOnline || this.#isClosed);
-    const isUnknown = finalError(failure, hasEffects).reason === "OutcomeUnknown";
+    const isUnknown =
+      (this.#isLockedOut && hasEffects) ||
+      finalError(failure, hasEffects).reason === "OutcomeUnknown";
     return isUnknown && (this.#roles?.haveReturned === true || isStored);
   }
 
@@ -449,9 +571,15 @@ export class ClientSession {
   #lose(failure: unknown, isTemporary: boolean): void {
     const isAborted = this.#roles?.aborted.includes(SERVER) === true;
     const isOpen = isTemporary && !this.#isEnded && !this.#hasAllEvents() && !isAborted;
-    if (isOpen && this.#stored !== undefined && failure instanceof ProtocolError)
-      this.#pause(resumable(failure));
-    else this.#close(failure);
+    const isKept = this.#isUnconfirmed || (isOpen && this.#options.folder !== undefined);
+    if (!(failure instanceof ProtocolError)) return this.#close(failure);
+    if (isKept) return this.#pause(resumable(failure));
+    this.#isLockedOut =
+      isOpen &&
+      (failure.code === "NotAdmitted" ||
+        failure.code === "InvalidInput" ||
+        failure.reason === "HandshakeTimeout");
+    this.#close(failure);
   }
 
   #pause(error: ProtocolError): void {

@@ -1,11 +1,14 @@
 /** A client's connection to the server. It gives up once the server no longer keeps the session. */
 import { ProtocolError } from "../../dsl/errors.ts";
+import { present } from "../../dsl/present.ts";
 import { printable } from "../../runtime/event/show.ts";
 import { backoff } from "../../runtime/time/backoff.ts";
 import type { TimeSource } from "../../runtime/time/time-source.ts";
 import { ReconnectingSocket } from "../wire/reconnecting-socket.ts";
 import type { ConnectionLoss } from "../wire/reconnecting-socket.ts";
-import { refused } from "./errors.ts";
+import { finalError, refused } from "./errors.ts";
+import { freshCredential } from "./options.ts";
+import type { ClientOptions } from "./options.ts";
 import { MAX_FRAME_BYTES, RESUME_SECONDS, readFrame, writeFrame } from "../wire/web-frames.ts";
 import type { Frame } from "../wire/web-frames.ts";
 
@@ -13,7 +16,11 @@ interface ClientSocketOptions {
   readonly url: string;
   readonly subprotocol: string;
   readonly time: TimeSource;
-  readonly greeting: () => Frame;
+  readonly credential: ClientOptions["credential"];
+  /** Without one, the connection waits for `greet`. */
+  readonly greeting: (credential: string | undefined) => Frame<"hello" | "resume"> | undefined;
+  /** The server has refused this login. Returns whether that is dealt with. Otherwise the login gets a while to be renewed. */
+  readonly onDenied: (refusal: Frame<"refusal">) => boolean;
   /** `send` writes to the connection that the frame came on. */
   readonly onFrame: (frame: Frame, send: (frame: Frame) => void) => void;
   readonly ping: () => void;
@@ -31,6 +38,12 @@ interface ClientSocketOptions {
   readonly onFailure: (error: unknown, isTemporary: boolean) => void;
 }
 
+interface Connection {
+  readonly reply: (bytes: Uint8Array) => void;
+  /** Absent until the credential function has answered. */
+  login?: { readonly credential: string | undefined };
+}
+
 const PING_SECONDS = 5;
 /** For so long after the last frame, the client dials every second. */
 const EAGER_SECONDS = 15;
@@ -40,8 +53,12 @@ const [PATIENCE, FIRST_ATTEMPTS, MAX_RETRY_SECONDS] = [4, 3, 2];
 const OPTIONS = { maxPayload: MAX_FRAME_BYTES, perMessageDeflate: false, closeTimeout: 1000 };
 
 export class ClientSocket {
+  /** The latest greeting that was sent. */
+  greeting: Frame<"hello" | "resume"> | undefined;
   readonly #options: ClientSocketOptions;
   readonly #socket: ReconnectingSocket;
+  #connection: Connection | undefined;
+  #credentialError: ProtocolError | undefined;
   #heardAt = -Infinity;
   /** When the latest unbroken series of temporary refusals began. */
   #refusedAt: number | undefined;
@@ -50,7 +67,7 @@ export class ClientSocket {
   #refusal: Frame<"refusal"> | undefined;
 
   constructor(options: ClientSocketOptions) {
-    const { url, subprotocol, time, greeting, ping } = options;
+    const { url, subprotocol, time, ping } = options;
     this.#options = options;
     this.#socket = new ReconnectingSocket({
       url,
@@ -65,7 +82,7 @@ export class ClientSocket {
         const max = time.epoch() < this.#heardAt + EAGER_SECONDS ? 1 : MAX_RETRY_SECONDS;
         return failures === 0 ? 0 : backoff(failures - 1, { first: 1, max });
       },
-      greeting: () => writeFrame(greeting()),
+      greeting: (reply) => void this.#opened({ reply }),
       ping,
       onMessage: (bytes, reply) => this.#receive(bytes, reply),
       onLoss: (loss) => this.#lost(loss),
@@ -84,6 +101,7 @@ export class ClientSocket {
   /** The error for that. */
   get failure(): ProtocolError {
     if (this.#refusedAt !== undefined && this.#refusal !== undefined) return refused(this.#refusal);
+    if (this.#credentialError !== undefined) return this.#credentialError;
     const cause = this.#cause && ` (${printable(this.#cause)})`;
     return new ProtocolError({
       code: "InvalidState",
@@ -93,17 +111,42 @@ export class ClientSocket {
     });
   }
 
+  /** Greets on the current connection, if it has its credential. */
+  greet(): void {
+    if (this.#connection?.login === undefined) return;
+    const { login, reply } = this.#connection;
+    const greeting = this.#options.greeting(login.credential);
+    if (greeting !== undefined)
+      reply(writeFrame((this.greeting = { ...greeting, ...present(login) })));
+  }
+
   close(code?: number): void {
+    this.#connection = undefined;
     this.#socket.close(code);
   }
 
+  async #opened(connection: Connection): Promise<void> {
+    const { credential: given } = this.#options;
+    this.#connection = connection;
+    try {
+      connection.login = {
+        credential: typeof given === "function" ? await freshCredential(given) : given,
+      };
+      if (this.#connection === connection) this.greet();
+    } catch (error) {
+      if (this.#connection !== connection) return;
+      this.#socket.reconnect();
+      this.#lost({ cause: undefined }, finalError(error, false));
+    }
+  }
+
   #receive(bytes: Uint8Array, reply: (bytes: Uint8Array) => void): boolean {
-    const { time, onFrame, onFailure } = this.#options;
+    const { time, onFrame, onDenied, onFailure } = this.#options;
     try {
       const frame = readFrame(bytes);
       if (frame === undefined) return false;
       if (frame.type === "refusal" && frame.isTemporary === true) {
-        this.#retry(frame);
+        if (frame.isDenied !== true || !onDenied(frame)) this.#retry(frame);
         return true;
       }
       this.#heardAt = time.epoch();
@@ -117,10 +160,12 @@ export class ClientSocket {
 
   /** The next connection may reach another process. */
   #retry(refusal: Frame<"refusal">): void {
-    const { time, greeting, outwaits, onLoss } = this.#options;
+    const { time, outwaits, onLoss } = this.#options;
+    // A login that has expired during an outage gets its own time.
+    if (refusal.isDenied === true && this.#refusal?.isDenied !== true) this.#refusedAt = undefined;
     const seconds = time.epoch() - (this.#refusedAt ??= time.epoch());
     const isEarly =
-      greeting().type === "hello"
+      this.greeting?.type === "hello"
         ? seconds < REFUSED_SECONDS
         : seconds < REFUSED_RESUME_SECONDS || outwaits(refusal, seconds);
     this.#refusal = refusal;
@@ -129,9 +174,13 @@ export class ClientSocket {
     else this.#giveUp(refused(refusal));
   }
 
-  #lost({ cause = "" }: ConnectionLoss): void {
+  #lost({ cause = "" }: ConnectionLoss, credentialError?: ProtocolError): void {
     const { time, isPatient, onLoss } = this.#options;
-    [this.#cause, this.#refusedAt] = [cause, undefined];
+    const isUnanswered = this.#connection !== undefined && this.#connection.login === undefined;
+    this.#cause = isUnanswered ? "the credential function did not answer in time" : cause;
+    this.#credentialError = credentialError;
+    this.#refusedAt = undefined;
+    this.#connection = undefined;
     const isEarly =
       this.#socket.failures < FIRST_ATTEMPTS || time.epoch() < this.#heardAt + RESUME_SECONDS;
     if (isEarly || isPatient(this.#heardAt > -Infinity)) onLoss();

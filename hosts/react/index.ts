@@ -2,6 +2,7 @@
 /** A React hook that follows a run. */
 import { useSyncExternalStore } from "react";
 import type { Prompt, Values } from "../../dsl/prompt.ts";
+import type { Connection } from "../../runtime/session/observe/progress.ts";
 import { storeOf } from "./run-store.ts";
 import type { Run, RunState } from "./run-store.ts";
 
@@ -13,8 +14,8 @@ export type { RunState };
  */
 export function useRun<Result, Asked = Prompt, Known = Values>(
   run: Run<Result, Asked, Known> | null | undefined,
-): RunState<Result, Asked, Known>;
-export function useRun(run: Run<unknown> | null | undefined): RunState<unknown> {
+): RunState<Result, Asked, Known> & Connection;
+export function useRun(run: Run<unknown> | null | undefined): RunState<unknown> & Connection {
   const { subscribe, snapshot, initial } = storeOf(run);
   return useSyncExternalStore(subscribe, snapshot, initial);
 }

@@ -2,7 +2,11 @@
 import type { ProtocolError } from "../../dsl/errors.ts";
 import type { Prompt, Values } from "../../dsl/prompt.ts";
 import { getOrMake } from "../../runtime/get-or-make.ts";
-import type { FollowedRun, RunProgress } from "../../runtime/session/observe/progress.ts";
+import type {
+  Connection,
+  FollowedRun,
+  RunProgress,
+} from "../../runtime/session/observe/progress.ts";
 import { Notifier } from "../../runtime/time/notifier.ts";
 
 export interface Run<Result, Asked = Prompt, Known = Values> extends FollowedRun<Asked, Known> {
@@ -32,7 +36,7 @@ interface Outcome<Asked, Result, Failure> {
   readonly error: Failure;
 }
 
-/** What `useRun` returns. It narrows on `status`. */
+/** What `useRun` returns, beside `isStored` and `isReconnecting`. It narrows on `status`. */
 export type RunState<Result, Asked = Prompt, Known = Values> =
   | (StateOf<"idle" | "connecting" | "running" | "waiting", Asked, Known> &
       Outcome<undefined, undefined, undefined>)
@@ -40,11 +44,13 @@ export type RunState<Result, Asked = Prompt, Known = Values> =
   | (StateOf<"done", Asked, Known> & Outcome<undefined, Result, undefined>)
   | (StateOf<"failed", Asked, Known> & Outcome<undefined, undefined, ProtocolError>);
 
+type Snapshot = RunState<unknown> & Connection;
+
 interface RunStore {
   readonly subscribe: (listener: () => void) => () => void;
-  readonly snapshot: () => RunState<unknown>;
+  readonly snapshot: () => Snapshot;
   /** The same on a server and in the browser that hydrates its page. */
-  readonly initial: () => RunState<unknown>;
+  readonly initial: () => Snapshot;
 }
 
 const IDLE = {
@@ -55,6 +61,8 @@ const IDLE = {
   prompt: undefined,
   result: undefined,
   error: undefined,
+  isStored: false,
+  isReconnecting: false,
 } as const;
 const CONNECTING = { ...IDLE, status: "connecting" } as const;
 
@@ -73,10 +81,10 @@ export function storeOf(run: Run<unknown> | null | undefined): RunStore {
 
 function follow({ result, "~progress": progress }: Run<unknown>): RunStore {
   const changes = new Notifier();
-  let state: RunState<unknown> | undefined;
-  let ended: RunState<unknown> | undefined;
-  const end = (last: RunState<unknown>): void => {
-    ended = { ...last, values: progress.values };
+  let state: Snapshot | undefined;
+  let ended: Snapshot | undefined;
+  const end = (last: Snapshot): void => {
+    ended = { ...last, ...progress.connection, values: progress.values };
     changes.notify();
   };
   progress.watch(() => {
@@ -94,13 +102,14 @@ function follow({ result, "~progress": progress }: Run<unknown>): RunStore {
   };
 }
 
-function stateOf({ participants, waits, values, open }: RunProgress): RunState<unknown> {
-  if (participants === undefined) return CONNECTING;
+function stateOf({ participants, waits, values, open, connection }: RunProgress): Snapshot {
+  const base = { ...IDLE, ...connection };
+  if (participants === undefined) return { ...base, status: "connecting" };
   const [prompt] = open;
-  if (prompt !== undefined) return { ...IDLE, status: "asking", values, prompt, prompts: open };
+  if (prompt !== undefined) return { ...base, status: "asking", values, prompt, prompts: open };
   const missing = new Set(waits.flatMap(({ from }) => from));
   const waitingFor = Object.entries(participants).flatMap(([role, who]) =>
     [who].flat().some((device) => missing.has(device)) ? role : [],
   );
-  return { ...IDLE, status: waitingFor.length > 0 ? "waiting" : "running", values, waitingFor };
+  return { ...base, status: waitingFor.length > 0 ? "waiting" : "running", values, waitingFor };
 }

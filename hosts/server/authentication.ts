@@ -3,21 +3,19 @@ import type { IncomingMessage } from "node:http";
 import { ProtocolError } from "../../dsl/errors.ts";
 import { present } from "../../dsl/present.ts";
 import { isPublicKey } from "../../runtime/account/constitution.ts";
-import { labelled, sha256Hex, toHex } from "../../runtime/crypto/hash.ts";
-import { systemEntropy as random } from "../../runtime/crypto/system-entropy.ts";
+import { sha256Hex, toHex } from "../../runtime/crypto/hash.ts";
 import { parsedParams } from "../../runtime/origin/params.ts";
 import type { AnyProtocol } from "../../runtime/session/parties/requirements.ts";
-import { fieldOf } from "../../runtime/session/host/passed-actions.ts";
 import { versionsOf } from "../../runtime/session/open/versions.ts";
 import { isSealed } from "../../runtime/session/sealing/offers.ts";
-import { canonicalText, sameValue } from "../../runtime/value/canonical.ts";
-import { loggable } from "../../runtime/value/loggable.ts";
+import { sameValue } from "../../runtime/value/canonical.ts";
 import { snapshotOf } from "../../runtime/value/snapshot.ts";
 import { fromWire } from "../../runtime/value/wire.ts";
-import { castOf, decodeParams, headOf } from "../wire/opening.ts";
+import { credentialHash } from "../wire/credential.ts";
+import { decodeParams, headOf } from "../wire/opening.ts";
 import * as refusals from "./refusals.ts";
 import type { Refusal } from "./refusals.ts";
-import { SERVER } from "../wire/roles.ts";
+import type { Logins } from "./logins.ts";
 import type { Entrant } from "./state/gathering.ts";
 import type { ServiceContext } from "./session/context.ts";
 import { MAX_ROOM_NAME } from "../wire/web-frames.ts";
@@ -36,36 +34,19 @@ const MAX_USER_LENGTH = 32 * 1024;
 
 export async function authenticate(
   context: ServiceContext,
+  logins: Logins,
   request: IncomingMessage,
   hello: Frame<"hello">,
 ): Promise<Admitted | Refusal> {
-  const { served, roles: own, settings, reporter } = context;
-  const { credential, room } = hello;
+  const { served, roles: own } = context;
+  const { room } = hello;
   const protocol = versionsOf(served).find(({ digest }) => digest === hello.digest);
   const clientRoles = Object.keys((protocol ?? served).roles).filter((role) => !own.includes(role));
   const roles = clientRoles.filter((role) => room === undefined || hello.roles.includes(role));
   if (room !== undefined && (room === "" || room.length > MAX_ROOM_NAME))
     return refusals.INVALID_GREETING;
-  // A fresh name makes a fresh ledger id, so that no earlier session's events can be replayed.
-  const id = `client-${toHex(random(12))}`;
-  const participants = castOf(protocol ?? served, [
-    { id: SERVER, roles: own },
-    { id, roles },
-  ]);
-  // In a room the client chooses its roles, so each needs the application's consent.
-  const asked = room !== undefined && roles.length > 0 ? roles : clientRoles.slice(0, 1);
-  const users: unknown[] = [];
-  try {
-    for (const role of asked)
-      if (users.every(Boolean))
-        users.push(
-          await settings.authenticate(loggable({ credential, request, participants, role, room })),
-        );
-  } catch (error) {
-    reporter.error(error);
-    return refusals.AUTHENTICATE_THREW;
-  }
-  if (!users.every(Boolean)) return refusals.UNKNOWN_USER;
+  const login = await logins.first(request, hello, { protocol: protocol ?? served, room, roles });
+  if ("code" in login) return login;
   if (protocol === undefined) return refusals.otherVersion(served.name);
   const fault =
     room === undefined
@@ -73,7 +54,7 @@ export async function authenticate(
       : roomFault(hello, protocol, own, roles);
   if (fault !== undefined) return fault;
   if (!isPublicKey(hello.key)) return refusals.INVALID_GREETING;
-  const [user] = users;
+  const { id, user, owner } = login;
   const identity = identityOf(user, context);
   if ("code" in identity) return identity;
   const [key, sealingKey] = [toHex(hello.key), hello.sealingKey && toHex(hello.sealingKey)];
@@ -86,7 +67,8 @@ export async function authenticate(
     roles,
     key,
     isDurable,
-    ...present({ sealingKey, hasParams }),
+    credential: credentialHash(hello),
+    ...present({ sealingKey, hasParams, owner }),
     ...identity,
   };
   return { protocol, room, clientRoles, user, seat, digest: protocol.digest, params };
@@ -127,31 +109,18 @@ function roomFault(
 function identityOf(
   user: unknown,
   { settings, reporter }: ServiceContext,
-): { readonly owner?: string; readonly user?: string } | Refusal {
+): { readonly user?: string } | Refusal {
+  if (settings.store === undefined) return {};
   const snapshot = snapshotOf(user);
   const isStorable = typeof snapshot === "string" && snapshot.length <= MAX_USER_LENGTH;
-  const owner = ownerOf(user);
-  if (settings.store === undefined) return present({ owner });
-  if (isStorable) return present({ owner, user: snapshot });
+  if (isStorable) return { user: snapshot };
   const why = typeof snapshot === "string" ? "it is too large" : snapshot.message;
   reporter.error(
     new ProtocolError({
       code: "InvalidInput",
       what: `the user that authenticate returned cannot be stored: ${why}`,
-      todo: "Return a little plain data, such as { id }, and look the rest up in actions",
+      todo: "Return a little plain data, such as { id: String(row.id) }, and look the rest up in actions",
     }),
   );
   return refusals.UNSTORABLE_USER;
-}
-
-/** `true` stands for anybody, and so is no owner. Neither is a user whose name cannot be read. */
-function ownerOf(user: unknown): string | undefined {
-  try {
-    const id = typeof user === "object" ? (fieldOf(user, "id") ?? fieldOf(user, "sub")) : user;
-    const name = id ?? user;
-    if (user === true || typeof snapshotOf(name) !== "string") return undefined;
-    return toHex(labelled("aura/web/user/v1", canonicalText(name)));
-  } catch {
-    return undefined;
-  }
 }

@@ -1,4 +1,4 @@
-/** Connections that have no session yet. Each gets one message and a time limit. */
+/** Connections that have no session yet. Each gets a time limit for its greeting. */
 import type { IncomingMessage } from "node:http";
 import type { Duplex } from "node:stream";
 import { WebSocketServer } from "ws";
@@ -16,12 +16,12 @@ interface HandshakesOptions {
   readonly limit: number;
   readonly seconds: number;
   readonly time: TimeSource;
-  /** Gives the socket to a session, or refuses it. The socket may close meanwhile. */
+  /** Gives the socket to a session, or refuses it. The socket may close meanwhile. Resolves with whether another greeting may follow. */
   readonly greet: (
     socket: WebSocket,
     request: IncomingMessage,
     frame: Frame<"hello" | "resume">,
-  ) => Promise<void>;
+  ) => Promise<boolean>;
   /** Whether the socket waits for the application. After any other delay, such as the store's, the client tries again. */
   readonly isAuthenticating: (socket: WebSocket) => boolean;
   readonly onError: (error: unknown) => void;
@@ -79,20 +79,26 @@ export class Handshakes {
     const cancelTimer = time.at(secondAfter(time, seconds), () => this.#expire(socket));
     this.#pending.add(socket);
     socket.on("ping", (data) => socket.bufferedAmount === 0 && socket.pong(data));
-    const greeting = new Promise<Buffer>((resolve) => socket.once("message", resolve));
-    await Promise.race([closed, greeting.then((bytes) => this.#read(socket, request, bytes))]);
+    for (let isExpected: unknown = true; isExpected === true;) {
+      const greeting = new Promise<Buffer>((resolve) => socket.once("message", resolve));
+      isExpected = await Promise.race([
+        closed,
+        greeting.then((bytes) => this.#read(socket, request, bytes)),
+      ]);
+    }
     if (socket.readyState !== socket.OPEN) await closed;
     cancelTimer();
     this.#pending.delete(socket);
   }
 
-  async #read(socket: WebSocket, request: IncomingMessage, bytes: Buffer): Promise<void> {
+  async #read(socket: WebSocket, request: IncomingMessage, bytes: Buffer): Promise<boolean | void> {
     try {
       const frame = readFrame(new Uint8Array(bytes));
       if (frame?.type !== "hello" && frame?.type !== "resume") return socket.terminate();
       // A client that resumes must not be refused for a delay: it tries again.
       if (frame.type === "hello") this.#greeted.add(socket);
-      await this.#options.greet(socket, request, frame);
+      else this.#greeted.delete(socket);
+      return await this.#options.greet(socket, request, frame);
     } catch (error) {
       if (error instanceof ProtocolError && error.code === "Outdated") refuse(socket, NEWER_CLIENT);
       else socket.terminate();
@@ -103,7 +109,7 @@ export class Handshakes {
     const { seconds, isAuthenticating, onError } = this.#options;
     if (!isAuthenticating(socket) || socket.readyState !== socket.OPEN) return socket.terminate();
     const refusal = slowAuthentication(seconds);
-    refuse(socket, refusal);
+    refuse(socket, this.#greeted.has(socket) ? refusal : { ...refusal, isTemporary: true });
     onError(new ProtocolError(refusal));
   }
 }

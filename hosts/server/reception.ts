@@ -6,9 +6,12 @@ import { sha256Hex, toHex } from "../../runtime/crypto/hash.ts";
 import { sealingKeyOf } from "../../runtime/crypto/hpke.ts";
 import { systemEntropy as random } from "../../runtime/crypto/system-entropy.ts";
 import { isSealed } from "../../runtime/session/sealing/offers.ts";
+import { credentialHash } from "../wire/credential.ts";
 import { secondAfter } from "../wire/seconds.ts";
 import { authenticate } from "./authentication.ts";
 import type { Admitted } from "./authentication.ts";
+import { Logins } from "./logins.ts";
+import type { Claim } from "./logins.ts";
 import * as refusals from "./refusals.ts";
 import { refuse } from "./refusals.ts";
 import type { Refusal } from "./refusals.ts";
@@ -16,6 +19,7 @@ import { sizesOf } from "./state/room-sizes.ts";
 import type { ServiceContext } from "./session/context.ts";
 import { isOpen } from "./state/head.ts";
 import type { Head, Room } from "./state/head.ts";
+import { ownerTag } from "./state/owner.ts";
 import { awaitsVersion } from "./state/stall.ts";
 import type { ServerSession } from "./session/server-session.ts";
 import type { ServedSessions } from "./sessions.ts";
@@ -31,6 +35,7 @@ export class Reception {
   readonly authenticating: WeakSet<WebSocket> = new WeakSet();
   readonly #context: ServiceContext;
   readonly #sessions: ServedSessions;
+  readonly #logins: Logins;
   readonly #turns = { token: new Turns(), owner: new Turns(), room: new Turns() };
   /** Sessions that are being stored. */
   #pending = 0;
@@ -38,6 +43,7 @@ export class Reception {
 
   constructor(context: ServiceContext, sessions: ServedSessions) {
     [this.#context, this.#sessions] = [context, sessions];
+    this.#logins = new Logins(context, (error) => sessions.reportStoreError(error));
   }
 
   /** Takes no new client. Without a store, those of open sessions can still come back. */
@@ -45,15 +51,17 @@ export class Reception {
     this.#isClosing = true;
   }
 
+  /** Resolves with whether another greeting may follow. */
   async greet(
     socket: WebSocket,
     request: IncomingMessage,
     frame: Frame<"hello" | "resume">,
-  ): Promise<void> {
+  ): Promise<boolean> {
     const outcome = await this.#seat(socket, request, frame).catch((error: unknown) =>
       this.#failed(error),
     );
     if (outcome !== "seated") refuse(socket, outcome);
+    return outcome === refusals.OTHER_USER;
   }
 
   get #closed(): Refusal {
@@ -74,11 +82,30 @@ export class Reception {
     frame: Frame<"hello" | "resume">,
   ): Promise<Outcome> {
     const token = sha256Hex(frame.token);
-    const known = await this.#return(socket, token, frame);
-    if (known !== undefined) return known;
-    if (frame.type === "resume") return this.#sessions.endingOf(token) ?? refusals.UNKNOWN_SESSION;
+    const { origins, reporter } = this.#context;
+    if (!(await origins.allows(request).catch((error: unknown) => reporter.error(error))))
+      return frame.type === "hello"
+        ? refusals.OTHER_ORIGIN
+        : refusals.denied(refusals.OTHER_ORIGIN);
+    const check = (claim: Claim): Promise<Refusal | undefined> =>
+      this.#asking(socket, this.#logins.again(request, frame, claim));
+    let known = await this.#return(socket, token, frame, false);
+    if (typeof known === "object" && "tag" in known)
+      known = (await check(known)) ?? (await this.#return(socket, token, frame, true));
+    if (known === "seated" || (known !== undefined && "code" in known)) return known;
+    if (frame.type === "resume") {
+      const claim = this.#forgotten(token, frame);
+      return (
+        (claim && (await check(claim))) ??
+        this.#sessions.endingOf(token) ??
+        refusals.UNKNOWN_SESSION
+      );
+    }
     if (this.#isClosing) return this.#closed;
-    const admitted = await this.#asking(socket, authenticate(this.#context, request, frame));
+    const admitted = await this.#asking(
+      socket,
+      authenticate(this.#context, this.#logins, request, frame),
+    );
     if ("code" in admitted) return admitted;
     if (admitted.room !== undefined)
       this.#context.unsealed.warn(admitted.protocol, frame.roles, true);
@@ -96,18 +123,34 @@ export class Reception {
     return answer.finally(() => this.authenticating.delete(socket));
   }
 
-  /** Returns nothing if the token has no seat. */
+  /** What to check before a client learns that its session is gone. Another user's client would end it in the folder. */
+  #forgotten(token: string, frame: Frame<"resume">): Claim | undefined {
+    if (frame.login?.user === undefined) return undefined;
+    const { user: tag, room, roles } = frame.login;
+    const claim = { protocol: this.#context.served, room, roles, token, tag };
+    return this.#logins.isNeeded(frame, claim) ? claim : undefined;
+  }
+
+  /** Returns nothing if the token has no seat, and the claim if its user must be checked first. */
   async #return(
     socket: WebSocket,
     token: string,
     frame: Frame<"hello" | "resume">,
-  ): Promise<Outcome | undefined> {
+    isChecked: boolean,
+  ): Promise<Outcome | Claim | undefined> {
     const id = await this.#sessions.find("token", token);
     if (id === undefined) return undefined;
-    const outcome = await this.#sessions.use(id, (session): Outcome | "ended" => {
+    const outcome = await this.#sessions.use<Outcome | Claim | "ended">(id, async (session) => {
       const { protocol, opening, served, time } = session.context;
-      const { ending } = session.head;
+      const { ending, seats, room } = session.head;
       if (opening === undefined && ending !== undefined) return "ended";
+      const seat = seats.find((each) => each.token === token);
+      if (seat === undefined) return "ended";
+      const tag = ownerTag(token, seat.owner);
+      const claim = { ...seat, protocol: protocol ?? served, room: room?.name, tag };
+      if (!isChecked && this.#logins.isNeeded(frame, claim)) return claim;
+      if (isChecked && !(await session.keepCredential(seat, credentialHash(frame))))
+        return undefined;
       if (protocol === undefined && awaitsVersion(session.head, frame, time.epoch()))
         return refusals.versionGone(served.name);
       session.attach(socket, token, frame.type === "resume" ? frame.have : 0, true);

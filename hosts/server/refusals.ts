@@ -15,7 +15,7 @@ export interface Ending extends Partial<Pick<Refusal, "code" | "todo">> {
 
 export function refuse(socket: WebSocket, refusal: Refusal): void {
   socket.send(writeFrame({ type: "refusal", ...refusal }));
-  socket.close();
+  if (refusal.isOtherUser !== true) socket.close();
 }
 
 export const NEWER_CLIENT: Refusal = {
@@ -43,6 +43,36 @@ export const AUTHENTICATE_THREW: Refusal = {
   ...UNKNOWN_USER,
   what: "the server did not authenticate this client: its authenticate threw",
   todo: "Check the credential, and see the server's onError for the cause",
+};
+
+export const USER_WITHOUT_ID: Refusal = {
+  ...UNKNOWN_USER,
+  what: "the server cannot identify the user that its authenticate returned",
+  todo: "See the server's onError for the cause",
+};
+
+/** The client keeps its session, for a connection that the server accepts. */
+export function denied(refusal: Refusal): Refusal {
+  return { ...refusal, isTemporary: true, isDenied: true };
+}
+
+export const LOGIN_ENDED: Refusal = denied({
+  ...UNKNOWN_USER,
+  what: "the server did not authenticate this client when it returned to its session",
+  todo: "Log in again. If a credential expires or works only once, pass a function that returns a fresh one",
+});
+
+export const OTHER_USER: Refusal = denied({
+  ...UNKNOWN_USER,
+  what: "the session belongs to another user",
+  todo: "Log in as the user who began it",
+  isOtherUser: true,
+});
+
+export const OTHER_ORIGIN: Refusal = {
+  ...UNKNOWN_USER,
+  what: "the server takes no connections from this page's origin",
+  todo: "Add the page's location.origin to the origins of serve. A file or a sandboxed frame has none",
 };
 
 export const TOO_MANY_SESSIONS: Refusal = {

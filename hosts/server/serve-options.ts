@@ -111,7 +111,7 @@ interface ServerSettings<Params, Who, Result, User> {
   readonly path?: string;
   /** Hides this protocol's WebSockets from the server's other `upgrade` listeners, for plugins that answer every upgrade. */
   readonly exclusive?: boolean;
-  /** Returns the user, or a falsy value to refuse the client. `() => true` admits everyone. */
+  /** Returns the user, as a string or with an `id`, or a falsy value to refuse the client. `() => true` admits everyone. */
   readonly authenticate: (client: {
     readonly credential: string | undefined;
     readonly request: IncomingMessage;
@@ -121,6 +121,13 @@ interface ServerSettings<Params, Who, Result, User> {
     readonly role: keyof Who & string;
     readonly room: string | undefined;
   }) => Awaitable<User | false | null | undefined>;
+  /**
+   * Calls `authenticate` for every connection, as cookies and revoked users need. By default, a client that returns to its
+   * session is authenticated only if its credential has changed.
+   */
+  readonly reauthenticate?: boolean | undefined;
+  /** The origins of the pages that may connect, such as `"https://shop.example"`, or a test for them. Defaults to all. */
+  readonly origins?: readonly string[] | ((origin: string) => Awaitable<boolean>) | undefined;
   /**
    * Keeps the sessions across restarts: a folder for SQLite, or a `postgres://` URL that several processes can share.
    * By default they are in memory.

@@ -10,6 +10,7 @@ import type { TimeSource } from "../../runtime/time/time-source.ts";
 import { wallClock } from "../../runtime/time/wall-clock.ts";
 import { requirePositive } from "../wire/limit.ts";
 import { inSeconds } from "../wire/seconds.ts";
+import { Origins } from "./origins.ts";
 import { Reporter } from "./reporter.ts";
 import { otherRoles } from "../wire/roles.ts";
 import { sizesOf } from "./state/room-sizes.ts";
@@ -36,6 +37,8 @@ export function contextOf(served: AnyProtocol, given: Settings): ServiceContext 
       "authenticate",
       "a function that returns the user, or () => true to admit everyone",
     );
+  if (typeof (settings.reauthenticate ?? false) !== "boolean")
+    throw invalid("reauthenticate", "true or false");
   requireHttpServer(settings.server);
   const path: unknown = settings.path ?? "/";
   if (typeof path !== "string" || !path.startsWith("/"))
@@ -59,6 +62,7 @@ export function contextOf(served: AnyProtocol, given: Settings): ServiceContext 
     roles,
     time,
     reporter: new Reporter(settings),
+    origins: new Origins(settings.origins),
     unsealed,
     limits: limitsOf(settings),
     seconds: secondsOf(settings, time),

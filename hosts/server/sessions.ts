@@ -7,7 +7,7 @@ import * as refusals from "./refusals.ts";
 import type { Refusal } from "./refusals.ts";
 import type { OpenSession } from "./serve-options.ts";
 import type { ServiceContext } from "./session/context.ts";
-import { isOpen } from "./state/head.ts";
+import { countedOwner, isOpen } from "./state/head.ts";
 import type { Head } from "./state/head.ts";
 import { listed } from "./session/served-session.ts";
 import { ServerSession } from "./session/server-session.ts";
@@ -104,7 +104,7 @@ export class ServedSessions {
 
   async countOf(owner: string): Promise<number> {
     const isOwn = ({ head }: ServerSession): boolean =>
-      isOpen(head) && head.seats.some((seat) => seat.owner === owner);
+      isOpen(head) && head.seats.some((seat) => countedOwner(head, seat) === owner);
     return (
       (await this.tables())?.countOf(owner) ?? [...this.resident.values()].filter(isOwn).length
     );

@@ -29,8 +29,8 @@ export interface ReconnectingSocketOptions {
   readonly patience: () => number;
   /** The delay before the next attempt, given the value of `failures` before this failure. */
   readonly backoff: (failures: number) => number;
-  /** The first message on each connection. */
-  readonly greeting: () => Uint8Array;
+  /** The first message on each connection. It can instead be sent later, with `reply`. */
+  readonly greeting: (reply: Send) => Uint8Array | undefined;
   /** Called in each interval, with the number of silent ones so far. */
   readonly ping: (silentIntervals: number) => void;
   /** Called for every few kilobytes that arrive within an interval. */
@@ -99,7 +99,10 @@ export class ReconnectingSocket {
           stream.on("data", ({ length }) => isCurrent() && this.#count(length)),
         ),
       );
-    socket.addEventListener("open", () => reply(greeting()));
+    socket.addEventListener("open", () => {
+      const first = isCurrent() ? greeting(reply) : undefined;
+      if (first !== undefined) reply(first);
+    });
     socket.addEventListener("message", ({ data }) => {
       if (!isCurrent() || !(data instanceof ArrayBuffer)) return;
       if (onMessage(new Uint8Array(data), reply)) this.#silentIntervals = 0;

@@ -57,6 +57,18 @@ const frame = v.union([
     type: v.literal("resume"),
     token,
     have,
+    credential: v.optional(v.string()),
+    /** Version 0.2 sends neither this nor its credential. */
+    login: v.optional(
+      v.object({
+        /** The server has admitted this run before, or this credential. */
+        isKnown: v.boolean(),
+        /** As in the welcome and the hello. They count only if the server no longer has the session. */
+        user: v.optional(v.string()),
+        room: v.optional(v.pipe(v.string(), v.minLength(1), v.maxLength(MAX_ROOM_NAME))),
+        roles: names,
+      }),
+    ),
     /** The client lacks the session's version, and will abort its roles if it is admitted. */
     isOutdated: flag,
     /** The client's run is over, and it only wants to say so. */
@@ -72,6 +84,10 @@ const frame = v.union([
     isDurable: flag,
     /** A roster follows, on every connection, once the room is complete. Until then, messages have no events. */
     isRoom: flag,
+    /** Stands for the seat's user. */
+    user: v.optional(v.string()),
+    /** An unchanged credential does not show that the user is the same. */
+    reauthenticates: flag,
     ...keys,
   }),
   v.object({
@@ -93,6 +109,10 @@ const frame = v.union([
     hasFailed: flag,
     /** Only this process refuses, and only for now. The session, if there is one, is unharmed. */
     isTemporary: flag,
+    /** With `isTemporary`: the same login will be refused again. */
+    isDenied: flag,
+    /** With `isDenied`: the session is another user's. The connection stays open for another greeting. */
+    isOtherUser: flag,
     /** The version of a room that refuses another. */
     digest: v.optional(v.string()),
   }),

@@ -11,3 +11,13 @@ it("finishes a session from the first layout of a server's store and a client's 
   await run.result;
   expect(users).toEqual(["ann"]);
 });
+
+it("gives that session only to its user, if the client has a credential", async () => {
+  const folder = temporaryFolder();
+  unpack(new URL("fixtures/web-1.json.br", import.meta.url), folder);
+  const bob = await webSession(folder, () => ({ address: "Oak Lane" }), "bob", "token-of-bob");
+  await expect(bob.run.result.finally(bob.close)).rejects.toMatchObject({ code: "NotAdmitted" });
+  const ann = await webSession(folder, () => ({ address: "Oak Lane" }), "ann", "token-of-ann");
+  await ann.run.result.finally(ann.close);
+  expect([bob.users, ann.users]).toEqual([[], ["ann"]]);
+});

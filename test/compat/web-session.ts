@@ -7,7 +7,12 @@ import { localServer } from "../hosts/server/http.ts";
 import { bank, customer, shop } from "../contracts/shop/actions.ts";
 import { sale } from "../contracts/shop/generated/sale.protocol.ts";
 
-export async function webSession(folder: string, Order: typeof customer.Order, user: string) {
+export async function webSession(
+  folder: string,
+  Order: typeof customer.Order,
+  user: string,
+  credential?: string,
+) {
   const [{ server, url }, time] = [await localServer(), virtualClock()];
   const users: string[] = [];
   const service = serve(sale, {
@@ -23,6 +28,7 @@ export async function webSession(folder: string, Order: typeof customer.Order, u
     url,
     time,
     role: "customer",
+    credential,
     room: "tea",
     folder: join(folder, "client"),
     params: { item: "tea" },

@@ -19,7 +19,7 @@ const start = () => connect(checkout, { url: location.origin, role: "customer", 
 void start().close();
 document.body.textContent = await start().result.then(({ order }) => order, (error) => error.reason ?? error.message);`;
 
-async function openShop() {
+async function openShop(hasLogins = false) {
   const { outputFiles } = await build({
     stdin: { contents: CLIENT, resolveDir: "." },
     outdir: "/",
@@ -38,7 +38,8 @@ async function openShop() {
   const service = serve(checkout, {
     server,
     role: "shop",
-    authenticate: () => true,
+    authenticate: ({ request }) => !hasLogins || request.headers.cookie,
+    ...(hasLogins && { reauthenticate: true, origins: [`http://127.0.0.1:${port}`] }),
     inputs: {},
     save: save.run,
     closeTimeout: 0,
@@ -93,6 +94,26 @@ test("a reloaded page resumes its session, which a second tab cannot take", PATI
   await shown(tea).toBe("tea to the counter");
   await shown(coffee).toBe("coffee to the counter");
   expect([save.calls, await sessionsIn(tea)]).toEqual([2, 0]);
+});
+
+test("users who log in with a cookie each resume their own session", PATIENT, async () => {
+  const { visit, save, saves } = await openShop(true);
+  const page = await visit("tea");
+  const logIn = async (name: string): Promise<void> => {
+    await page.evaluate((user) => (document.cookie = `user=${user}`), name);
+    await page.reload();
+  };
+  await shown(page).toBe("Declined");
+  await logIn("ann");
+  await saves(1);
+  await logIn("bob");
+  await saves(2);
+  await logIn("ann");
+  save.resolve();
+  await shown(page).toBe("tea to the counter");
+  await logIn("bob");
+  await shown(page).toBe("tea to the counter");
+  expect([save.calls, await sessionsIn(page)]).toEqual([2, 0]);
 });
 
 test("a session that has long been unused is removed, unless it is running", PATIENT, async () => {

@@ -70,3 +70,5 @@ expectType<number | undefined>(values.Counter?.cents);
 expectType<string | undefined>(values.Shipped?.parcel);
 expectError(values.Pack);
 expectType<number | undefined>(useRun(started).values.Name?.euros);
+expectType<boolean>(useRun(run).isStored);
+expectType<boolean>(run.isReconnecting);

@@ -18,6 +18,7 @@ const service = serve(escrow, {
   store: process.env.STORE ?? ".aura/sessions",
   // Whoever has a deal's link can take a free role. A real server checks a login against `role` and `room`.
   authenticate: ({ credential, room }) => room !== undefined && credential,
+  reauthenticate: true,
 });
 
 if (process.argv.includes("--built")) {

@@ -10,7 +10,7 @@ interface Values {
   readonly Paid?: { readonly to: string };
 }
 
-type State = RunState<unknown, unknown, Values>;
+type State = RunState<unknown, unknown, Values> & { readonly isReconnecting: boolean };
 
 export function Deal(props: { title: string; state: State; children: ReactNode }): ReactNode {
   const { title, state, children } = props;
@@ -36,6 +36,7 @@ export function Deal(props: { title: string; state: State; children: ReactNode }
         ))}
       </ol>
       {children}
+      {state.isReconnecting && <p>The connection is lost. Reconnecting…</p>}
       {state.error && <p role="alert">{state.error.detail ?? state.error.what}</p>}
       {["done", "failed"].includes(state.status) && <a href="/">Start another deal</a>}
     </main>

@@ -6,21 +6,26 @@ import { lock } from "../../../runtime/platform/tab-lock.ts";
 import type { TimeSource } from "../../../runtime/time/time-source.ts";
 import { wallClock } from "../../../runtime/time/wall-clock.ts";
 import { UNUSED_MS, alreadyOpen } from "./log.ts";
-import type { SessionLog } from "./log.ts";
+import type { SessionLog, Storage } from "./log.ts";
 
 /** A page that is reloaded can start before the browser has released the previous page's locks. */
 const RELOAD_SECONDS = 2;
 
-export async function openTabLog(
-  folder: string,
-  key: string,
-  time: TimeSource,
-): Promise<SessionLog> {
-  const [name, clock, late] = [
-    `aura-client/${folder}`,
-    wallClock({ epochMs: 1 }),
-    new AbortController(),
-  ];
+export const inTab: Storage = {
+  open: openTabLog,
+  keys: async (folder) => {
+    try {
+      const database = await openDatabase(nameOf(folder));
+      const parts = await readParts(database).finally(() => database.close());
+      return [...new Set(parts.map(({ path }) => path))];
+    } catch (cause) {
+      throw unusable(cause);
+    }
+  },
+};
+
+async function openTabLog(folder: string, key: string, time: TimeSource): Promise<SessionLog> {
+  const [name, clock, late] = [nameOf(folder), wallClock({ epochMs: 1 }), new AbortController()];
   const cancelTimer = time.at(time.epoch() + RELOAD_SECONDS, () => late.abort());
   let unlock: (() => Promise<void>) | undefined;
   let opened: IDBDatabase | undefined;
@@ -64,14 +69,22 @@ export async function openTabLog(
     opened?.close();
     await unlock?.();
     if (late.signal.aborted) throw alreadyOpen("another tab or run", folder);
-    if (cause instanceof ProtocolError && cause.code === "Outdated") throw cause;
-    throw new ProtocolError({
-      code: "Storage",
-      what: "this page cannot store the session: IndexedDB or Web Locks failed",
-      todo: "Serve the page over https and allow site data, or connect without folder",
-      cause,
-    });
+    throw unusable(cause);
   }
+}
+
+function nameOf(folder: string): string {
+  return `aura-client/${folder}`;
+}
+
+function unusable(cause: unknown): ProtocolError {
+  if (cause instanceof ProtocolError && cause.code === "Outdated") return cause;
+  return new ProtocolError({
+    code: "Storage",
+    what: "this page cannot store the session: IndexedDB or Web Locks failed",
+    todo: "Serve the page over https and allow site data, or connect without folder",
+    cause,
+  });
 }
 
 function removal(path: string): FileChange {

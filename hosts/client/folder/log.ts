@@ -18,6 +18,12 @@ export interface SessionLog {
  */
 export type OpenLog = (folder: string, key: string, time: TimeSource) => Promise<SessionLog>;
 
+export interface Storage {
+  readonly open: OpenLog;
+  /** The keys of a folder's logs. */
+  readonly keys: (folder: string) => Promise<readonly string[]>;
+}
+
 export const UNUSED_MS: number = 90 * 86_400_000;
 
 export function damaged(folder: string, key: string): ProtocolError {

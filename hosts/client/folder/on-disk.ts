@@ -6,15 +6,35 @@ import { fs, needed } from "../../../runtime/platform/node-host.ts";
 import { encodeRecord } from "../../../runtime/ledger/store/record.ts";
 import { lockFolder, nodeFileAccess as files } from "../../../runtime/platform/node/index.ts";
 import { UNUSED_MS, alreadyOpen, damaged } from "./log.ts";
-import type { SessionLog } from "./log.ts";
+import type { SessionLog, Storage } from "./log.ts";
 
 const LOG = "log";
+const KEY = /^session-[0-9a-f]{32}(-\d+)?(\.[0-9a-f]{32})?$/;
 
-export async function openDiskLog(given: string, key: string): Promise<SessionLog> {
+export const onDisk: Storage = {
+  open: openDiskLog,
+  keys: async (folder) => {
+    try {
+      return fs().existsSync(folder) ? keysIn(folder) : [];
+    } catch (error) {
+      throw unusable(folder, error);
+    }
+  },
+};
+
+function keysIn(folder: string): readonly string[] {
+  return fs()
+    .readdirSync(folder)
+    .filter((name) => KEY.test(name));
+}
+
+function unusable(folder: string, error: unknown): Error {
+  return fileError("Storage", `the session cannot be stored in ${folder}`, error);
+}
+
+async function openDiskLog(given: string, key: string): Promise<SessionLog> {
   const folder = needed("node:path").resolve(given);
   const own = `${folder}/${key}`;
-  const unusable = (error: unknown): Error =>
-    fileError("Storage", `the session cannot be stored in ${given}`, error);
   let unlock: (() => void) | undefined;
   try {
     files.makeFolder(own);
@@ -33,14 +53,14 @@ export async function openDiskLog(given: string, key: string): Promise<SessionLo
           if (isReplacement) file.replace(bytes);
           else file.append(bytes);
         } catch (error) {
-          throw unusable(error);
+          throw unusable(given, error);
         }
       },
       close: async (isRemoved) => (isRemoved ? remove(own, release) : release()),
     };
   } catch (error) {
     unlock?.();
-    throw unusable(error);
+    throw unusable(given, error);
   }
 }
 
@@ -62,10 +82,9 @@ function lastUse(own: string): number {
 }
 
 function removeUnused(folder: string, now: number): void {
-  for (const name of fs().readdirSync(folder)) {
+  for (const name of keysIn(folder)) {
     const other = `${folder}/${name}`;
     try {
-      if (!/^session-[0-9a-f]{32}$/.test(name)) continue;
       if ((lastUse(other) || fs().statSync(other).mtimeMs) < now - UNUSED_MS)
         remove(other, lockFolder(other));
     } catch {

@@ -1,8 +1,9 @@
 /** Replaces `open.ts` in browser bundles (see package.json). A page has no file system. */
-import { openTabLog } from "./in-tab.ts";
-import { openStored } from "./session.ts";
-import type { StoredSession, StoredSessionOptions } from "./session.ts";
+import { inTab } from "./in-tab.ts";
+import { chooseStored } from "./choice.ts";
+import type { FolderOptions } from "./choice.ts";
+import type { StoredSession } from "./session.ts";
 
-export function openFolder(options: StoredSessionOptions): Promise<StoredSession> {
-  return openStored(openTabLog, options);
+export function openFolder(options: FolderOptions): Promise<StoredSession> {
+  return chooseStored(inTab, options);
 }

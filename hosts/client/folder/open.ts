@@ -1,10 +1,11 @@
 /** Opens a stored session in the file system or, without one, in the browser's database. */
 import { nodeModule } from "../../../runtime/platform/node-module.ts";
-import { openDiskLog } from "./on-disk.ts";
-import { openStored } from "./session.ts";
-import type { StoredSession, StoredSessionOptions } from "./session.ts";
-import { openTabLog } from "./in-tab.ts";
+import { onDisk } from "./on-disk.ts";
+import { chooseStored } from "./choice.ts";
+import type { FolderOptions } from "./choice.ts";
+import type { StoredSession } from "./session.ts";
+import { inTab } from "./in-tab.ts";
 
-export function openFolder(options: StoredSessionOptions): Promise<StoredSession> {
-  return openStored(nodeModule("node:fs") === undefined ? openTabLog : openDiskLog, options);
+export function openFolder(options: FolderOptions): Promise<StoredSession> {
+  return chooseStored(nodeModule("node:fs") === undefined ? inTab : onDisk, options);
 }

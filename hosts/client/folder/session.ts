@@ -1,7 +1,7 @@
 /** What a client with a folder stores of one session, so that it can resume. It is a log of named values. */
 import * as v from "valibot";
 import { ProtocolError } from "../../../dsl/errors.ts";
-import { sha256Hex } from "../../../runtime/crypto/hash.ts";
+import { fromHex, toHex } from "../../../runtime/crypto/hash.ts";
 import type { Device } from "../../../runtime/event/device.ts";
 import type { ErasableSecrets } from "../../../runtime/event/erasable.ts";
 import { SessionHost } from "../../../runtime/session/host/session-host.ts";
@@ -14,11 +14,12 @@ import { WriteBehind } from "../../../runtime/platform/write-behind.ts";
 import { Notifier } from "../../../runtime/time/notifier.ts";
 import type { TimeSource } from "../../../runtime/time/time-source.ts";
 import { waitUntil } from "../../../runtime/time/wait-until.ts";
-import { canonicalText } from "../../../runtime/value/canonical.ts";
+import { sameValue } from "../../../runtime/value/canonical.ts";
 import { encode } from "../../../runtime/value/cbor.ts";
+import { credentialHash } from "../../wire/credential.ts";
 import { SERVER } from "../../wire/roles.ts";
 import { VERSION, binary, readAs } from "../../wire/encoding.ts";
-import { PartyLedger, droppedShape } from "../../wire/ledger.ts";
+import { PartyLedger, countsOf, droppedShape, readEvents } from "../../wire/ledger.ts";
 import type { Dropped } from "../../wire/ledger.ts";
 import { secondAfter } from "../../wire/seconds.ts";
 import { cancelled } from "../errors.ts";
@@ -30,8 +31,6 @@ import type { OpenLog, SessionLog } from "./log.ts";
 
 export interface StoredSessionOptions {
   readonly folder: string;
-  /** Equal values name the same session. */
-  readonly name: unknown;
   readonly time: TimeSource;
   /** The epoch until which it waits for an earlier run to undo its steps. */
   readonly deadline: number;
@@ -76,10 +75,10 @@ const releases = new Notifier();
 /** @throws ProtocolError `Storage` if it is locked, damaged or cannot be stored; `Outdated` if a later release wrote it */
 export async function openStored(
   openLog: OpenLog,
+  key: string,
   options: StoredSessionOptions,
 ): Promise<StoredSession> {
-  const { folder, name, time, deadline, signal, isLeaving } = options;
-  const key = `session-${sha256Hex(encode(canonicalText(name))).slice(0, 32)}`;
+  const { folder, time, deadline, signal, isLeaving } = options;
   const place = `${folder}/${key}`;
   for (let holder = holders.get(place); holder !== undefined; holder = holders.get(place)) {
     if (!holder.isLeaving()) throw alreadyOpen("another call of connect", folder);
@@ -109,6 +108,7 @@ export async function openStored(
 }
 
 export class StoredSession {
+  readonly key: string;
   /** These six are as an earlier run left them. */
   readonly identity: Identity | undefined;
   readonly welcome: Frame<"welcome"> | undefined;
@@ -154,6 +154,7 @@ export class StoredSession {
     const [first, second, third] = ["welcome", "roster", "refusal"]
       .map((name) => this.#values.get(name))
       .map((bytes) => bytes && readFrame(bytes));
+    this.key = key;
     this.identity = identity && read(identityShape, identity);
     this.dropped = dropped && read(v.object({ dropped: droppedShape }), dropped).dropped;
     this.welcome = first?.type === "welcome" ? first : undefined;
@@ -175,8 +176,29 @@ export class StoredSession {
     return this.#writing.settle();
   }
 
+  /** How many events of other parties the earlier runs have received. */
+  get received(): number {
+    const counts = Object.entries(countsOf(readEvents(this.events), this.dropped?.counts));
+    return counts.reduce(
+      (sum, [id, count]) => (id === this.welcome?.client ? sum : sum + count),
+      0,
+    );
+  }
+
+  /** Whether the server last admitted this credential. */
+  hasCredential(credential: ClientOptions["credential"]): boolean {
+    const kept = this.#values.get("credential");
+    if (!kept || !this.identity || typeof credential === "function") return false;
+    return toHex(kept) === credentialHash({ token: this.identity.token, credential });
+  }
+
+  /** Keeps a hash of the greeting's credential. */
+  keepCredential(greeting: Frame<"hello" | "resume">): void {
+    this.#change("credential", fromHex(credentialHash(greeting)));
+  }
+
   keepFrame(frame: Frame<"welcome" | "roster" | "refusal">): void {
-    this.#put(frame.type, writeFrame(frame));
+    this.#change(frame.type, writeFrame(frame));
   }
 
   keepEvent(bytes: Uint8Array): void {
@@ -253,6 +275,10 @@ export class StoredSession {
   #delete(name: string): void {
     this.#set(name, new Uint8Array());
     this.#values.delete(name);
+  }
+
+  #change(name: string, value: Uint8Array): void {
+    if (!sameValue(this.#values.get(name), value)) this.#put(name, value);
   }
 
   #put(name: string, value: Uint8Array): void {

@@ -17,8 +17,8 @@ export interface ClientLinkOptions {
   /** The client may have events of an earlier connection to send. */
   readonly isResumed: boolean;
   readonly maxBytes: number;
-  /** A session that may last for weeks does not pay for staying connected. */
-  readonly isIdlingFree: boolean;
+  /** A stored session may last for weeks, and does not pay for staying connected. Its client hears of each write at once. */
+  readonly isStored: boolean;
   /** Returns whether the message was valid. */
   readonly onFrame: (frame: Frame<"events">) => boolean;
   /** Returns whether the wait was news. */
@@ -80,10 +80,10 @@ export class ClientLink {
 
   /** Call `update` first. */
   attach(socket: WebSocket, have: number, welcome: Omit<Frame<"welcome">, "have">): void {
-    const { time, isIdlingFree, onEnd, onDisconnect } = this.#options;
+    const { time, isStored, onEnd, onDisconnect } = this.#options;
     this.#socket?.terminate();
     [this.#socket, this.#attachedAt, this.#hasRoster] = [socket, time.epoch(), false];
-    if (!this.#charge(isIdlingFree ? 0 : CONNECTION_COST)) return;
+    if (!this.#charge(isStored ? 0 : CONNECTION_COST)) return;
     socket.on("message", (bytes: Buffer) => this.#socket === socket && this.#receive(bytes));
     socket.on("close", (code) => {
       if (code === FINISHED) onEnd({ reason: "Disconnected", why: "the client left" });
@@ -120,7 +120,8 @@ export class ClientLink {
     this.#bytes = Math.max(this.#bytes, this.#storedBytes);
     link.offer(added.filter(({ author }) => author !== id));
     if (isDone && !link.isDone) link.finish();
-    if ((own.length > 0 && link.isPeerDone) || isOver !== this.#isOver) link.flush();
+    const isAwaited = link.isPeerDone || this.#options.isStored;
+    if ((own.length > 0 && isAwaited) || isOver !== this.#isOver) link.flush();
     this.#isOver = isOver;
   }
 
@@ -153,14 +154,14 @@ export class ClientLink {
   }
 
   #receive(bytes: Uint8Array): void {
-    const [{ time, isIdlingFree, onFrame, onWait, onEnd }, link] = [this.#options, this.#link];
+    const [{ time, isStored, onFrame, onWait, onEnd }, link] = [this.#options, this.#link];
     const reject = (why: string): void => onEnd({ reason: "Rejected", why });
-    if (!isIdlingFree && !this.#charge(bytes.length)) return;
+    if (!isStored && !this.#charge(bytes.length)) return;
     try {
       const frame = readFrame(new Uint8Array(bytes));
       if (frame?.type !== "events") return reject("the client sent an invalid message");
       const waitCost = onWait(frame.waiting) ? WAIT_COST : 0;
-      const eventCost = isIdlingFree && frame.events.length > 0 ? bytes.length : 0;
+      const eventCost = isStored && frame.events.length > 0 ? bytes.length : 0;
       if (!this.#charge(eventCost + waitCost)) return;
       link.receive(frame);
       if (!onFrame(frame)) return reject("the client sent an invalid message");

@@ -1,6 +1,7 @@
 /** What the sessions of one service share. */
 import type { AnyProtocol } from "../../../runtime/session/parties/requirements.ts";
 import type { TimeSource } from "../../../runtime/time/time-source.ts";
+import type { Origins } from "../origins.ts";
 import type { Reporter } from "../reporter.ts";
 import type { ServeLimits, Settings } from "../serve-options.ts";
 import type { ServerKey } from "../store/server-keys.ts";
@@ -13,6 +14,7 @@ export interface ServiceContext {
   readonly roles: readonly string[];
   readonly time: TimeSource;
   readonly reporter: Reporter;
+  readonly origins: Origins;
   readonly unsealed: UnsealedSteps;
   readonly limits: Required<ServeLimits>;
   readonly seconds: Readonly<

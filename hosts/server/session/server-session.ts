@@ -28,7 +28,7 @@ import {
 import type { Revision, SessionRow } from "../store/session-row.ts";
 import type { SessionContext } from "./context.ts";
 import { HOLDER_SECONDS, isGathering, isOpen, withEnding, withSeat } from "../state/head.ts";
-import type { Ending, Head } from "../state/head.ts";
+import type { Ending, Head, Seat } from "../state/head.ts";
 import { SessionLease } from "./lease.ts";
 import { RoleHost, SEALING_SECRET } from "./role-host.ts";
 import { listed } from "./served-session.ts";
@@ -190,6 +190,13 @@ export class ServerSession {
       return "code" in next ? head : this.#gathered(next);
     });
     return (await this.#log.flushed()) ? outcome : undefined;
+  }
+
+  /** Records the hash of a seat's latest credential, which may work only once. Returns false if the session has left memory. */
+  async keepCredential(seat: Seat, credential: string): Promise<boolean> {
+    if (seat.credential === credential) return true;
+    this.#log.update(withSeat(seat.id, { credential }));
+    return this.#log.flushed();
   }
 
   attach(socket: WebSocket, token: string, have: number, isResumed: boolean): void {

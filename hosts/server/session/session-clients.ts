@@ -7,6 +7,7 @@ import { LinkBacklog } from "../../wire/link-backlog.ts";
 import { SEAT_LOST, ended, refuse } from "../refusals.ts";
 import type { Refusal } from "../refusals.ts";
 import { partiesOf } from "../state/gathering.ts";
+import { ownerTag } from "../state/owner.ts";
 import { ENDLESS_SECONDS, RESUME_SECONDS } from "../../wire/web-frames.ts";
 import type { Frame } from "../../wire/web-frames.ts";
 import { ClientLink } from "./client-link.ts";
@@ -118,7 +119,7 @@ export class SessionClients {
       backlog: this.backlog,
       isResumed,
       maxBytes: context.limits.sessionBytes,
-      isIdlingFree: context.opening !== undefined,
+      isStored: context.opening !== undefined,
       onFrame: (frame) => onFrame(id, frame),
       onWait: (wait) => this.#noteWait(id, wait),
       onEnd: (ending) => onEnd(id, ending),
@@ -184,16 +185,18 @@ export class SessionClients {
     };
   }
 
-  #welcome({ sealingKey, room }: Head, { id }: Seat): Omit<Frame<"welcome">, "have"> {
-    const { key, opening, protocol, hasEffects } = this.#options.context;
+  #welcome({ sealingKey, room }: Head, { id, token, owner }: Seat): Omit<Frame<"welcome">, "have"> {
+    const { key, opening, protocol, hasEffects, settings } = this.#options.context;
     return {
       type: "welcome",
       client: id,
+      user: ownerTag(token, owner),
       key: key.signing.publicKey,
       hasEffects: protocol === undefined || hasEffects(protocol),
       ...present({
         sealingKey: sealingKey === undefined ? undefined : fromHex(sealingKey),
         isDurable: opening !== undefined || undefined,
+        reauthenticates: settings.reauthenticate || undefined,
         isRoom: room !== undefined || undefined,
       }),
     };

@@ -12,7 +12,7 @@ import { soon } from "../../../runtime/time/wall-clock.ts";
 import { countsOf } from "../../wire/ledger.ts";
 import { SessionSecrets } from "../store/session-secrets.ts";
 import type { Revision, SessionRow } from "../store/session-row.ts";
-import { isOpen } from "../state/head.ts";
+import { countedOwner, isOpen } from "../state/head.ts";
 import type { Change, Head } from "../state/head.ts";
 
 export interface ReplicaOptions {
@@ -191,7 +191,7 @@ export class SessionReplica {
       expires:
         head.reportedAt === undefined || isUnsettled ? undefined : head.reportedAt + retention,
       erasesSecrets: secrets.length > 0 && isErased === true,
-      changesSeats: this.version === 0 || tokensOf(head) !== tokensOf(this.head),
+      changesSeats: this.version === 0 || seatsOf(head) !== seatsOf(this.head),
     });
     if (isWritten) this.#written(revision, changes, wanted);
     else if (this.version > 0) this.#reads.wanted += 1;
@@ -250,6 +250,6 @@ export class SessionReplica {
   }
 }
 
-function tokensOf({ seats }: Head): string {
-  return seats.map(({ token }) => token).join();
+function seatsOf(head: Head): string {
+  return head.seats.map((seat) => [seat.token, countedOwner(head, seat)]).join();
 }

@@ -41,7 +41,8 @@ const NO_PARAMS: Ending = {
 /** The room with the entrant, or why it cannot enter. */
 export function entered(head: Head, entrant: Entrant, now: number): Head | Refusal {
   const { seat, digest, params } = entrant;
-  if (head.seats.some(({ token }) => token === seat.token)) return head;
+  const seated = head.seats.find(({ token }) => token === seat.token);
+  if (seated !== undefined) return seated.owner === seat.owner ? head : refusals.OTHER_USER;
   if (head.room === undefined || !isGathering(head)) return refusals.ROOM_BEGUN;
   if (entrant.isAtLimit === true && head.seats.every(({ owner }) => owner !== seat.owner))
     return refusals.TOO_MANY_OF_USER;
@@ -60,20 +61,28 @@ export function entered(head: Head, entrant: Entrant, now: number): Head | Refus
   if (twice !== undefined) return refusals.alreadyMember(twice);
   if (rest.seats.some(({ key }) => key === seat.key)) return refusals.INVALID_GREETING;
   if (digest !== head.digest) return { ...refusals.ROOM_VERSION, digest: head.digest };
-  const agreed = rest.room?.params ?? params;
+  const isHeir = isReplaced && earlier?.hasParams === true && params === undefined;
+  const agreed = (isHeir ? head : rest).room?.params ?? params;
   if (params !== undefined && params !== agreed) return refusals.OTHER_PARAMS;
-  return { ...rest, room: { ...head.room, params: agreed }, seats: [...rest.seats, seat] };
+  const seats = [...rest.seats, isHeir ? heirOf(earlier, seat) : seat];
+  return { ...rest, room: { ...head.room, params: agreed }, seats };
+}
+
+/** A user who comes back without params keeps them. A visit without a folder only borrows the seat of a client with one. */
+function heirOf(earlier: Seat, seat: Seat): Seat {
+  const displaced = earlier.isDurable ? earlier : earlier.displaced;
+  return { ...seat, hasParams: true, displaced: seat.isDurable ? undefined : displaced };
 }
 
 /** Frees the seats of clients that will not come back, and begins or ends the session if it is time. */
 export function gathered(given: Head, venue: Venue, now: number): Head {
   if (given.room === undefined || !isGathering(given)) return given;
-  const head = without(given, (seat) => seat.ending !== undefined || lapseTime(seat) <= now);
+  const head = vacated(given, (seat) => seat.ending !== undefined || lapseTime(seat) <= now);
   const { sizes, deadline } = given.room;
   if (head.seats.length === 0)
     return withEnding({ reason: "Disconnected", why: "everyone left the room" })(head);
   // A client without a folder may be gone for good.
-  const ready = without(head, (seat) => !seat.isDurable && isAway(seat, now));
+  const ready = vacated(head, (seat) => !seat.isDurable && isAway(seat, now));
   const lacking = (bound: "min" | "max"): readonly string[] =>
     sizes.filter((size) => players(ready.seats, size.role).length < size[bound]).map(roleOf);
   const [{ protocol, serverKey }, missing] = [venue, lacking(now < deadline ? "max" : "min")];
@@ -142,6 +151,12 @@ function durationOf({ scripts }: AnyProtocol, session: Session): number | undefi
 
 function paramsOf({ params }: Room, protocol: AnyProtocol): Uint8Array {
   return params === undefined ? encodeParams(protocol, {}) : fromHex(params);
+}
+
+function vacated(head: Head, isGone: (seat: Seat) => boolean): Head {
+  const seats = head.seats.map((seat) => (isGone(seat) ? (seat.displaced ?? seat) : seat));
+  const isReturned = seats.some((seat, at) => seat !== head.seats[at]);
+  return without(isReturned ? { ...head, seats } : head, isGone);
 }
 
 /** The params go with the last client that passed them. */

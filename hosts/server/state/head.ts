@@ -85,6 +85,10 @@ export interface Seat {
   readonly sealingKey?: string | undefined;
   /** A hash of the user, unless that is anonymous. */
   readonly owner?: string | undefined;
+  /** As `credentialHash`, of the latest credential that was authenticated. Version 0.2 stored none. */
+  readonly credential?: string | undefined;
+  /** While the room fills: its user's seat with a folder and the params, which returns if this client leaves. */
+  readonly displaced?: Omit<Seat, "displaced"> | undefined;
   /** A snapshot of the user, if the server has a store. */
   readonly user?: string | undefined;
   /** The client has a folder. */
@@ -156,6 +160,11 @@ export function isOpen(head: Head): boolean {
 
 export function hasFinished({ isDone, ending }: Seat): boolean {
   return isDone === true || ending !== undefined;
+}
+
+/** The user against whose limit an open session's seat counts. A room goes on without those who have finished or left. */
+export function countedOwner({ room }: Head, seat: Seat): string | undefined {
+  return room !== undefined && hasFinished(seat) ? undefined : seat.owner;
 }
 
 export function isAway({ awayAt = Infinity }: Seat, now: number): boolean {

@@ -3,7 +3,9 @@ import * as v from "valibot";
 import { REASONS } from "../../../dsl/reasons.ts";
 import { utf8ToBytes } from "../../../runtime/crypto/hash.ts";
 import { refuseNewer } from "../../../runtime/format.ts";
-import type { Head } from "../state/head.ts";
+import { restore } from "../../../runtime/value/snapshot.ts";
+import type { Head, Seat } from "../state/head.ts";
+import { ownershipOf } from "../state/owner.ts";
 import { REFUSAL_CODES } from "../../wire/web-frames.ts";
 
 const VERSION = 1;
@@ -31,6 +33,7 @@ const seat = v.object({
   key: v.string(),
   sealingKey: text,
   owner: text,
+  credential: text,
   user: text,
   isDurable: v.boolean(),
   hasParams: flag,
@@ -52,7 +55,7 @@ const head = v.object({
   since: v.number(),
   serverRoles: names,
   sealingKey: text,
-  seats: v.array(seat),
+  seats: v.array(v.object({ ...seat.entries, displaced: v.optional(seat) })),
   room: v.optional(room),
   session: text,
   isOpened: flag,
@@ -94,5 +97,12 @@ export function encodeHead(value: Head): Uint8Array {
 export function decodeHead(bytes: Uint8Array): Head {
   const value: unknown = JSON.parse(new TextDecoder().decode(bytes));
   refuseNewer("a session in the server's store", value, VERSION);
-  return v.parse(head, value);
+  const read = v.parse(head, value);
+  return { ...read, seats: read.seats.map(withCurrentOwner) };
+}
+
+/** Version 0.2 knew fewer kinds of ids. */
+function withCurrentOwner(stored: Seat): Seat {
+  if (stored.credential !== undefined || stored.user === undefined) return stored;
+  return { ...stored, owner: ownershipOf(restore(stored.user)).owner };
 }

@@ -5,12 +5,21 @@ import type { Pause, WakeCondition } from "../../task.ts";
 import { Notifier } from "../../time/notifier.ts";
 import type { Notice } from "./notices.ts";
 
+/** How a run of `connect` stands with its server. For any other run, both are false. */
+export interface Connection {
+  /** The server's `store` has the session or the seat in its room, and every message that this side has sent so far. */
+  readonly isStored: boolean;
+  /** The run has lost its connection, and is trying to get another. */
+  readonly isReconnecting: boolean;
+}
+
 /** The part of a run that `useRun` reads. Each field is replaced when it changes. */
 export interface RunProgress<Asked = Prompt, Known = Values> {
   /** Absent until the session is open. */
   readonly participants: Participants | undefined;
   /** The messages that the roles wait for, in all parallel blocks. A role that is busy has none. */
   readonly waits: readonly WakeCondition[];
+  readonly connection?: Connection;
   readonly values: Known;
   readonly open: readonly Asked[];
   readonly watch: (listener: () => void) => () => void;
@@ -28,6 +37,7 @@ export interface FollowedRun<Asked = Prompt, Known = Values> {
 
 export class Progress implements RunProgress {
   participants: Participants | undefined;
+  connection: Connection = { isStored: false, isReconnecting: false };
   values: Values = {};
   open: readonly Prompt[] = [];
   readonly #notices: Notice[] = [];
@@ -58,6 +68,13 @@ export class Progress implements RunProgress {
 
   begin(participants: Participants): void {
     this.participants = participants;
+    this.#changes.notify();
+  }
+
+  connect(next: Connection): void {
+    const { isStored, isReconnecting } = this.connection;
+    if (next.isStored === isStored && next.isReconnecting === isReconnecting) return;
+    this.connection = next;
     this.#changes.notify();
   }
 

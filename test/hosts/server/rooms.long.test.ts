@@ -64,6 +64,46 @@ describe.each(EVERYWHERE)("a room in %s", (name, it) => {
     expect([cluster.errors, cluster.outcomes]).toEqual([[], ["completed"]]);
   });
 
+  it.each(["the same folder", "another folder", "no folder"])(
+    "keeps the params of a user who looks at it by name, with %s",
+    async (how) => {
+      const { cluster, enter } = await hall(name);
+      const first = { folder: temporaryFolder(), params: { item: "tea" } };
+      const look = {
+        folder: { "the same folder": first.folder, "another folder": temporaryFolder() }[how],
+      };
+      for (const options of [first, look, look]) {
+        const { run } = await enter("buyer", options);
+        await run.close();
+        await cluster.pass(1);
+        expect(run.isStored).toBe(name !== "memory");
+      }
+      const seller = await enter("seller");
+      const buyer = await enter("buyer", how === "another folder" ? look : first);
+      await cluster.pass(8);
+      expect([buyer.value ?? buyer.error, seller.value]).toEqual([DEAL, DEAL]);
+      expect(await seller.run.roster()).toMatchObject({ params: first.params });
+    },
+  );
+
+  it("does not count against a user who has left it, or has finished", async () => {
+    const scripts = {
+      ...market(stalled().run).scripts,
+      buyer: scriptOf("buyer", say("Bid", "10")),
+    };
+    const { cluster, enter } = await hall(name, protocolOf(scripts), {
+      limits: { sessionsPerUser: 1 },
+    });
+    await (await enter("buyer", { room: "left" })).run.close();
+    await cluster.pass(1);
+    await enter("buyer");
+    await enter("seller");
+    await cluster.pass(3);
+    expect((await enter("buyer", { room: "b" })).error).toBeUndefined();
+    for (const role of ["buyer", "seller"])
+      expectFailure(await enter(role, { room: "c" }), { reason: "LimitExceeded" });
+  });
+
   it("ends when a client cancels a seat whose room has begun while it was away", async () => {
     const { cluster, enter } = await hall(name);
     const folder = temporaryFolder();

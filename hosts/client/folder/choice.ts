@@ -1,0 +1,60 @@
+/**
+ * Chooses the stored session that a call of `connect` asks the server for. Users who share a folder can each have one of the same
+ * name. Its key is `session-NAME`, then `-NUMBER` for all but the first, then `.NAME` without params if it brought some to a room.
+ */
+import { sha256Hex } from "../../../runtime/crypto/hash.ts";
+import { canonicalText } from "../../../runtime/value/canonical.ts";
+import { encode } from "../../../runtime/value/cbor.ts";
+import type { ClientOptions } from "../options.ts";
+import type { Storage } from "./log.ts";
+import { openStored } from "./session.ts";
+import type { StoredSession, StoredSessionOptions } from "./session.ts";
+
+export interface FolderOptions
+  extends StoredSessionOptions, Pick<ClientOptions, "room" | "roles" | "params" | "credential"> {
+  readonly protocol: string;
+  /** The keys of the sessions that the server has called another user's. */
+  readonly foreign: ReadonlySet<string>;
+}
+
+const RANKS = { none: 0, applied: 1, admitted: 2, sameCredential: 3 };
+
+export async function chooseStored(
+  storage: Storage,
+  options: FolderOptions,
+): Promise<StoredSession> {
+  const { folder, protocol, room, roles, params, foreign } = options;
+  const nameOf = (given: unknown): string =>
+    sha256Hex(encode(canonicalText([protocol, room, roles, given ?? {}]))).slice(0, 32);
+  const name = nameOf(params);
+  const rankOf = (stored: StoredSession | undefined): number => {
+    if (stored?.welcome !== undefined)
+      return stored.hasCredential(options.credential) ? RANKS.sameCredential : RANKS.admitted;
+    return stored?.identity && isNamed(stored.key) ? RANKS.applied : RANKS.none;
+  };
+  const isNamed = (key: string): boolean => key.startsWith(`session-${name}`);
+  const keys = (await storage.keys(folder)).filter((key) => !foreign.has(key)).toSorted();
+  const inRoom = keys.filter((key) => params === undefined && key.endsWith(`.${name}`));
+  const failures: unknown[] = [];
+  let best: StoredSession | undefined;
+  for (const key of [...keys.filter(isNamed), ...inRoom]) {
+    const stored = await openStored(storage.open, key, options).catch(
+      (error: unknown) => void (isNamed(key) && failures.push(error)),
+    );
+    const worse = rankOf(stored) > rankOf(best) ? best : stored;
+    if (worse === best) best = stored;
+    await worse?.close(worse.identity === undefined);
+    if (rankOf(best) === RANKS.sameCredential) break;
+  }
+  // One that is locked or damaged may be this user's.
+  if (failures.length > 0 && rankOf(best) < RANKS.admitted) {
+    await best?.close(false);
+    throw failures[0];
+  }
+  const suffix = room === undefined || name === nameOf({}) ? "" : `.${nameOf({})}`;
+  for (let number = 0; best === undefined; number += 1) {
+    const key = `session-${name}${number === 0 ? "" : `-${number}`}${suffix}`;
+    if (!foreign.has(key)) best = await openStored(storage.open, key, options);
+  }
+  return best;
+}

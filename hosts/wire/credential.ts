@@ -1,0 +1,11 @@
+/** What either side keeps of a credential, to notice that it has changed. */
+import { labelled, toHex } from "../../runtime/crypto/hash.ts";
+
+/** It is salted with the session's token, which the server does not store. */
+export function credentialHash(greeting: {
+  readonly token: Uint8Array;
+  readonly credential?: string | undefined;
+}): string {
+  const { token, credential = null } = greeting;
+  return toHex(labelled("aura/web/credential/v1", token, JSON.stringify(credential)));
+}
