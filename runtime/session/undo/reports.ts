@@ -20,7 +20,7 @@ export function inDoubt(doubt: Doubt, hasFailed: boolean): ProtocolError {
   });
   // Its steps hold answers, which loggers must not print.
   return Object.defineProperty(error, "doubt", {
-    value: loggable({ ...doubt, steps: steps.map(loggable) }),
+    value: loggable({ ...doubt, steps: steps.map((step) => loggable(step)) }),
   });
 }
 
