@@ -1,5 +1,5 @@
 /** What a user interface can show of a client's connection. */
-import type { Connection, Progress } from "../../runtime/session/observe/progress.ts";
+import type { RunConnection, Progress } from "../../runtime/session/observe/progress.ts";
 import type { Link } from "../wire/link.ts";
 
 /**
@@ -10,7 +10,7 @@ import type { Link } from "../wire/link.ts";
 export function followConnection(
   progress: Progress,
   link: Link,
-  read: () => Connection,
+  read: () => RunConnection,
 ): () => void {
   let prompts = 0;
   /** How many events there were when a prompt closed, until its answer has become one or the role rests. */

@@ -10,7 +10,7 @@ import type { Receipt } from "../../runtime/receipt/receipt.ts";
 import type { Orphan } from "../../runtime/session/journal/orphan.ts";
 import type { Observer } from "../../runtime/session/observe/notices.ts";
 import { Progress } from "../../runtime/session/observe/progress.ts";
-import type { Connection, FollowedRun } from "../../runtime/session/observe/progress.ts";
+import type { RunConnection, FollowedRun } from "../../runtime/session/observe/progress.ts";
 import type { TimeSource } from "../../runtime/time/time-source.ts";
 import type { AnyProtocol } from "../../runtime/session/parties/requirements.ts";
 import { finalError } from "./errors.ts";
@@ -94,7 +94,7 @@ export interface ConnectedRun<
   Asked = Prompt,
   Known = Values,
 >
-  extends ClientRun<Result>, FollowedRun<Asked, Known>, Connection {
+  extends ClientRun<Result>, FollowedRun<Asked, Known>, RunConnection {
   /** Resolves once `isStored` holds. Rejects if the run fails first, or with `InvalidState` if the server has no store. */
   readonly stored: () => Promise<void>;
   /** Stops the run as a reload does: `result` rejects with the reason `Paused`. Without a `folder`, it cancels the session. */

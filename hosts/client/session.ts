@@ -210,9 +210,9 @@ export class ClientSession {
     this.#connect(applicant);
     if (await this.#until(isAnswered, signal, deadline)) return;
     if (signal.aborted) {
-      if (!this.#isUnconfirmed) return;
       // Only its own user can cancel a session.
-      const isDecided = (): boolean => isAnswered() || this.#hasLostConnection;
+      const isDecided = (): boolean =>
+        !this.#isUnconfirmed || this.#isForeign || this.#hasLostConnection;
       await this.#until(isDecided, undefined, time.epoch() + FAREWELL_SECONDS);
       if (this.#isUnconfirmed && !this.#isForeign) this.#lose(cancelled(signal), true);
       return;

@@ -2,11 +2,11 @@
 /** A React hook that follows a run. */
 import { useSyncExternalStore } from "react";
 import type { Prompt, Values } from "../../dsl/prompt.ts";
-import type { Connection } from "../../runtime/session/observe/progress.ts";
+import type { RunConnection } from "../../runtime/session/observe/progress.ts";
 import { storeOf } from "./run-store.ts";
 import type { Run, RunState } from "./run-store.ts";
 
-export type { RunState };
+export type { RunConnection, RunState };
 
 /**
  * The state of a run of `connect` or of a `Home`. The component renders again when it changes. The hook neither starts
@@ -14,8 +14,8 @@ export type { RunState };
  */
 export function useRun<Result, Asked = Prompt, Known = Values>(
   run: Run<Result, Asked, Known> | null | undefined,
-): RunState<Result, Asked, Known> & Connection;
-export function useRun(run: Run<unknown> | null | undefined): RunState<unknown> & Connection {
+): RunState<Result, Asked, Known> & RunConnection;
+export function useRun(run: Run<unknown> | null | undefined): RunState<unknown> & RunConnection {
   const { subscribe, snapshot, initial } = storeOf(run);
   return useSyncExternalStore(subscribe, snapshot, initial);
 }

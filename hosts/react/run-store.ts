@@ -3,7 +3,7 @@ import type { ProtocolError } from "../../dsl/errors.ts";
 import type { Prompt, Values } from "../../dsl/prompt.ts";
 import { getOrMake } from "../../runtime/get-or-make.ts";
 import type {
-  Connection,
+  RunConnection,
   FollowedRun,
   RunProgress,
 } from "../../runtime/session/observe/progress.ts";
@@ -44,7 +44,7 @@ export type RunState<Result, Asked = Prompt, Known = Values> =
   | (StateOf<"done", Asked, Known> & Outcome<undefined, Result, undefined>)
   | (StateOf<"failed", Asked, Known> & Outcome<undefined, undefined, ProtocolError>);
 
-type Snapshot = RunState<unknown> & Connection;
+type Snapshot = RunState<unknown> & RunConnection;
 
 interface RunStore {
   readonly subscribe: (listener: () => void) => () => void;

@@ -26,7 +26,7 @@ export class Origins {
     if (origin === undefined) return true;
     if (this.#isAllowed !== undefined)
       return origin !== "null" && (await this.#isAllowed(origin)) === true;
-    if (cookie && !this.#hasWarned && !isOwn(origin, headers)) {
+    if (cookie !== undefined && !this.#hasWarned && !isOwn(origin, headers)) {
       this.#hasWarned = true;
       process.emitWarning(
         `A page of another origin (${printable(origin.slice(0, MAX_SHOWN))}) connected with a cookie. If authenticate reads cookies, that page can act as its visitor. Pass serve the origins of your own pages, as in origins: ["https://shop.example"].`,

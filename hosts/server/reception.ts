@@ -83,7 +83,10 @@ export class Reception {
   ): Promise<Outcome> {
     const token = sha256Hex(frame.token);
     const { origins, reporter } = this.#context;
-    if (!(await origins.allows(request).catch((error: unknown) => reporter.error(error))))
+    const isAllowed = await origins
+      .allows(request)
+      .catch((error: unknown) => reporter.error(error));
+    if (isAllowed !== true)
       return frame.type === "hello"
         ? refusals.OTHER_ORIGIN
         : refusals.denied(refusals.OTHER_ORIGIN);

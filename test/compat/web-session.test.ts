@@ -16,8 +16,10 @@ it("gives that session only to its user, if the client has a credential", async 
   const folder = temporaryFolder();
   unpack(new URL("fixtures/web-1.json.br", import.meta.url), folder);
   const bob = await webSession(folder, () => ({ address: "Oak Lane" }), "bob", "token-of-bob");
-  await expect(bob.run.result.finally(bob.close)).rejects.toMatchObject({ code: "NotAdmitted" });
+  await expect(bob.run.result).rejects.toMatchObject({ code: "NotAdmitted" });
+  await bob.close();
   const ann = await webSession(folder, () => ({ address: "Oak Lane" }), "ann", "token-of-ann");
-  await ann.run.result.finally(ann.close);
+  onTestFinished(ann.close);
+  await ann.run.result;
   expect([bob.users, ann.users]).toEqual([[], ["ann"]]);
 });

@@ -1,5 +1,5 @@
 /** What both people see: the steps so far, and the run's status. */
-import type { RunState } from "aura-choreography/react";
+import type { RunConnection, RunState } from "aura-choreography/react";
 import type { ReactNode } from "react";
 
 interface Values {
@@ -10,7 +10,7 @@ interface Values {
   readonly Paid?: { readonly to: string };
 }
 
-type State = RunState<unknown, unknown, Values> & { readonly isReconnecting: boolean };
+type State = RunState<unknown, unknown, Values> & RunConnection;
 
 export function Deal(props: { title: string; state: State; children: ReactNode }): ReactNode {
   const { title, state, children } = props;

@@ -196,7 +196,7 @@ export class SessionClients {
       ...present({
         sealingKey: sealingKey === undefined ? undefined : fromHex(sealingKey),
         isDurable: opening !== undefined || undefined,
-        reauthenticates: settings.reauthenticate || undefined,
+        reauthenticates: settings.reauthenticate === true || undefined,
         isRoom: room !== undefined || undefined,
       }),
     };

@@ -6,7 +6,7 @@ import { Notifier } from "../../time/notifier.ts";
 import type { Notice } from "./notices.ts";
 
 /** How a run of `connect` stands with its server. For any other run, both are false. */
-export interface Connection {
+export interface RunConnection {
   /** The server's `store` has the session or the seat in its room, and every message that this side has sent so far. */
   readonly isStored: boolean;
   /** The run has lost its connection, and is trying to get another. */
@@ -19,7 +19,7 @@ export interface RunProgress<Asked = Prompt, Known = Values> {
   readonly participants: Participants | undefined;
   /** The messages that the roles wait for, in all parallel blocks. A role that is busy has none. */
   readonly waits: readonly WakeCondition[];
-  readonly connection?: Connection;
+  readonly connection?: RunConnection;
   readonly values: Known;
   readonly open: readonly Asked[];
   readonly watch: (listener: () => void) => () => void;
@@ -37,7 +37,7 @@ export interface FollowedRun<Asked = Prompt, Known = Values> {
 
 export class Progress implements RunProgress {
   participants: Participants | undefined;
-  connection: Connection = { isStored: false, isReconnecting: false };
+  connection: RunConnection = { isStored: false, isReconnecting: false };
   values: Values = {};
   open: readonly Prompt[] = [];
   readonly #notices: Notice[] = [];
@@ -71,7 +71,7 @@ export class Progress implements RunProgress {
     this.#changes.notify();
   }
 
-  connect(next: Connection): void {
+  connect(next: RunConnection): void {
     const { isStored, isReconnecting } = this.connection;
     if (next.isStored === isStored && next.isReconnecting === isReconnecting) return;
     this.connection = next;

@@ -36,7 +36,9 @@ async function shop(name: StoreName, options: Options = {}) {
     authenticate: ({ credential }) => {
       const isSpent = asked.includes(credential);
       asked.push(credential);
-      return !isSpent && credential && { id: credential.split(" ")[0], iat: asked.length };
+      return (
+        !isSpent && credential !== undefined && { id: credential.split(" ")[0], iat: asked.length }
+      );
     },
     save: (_, { user }) => saved.push(Reflect.get(Object(user), "id") ?? user),
     ...options,
