@@ -91,8 +91,9 @@ function addCredentialCommands(relay: Command, host: CommandHost): void {
     const clock = wallClock({ epochMs: 1 });
     const database = await openDatabase(folder, flags.database, clock);
     try {
-      if (database.isShared) return await work(credentialsIn(database, clock));
       const warn = ({ message }: Error): void => host.error(message);
+      database.warnings?.forEach(warn);
+      if (database.isShared) return await work(credentialsIn(database, clock));
       const journal = new CredentialJournal(database, folder, "manage", warn);
       const [beforeChange, record] = [
         journal.reconcile.bind(journal),

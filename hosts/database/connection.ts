@@ -1,4 +1,5 @@
 /** The parts of a database connection that are the same for the relay and a server, on SQLite and PostgreSQL. */
+import type { ProtocolError } from "../../dsl/errors.ts";
 import type { TimeSource } from "../../runtime/time/time-source.ts";
 
 /** The estimated size of a row and its index entries, without its contents. The relay charges it to the quota. */
@@ -15,6 +16,8 @@ export function isPostgresUrl(text: string): boolean {
 export interface DatabaseConnection {
   /** Whether other processes may be using the same database. */
   readonly isShared: boolean;
+  /** Problems that were found on opening it, and that it works in spite of. */
+  readonly warnings?: readonly ProtocolError[];
   /** Parameters are written `$1`, `$2` and so on. */
   readonly query: (
     sql: string,

@@ -27,9 +27,19 @@ function adviceFor(owner: DatabaseOwner): readonly Advice[] {
     [/^3D000$/, "Create that database, or correct its name in the URL"],
     [
       /^(?:42501|3F000)$/,
-      "Grant the user CONNECT on the database, CREATE on its schema, and access to the aura_* tables",
+      "Grant the user CONNECT on the database, USAGE and CREATE on its schema, and access to the aura_* tables",
     ],
     [/^42P01$/, `Finish restoring the database, or restart the ${program} to create empty tables`],
+    [
+      /^42703$/,
+      `Undo the migration that changed the aura_* tables, or drop them all and restart the ${program} to create empty ones`,
+    ],
+    [/^23505$/, `Delete the duplicate rows that the ${postgres}'s log names`],
+    // PgBouncer gives all its errors this code.
+    [
+      /^08P01$/,
+      "Check the URL against the pooler's users and databases, and see its log. It must be in session or transaction mode. If it refuses a startup parameter, remove that from the URL, and name a schema with ?schema=",
+    ],
     [/^53100$/, `Free space on the database server, or ${freeSpace}`],
     [/^53300$/, `Raise the ${postgres}'s connection limit: a ${program} process uses up to seven`],
     [
@@ -57,6 +67,7 @@ export class PostgresErrors {
   /** The server and database, unless they may be a part of the password. */
   readonly #name: string | undefined;
   readonly #owner: DatabaseOwner;
+  readonly #faults = new WeakMap<ProtocolError, Fault>();
 
   constructor(url: string, name: string, owner: DatabaseOwner) {
     this.#owner = owner;
@@ -68,7 +79,7 @@ export class PostgresErrors {
     const first: unknown = cause instanceof AggregateError ? cause.errors[0] : cause;
     const code = errorCode(first);
     const advice = adviceFor(this.#owner).find(([codes]) => codes.test(code));
-    return this.#with({
+    return this.with({
       what:
         this.#name !== undefined && first instanceof Error ? first.message : code || "it failed",
       todo:
@@ -78,14 +89,26 @@ export class PostgresErrors {
   }
 
   silent(): ProtocolError {
-    return this.#with({ what: "it did not answer in time", todo: reach(this.#owner) });
+    return this.with({ what: "it did not answer in time", todo: reach(this.#owner) });
   }
 
   closed(): ProtocolError {
-    return this.#with(this.#owner.closed);
+    return this.with(this.#owner.closed);
   }
 
-  #with({ what, todo }: Fault): ProtocolError {
+  with(fault: Fault): ProtocolError {
+    const error = this.#named(fault);
+    this.#faults.set(error, fault);
+    return error;
+  }
+
+  /** The cause and the advice, without the database's name. */
+  faultOf(cause: unknown): Fault {
+    const error = this.of(cause);
+    return this.#faults.get(error) ?? error;
+  }
+
+  #named({ what, todo }: Fault): ProtocolError {
     if (this.#name !== undefined) return unusable(this.#owner, this.#name, { what, todo });
     return unusable(this.#owner, "at the given URL", {
       what: `${what}, and the URL has an @ after a /, ? or #`,

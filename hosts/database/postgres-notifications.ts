@@ -1,138 +1,175 @@
-/** LISTEN and NOTIFY between processes: wake-ups for stored data, and messages that are never stored. */
+/**
+ * Tells other processes of writes, and hears of theirs: by `LISTEN` where that works, and by polling. A transaction that
+ * notifies holds a lock of the whole server until its commit is on disk (`PreCommit_Notify` in PostgreSQL's async.c). So
+ * notices follow their writes, in batches whose commits do not wait for the disk.
+ */
 import type { Notification } from "pg";
 import { toHex } from "../../runtime/crypto/hash.ts";
 import { systemEntropy } from "../../runtime/crypto/system-entropy.ts";
 import { Notifier } from "../../runtime/time/notifier.ts";
 import type { TimeSource } from "../../runtime/time/time-source.ts";
 import { waitUntil } from "../../runtime/time/wait-until.ts";
+import { VersionPoller } from "./postgres-poller.ts";
+import type { Watch, WatchedKey } from "./postgres-poller.ts";
 import type { PostgresPool, PostgresSession } from "./postgres-pool.ts";
+import { hearsWhileIdle, keepsBackend } from "./postgres-probe.ts";
+import { NOT_DURABLE } from "./postgres-settings.ts";
 
-/** A payload must be shorter than 8,000 bytes. */
-const PIECE = 7900;
-const MAX_QUEUED_PIECES = 4096;
-/** Keeps a statement well within its deadline. */
-const SENT_PIECES = 256;
-const [CHECK_MS, RETRY_MS] = [2000, 500];
-const NOTIFY = `
-  SELECT set_config('synchronous_commit', 'off', true), count(pg_notify('aura_broadcast', piece))
-  FROM unnest($1::text[]) AS piece`;
+/** Polling finds the writes whose notices are dropped. */
+const MAX_NOTICES = 4096;
+const CHECK_MS = 2000;
+const RETRY_MS = 500;
+const FLUSH_MS = 250;
+export const NOTIFY = `SELECT count(pg_notify($1, payload)) FROM ${NOT_DURABLE}, unnest($2::text[]) AS payload`;
 
-export interface Subscriber {
-  /** A payload on it is a sender, a word and any text, with a space between them. The sender `process` is ignored. */
+/** Other traffic on the same connection. A call that rejects ends the connection. */
+export interface SideChannel {
   readonly channel: string;
+  readonly receive: (payload: string) => void;
+  readonly connect: (session: PostgresSession, isListening: boolean) => Promise<void>;
+  /** When `exchange` is due. Call `wake` if that becomes earlier. */
+  readonly dueAt: () => number;
+  readonly exchange: (session: PostgresSession) => Promise<void>;
+  readonly disconnect: () => void;
+}
+
+export interface Subscriber extends Watch {
+  /** A notice is a sender, a word and any text, with a space between them. The sender `process` is ignored. */
   readonly onNotice: (word: string, text: string, sender: string) => void;
-  readonly onBroadcast?: (text: string) => void;
   /** Notifications may have been missed. */
   readonly onReconnect: () => void;
+  readonly side?: SideChannel;
 }
 
 export class Notifications {
   readonly process: string = toHex(systemEntropy(6));
+  readonly #probe = `aura_probe_${this.process}`;
   readonly #pool: PostgresPool;
   readonly #clock: TimeSource;
+  readonly #channel: string;
   readonly #changes = new Notifier();
-  /** The pieces of each broadcast. They share a transaction, so they arrive together and in order. */
-  readonly #queue: (readonly string[])[] = [];
-  #queuedPieces = 0;
-  #numbered = 0;
-  #partial = "";
-  /** `down`: there is no connection, and broadcasts are dropped. */
-  #state: "down" | "listening" | "closed" = "down";
+  readonly #notices = new Set<string>();
+  #poller: VersionPoller | undefined;
+  /** Of the latest connection. */
+  #isListening = false;
+  #isConnected = false;
+  #isClosed = false;
 
-  constructor(pool: PostgresPool, clock: TimeSource) {
+  constructor(pool: PostgresPool, clock: TimeSource, channel: string) {
     this.#pool = pool;
     this.#clock = clock;
+    this.#channel = channel;
   }
 
   /** Rejects if the first attempt fails. Otherwise it reconnects until `close`. */
   async listen(listener: Subscriber): Promise<void> {
     void this.#stayConnected(await this.#connect(listener), listener);
+    if (this.#isClosed) return;
+    this.#poller = new VersionPoller({
+      ...listener,
+      clock: this.#clock,
+      query: (text, values) => this.#pool.query(text, values),
+      isNotified: () => this.#isListening,
+    });
   }
 
-  broadcast(text: string): boolean {
-    if (this.#state !== "listening" || this.#queuedPieces > MAX_QUEUED_PIECES) return false;
-    const pieces: string[] = [];
-    for (let at = 0; at < text.length; at += PIECE) {
-      const end = at + PIECE < text.length ? "more" : "last";
-      // The number keeps PostgreSQL from merging equal payloads.
-      pieces.push(`${this.process} ${end}${(this.#numbered += 1)} ${text.slice(at, at + PIECE)}`);
-    }
-    this.#queue.push(pieces);
-    this.#queuedPieces += pieces.length;
-    this.#changes.notify();
-    return true;
+  /** Call it after the write's commit. */
+  announce(key: WatchedKey, notice: string): void {
+    if (this.#notices.size < MAX_NOTICES) this.#notices.add(notice);
+    this.#poller?.touch(key);
+    this.wake();
   }
 
-  close(): void {
-    this.#state = "closed";
+  wake(): void {
     this.#changes.notify();
+  }
+
+  /** Sends the last notices, and closes the pool. */
+  async close(): Promise<void> {
+    this.#isClosed = true;
+    this.#poller?.close();
+    this.wake();
+    await this.#wait(this.#clock.epoch() + FLUSH_MS, () => !this.#isConnected);
+    await this.#pool.close();
   }
 
   async #connect(listener: Subscriber): Promise<PostgresSession> {
     const session = await this.#pool.session();
-    this.#partial = "";
-    session.client.on("notification", (notification) => this.#receive(notification, listener));
+    const { side } = listener;
     try {
-      const broadcasts = listener.onBroadcast === undefined ? "" : "; LISTEN aura_broadcast";
-      await session.query({ text: `LISTEN ${listener.channel}${broadcasts}` });
+      this.#isListening = session.isDirect || (await this.#canListen(session));
+      if (this.#isListening) {
+        session.client.on("notification", (notification) => this.#receive(notification, listener));
+        await session.query(`LISTEN ${this.#channel}${side ? `; LISTEN ${side.channel}` : ""}`);
+      }
+      await side?.connect(session, this.#isListening);
     } catch (error) {
       session.discard();
       throw error;
     }
-    if (this.#state === "down") this.#state = "listening";
     listener.onReconnect();
     return session;
   }
 
-  async #stayConnected(first: PostgresSession, listener: Subscriber): Promise<void> {
-    await this.#send(first);
-    while (!(await this.#wait(RETRY_MS, () => this.#state === "closed")))
-      await this.#connect(listener).then(
-        (session) => this.#send(session),
-        () => undefined,
-      );
+  async #canListen(session: PostgresSession): Promise<boolean> {
+    if (!(await keepsBackend(session, this.#pool))) return false;
+    // Some proxies refuse it. If the connection has failed instead, so does its next statement.
+    return session.query(`LISTEN ${this.#probe}`).then(
+      () => hearsWhileIdle(session, this.#pool, this.#probe, this.#clock),
+      () => false,
+    );
   }
 
-  /** Returns when the connection is lost. An idle one sends empty batches, or it would never notice that it is half-open. */
-  async #send(session: PostgresSession): Promise<void> {
+  async #stayConnected(first: PostgresSession, listener: Subscriber): Promise<void> {
+    const use = async (session: PostgresSession): Promise<void> => {
+      this.#isConnected = true;
+      await this.#send(session, listener.side).catch(() => undefined);
+      session.discard();
+      listener.side?.disconnect();
+      this.#isConnected = false;
+      this.wake();
+    };
+    await use(first);
+    while (!(await this.#wait(this.#clock.epoch() + RETRY_MS, () => this.#isClosed)))
+      await this.#connect(listener).then(use, () => undefined);
+  }
+
+  /** Ends when the connection is lost. An idle one sends empty batches, or it would never notice that it is half-open. */
+  async #send(session: PostgresSession, side: SideChannel | undefined): Promise<void> {
+    const clock = this.#clock;
     let isLost = false;
-    const isOver = (): boolean => isLost || this.#state === "closed";
     session.client.once("end", () => {
       isLost = true;
-      this.#changes.notify();
+      this.wake();
     });
-    while (!isOver()) {
-      await this.#wait(CHECK_MS, () => isOver() || this.#queue.length > 0);
-      if (!isOver())
-        await session
-          .query({ name: "notify", text: NOTIFY, values: [this.#nextBatch()] })
-          .catch(() => (isLost = true));
+    const sideAt = (): number => side?.dueAt() ?? Infinity;
+    const hasWork = (): boolean => this.#notices.size > 0 || sideAt() <= clock.epoch();
+    for (let checkAt = clock.epoch() + CHECK_MS; ;) {
+      await this.#wait(Math.min(checkAt, sideAt()), () => isLost || this.#isClosed || hasWork());
+      if (isLost || (this.#isClosed && this.#notices.size === 0)) return;
+      const isCheck = checkAt <= clock.epoch();
+      const batch = [...this.#notices];
+      this.#notices.clear();
+      if (isCheck || batch.length > 0) await session.query(NOTIFY, [this.#channel, batch]);
+      if (sideAt() <= clock.epoch()) await side?.exchange(session);
+      if (!isCheck) continue;
+      // A pooler's mode can change under its connections.
+      const isInDoubt = this.#isListening && !session.isDirect;
+      if (isInDoubt && !(await hearsWhileIdle(session, this.#pool, this.#probe, clock))) return;
+      checkAt = clock.epoch() + CHECK_MS;
     }
-    session.discard();
-    if (this.#state === "listening") this.#state = "down";
-    this.#queuedPieces = this.#queue.length = 0;
   }
 
-  #nextBatch(): readonly string[] {
-    const batch: string[] = [];
-    while (batch.length < SENT_PIECES && this.#queue.length > 0)
-      batch.push(...(this.#queue.shift() ?? []));
-    this.#queuedPieces -= batch.length;
-    return batch;
-  }
-
-  #receive({ channel, payload = "" }: Notification, listener: Subscriber): void {
-    const [sender = "", head = ""] = payload.split(" ", 2);
+  #receive({ channel, payload = "" }: Notification, { side, onNotice }: Subscriber): void {
+    const [sender = "", word = ""] = payload.split(" ", 2);
     if (sender === this.process) return;
-    const rest = payload.slice(sender.length + head.length + 2);
-    if (channel === listener.channel) return listener.onNotice(head, rest, sender);
-    const text = this.#partial + rest;
-    this.#partial = head.startsWith("more") ? text : "";
-    if (this.#partial === "") listener.onBroadcast?.(text);
+    if (channel === side?.channel) side.receive(payload);
+    else if (channel === this.#channel)
+      onNotice(word, payload.slice(sender.length + word.length + 2), sender);
   }
 
-  #wait(milliseconds: number, condition: () => boolean): Promise<boolean> {
-    const deadline = { time: this.#clock, epoch: this.#clock.epoch() + milliseconds };
+  #wait(epoch: number, condition: () => boolean): Promise<boolean> {
+    const deadline = { time: this.#clock, epoch };
     return waitUntil(condition, { watch: this.#changes.watch, deadline });
   }
 }

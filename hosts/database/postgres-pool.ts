@@ -4,38 +4,26 @@
  * The server cancels a slow statement before the client's deadline, so a missed deadline means that the connection is
  * dead. The others usually are too, and the whole pool is replaced. The server may not know: the new pool's first
  * connection ends the old sessions, which frees their locks and slots, and keeps a delayed statement from running later.
+ * Sessions behind a pooler are not ours to end.
  */
 import { Socket } from "node:net";
 import { Client, DatabaseError, Pool } from "pg";
-import type { ClientBase, PoolClient, QueryConfig } from "pg";
+import type { ClientBase, PoolClient } from "pg";
 import { systemEntropy } from "../../runtime/crypto/system-entropy.ts";
+import { getOrMake } from "../../runtime/get-or-make.ts";
 import type { TimeSource } from "../../runtime/time/time-source.ts";
 import { DEADLINE_MS, pause } from "./connection.ts";
 import type { DatabaseOwner } from "./owner.ts";
 import { PostgresErrors, urlError } from "./postgres-errors.ts";
+import { BACKEND, IDLE_MS, inOwnTransaction, sessionSettings } from "./postgres-settings.ts";
+import type { OwnSettings } from "./postgres-settings.ts";
 
 /** The seventh of the documented connections is the one that ends the sessions of a replaced pool. */
 const POOL_SIZE = 6;
-const STATEMENT_MS = DEADLINE_MS - 1000;
 /** A resolver tries its second name server after five seconds. */
 const CONNECT_MS = 6000;
-const IDLE_MS = 10_000;
 const GOODBYE_MS = 1000;
 
-/**
- * Set by a query, because PgBouncer refuses them as startup parameters. An older server skips those that it lacks. The
- * advisory lock marks the session as this pool's. A plan that is cached while a table is nearly empty would scan all of it
- * as it grows, so those scans are off; and so is JIT compilation, which their penalty in the planner would trigger.
- */
-const SESSION = `
-  SELECT pg_try_advisory_lock_shared($1, $2), count(set_config(name, value, false))
-  FROM pg_settings JOIN (VALUES
-    ('statement_timeout', '${STATEMENT_MS}'), ('idle_in_transaction_session_timeout', '${DEADLINE_MS}'),
-    ('idle_session_timeout', '${2 * IDLE_MS}'), ('tcp_user_timeout', '${DEADLINE_MS + 2000}'),
-    ('tcp_keepalives_idle', '4'), ('tcp_keepalives_interval', '1'), ('tcp_keepalives_count', '3'),
-    ('enable_seqscan', 'off'), ('jit', 'off'), ('default_transaction_isolation', 'read committed'),
-    ('synchronous_commit', replace(current_setting('synchronous_commit'), 'off', 'on'))
-  ) AS wanted(name, value) USING (name)`;
 const END_OLD_SESSIONS = `
   SELECT pg_terminate_backend(pid) FROM pg_locks
   WHERE locktype = 'advisory' AND objsubid = 2 AND classid::bigint = $1 AND objid::bigint < $2
@@ -45,7 +33,13 @@ const [END_ATTEMPTS, END_PAUSE_MS] = [20, 25];
 const HARMLESS: ReadonlySet<string | undefined> = new Set(["57014", "55P03", "40P01", "53100"]);
 
 export interface PostgresSession {
-  readonly query: <Row extends object>(query: QueryConfig) => Promise<readonly Row[]>;
+  /** On a direct connection, a statement with `values` is prepared once. */
+  readonly query: <Row extends object>(
+    text: string,
+    values?: readonly unknown[],
+  ) => Promise<readonly Row[]>;
+  /** Whether no pooler is in between. */
+  readonly isDirect: boolean;
   readonly client: ClientBase;
   /** Ends the session. */
   readonly discard: () => void;
@@ -61,35 +55,46 @@ interface Generation {
 }
 
 export class PostgresPool {
+  readonly errors: PostgresErrors;
   readonly #url: string;
-  readonly #application: string;
   readonly #clock: TimeSource;
-  readonly #errors: PostgresErrors;
   readonly #owner: number = Buffer.from(systemEntropy(4)).readUInt32BE() >>> 1;
+  readonly #pooled = new WeakSet<ClientBase>();
+  readonly #names = new Map<string, string>();
+  #settings: OwnSettings;
   #generations = 0;
   #current: Generation | undefined;
   #closing: Promise<void> | undefined;
 
   constructor(url: string, clock: TimeSource, owner: DatabaseOwner) {
-    this.#application = `aura-${owner.program}`;
+    this.#settings = { application: `aura-${owner.program}` };
     this.#url = url;
     this.#clock = clock;
     try {
       const { host, port, database } = new Client(url);
-      this.#errors = new PostgresErrors(url, `${database} at ${host}:${port}`, owner);
+      this.errors = new PostgresErrors(url, `${database} at ${host}:${port}`, owner);
     } catch (error) {
       throw urlError(url, error);
     }
   }
 
-  async query<Row extends object>(query: QueryConfig): Promise<readonly Row[]> {
+  /** Sets the search path. All calls so far must have run one after another, and so on one connection, which this ends. */
+  async usePath(path: string): Promise<void> {
+    this.#settings = { ...this.#settings, path };
+    (await this.session()).discard();
+  }
+
+  async query<Row extends object>(
+    text: string,
+    values?: readonly unknown[],
+  ): Promise<readonly Row[]> {
     const [generation, client] = await this.#connect();
     let isGood = true;
     try {
-      return await this.#run<Row>(generation, client, query);
+      return await this.#run<Row>(generation, client, text, values);
     } catch (error) {
       isGood = error instanceof DatabaseError && HARMLESS.has(error.code);
-      throw this.#errors.of(error);
+      throw this.errors.of(error);
     } finally {
       client.release(!isGood);
     }
@@ -100,9 +105,10 @@ export class PostgresPool {
     const [generation, client] = await this.#connect();
     return {
       client,
-      query: <Row extends object>(query: QueryConfig) =>
-        this.#run<Row>(generation, client, query).catch((error: unknown) =>
-          Promise.reject(this.#errors.of(error)),
+      isDirect: !this.#pooled.has(client),
+      query: <Row extends object>(text: string, values?: readonly unknown[]) =>
+        this.#run<Row>(generation, client, text, values).catch((error: unknown) =>
+          Promise.reject(this.errors.of(error)),
         ),
       discard: () => client.release(true),
     };
@@ -116,7 +122,7 @@ export class PostgresPool {
   async #close(): Promise<void> {
     const generation = this.#current;
     if (generation === undefined) return;
-    this.#stop(generation, this.#errors.closed());
+    this.#stop(generation, this.errors.closed());
     const closed = [...generation.sockets].map(
       (socket) => new Promise((resolve) => socket.once("close", resolve)),
     );
@@ -127,12 +133,12 @@ export class PostgresPool {
 
   async #connect(): Promise<readonly [Generation, PoolClient]> {
     try {
-      if (this.#closing !== undefined) throw this.#errors.closed();
+      if (this.#closing !== undefined) throw this.errors.closed();
       const generation = (this.#current ??= this.#newGeneration());
       await generation.ready;
       return [generation, await this.#acquire(generation)];
     } catch (error) {
-      throw this.#errors.of(error);
+      throw this.errors.of(error);
     }
   }
 
@@ -140,8 +146,8 @@ export class PostgresPool {
     const key = [this.#owner, (this.#generations += 1)];
     const pool = new Pool({
       connectionString: this.#url,
-      application_name: this.#application,
       keepAlive: true,
+      pipeline: true,
       max: POOL_SIZE,
       idleTimeoutMillis: IDLE_MS,
       // Later than the caller's deadline. It frees the slot of a connection that never opens.
@@ -151,7 +157,7 @@ export class PostgresPool {
         generation.sockets.add(socket);
         return socket;
       },
-      onConnect: (client): unknown => this.#run(generation, client, { text: SESSION, values: key }),
+      onConnect: (client): unknown => this.#configure(generation, client, key),
     });
     // The pool drops an idle connection that breaks. A busy one fails its query.
     pool.on("error", ignore).on("connect", (client) => client.on("error", ignore));
@@ -162,16 +168,24 @@ export class PostgresPool {
       ready: Promise.resolve(),
     };
     generation.ready = this.#endOldSessions(generation, key).catch((error: unknown) => {
-      throw this.#abandon(generation, this.#errors.of(error));
+      throw this.#abandon(generation, this.errors.of(error));
     });
     return generation;
+  }
+
+  /** A pooler makes up the process id that a client gets at its start, because cancellations must go through it. */
+  async #configure(generation: Generation, client: ClientBase, key: number[]): Promise<void> {
+    const [backend] = await this.#run<{ pid: number }>(generation, client, BACKEND);
+    if ("processID" in client && client.processID === backend?.pid)
+      await this.#run(generation, client, sessionSettings(this.#settings), key);
+    else this.#pooled.add(client);
   }
 
   async #endOldSessions(generation: Generation, values: number[]): Promise<void> {
     const client = await this.#acquire(generation);
     try {
       for (let attempt = 0; attempt < END_ATTEMPTS; attempt += 1) {
-        const ended = await this.#run(generation, client, { text: END_OLD_SESSIONS, values });
+        const ended = await this.#run(generation, client, END_OLD_SESSIONS, values);
         if (ended.length === 0) return;
         await pause(this.#clock, END_PAUSE_MS);
       }
@@ -195,12 +209,19 @@ export class PostgresPool {
   async #run<Row extends object>(
     generation: Generation,
     client: ClientBase,
-    query: QueryConfig,
+    text: string,
+    values?: readonly unknown[],
   ): Promise<readonly Row[]> {
+    const query = { text, values: [...(values ?? [])] };
+    const name = values && getOrMake(this.#names, text, () => `aura${this.#names.size}`);
     try {
-      return (await this.#within(generation, client.query<Row>(query), DEADLINE_MS)).rows;
+      const result =
+        this.#pooled.has(client) && client instanceof Client
+          ? inOwnTransaction<Row>(client, query, this.#settings)
+          : client.query<Row>({ ...query, name });
+      return (await this.#within(generation, result, DEADLINE_MS)).rows;
     } catch (error) {
-      if (!(error instanceof DatabaseError)) this.#abandon(generation, this.#errors.of(error));
+      if (!(error instanceof DatabaseError)) this.#abandon(generation, this.errors.of(error));
       throw error;
     }
   }
@@ -211,7 +232,7 @@ export class PostgresPool {
       calls.add(reject);
       done.push(
         () => calls.delete(reject),
-        this.#after(milliseconds, () => reject(this.#errors.silent())),
+        this.#after(milliseconds, () => reject(this.errors.silent())),
       );
       work.then(resolve, reject);
     }).finally(() => done.forEach((each) => each()));

@@ -68,7 +68,7 @@ export class Logs {
     try {
       await truncate(this.#context.database, account, channel, cursor);
       for (const reader of this.readers.of(account, channel)) reader.wake();
-      await this.#context.database.wake(account, channel);
+      this.#context.database.wake(account, channel);
       return "done";
     } catch (error) {
       this.#context.report(error);

@@ -36,6 +36,11 @@ export class ChannelReader {
     if (this.#state === "current") this.#schedule();
   }
 
+  /** The channel's last message has this sequence number. */
+  hear(seq: number): void {
+    if (seq !== seqOf(this.#cursor)) this.wake();
+  }
+
   /** Delivers a message that was just committed without reading it back, if it is the next one. */
   offer({ body, digest }: NewMessage, { seq, previous }: Appended): void {
     const { connection, deliver } = this.#options;

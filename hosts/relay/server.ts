@@ -58,6 +58,7 @@ export async function startRelay(options: RelayServerOptions = {}): Promise<Rela
   const database = await openDatabase(folder, options.database, clock, "serve");
   let isClosed = false;
   try {
+    database.warnings?.forEach(onError);
     const context = contextOf(database, time, (error) => isClosed || onError(error));
     const journal = database.isShared
       ? undefined
@@ -145,6 +146,10 @@ function followPeers(database: Database, { readers }: Logs, topics: Topics): Pro
   return database.listen({
     onAppend: (account, channel) => {
       for (const reader of readers.of(account, channel)) reader.wake();
+    },
+    watched: () => readers.channels(),
+    onLatest: (account, channel, seq) => {
+      for (const reader of readers.of(account, channel)) reader.hear(seq);
     },
     onReconnect: () => {
       for (const reader of readers.all()) reader.wake();

@@ -17,6 +17,13 @@ export class Subscribers<T> {
     return this.#sets.get(`${account} ${channel}`) ?? [];
   }
 
+  *channels(): Iterable<readonly [account: string, channel: string]> {
+    for (const key of this.#sets.keys()) {
+      const space = key.indexOf(" ");
+      yield [key.slice(0, space), key.slice(space + 1)];
+    }
+  }
+
   *all(): Iterable<T> {
     for (const set of this.#sets.values()) yield* set;
   }

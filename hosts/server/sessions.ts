@@ -180,6 +180,8 @@ export class ServedSessions {
     const tables = await store.open({
       onWrite: (id, version) => this.resident.get(id)?.hear(version),
       onReconnect: () => this.resident.forEach((session) => session.hear()),
+      watched: () => this.resident.keys(),
+      onWarning: (warning) => this.reportStoreError(warning),
     });
     if (this.#countedAt === -Infinity) await this.#reportStranded(tables);
     return tables;

@@ -24,7 +24,7 @@ import { benchStream } from "./stream.ts";
 import { checkTypeBudgets } from "./type-budgets.ts";
 import { benchTypes } from "./types.ts";
 import { benchServe } from "./serve.ts";
-import { benchStores } from "./serve-stores.ts";
+import { benchCommits, benchStores } from "./serve-stores.ts";
 
 const benches: Readonly<Record<string, (print: (line: string) => void) => void | Promise<void>>> = {
   ageing: benchAgeing,
@@ -40,6 +40,7 @@ const benches: Readonly<Record<string, (print: (line: string) => void) => void |
   relay: benchRelay,
   "replicate-with": benchReplicateWith,
   serve: benchServe,
+  "serve-commits": benchCommits,
   "serve-stores": benchStores,
   sign: benchSign,
   signatures: benchSignatures,

@@ -1,6 +1,7 @@
 /** The server of the benchmark of stores, or a process of clients that leave their sessions waiting. */
 import { WebSocket } from "ws";
 import { connect } from "../../hosts/client/index.ts";
+import { Notifications } from "../../hosts/database/postgres-notifications.ts";
 import { serve } from "../../hosts/server/index.ts";
 import { readFrame, writeFrame } from "../../hosts/wire/web-frames.ts";
 import { checkout as contract } from "../../examples/02-checkout/generated/checkout.protocol.ts";
@@ -18,7 +19,9 @@ export interface Figures {
 
 const [side, place = "", count = "0"] = process.argv.slice(2);
 process.on("disconnect", () => process.exit());
-await (side === "server" ? runServer(place) : leaveWaiting(place, Number(count)));
+// The baseline for notifications is a server that sends none.
+if (side === "mute") Notifications.prototype.announce = () => undefined;
+await (side === "clients" ? leaveWaiting(place, Number(count)) : runServer(place));
 
 /** It answers each message with its figures. For `"heap"` it collects garbage first, and for `"open"` it lists the sessions. */
 async function runServer(store: string): Promise<void> {

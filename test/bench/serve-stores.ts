@@ -1,4 +1,4 @@
-/** What a store costs `serve`: CPU per message, and heap for waiting sessions. Each server is a process of its own. */
+/** What a store costs `serve`: throughput with slow commits, CPU per message, and heap for waiting sessions. Each server is a process of its own. */
 import { fork } from "node:child_process";
 import { once } from "node:events";
 import { mkdtempSync, rmSync } from "node:fs";
@@ -8,6 +8,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { connect } from "../../hosts/client/index.ts";
 import { checkout } from "../../examples/02-checkout/generated/checkout.protocol.ts";
 import { pingPong } from "../fixtures/protocols/ping-pong/generated/ping-pong.protocol.ts";
+import { Postgres, postgresBin } from "../hosts/relay/postgres.ts";
 import type { Figures } from "./serve-process.ts";
 
 type Print = (line: string) => void;
@@ -32,6 +33,7 @@ const CASES = [
 
 /** `BENCH_POSTGRES` may hold the URL of an empty database. */
 export async function benchStores(print: Print): Promise<void> {
+  await benchCommits(print);
   const [folder, url] = [mkdtempSync(join(tmpdir(), "aura-bench-")), process.env["BENCH_POSTGRES"]];
   const stores = Object.entries({
     memory: "",
@@ -51,8 +53,45 @@ export async function benchStores(print: Print): Promise<void> {
   }
 }
 
-async function startServer(name: string, store: string) {
-  const child = fork(PROGRAM, ["server", store], { execArgv: ["--expose-gc"] });
+/** `commit_delay` stands for a slow disk or a synchronous standby. Each side has three processes and a database. */
+export async function benchCommits(print: Print): Promise<void> {
+  if (postgresBin === undefined)
+    return print("5 ms commits: not measured, because PostgreSQL is not installed");
+  const postgres = await Postgres.create("--commit_delay=5000", "--commit_siblings=0");
+  const sides = ["server", "mute"].map((kind) => ({ kind, servers: new Array<Server>(), ms: 0 }));
+  const atOnce = 10;
+  const times = 5;
+  const keepBuying = async (url: string): Promise<void> => {
+    for (let time = 0; time < times; time += 1) await buy(url);
+  };
+  try {
+    for (const { kind, servers } of sides) {
+      const store = postgres.urlOf(await postgres.database());
+      while (servers.length < 3) servers.push(await startServer("PostgreSQL", store, kind));
+    }
+    for (let round = -WARM_ROUNDS; round < ROUNDS; round += 1)
+      for (const side of round % 2 === 0 ? sides : sides.toReversed()) {
+        const start = performance.now();
+        await Promise.all(
+          side.servers.flatMap(({ url }) => Array.from({ length: atOnce }, () => keepBuying(url))),
+        );
+        if (round >= 0) side.ms += performance.now() - start;
+        await Promise.all(side.servers.map(({ idle }) => idle()));
+      }
+    const [rate = NaN, baseline = NaN] = sides.map(
+      ({ ms }) => (3 * atOnce * times * ROUNDS * 1000) / ms,
+    );
+    print(
+      `PostgreSQL with 5 ms commits, 3 processes, ${3 * atOnce} checkouts at a time: ${rate.toFixed(0)} sessions/s, and ${baseline.toFixed(0)} without notifications (${(rate / baseline).toFixed(2)} times)`,
+    );
+  } finally {
+    await Promise.all(sides.flatMap(({ servers }) => servers.map(({ stop }) => stop())));
+    await postgres.remove();
+  }
+}
+
+async function startServer(name: string, store: string, kind = "server") {
+  const child = fork(PROGRAM, [kind, store], { execArgv: ["--expose-gc"] });
   const exit = once(child, "exit");
   const next = async (): Promise<Figures> => {
     const [answer] = await Promise.race([once(child, "message"), exit]);

@@ -1,6 +1,7 @@
 /** Stored sessions survive the death and the pause of real server processes. Needs a build. */
 import { setTimeout as sleep } from "node:timers/promises";
 import { expect, onTestFinished, test } from "vitest";
+import { pgbouncer, pooledStore } from "../hosts/database/pgbouncer.ts";
 import { Deployment } from "../hosts/server/crashes/deployment.ts";
 import { violations } from "../hosts/server/crashes/evidence.ts";
 import { temporaryFolder } from "../hosts/relay/harness.ts";
@@ -63,21 +64,27 @@ async function expectPromisesKept(deployment: Deployment, kills: number): Promis
     expect(acknowledged.some((each) => each.process === process && each.at > end)).toBe(true);
 }
 
-testWith(postgresBin)(
-  "three processes on PostgreSQL finish every session through kills and a pause",
-  async () => {
-    const postgres = await Postgres.create();
-    onTestFinished(() => postgres.remove());
-    const [deployment, kills] = [new Deployment(await postgres.fresh()), 50];
-    await Promise.all([deployment.launch(), deployment.launch(), deployment.launch()]);
-    for (let kill = 0; kill < kills; kill += 1) {
-      if (kill === kills / 2) await pause(deployment);
-      await crash(deployment);
-    }
-    await expectPromisesKept(deployment, kills);
-  },
-  TIMEOUT_MS,
-);
+const SHARED = [
+  ["on PostgreSQL", testWith(postgresBin), (postgres: Postgres) => postgres.fresh()],
+  ["behind PgBouncer in transaction mode", testWith(postgresBin, pgbouncer), pooledStore],
+] as const;
+
+for (const [where, it, storeOn] of SHARED)
+  it(
+    `three processes ${where} finish every session through kills and a pause`,
+    async () => {
+      const postgres = await Postgres.create();
+      onTestFinished(() => postgres.remove());
+      const [deployment, kills] = [new Deployment(await storeOn(postgres)), 50];
+      await Promise.all([deployment.launch(), deployment.launch(), deployment.launch()]);
+      for (let kill = 0; kill < kills; kill += 1) {
+        if (kill === kills / 2) await pause(deployment);
+        await crash(deployment);
+      }
+      await expectPromisesKept(deployment, kills);
+    },
+    TIMEOUT_MS,
+  );
 
 test(
   "one process at a time on SQLite finishes every session through kills",

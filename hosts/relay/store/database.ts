@@ -1,5 +1,7 @@
 /** What differs between SQLite and PostgreSQL. All other queries are shared. */
 import type { DatabaseConnection } from "../../database/connection.ts";
+import { settingsTable } from "../../database/tables.ts";
+import type { Table } from "../../database/tables.ts";
 import type { Lifetime } from "../../wire/log-client.ts";
 
 export const SCHEMA_VERSION = 2;
@@ -16,7 +18,7 @@ export interface NewMessage {
 
 export interface Appended {
   readonly status: "stored" | "duplicate" | "quota" | "revoked";
-  /** Of a stored message: its sequence number, and that of the channel's previous message or 0. */
+  /** Of a stored message: its sequence number, and that of the channel's previous message: 0 for none, -1 if unknown. */
   readonly seq: number;
   readonly previous: number;
 }
@@ -24,6 +26,9 @@ export interface Appended {
 /** Notifications from the other processes on the database. */
 interface PeerListener {
   readonly onAppend: (account: string, channel: string) => void;
+  /** The channels that have readers. `onLatest` gets the last sequence number of each, or 0, whenever it is polled. */
+  readonly watched: () => Iterable<readonly [account: string, channel: string]>;
+  readonly onLatest: (account: string, channel: string, seq: number) => void;
   readonly onBroadcast: (text: string) => void;
   /** Notifications may have been missed. */
   readonly onReconnect: () => void;
@@ -40,26 +45,35 @@ export interface Database extends DatabaseConnection {
   readonly incarnation: () => Promise<string>;
   readonly listen: (listener: PeerListener) => Promise<void>;
   /** Wakes the readers of a channel in the other processes. `append` does so by itself. */
-  readonly wake: (account: string, channel: string) => Promise<void>;
+  readonly wake: (account: string, channel: string) => void;
   /** Sends ASCII text to the other processes, in order and at most once. Returns false if it is dropped at once. */
   readonly broadcast: (text: string) => boolean;
 }
 
-export const SETTINGS_TABLE =
-  "CREATE TABLE IF NOT EXISTS aura_settings (name TEXT PRIMARY KEY, value TEXT NOT NULL)";
+export const SETTINGS: Table = settingsTable("aura_settings");
+export const INSERT_VERSION = `INSERT INTO aura_settings VALUES ('version', '${SCHEMA_VERSION}')`;
 export const SELECT_VERSION =
   "SELECT CAST(value AS INTEGER) AS version FROM aura_settings WHERE name = 'version'";
 
-export function tables(bytesType: string): string {
-  return `
-    CREATE TABLE aura_accounts (
-      name TEXT PRIMARY KEY, token_hash TEXT UNIQUE, quota BIGINT,
-      used BIGINT NOT NULL DEFAULT 0, last_seq BIGINT NOT NULL DEFAULT 0);
-    CREATE TABLE aura_messages (
-      account TEXT NOT NULL, channel TEXT NOT NULL, seq BIGINT NOT NULL, digest TEXT NOT NULL,
-      lifetime TEXT NOT NULL, stored_at BIGINT NOT NULL, size INTEGER NOT NULL, body ${bytesType} NOT NULL,
-      PRIMARY KEY (account, channel, seq));
-    CREATE UNIQUE INDEX aura_digests ON aura_messages (digest);
-    CREATE INDEX aura_expiry ON aura_messages (stored_at) WHERE lifetime = 'retention';
-    INSERT INTO aura_settings VALUES ('version', '${SCHEMA_VERSION}');`;
+export function tables(bytesType: string): readonly Table[] {
+  return [
+    SETTINGS,
+    {
+      name: "aura_accounts",
+      columns: `name TEXT, token_hash TEXT, quota BIGINT,
+        used BIGINT NOT NULL DEFAULT 0, last_seq BIGINT NOT NULL DEFAULT 0`,
+      key: "name",
+      indexes: [{ name: "aura_tokens", on: "token_hash", isUnique: true }],
+    },
+    {
+      name: "aura_messages",
+      columns: `account TEXT NOT NULL, channel TEXT NOT NULL, seq BIGINT NOT NULL, digest TEXT NOT NULL,
+        lifetime TEXT NOT NULL, stored_at BIGINT NOT NULL, size INTEGER NOT NULL, body ${bytesType} NOT NULL`,
+      key: "account, channel, seq",
+      indexes: [
+        { name: "aura_digests", on: "digest", isUnique: true },
+        { name: "aura_expiry", on: "stored_at", where: "lifetime = 'retention'" },
+      ],
+    },
+  ];
 }

@@ -4,10 +4,10 @@ import { refuseNewer } from "../../../runtime/format.ts";
 import type { TimeSource } from "../../../runtime/time/time-source.ts";
 import { ROW_BYTES } from "../../database/connection.ts";
 import {
+  INSERT_VERSION,
   RESERVE_BYTES,
   SCHEMA_VERSION,
   SELECT_VERSION,
-  SETTINGS_TABLE,
   tables,
 } from "./database.ts";
 import type { Appended, Database, NewMessage } from "./database.ts";
@@ -17,6 +17,7 @@ import { SqliteFile, targetOf } from "../../database/sqlite-file.ts";
 import type { Access } from "../../database/sqlite-file.ts";
 import { lockForServing } from "../../database/sqlite-lock.ts";
 import { DiskSpace } from "../../database/sqlite-space.ts";
+import { createTables } from "../../database/tables.ts";
 
 const TRIGGERS = `
   CREATE TRIGGER aura_charge AFTER INSERT ON aura_messages BEGIN
@@ -88,7 +89,8 @@ async function openFile(path: string, clock: TimeSource, access: Access): Promis
     if (!(await file.read(hasTables)))
       await file.write(
         () =>
-          hasTables() || file.exec(`${SETTINGS_TABLE}; ${tables("BLOB")} ${TRIGGERS} ${NEW_ID}`),
+          hasTables() ||
+          file.exec(`${createTables(tables("BLOB"))}; ${INSERT_VERSION}; ${TRIGGERS} ${NEW_ID}`),
       );
     return file;
   } catch (error) {
@@ -114,7 +116,7 @@ function databaseOf(file: SqliteFile, unlock: (() => void) | undefined): Databas
     shrink: (isThorough) => file.shrink(isThorough),
     incarnation: async () => JSON.stringify(await query(INCARNATION)),
     listen: async () => undefined,
-    wake: async () => undefined,
+    wake: () => undefined,
     broadcast: () => true,
     close: async () => {
       file.close();

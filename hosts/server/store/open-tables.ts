@@ -44,6 +44,7 @@ export async function openSessionTables(
     throw error;
   });
   users.set(writer, listener);
+  for (const warning of database.warnings ?? []) listener.onWarning?.(warning);
   const usable = (): SessionDatabase => {
     if (users.has(writer)) return database;
     throw unusable(SERVER, database.isShared ? "in PostgreSQL" : place, SERVER.closed);
@@ -70,6 +71,10 @@ function open(place: string, clock: TimeSource): OpenStore {
         if (service === writer.service && name !== writer.name) user?.onWrite(id, version);
     },
     onReconnect: () => users.forEach((user) => user?.onReconnect()),
+    *watched() {
+      for (const [{ service }, user] of users)
+        for (const id of user?.watched?.() ?? []) yield [service, id];
+    },
   };
   return { opening: randomName(), users, database: openDatabase(place, clock, listener) };
 }

@@ -1,77 +1,49 @@
 /** Sessions in PostgreSQL. Every change is one statement, so a process that is paused holds no lock. */
-import { getOrMake } from "../../../runtime/get-or-make.ts";
 import type { TimeSource } from "../../../runtime/time/time-source.ts";
 import { Notifications } from "../../database/postgres-notifications.ts";
 import { PostgresPool } from "../../database/postgres-pool.ts";
-import {
-  SELECT_VERSION,
-  SERVER,
-  SETTINGS_TABLE,
-  refuseNewerSchema,
-  tables,
-} from "./session-database.ts";
-import type { SessionDatabase, Writer, WritesListener } from "./session-database.ts";
+import { setUpStore } from "../../database/postgres-setup.ts";
+import { SESSION_LAYOUT } from "./postgres-layout.ts";
+import { SERVER } from "./session-database.ts";
+import type { SessionDatabase, WritesListener } from "./session-database.ts";
 import type { SessionWrite } from "./session-tables.ts";
 
-const CHANNEL = "aura_session";
-/** The session's row is locked first, and orders the writes to its log and seats. */
-const FUNCTIONS = `
-  ALTER TABLE aura_sessions ALTER head SET STORAGE EXTERNAL;
-  ALTER TABLE aura_session_log ALTER events SET STORAGE EXTERNAL, ALTER secrets SET STORAGE EXTERNAL;
-  CREATE FUNCTION aura_session_write(
-    _service TEXT, _id TEXT, _version INTEGER, _kind TEXT, _room TEXT, _session TEXT, _open BOOLEAN,
-    _due FLOAT8, _expires FLOAT8, _head BYTEA, _events BYTEA, _secrets BYTEA, _erases BOOLEAN,
-    _tokens TEXT[], _owners TEXT[], _writer TEXT) RETURNS BOOLEAN LANGUAGE plpgsql AS $$
-  BEGIN
-    IF current_setting('synchronous_commit') = 'off' THEN SET LOCAL synchronous_commit = on; END IF;
-    IF _version = 1 THEN
-      INSERT INTO aura_sessions VALUES (_service, _id, 1, _kind, _room, _session, _open, _due, _expires, _head)
-        ON CONFLICT DO NOTHING;
-    ELSE
-      UPDATE aura_sessions s SET version = _version, kind = _kind, room = _room, session = _session,
-          is_open = is_open AND _open, due = _due, expires = _expires, head = _head
-        WHERE service = _service AND id = _id AND version = _version - 1
-          AND (room IS NOT DISTINCT FROM _room OR NOT (is_open AND _open) OR NOT EXISTS (
-            SELECT FROM aura_sessions WHERE service = _service AND room = _room AND is_open))
-        RETURNING s.is_open INTO _open;
-    END IF;
-    IF NOT FOUND THEN RETURN false; END IF;
-    IF _erases THEN
-      _secrets := NULL;
-      UPDATE aura_session_log SET secrets = NULL WHERE service = _service AND id = _id AND secrets IS NOT NULL;
-    END IF;
-    IF _events IS NOT NULL OR _secrets IS NOT NULL THEN
-      INSERT INTO aura_session_log VALUES (_service, _id, _version, _events, _secrets);
-    END IF;
-    IF _tokens IS NOT NULL THEN
-      DELETE FROM aura_session_seats WHERE service = _service AND id = _id;
-      INSERT INTO aura_session_seats SELECT _service, _id, * FROM unnest(_tokens, _owners);
-    END IF;
-    IF NOT _open THEN
-      UPDATE aura_session_seats SET owner = NULL WHERE service = _service AND id = _id;
-    END IF;
-    PERFORM pg_notify('${CHANNEL}', concat_ws(' ', _writer, _service, _version, _id));
-    RETURN true;
-  END $$;
-  CREATE FUNCTION aura_session_delete() RETURNS trigger LANGUAGE plpgsql AS $$
-  BEGIN
-    DELETE FROM aura_session_log WHERE service = OLD.service AND id = OLD.id;
-    DELETE FROM aura_session_seats WHERE service = OLD.service AND id = OLD.id;
-    RETURN NULL;
-  END $$;
-  CREATE TRIGGER aura_session_delete AFTER DELETE ON aura_sessions
-    FOR EACH ROW EXECUTE FUNCTION aura_session_delete();`;
-/** "aurs" in ASCII. */
-const SCHEMA_LOCK = 0x61757273;
-const HAS_SETTINGS = "SELECT WHERE to_regclass('aura_session_settings') IS NOT NULL";
+const OWN = "service = $1 AND id = $2";
+const ADD_DETAILS = `
+  logged AS (
+    INSERT INTO aura_session_log (service, id, version, events, secrets)
+    SELECT $1, $2, $3, $11::bytea, $12::bytea FROM written WHERE $11 IS NOT NULL OR $12 IS NOT NULL
+  ), seated AS (
+    INSERT INTO aura_session_seats (service, id, token, owner)
+    SELECT $1, $2, token, CASE WHEN is_open THEN owner END
+    FROM written, unnest($13::text[], $14::text[]) AS seats(token, owner)
+  )`;
 const CREATE = `
-  DO $create$ BEGIN
-    PERFORM pg_advisory_xact_lock(${SCHEMA_LOCK});
-    ${SETTINGS_TABLE};
-    IF NOT EXISTS (${SELECT_VERSION}) THEN ${tables('TEXT COLLATE "C"', "BYTEA")} ${FUNCTIONS} END IF;
-  END $create$`;
-const WRITE = `
-  SELECT WHERE aura_session_write($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14, $15, $16)`;
+  WITH written AS (
+    INSERT INTO aura_sessions (service, id, version, kind, room, session, is_open, due, expires, head)
+    VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10) ON CONFLICT DO NOTHING RETURNING is_open
+  ), ${ADD_DETAILS} SELECT FROM written`;
+/**
+ * The session's row is locked first, and orders the writes to its log and seats. A snapshot that has the previous
+ * version has all its other rows, and no part of the statement sees the rows that another part adds.
+ */
+const UPDATE = `
+  WITH written AS (
+    UPDATE aura_sessions SET version = $3, kind = $4, room = $5, session = $6,
+      is_open = is_open AND $7, due = $8, expires = $9, head = $10
+    WHERE ${OWN} AND version = $3 - 1
+      AND (room IS NOT DISTINCT FROM $5 OR NOT (is_open AND $7) OR NOT EXISTS (
+        SELECT FROM aura_sessions WHERE service = $1 AND room = $5 AND is_open))
+    RETURNING is_open
+  ), ${ADD_DETAILS}, erased AS (
+    UPDATE aura_session_log SET secrets = NULL FROM written WHERE $15 AND ${OWN} AND secrets IS NOT NULL
+  ), unseated AS (
+    DELETE FROM aura_session_seats USING written WHERE $13 IS NOT NULL AND ${OWN}
+  ), closed AS (
+    UPDATE aura_session_seats SET owner = NULL FROM written WHERE $13 IS NULL AND NOT is_open AND ${OWN}
+  ) SELECT FROM written`;
+const VERSION =
+  "SELECT version FROM aura_sessions WHERE service = watched.owner AND id = watched.name";
 const BATCH_SESSIONS = 200;
 const DELETE_EXPIRED = `
   DELETE FROM aura_sessions WHERE ctid = ANY (ARRAY(
@@ -85,59 +57,55 @@ export async function openPostgresSessions(
   listener: WritesListener,
 ): Promise<SessionDatabase> {
   const pool = new PostgresPool(url, clock, SERVER);
-  const notifications = new Notifications(pool, clock);
-  const close = (): Promise<void> => {
-    notifications.close();
-    return pool.close();
+  const fail = async (error: unknown): Promise<never> => {
+    await pool.close();
+    throw error;
   };
-  try {
-    await createSchema(pool);
-    await notifications.listen({
-      channel: CHANNEL,
+  const { suffix, warnings } = await setUpStore(pool, url, SESSION_LAYOUT).catch(fail);
+  const notifications = new Notifications(pool, clock, `aura_session${suffix}`);
+  await notifications
+    .listen({
       onNotice: (service, text, name) => {
         const space = text.indexOf(" ");
         listener.onWrite({ service, name }, text.slice(space + 1), Number(text.slice(0, space)));
       },
       onReconnect: listener.onReconnect,
-    });
-  } catch (error) {
-    await close();
-    throw error;
-  }
-  const names = new Map<string, string>();
-  const query = (text: string, values: readonly unknown[] = []): Promise<readonly unknown[]> => {
-    const name = getOrMake(names, text, () => `aura_session${names.size}`);
-    return pool.query({ name, text, values: [...values] });
-  };
+      keys: listener.watched,
+      version: VERSION,
+      onVersion: (service, id, version) => listener.onWrite({ service, name: "" }, id, version),
+    })
+    .catch(fail);
   return {
     isShared: true,
-    query,
-    write: async (writer, write) => (await query(WRITE, valuesOf(writer, write))).length > 0,
+    warnings,
+    query: (text, values = []) => pool.query(text, values),
+    write: async ({ service, name }, write) => {
+      const { id, version } = write;
+      if (!(await store(pool, service, write))) return false;
+      notifications.announce([service, id], `${name} ${service} ${version} ${id}`);
+      return true;
+    },
     deleteExpired: async (service, now) =>
-      (await query(DELETE_EXPIRED, [service, now])).length === BATCH_SESSIONS,
+      (await pool.query(DELETE_EXPIRED, [service, now])).length === BATCH_SESSIONS,
     // Autovacuum does it.
     shrink: async () => undefined,
-    close,
+    close: () => notifications.close(),
   };
 }
 
-/** Existing tables are only read, so that their user needs no right to create any. */
-async function createSchema(pool: PostgresPool): Promise<void> {
-  const version = (): Promise<readonly object[]> => pool.query({ text: SELECT_VERSION });
-  const hasSettings = (await pool.query({ text: HAS_SETTINGS })).length > 0;
-  if (!hasSettings || (await version()).length === 0) await pool.query({ text: CREATE });
-  refuseNewerSchema((await version())[0]);
-}
-
-function valuesOf({ service, name }: Writer, write: SessionWrite): readonly unknown[] {
+async function store(pool: PostgresPool, service: string, write: SessionWrite): Promise<boolean> {
   const { id, version, kind, room, session, isOpen, due, expires, head, seats } = write;
   const row = [service, id, version, kind, room, session, isOpen, due, expires, head];
-  const entry = [write.events, write.secrets, write.erasesSecrets];
-  return [
+  const values = [
     ...row,
-    ...entry,
+    write.events,
+    write.erasesSecrets ? undefined : write.secrets,
     seats?.map(({ token }) => token),
     seats?.map(({ owner }) => owner),
-    name,
   ];
+  const written =
+    version === 1
+      ? pool.query(CREATE, values)
+      : pool.query(UPDATE, [...values, write.erasesSecrets]);
+  return (await written).length > 0;
 }

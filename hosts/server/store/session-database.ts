@@ -3,6 +3,8 @@ import { ProtocolError } from "../../../dsl/errors.ts";
 import { refuseNewer } from "../../../runtime/format.ts";
 import type { DatabaseConnection } from "../../database/connection.ts";
 import type { DatabaseOwner } from "../../database/owner.ts";
+import { settingsTable } from "../../database/tables.ts";
+import type { Table } from "../../database/tables.ts";
 import type { SessionWrite } from "./session-tables.ts";
 
 const SCHEMA_VERSION = 1;
@@ -31,9 +33,10 @@ export interface Writer {
 }
 
 export interface WritesListener {
-  /** Called for every write that takes effect, in any process. */
+  /** Called for the writes of any process. A version that was polled has a writer without a name. */
   readonly onWrite: (writer: Writer, id: string, version: number) => void;
   readonly onReconnect: () => void;
+  readonly watched: () => Iterable<readonly [service: string, id: string]>;
 }
 
 export interface SessionDatabase extends DatabaseConnection {
@@ -44,8 +47,8 @@ export interface SessionDatabase extends DatabaseConnection {
   readonly shrink: () => Promise<void>;
 }
 
-export const SETTINGS_TABLE =
-  "CREATE TABLE IF NOT EXISTS aura_session_settings (name TEXT PRIMARY KEY, value TEXT NOT NULL)";
+export const SETTINGS: Table = settingsTable("aura_session_settings");
+export const INSERT_VERSION = `INSERT INTO aura_session_settings VALUES ('schema_version', '${SCHEMA_VERSION}')`;
 export const SELECT_VERSION =
   "SELECT CAST(value AS INTEGER) AS version FROM aura_session_settings WHERE name = 'schema_version'";
 
@@ -54,27 +57,44 @@ export const SELECT_VERSION =
  *
  * @param text a type that sorts by bytes
  */
-export function tables(text: string, bytes: string): string {
-  return `
-    CREATE TABLE aura_sessions (
-      service ${text} NOT NULL, id ${text} NOT NULL, version INTEGER NOT NULL, kind ${text} NOT NULL,
-      room ${text}, session ${text}, is_open BOOLEAN NOT NULL, due DOUBLE PRECISION, expires DOUBLE PRECISION,
-      head ${bytes} NOT NULL, PRIMARY KEY (service, id));
-    CREATE UNIQUE INDEX aura_sessions_room ON aura_sessions (service, room) WHERE is_open AND room IS NOT NULL;
-    CREATE INDEX aura_sessions_session ON aura_sessions (service, session) WHERE session IS NOT NULL;
-    CREATE INDEX aura_sessions_open ON aura_sessions (service, id) WHERE is_open;
-    CREATE INDEX aura_sessions_kinds ON aura_sessions (service, kind, is_open) WHERE is_open;
-    CREATE INDEX aura_sessions_due ON aura_sessions (service, kind, due, id) WHERE due IS NOT NULL;
-    CREATE INDEX aura_sessions_expires ON aura_sessions (service, expires) WHERE expires IS NOT NULL;
-    CREATE TABLE aura_session_log (
-      service ${text} NOT NULL, id ${text} NOT NULL, version INTEGER NOT NULL, events ${bytes}, secrets ${bytes},
-      PRIMARY KEY (service, id, version));
-    CREATE TABLE aura_session_seats (
-      service ${text} NOT NULL, id ${text} NOT NULL, token ${text} NOT NULL, owner ${text});
-    CREATE INDEX aura_session_seats_id ON aura_session_seats (id, service);
-    CREATE INDEX aura_session_seats_token ON aura_session_seats (token, service, id);
-    CREATE INDEX aura_session_seats_owner ON aura_session_seats (owner, service, id) WHERE owner IS NOT NULL;
-    INSERT INTO aura_session_settings VALUES ('schema_version', '${SCHEMA_VERSION}');`;
+export function tables(text: string, bytes: string): readonly Table[] {
+  const session = `service ${text} NOT NULL, id ${text} NOT NULL`;
+  return [
+    SETTINGS,
+    {
+      name: "aura_sessions",
+      columns: `${session}, version INTEGER NOT NULL, kind ${text} NOT NULL, room ${text}, session ${text},
+        is_open BOOLEAN NOT NULL, due DOUBLE PRECISION, expires DOUBLE PRECISION, head ${bytes} NOT NULL`,
+      key: "service, id",
+      indexes: [
+        {
+          name: "aura_sessions_room",
+          on: "service, room",
+          where: "is_open AND room IS NOT NULL",
+          isUnique: true,
+        },
+        { name: "aura_sessions_session", on: "service, session", where: "session IS NOT NULL" },
+        { name: "aura_sessions_open", on: "service, id", where: "is_open" },
+        { name: "aura_sessions_kinds", on: "service, kind, is_open", where: "is_open" },
+        { name: "aura_sessions_due", on: "service, kind, due, id", where: "due IS NOT NULL" },
+        { name: "aura_sessions_expires", on: "service, expires", where: "expires IS NOT NULL" },
+      ],
+    },
+    {
+      name: "aura_session_log",
+      columns: `${session}, version INTEGER NOT NULL, events ${bytes}, secrets ${bytes}`,
+      key: "service, id, version",
+    },
+    {
+      name: "aura_session_seats",
+      columns: `${session}, token ${text} NOT NULL, owner ${text}`,
+      indexes: [
+        { name: "aura_session_seats_id", on: "id, service" },
+        { name: "aura_session_seats_token", on: "token, service, id" },
+        { name: "aura_session_seats_owner", on: "owner, service, id", where: "owner IS NOT NULL" },
+      ],
+    },
+  ];
 }
 
 /** @param stored the row of `SELECT_VERSION` */

@@ -57,6 +57,10 @@ export interface TablesListener {
   readonly onWrite: (id: string, version: number) => void;
   /** Calls of `onWrite` may have been missed. */
   readonly onReconnect: () => void;
+  /** The sessions whose writes must not be missed. A shared store polls them, and gives `onWrite` each version that it finds. */
+  readonly watched?: () => Iterable<string>;
+  /** Called on opening, for each problem that the store works in spite of. */
+  readonly onWarning?: (warning: Error) => void;
 }
 
 /** The sessions of one service. Every call has a deadline, and fails with a `ProtocolError` of the code `Storage`. */

@@ -4,10 +4,11 @@ import type { TimeSource } from "../../../runtime/time/time-source.ts";
 import { sqliteError } from "../../database/sqlite-errors.ts";
 import { SqliteFile, targetOf } from "../../database/sqlite-file.ts";
 import { lockForServing } from "../../database/sqlite-lock.ts";
+import { createTables } from "../../database/tables.ts";
 import {
+  INSERT_VERSION,
   SELECT_VERSION,
   SERVER,
-  SETTINGS_TABLE,
   refuseNewerSchema,
   tables,
 } from "./session-database.ts";
@@ -85,7 +86,9 @@ async function openFile(path: string, clock: TimeSource): Promise<SqliteFile> {
     await file.configure("serve");
     file.exec("PRAGMA secure_delete = ON");
     if (!(await file.read(hasTables)))
-      await file.write(() => file.exec(`${SETTINGS_TABLE}; ${tables("TEXT", "BLOB")} ${TRIGGER}`));
+      await file.write(() =>
+        file.exec(`${createTables(tables("TEXT", "BLOB"))}; ${INSERT_VERSION}; ${TRIGGER}`),
+      );
     return file;
   } catch (error) {
     file.close();

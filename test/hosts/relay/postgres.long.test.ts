@@ -1,12 +1,11 @@
 /** How the relay connects to PostgreSQL: URLs, TLS and session settings. */
-import { once } from "node:events";
 import { readFileSync } from "node:fs";
-import { createServer } from "node:net";
 import { inspect } from "node:util";
 import { afterAll, expect, onTestFinished, test } from "vitest";
 import { openDatabase } from "../../../hosts/relay/store/open.ts";
 import { wallClock } from "../../../runtime/index.ts";
 import { findProgram, testWith } from "../../tools.ts";
+import { freePort } from "../database/pgbouncer.ts";
 import { selfSigned } from "./certificate.ts";
 import { bytesOf, clientOf, readAll, relayWith, temporaryFolder } from "./harness.ts";
 import { Postgres, postgresBin } from "./postgres.ts";
@@ -14,14 +13,6 @@ import { Postgres, postgresBin } from "./postgres.ts";
 let cluster: Promise<Postgres> | undefined;
 afterAll(async () => (await cluster)?.remove());
 const postgres = (): Promise<Postgres> => (cluster ??= Postgres.create());
-
-async function freePort(): Promise<number> {
-  const server = createServer().listen(0, "127.0.0.1");
-  await once(server, "listening");
-  const address = server.address();
-  await once(server.close(), "close");
-  return typeof address === "object" ? (address?.port ?? 0) : 0;
-}
 
 async function ask(url: string, sql: string): Promise<unknown> {
   const database = await openDatabase(temporaryFolder(), url, wallClock({ epochMs: 1 }));

@@ -20,15 +20,16 @@ export const postgresBin: string | undefined = [
 export class Postgres {
   readonly #folder = mkdtempSync(join(tmpdir(), "aura-pg-"));
   /** PostgreSQL refuses to run as root. */
-  readonly #user = process.getuid?.() === 0 ? { uid: nobody("-u"), gid: nobody("-g") } : undefined;
+  readonly user = process.getuid?.() === 0 ? { uid: nobody("-u"), gid: nobody("-g") } : undefined;
   #process: ChildProcess | undefined;
   #schemas = 0;
   #settings: readonly string[] = [];
   #port = 5432;
 
-  static async create(): Promise<Postgres> {
+  static async create(...settings: readonly string[]): Promise<Postgres> {
     const cluster = new Postgres();
-    const [cwd, user] = [cluster.#folder, cluster.#user];
+    cluster.#settings = settings;
+    const [cwd, user] = [cluster.#folder, cluster.user];
     if (user !== undefined) chownSync(cwd, user.uid, user.gid);
     await promisify(execFile)(
       program("initdb"),
@@ -47,16 +48,20 @@ export class Postgres {
     return join(this.#folder, `.s.PGSQL.${this.#port}`);
   }
 
+  newName(): string {
+    return `relay${(this.#schemas += 1)}`;
+  }
+
   /** The URL of an empty schema. */
   async fresh(): Promise<string> {
-    const schema = `relay${(this.#schemas += 1)}`;
+    const schema = this.newName();
     await this.query(`CREATE SCHEMA ${schema}`);
-    return `${this.#urlOf("postgres")}&options=${encodeURIComponent(`-c search_path=${schema}`)}`;
+    return `${this.urlOf("postgres")}&options=${encodeURIComponent(`-c search_path=${schema}`)}`;
   }
 
   /** The name of an empty database. With `folder`, its files are there. */
   async database(folder?: string): Promise<string> {
-    const name = `relay${(this.#schemas += 1)}`;
+    const name = this.newName();
     if (folder !== undefined)
       await this.query(`CREATE TABLESPACE ${name} LOCATION '${this.own(folder)}'`);
     await this.query(`CREATE DATABASE ${name} ${folder === undefined ? "" : `TABLESPACE ${name}`}`);
@@ -65,7 +70,7 @@ export class Postgres {
 
   /** Gives a file or folder to the server's user. */
   own(path: string): string {
-    if (this.#user !== undefined) chownSync(path, this.#user.uid, this.#user.gid);
+    if (this.user !== undefined) chownSync(path, this.user.uid, this.user.gid);
     return path;
   }
 
@@ -102,7 +107,7 @@ export class Postgres {
       {
         cwd,
         stdio: "ignore",
-        ...this.#user,
+        ...this.user,
       },
     );
     this.#process = child;
@@ -128,7 +133,7 @@ export class Postgres {
   }
 
   async connect(database = "postgres"): Promise<Client> {
-    const client = new Client(this.#urlOf(database));
+    const client = new Client(this.urlOf(database));
     await client.on("error", () => undefined).connect();
     return client;
   }
@@ -142,7 +147,7 @@ export class Postgres {
     }
   }
 
-  #urlOf(database: string): string {
+  urlOf(database: string): string {
     return `postgres://aura@localhost:${this.#port}/${database}?host=${encodeURIComponent(this.#folder)}`;
   }
 }

@@ -7,6 +7,7 @@ import { newMessage } from "../../../hosts/relay/store/messages.ts";
 import { openDatabase } from "../../../hosts/relay/store/open.ts";
 import { virtualClock, wallClock } from "../../../runtime/index.ts";
 import { testWith } from "../../tools.ts";
+import { pgbouncer, pooledStore } from "../database/pgbouncer.ts";
 import { about, visit } from "../device/network/wire.ts";
 import { bytesOf, clientOf, eventually, follow, readAll, relayWith, textOf } from "./harness.ts";
 import { Postgres, postgresBin } from "./postgres.ts";
@@ -18,7 +19,8 @@ afterAll(async () => (await cluster)?.remove());
 const postgres = (): Promise<Postgres> => (cluster ??= Postgres.create());
 
 async function deploy(store: string, options: RelayServerOptions = {}) {
-  const database = store === "SQLite" ? undefined : await (await postgres()).fresh();
+  const server = store === "SQLite" ? undefined : await postgres();
+  const database = server && (await (store === "PgBouncer" ? pooledStore(server) : server.fresh()));
   const start = () => relayWith({ ...options, database });
   const [one, other = one] = await Promise.all([
     start(),
@@ -30,6 +32,7 @@ async function deploy(store: string, options: RelayServerOptions = {}) {
 const stores = [
   ["SQLite", test],
   ["PostgreSQL", testWith(postgresBin)],
+  ["PgBouncer", testWith(postgresBin, pgbouncer)],
 ] as const;
 
 describe.each(stores)("logs on %s", (store, it) => {

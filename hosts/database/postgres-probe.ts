@@ -1,0 +1,52 @@
+/**
+ * Whether `LISTEN` works on a connection through a pooler. A notification to oneself proves nothing: a pooler in
+ * transaction mode often hands out the same session again. One that arrives while the connection is idle does.
+ */
+import type { Notification } from "pg";
+import { Notifier } from "../../runtime/time/notifier.ts";
+import type { TimeSource } from "../../runtime/time/time-source.ts";
+import { waitUntil } from "../../runtime/time/wait-until.ts";
+import type { PostgresPool, PostgresSession } from "./postgres-pool.ts";
+import { BACKEND, NOT_DURABLE } from "./postgres-settings.ts";
+
+const ROUNDS = 8;
+const ECHO_MS = 2000;
+
+/**
+ * Ask this first, since it leaves no `LISTEN` in a shared session. A pooler that reuses its latest session gives it to
+ * another connection too, and one that rotates them gives this connection two.
+ */
+export async function keepsBackend(session: PostgresSession, pool: PostgresPool): Promise<boolean> {
+  const own = await backendOf(session);
+  for (let round = 0; round < ROUNDS; round += 1)
+    if ((await backendOf(session)) !== own || (await backendOf(pool)) === own) return false;
+  return true;
+}
+
+/** If not, the session stops listening. It must run nothing else meanwhile. */
+export async function hearsWhileIdle(
+  session: PostgresSession,
+  pool: PostgresPool,
+  channel: string,
+  time: TimeSource,
+): Promise<boolean> {
+  const arrivals = new Notifier();
+  let isHeard = false;
+  const hear = (notification: Notification): void => {
+    isHeard ||= notification.channel === channel;
+    arrivals.notify();
+  };
+  session.client.on("notification", hear);
+  try {
+    await pool.query(`SELECT ${NOT_DURABLE}, pg_notify($1, '')`, [channel]);
+    const deadline = { time, epoch: time.epoch() + ECHO_MS };
+    return await waitUntil(() => isHeard, { watch: arrivals.watch, deadline });
+  } finally {
+    session.client.off("notification", hear);
+    if (!isHeard) await session.query("UNLISTEN *");
+  }
+}
+
+async function backendOf(database: Pick<PostgresSession, "query">): Promise<number | undefined> {
+  return (await database.query<{ pid: number }>(BACKEND))[0]?.pid;
+}

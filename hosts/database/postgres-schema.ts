@@ -1,0 +1,119 @@
+/** Decides which schema holds a store. Version 0.2 ignored the URL's `schema`, and its tables stay in use where they are. */
+import { escapeIdentifier } from "pg";
+import { ProtocolError } from "../../dsl/errors.ts";
+import type { PostgresPool, PostgresSession } from "./postgres-pool.ts";
+import { createTable } from "./tables.ts";
+import type { Table } from "./tables.ts";
+
+/**
+ * Comments on the tables, which outlast a `TRUNCATE` and a dump. Those of version 0.2 have none. Its processes may join
+ * a store in the default schema, which therefore keeps their notification channels.
+ */
+export const MARKS = {
+  default: "aura-choreography: default schema",
+  own: "aura-choreography: own schema",
+} as const;
+
+export interface StoreTables {
+  readonly settings: Table;
+  /** Includes `settings`. */
+  readonly tables: readonly Table[];
+  /** Whether tables count in any schema of the search path, or only in the first. */
+  readonly searchesPath: boolean;
+}
+
+export interface StorePlace {
+  readonly schema: string;
+  /** The search path for the store's statements. */
+  readonly path: string;
+  readonly isDefault: boolean;
+  readonly warning?: ProtocolError;
+}
+
+interface FoundTables {
+  readonly schema: string;
+  readonly names: readonly string[];
+  readonly mark: string | null;
+  readonly isReadable: boolean;
+}
+
+const FIND = `
+  SELECT nspname AS schema, array_agg(relname::text) AS names, max(mark) FILTER (WHERE mark = ANY ($2)) AS mark,
+    bool_or(has_table_privilege(c.oid, 'SELECT')) AS "isReadable"
+  FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace, obj_description(c.oid, 'pg_class') AS mark
+  WHERE relname = ANY ($1) GROUP BY nspname`;
+/** The session's search path, or else the one that it began with. */
+const PATH = `
+  SELECT path, current_schemas(false)::text[] AS schemas FROM (
+    SELECT set_config(name, CASE WHEN $1 THEN setting ELSE reset_val END, true) AS path
+    FROM pg_settings WHERE name = 'search_path' OFFSET 0) chosen`;
+
+export function findTables(
+  database: Pick<PostgresSession, "query">,
+  { tables }: StoreTables,
+): Promise<readonly FoundTables[]> {
+  return database.query(FIND, [tables.map(({ name }) => name), Object.values(MARKS)]);
+}
+
+export async function locateStore(
+  pool: PostgresPool,
+  url: string,
+  store: StoreTables,
+): Promise<StorePlace> {
+  const parameters = new URLSearchParams(/\?([^#]*)/.exec(url)?.[1]);
+  const named = parameters.getAll("schema").at(-1) || undefined;
+  const found = await findTables(pool, store);
+  const tablesIn = (name?: string): FoundTables | undefined =>
+    found.find(({ schema }) => schema === name);
+  // Tables that this user cannot read have never been its store.
+  const isOld = (place?: StorePlace): boolean =>
+    found.some(
+      ({ schema, mark, isReadable }) => schema === place?.schema && mark === null && isReadable,
+    );
+  const onPath = async (isCurrent: boolean): Promise<StorePlace | undefined> => {
+    const [row] = await pool.query<{ path: string; schemas: string[] }>(PATH, [isCurrent]);
+    const schema =
+      row?.schemas.find((name) => !store.searchesPath || tablesIn(name)) ?? row?.schemas[0];
+    if (row === undefined || schema === undefined) return undefined;
+    return { schema, path: `${escapeIdentifier(schema)}, ${row.path}`, isDefault: true };
+  };
+  // Behind a pooler, the current path may be one that the application has left there.
+  const current = await onPath(true);
+  const isMeant = isOld(current) || parameters.get("options")?.includes("search_path") === true;
+  const usual = isMeant ? current : await onPath(false);
+  if (named === undefined) {
+    if (usual !== undefined) return usual;
+    throw pool.errors.with({
+      what: "its search path has no schema that the user may use",
+      todo: "Grant the user USAGE and CREATE on its schema, or name one with ?schema= in the URL",
+    });
+  }
+  if (usual !== undefined && isOld(usual) && tablesIn(named) === undefined)
+    return { ...usual, warning: ignoredSchema(named, usual.schema, store) };
+  // PostgreSQL would cut a long name short, so two could mean the same schema.
+  if (Buffer.byteLength(named) > 63 || /^pg_|^\$user$|\0/.test(named))
+    throw pool.errors.with({
+      what: "the URL's schema is not a valid name",
+      todo: "Use at most 63 bytes, and neither $user nor the prefix pg_",
+    });
+  return { schema: named, path: escapeIdentifier(named), isDefault: named === usual?.schema };
+}
+
+function ignoredSchema(
+  named: string,
+  used: string,
+  { tables, settings }: StoreTables,
+): ProtocolError {
+  const from = escapeIdentifier(used);
+  const to = escapeIdentifier(named);
+  const create = `CREATE SCHEMA IF NOT EXISTS ${to}`;
+  const moves = tables.map(({ name }) => `ALTER TABLE ${from}.${name} SET SCHEMA ${to}`);
+  const empty = createTable({ ...settings, name: `${to}.${settings.name}` });
+  return new ProtocolError({
+    code: "InvalidState",
+    what: `the database URL names the schema ${to}, but the tables that an earlier release made in ${from} stay in use, and other deployments may share them`,
+    todo:
+      `To keep them there, remove schema from the URL. To move them, stop every process that uses them and run \`${create}; ${moves.join("; ")}\`. ` +
+      `To leave them to another deployment and begin empty, run \`${create}; ${empty}\` as the URL's user and restart`,
+  });
+}

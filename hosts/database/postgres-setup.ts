@@ -1,0 +1,181 @@
+/** Creates a store, or the parts that it lacks. A complete store is only read, so its user needs no right to create anything. */
+import { escapeIdentifier, escapeLiteral } from "pg";
+import { ProtocolError } from "../../dsl/errors.ts";
+import type { Fault } from "../../dsl/file-error.ts";
+import { sha256Hex, utf8ToBytes } from "../../runtime/crypto/hash.ts";
+import { indexParts, markPart, schemaPart, tablePart, triggerParts } from "./postgres-parts.ts";
+import type { DeleteTrigger, StorePart } from "./postgres-parts.ts";
+import type { PostgresPool } from "./postgres-pool.ts";
+import { MARKS, findTables, locateStore } from "./postgres-schema.ts";
+import type { StorePlace, StoreTables } from "./postgres-schema.ts";
+
+/** Rows that are gone, as the rows of another table show. */
+export interface Loss extends Fault {
+  /** A condition. */
+  readonly when: string;
+  readonly isFatal?: boolean;
+  /** Brings the remaining rows in line. It deletes none, because a restore may be under way. */
+  readonly adjust?: string;
+}
+
+export interface Remains {
+  /** The schema, quoted. */
+  readonly schema: string;
+  readonly exists: (table: string) => boolean;
+  /** A condition, which is false for a missing table. */
+  readonly hasRows: (table: string, where?: string) => string;
+}
+
+export interface StoreLayout extends StoreTables {
+  /** The advisory lock under which version 0.2 creates its tables. */
+  readonly lock: number;
+  readonly selectVersion: string;
+  readonly insertVersion: string;
+  readonly refuseNewer: (stored: unknown) => void;
+  readonly trigger: DeleteTrigger;
+  /** The function through which version 0.2 writes, beside this version or after a rollback. */
+  readonly oldWrite: StorePart;
+  readonly losses: (remains: Remains) => readonly Loss[];
+}
+
+interface ReadyStore {
+  /** Ends the names of the store's notification channels, which all schemas of a database share. */
+  readonly suffix: string;
+  readonly warnings: readonly ProtocolError[];
+}
+
+export async function setUpStore(
+  pool: PostgresPool,
+  url: string,
+  layout: StoreLayout,
+): Promise<ReadyStore> {
+  const place = await locateStore(pool, url, layout);
+  await pool.usePath(place.path);
+  return new StoreSetup(pool, layout, place).run();
+}
+
+class StoreSetup {
+  readonly #pool: PostgresPool;
+  readonly #layout: StoreLayout;
+  readonly #place: StorePlace;
+  readonly #quoted: string;
+  readonly #hash: string;
+  readonly #warnings: ProtocolError[];
+
+  constructor(pool: PostgresPool, layout: StoreLayout, place: StorePlace) {
+    this.#pool = pool;
+    this.#layout = layout;
+    this.#place = place;
+    this.#quoted = escapeIdentifier(place.schema);
+    this.#hash = sha256Hex(utf8ToBytes(place.schema)).slice(0, 12);
+    this.#warnings = place.warning === undefined ? [] : [place.warning];
+  }
+
+  async run(): Promise<ReadyStore> {
+    const { settings, tables, trigger, oldWrite, selectVersion, insertVersion } = this.#layout;
+    const { schema, isDefault } = this.#place;
+    const { names, mark } = await this.#find();
+    const hasVersion = names.includes(settings.name) && (await this.#checkVersion());
+    await this.#checkRows(names);
+    const parts = [
+      schemaPart(schema),
+      ...tables.map(tablePart),
+      ...tables.flatMap((table) => indexParts(schema, table)),
+      ...triggerParts(trigger),
+      oldWrite,
+    ];
+    const missing = await this.#select(parts, ({ isThere }) => `NOT (${isThere})`);
+    // Tables that have been moved here lack the function, without which no process of version 0.2 can use them.
+    const isNew = names.length === 0 || (!isDefault && missing.includes(oldWrite));
+    const wanted = isNew ? MARKS[isDefault ? "default" : "own"] : mark;
+    const unmarked = tables.filter(({ name }) => wanted !== mark || !names.includes(name));
+    if (wanted !== null) missing.push(...unmarked.map((table) => markPart(table, wanted)));
+    if (!hasVersion) {
+      const name = `the version in ${settings.name}`;
+      missing.push({
+        name,
+        isThere: `EXISTS (${selectVersion})`,
+        make: insertVersion,
+        isNeeded: true,
+      });
+    }
+    if (missing.length > 0) await this.#make(missing).catch(() => this.#makeEach(missing));
+    // Another process may have been first.
+    await this.#checkVersion();
+    const suffix = (await this.#find()).mark === MARKS.own ? `_${this.#hash}` : "";
+    return { suffix, warnings: this.#warnings };
+  }
+
+  async #find(): Promise<{ readonly names: readonly string[]; readonly mark: string | null }> {
+    const found = await findTables(this.#pool, this.#layout);
+    return found.find(({ schema }) => schema === this.#place.schema) ?? { names: [], mark: null };
+  }
+
+  /** Returns whether there is one. */
+  async #checkVersion(): Promise<boolean> {
+    const { settings, selectVersion, refuseNewer } = this.#layout;
+    // The search path skips a schema that the user may not use, and the error would be about a missing table.
+    const qualified = selectVersion.replace(settings.name, (name) => `${this.#quoted}.${name}`);
+    const [stored] = await this.#pool.query(qualified);
+    refuseNewer(stored);
+    return stored !== undefined;
+  }
+
+  async #checkRows(names: readonly string[]): Promise<void> {
+    const schema = this.#quoted;
+    const exists = (table: string): boolean => names.includes(table);
+    const hasRows = (table: string, where = "true"): string =>
+      exists(table) ? `EXISTS (SELECT FROM ${schema}.${table} WHERE ${where})` : "false";
+    // This fails for a missing column, and names it.
+    await this.#select(this.#layout.tables, ({ name, columns }) => {
+      const all = columns.replaceAll(/(\w+)[^,]*/g, `${name}.$1`);
+      return hasRows(name, `false AND ROW(${all}) IS NULL`);
+    });
+    const losses = this.#layout.losses({ schema, exists, hasRows });
+    for (const loss of await this.#select(losses, ({ when }) => when)) {
+      if (loss.isFatal === true) throw this.#pool.errors.with(loss);
+      if (loss.adjust !== undefined) await this.#underLock(`${loss.adjust};`);
+      this.#warn(loss);
+    }
+  }
+
+  /** The items whose condition holds. */
+  async #select<Item>(items: readonly Item[], condition: (item: Item) => string): Promise<Item[]> {
+    const [row] = await this.#pool.query<{ holds: boolean[] }>(
+      `SELECT ARRAY[${items.map(condition).join()}] AS holds`,
+    );
+    return items.filter((_, at) => row?.holds[at]);
+  }
+
+  #make(parts: readonly StorePart[]): Promise<void> {
+    const steps = parts.map(({ isThere, make }) => `IF NOT (${isThere}) THEN ${make}; END IF;`);
+    return this.#underLock(steps.join("\n"));
+  }
+
+  /** Finds the parts that cannot be made. It is also the second attempt, after a race with a holder of another lock. */
+  async #makeEach(parts: readonly StorePart[]): Promise<void> {
+    for (const part of parts)
+      await this.#make([part]).catch((error: unknown) => {
+        const { what, todo } = this.#pool.errors.faultOf(error);
+        const sql = `BEGIN; SET LOCAL search_path = ${this.#quoted}; ${part.make.replaceAll(/\n\s*/g, " ")}; COMMIT`;
+        const fault = {
+          what: `${part.name} is missing, and could not be created: ${what}`,
+          todo: `${todo}. A start as the owner of the database and its tables creates it, and so does \`${sql}\``,
+        };
+        if (part.isNeeded) throw this.#pool.errors.with(fault);
+        if (part !== this.#layout.oldWrite) this.#warn(fault);
+      });
+  }
+
+  /** One statement, so that a process that is paused holds no lock. */
+  async #underLock(statements: string): Promise<void> {
+    const lock = this.#place.isDefault ? this.#layout.lock : Number.parseInt(this.#hash, 16);
+    const block = `BEGIN PERFORM pg_advisory_xact_lock(${lock}); ${statements} END`;
+    await this.#pool.query(`DO ${escapeLiteral(block)}`);
+  }
+
+  #warn({ what, todo }: Fault): void {
+    const where = `in the database's schema ${this.#quoted}`;
+    this.#warnings.push(new ProtocolError({ code: "Storage", what: `${where}, ${what}`, todo }));
+  }
+}

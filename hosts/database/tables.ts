@@ -1,0 +1,37 @@
+/** Tables and indexes, as SQLite and PostgreSQL both create them. */
+
+export interface TableIndex {
+  readonly name: string;
+  readonly on: string;
+  readonly where?: string;
+  readonly isUnique?: true;
+}
+
+export interface Table {
+  readonly name: string;
+  /** The definitions, with commas only between them. */
+  readonly columns: string;
+  readonly key?: string;
+  readonly indexes?: readonly TableIndex[];
+}
+
+export function settingsTable(name: string): Table {
+  return { name, columns: "name TEXT, value TEXT NOT NULL", key: "name" };
+}
+
+export function createTable({ name, columns, key }: Table): string {
+  return `CREATE TABLE IF NOT EXISTS ${name} (${columns}${key ? `, PRIMARY KEY (${key})` : ""})`;
+}
+
+export function createIndex(table: string, { name, on, where, isUnique }: TableIndex): string {
+  return `CREATE ${isUnique ? "UNIQUE " : ""}INDEX ${name} ON ${table} (${on})${where ? ` WHERE ${where}` : ""}`;
+}
+
+export function createTables(tables: readonly Table[]): string {
+  return tables
+    .flatMap((table) => [
+      createTable(table),
+      ...(table.indexes ?? []).map((index) => createIndex(table.name, index)),
+    ])
+    .join(";");
+}

@@ -1,0 +1,158 @@
+/**
+ * Messages between relay processes, by `NOTIFY`. A process that cannot listen registers as a poller, and the others also
+ * leave it their messages as rows, which it deletes as it reads them. These rows are in `aura_settings`, which every
+ * database has and every relay may write.
+ */
+import { toHex } from "../../../runtime/crypto/hash.ts";
+import { systemEntropy } from "../../../runtime/crypto/system-entropy.ts";
+import type { TimeSource } from "../../../runtime/time/time-source.ts";
+import { NOTIFY } from "../../database/postgres-notifications.ts";
+import type { Notifications, SideChannel } from "../../database/postgres-notifications.ts";
+import { pollDelay } from "../../database/postgres-poller.ts";
+import type { PostgresSession } from "../../database/postgres-pool.ts";
+import { NOT_DURABLE } from "../../database/postgres-settings.ts";
+
+/** A payload must be shorter than 8,000 bytes. */
+const PIECE = 7900;
+const MAX_QUEUED_PIECES = 4096;
+/** These keep a statement well within its deadline. */
+const SENT_PIECES = 256;
+const TAKEN_ROWS = 32;
+const RENEW_MS = 3000;
+const NOW = "extract(epoch FROM now())::bigint";
+const EXPIRY = `(${NOW} + 10)::text`;
+
+/** Rows are named `pollerID` and `postIDxNUMBER`. A digit follows each prefix, so this range holds in any collation. */
+const under = (prefix: string): string => `name > ${prefix} AND name < ${prefix} || 'z'`;
+const POLLERS = `
+  SELECT substr(name, 7) AS id FROM aura_settings WHERE ${under("'poller'")} AND value > ${NOW}::text`;
+/** Returns one row, with the `rows` that the statement changed. */
+const changing = (statement: string, returned = "name"): string => `
+  WITH changed AS (${statement} RETURNING name, value)
+  SELECT ${NOT_DURABLE}, coalesce(json_agg(${returned} ORDER BY name), '[]') AS rows FROM changed`;
+const deleting = (selection: string): string => `
+  DELETE FROM aura_settings WHERE name = ANY (ARRAY(
+    SELECT name FROM aura_settings WHERE ${selection} FOR UPDATE SKIP LOCKED))`;
+const REGISTER = changing(`INSERT INTO aura_settings VALUES ('poller' || $1, ${EXPIRY})`);
+const RENEW = changing(
+  `UPDATE aura_settings SET value = ${EXPIRY} WHERE name = 'poller' || $1 AND value > ${NOW}::text`,
+);
+const SEND = `${changing(`
+  INSERT INTO aura_settings SELECT 'post' || id || 'x' || $3, to_json($2::text[])
+  FROM (${POLLERS}) pollers WHERE id <> $4`)} HAVING (SELECT count FROM (${NOTIFY}) sent) > 0`;
+const TAKE = changing(
+  deleting(`${under("'post' || $1 || 'x'")} ORDER BY name LIMIT ${TAKEN_ROWS}`),
+  "value::json",
+);
+const DELETE_ABANDONED = changing(
+  deleting(`(${under("'poller'")} OR ${under("'post'")})
+    AND substring(name FROM '0[0-9a-f]{12}') NOT IN (${POLLERS})`),
+);
+
+export class Broadcasts implements SideChannel {
+  readonly channel: string;
+  readonly #notifications: Notifications;
+  readonly #clock: TimeSource;
+  readonly #onBroadcast: (text: string) => void;
+  /** The pieces of each broadcast. They share a transaction, so they arrive together and in order. */
+  readonly #queue: (readonly string[])[] = [];
+  #queuedPieces = 0;
+  #numbered = 0;
+  #partial = "";
+  #isConnected = false;
+  /** This connection's id as a poller, or empty if it listens. */
+  #poller = "";
+  #activeAt = 0;
+  #pollAt = Infinity;
+  #renewAt = Infinity;
+
+  constructor(
+    notifications: Notifications,
+    clock: TimeSource,
+    channel: string,
+    onBroadcast: (text: string) => void,
+  ) {
+    this.#notifications = notifications;
+    this.#clock = clock;
+    this.channel = channel;
+    this.#onBroadcast = onBroadcast;
+  }
+
+  send(text: string): boolean {
+    if (!this.#isConnected || this.#queuedPieces > MAX_QUEUED_PIECES) return false;
+    const { process } = this.#notifications;
+    const pieces: string[] = [];
+    for (let at = 0; at < text.length; at += PIECE) {
+      const end = at + PIECE < text.length ? "more" : "last";
+      // The number keeps PostgreSQL from merging equal payloads.
+      pieces.push(`${process} ${end}${(this.#numbered += 1)} ${text.slice(at, at + PIECE)}`);
+    }
+    this.#queue.push(pieces);
+    this.#queuedPieces += pieces.length;
+    this.#notifications.wake();
+    return true;
+  }
+
+  receive(piece: string): void {
+    const [sender = "", head = ""] = piece.split(" ", 2);
+    const text = this.#partial + piece.slice(sender.length + head.length + 2);
+    this.#partial = head.startsWith("more") ? text : "";
+    if (this.#partial === "") this.#onBroadcast(text);
+  }
+
+  async connect(session: PostgresSession, isListening: boolean): Promise<void> {
+    this.#poller = isListening ? "" : `0${toHex(systemEntropy(6))}`;
+    if (!isListening) await session.query(REGISTER, [this.#poller]);
+    this.#pollAt = isListening ? Infinity : 0;
+    this.#renewAt = this.#clock.epoch() + RENEW_MS;
+    this.#isConnected = true;
+  }
+
+  dueAt(): number {
+    return this.#queue.length > 0 ? 0 : Math.min(this.#pollAt, this.#renewAt);
+  }
+
+  async exchange(session: PostgresSession): Promise<void> {
+    const now = this.#clock.epoch();
+    if (now >= this.#renewAt) await this.#renew(session);
+    if (this.#queue.length > 0) await this.#sendBatch(session);
+    if (now >= this.#pollAt) await this.#poll(session);
+  }
+
+  disconnect(): void {
+    this.#isConnected = false;
+    this.#partial = "";
+    this.#queuedPieces = this.#queue.length = 0;
+  }
+
+  async #sendBatch(session: PostgresSession): Promise<void> {
+    const batch: string[] = [];
+    while (batch.length < SENT_PIECES && this.#queue.length > 0)
+      batch.push(...(this.#queue.shift() ?? []));
+    this.#queuedPieces -= batch.length;
+    const number = `${String((this.#numbered += 1)).padStart(16, "0")}x${this.#notifications.process}`;
+    await session.query(SEND, [this.channel, batch, number, this.#poller]);
+    this.#activeAt = this.#clock.epoch();
+    if (this.#poller !== "") this.#pollAt = Math.min(this.#pollAt, this.#activeAt + pollDelay(0));
+  }
+
+  async #poll(session: PostgresSession): Promise<void> {
+    const rows = await this.#ownRows<string[]>(session, TAKE);
+    const now = this.#clock.epoch();
+    if (rows.length > 0) this.#activeAt = now;
+    this.#pollAt = rows.length === TAKEN_ROWS ? now : now + pollDelay(now - this.#activeAt);
+    for (const piece of rows.flat()) this.receive(piece);
+  }
+
+  /** After a lapse, messages may be missing. The failure ends the connection, and the next one reports the gap. */
+  async #renew(session: PostgresSession): Promise<void> {
+    if (this.#poller !== "" && (await this.#ownRows(session, RENEW)).length === 0)
+      throw new Error("the poller's registration has expired");
+    await session.query(DELETE_ABANDONED, []);
+    this.#renewAt = this.#clock.epoch() + RENEW_MS;
+  }
+
+  async #ownRows<Row>(session: PostgresSession, statement: string): Promise<readonly Row[]> {
+    return (await session.query<{ rows: Row[] }>(statement, [this.#poller]))[0]?.rows ?? [];
+  }
+}

@@ -1,0 +1,110 @@
+/** The session store's objects in PostgreSQL. */
+import { functionPart } from "../../database/postgres-parts.ts";
+import type { StoreLayout } from "../../database/postgres-setup.ts";
+import {
+  INSERT_VERSION,
+  SELECT_VERSION,
+  SETTINGS,
+  refuseNewerSchema,
+  tables,
+} from "./session-database.ts";
+
+const OLD_WRITE = `(
+    _service TEXT, _id TEXT, _version INTEGER, _kind TEXT, _room TEXT, _session TEXT, _open BOOLEAN,
+    _due FLOAT8, _expires FLOAT8, _head BYTEA, _events BYTEA, _secrets BYTEA, _erases BOOLEAN,
+    _tokens TEXT[], _owners TEXT[], _writer TEXT) RETURNS BOOLEAN LANGUAGE plpgsql AS $$
+  BEGIN
+    IF current_setting('synchronous_commit') = 'off' THEN SET LOCAL synchronous_commit = on; END IF;
+    IF _version = 1 THEN
+      INSERT INTO aura_sessions VALUES (_service, _id, 1, _kind, _room, _session, _open, _due, _expires, _head)
+        ON CONFLICT DO NOTHING;
+    ELSE
+      UPDATE aura_sessions s SET version = _version, kind = _kind, room = _room, session = _session,
+          is_open = is_open AND _open, due = _due, expires = _expires, head = _head
+        WHERE service = _service AND id = _id AND version = _version - 1
+          AND (room IS NOT DISTINCT FROM _room OR NOT (is_open AND _open) OR NOT EXISTS (
+            SELECT FROM aura_sessions WHERE service = _service AND room = _room AND is_open))
+        RETURNING s.is_open INTO _open;
+    END IF;
+    IF NOT FOUND THEN RETURN false; END IF;
+    IF _erases THEN
+      _secrets := NULL;
+      UPDATE aura_session_log SET secrets = NULL WHERE service = _service AND id = _id AND secrets IS NOT NULL;
+    END IF;
+    IF _events IS NOT NULL OR _secrets IS NOT NULL THEN
+      INSERT INTO aura_session_log VALUES (_service, _id, _version, _events, _secrets);
+    END IF;
+    IF _tokens IS NOT NULL THEN
+      DELETE FROM aura_session_seats WHERE service = _service AND id = _id;
+      INSERT INTO aura_session_seats SELECT _service, _id, * FROM unnest(_tokens, _owners);
+    END IF;
+    IF NOT _open THEN
+      UPDATE aura_session_seats SET owner = NULL WHERE service = _service AND id = _id;
+    END IF;
+    PERFORM pg_notify('aura_session', concat_ws(' ', _writer, _service, _version, _id));
+    RETURN true;
+  END $$`;
+const DETAILS = ["aura_session_log", "aura_session_seats"];
+
+/** A condition on the row `d`. */
+function lacksRowIn(table: string): string {
+  return `NOT EXISTS (SELECT FROM ${table} WHERE service = d.service AND id = d.id)`;
+}
+
+function deleteDetails(where: string, prefix = ""): string {
+  return DETAILS.map((table) => `DELETE FROM ${prefix}${table} d WHERE ${where}`).join("; ");
+}
+
+export const SESSION_LAYOUT: StoreLayout = {
+  settings: SETTINGS,
+  tables: tables('TEXT COLLATE "C"', "BYTEA"),
+  searchesPath: true,
+  // "aurs" in ASCII.
+  lock: 0x61757273,
+  selectVersion: SELECT_VERSION,
+  insertVersion: INSERT_VERSION,
+  refuseNewer: refuseNewerSchema,
+  oldWrite: functionPart("aura_session_write", OLD_WRITE),
+  trigger: {
+    name: "aura_session_delete",
+    table: "aura_sessions",
+    each: "FOR EACH ROW",
+    body: deleteDetails("service = OLD.service AND id = OLD.id"),
+    // A restore fills the other tables first, and creates the trigger last.
+    catchUp: deleteDetails(`EXISTS (SELECT FROM aura_sessions) AND ${lacksRowIn("aura_sessions")}`),
+  },
+  losses: ({ schema, exists, hasRows }) => [
+    ...DETAILS.map((table) => {
+      const discard = exists(table)
+        ? `DELETE FROM ${schema}.aura_sessions d WHERE ${lacksRowIn(`${schema}.${table}`)}`
+        : `TRUNCATE ${["aura_sessions", ...DETAILS]
+            .filter(exists)
+            .map((name) => `${schema}.${name}`)
+            .join(", ")}`;
+      // A session that has only just begun may have no rows there yet. One without an expiry may have steps to undo.
+      const needsRows = exists(table)
+        ? "is_open AND session IS NOT NULL AND version > 1"
+        : "expires IS NULL";
+      return {
+        when: `NOT ${hasRows(table)} AND ${hasRows("aura_sessions", needsRows)}`,
+        isFatal: !exists(table),
+        what: `the table ${table} is ${exists(table) ? "empty" : "missing"}, although there are unfinished sessions`,
+        todo: `Restore it from a backup. Or discard the sessions, without undoing their steps, with \`${discard}\``,
+      };
+    }),
+    {
+      when: `NOT ${hasRows("aura_sessions")} AND (${DETAILS.map((table) => hasRows(table)).join(" OR ")})`,
+      // Otherwise the lost sessions would count against their users' limits for good.
+      ...(exists("aura_session_seats") && {
+        adjust: `UPDATE aura_session_seats SET owner = NULL WHERE owner IS NOT NULL AND NOT ${hasRows("aura_sessions")}`,
+      }),
+      what: "the table aura_sessions was dropped or emptied, and its sessions are lost",
+      todo: `Restore it from a backup, or delete their other rows with \`${deleteDetails(lacksRowIn(`${schema}.aura_sessions`), `${schema}.`)}\``,
+    },
+    {
+      when: `NOT ${hasRows(SETTINGS.name)} AND ${hasRows("aura_sessions")}`,
+      what: `the table ${SETTINGS.name} was dropped or emptied. Without the option secretKey, it held the key of the stored sessions`,
+      todo: "If you pass no secretKey, restore its row server-key from a backup, and restart",
+    },
+  ],
+};
