@@ -142,11 +142,12 @@ export class Notifications {
       isLost = true;
       this.wake();
     });
+    const isOver = (): boolean => isLost || (this.#isClosed && this.#notices.size === 0);
     const sideAt = (): number => side?.dueAt() ?? Infinity;
     const hasWork = (): boolean => this.#notices.size > 0 || sideAt() <= clock.epoch();
     for (let checkAt = clock.epoch() + CHECK_MS; ;) {
-      await this.#wait(Math.min(checkAt, sideAt()), () => isLost || this.#isClosed || hasWork());
-      if (isLost || (this.#isClosed && this.#notices.size === 0)) return;
+      await this.#wait(Math.min(checkAt, sideAt()), () => isOver() || hasWork());
+      if (isOver()) return;
       const isCheck = checkAt <= clock.epoch();
       const batch = [...this.#notices];
       this.#notices.clear();

@@ -31,19 +31,19 @@ export async function hearsWhileIdle(
   time: TimeSource,
 ): Promise<boolean> {
   const arrivals = new Notifier();
-  let isHeard = false;
+  const heard = new Set<string>();
   const hear = (notification: Notification): void => {
-    isHeard ||= notification.channel === channel;
+    heard.add(notification.channel);
     arrivals.notify();
   };
   session.client.on("notification", hear);
   try {
     await pool.query(`SELECT ${NOT_DURABLE}, pg_notify($1, '')`, [channel]);
     const deadline = { time, epoch: time.epoch() + ECHO_MS };
-    return await waitUntil(() => isHeard, { watch: arrivals.watch, deadline });
+    return await waitUntil(() => heard.has(channel), { watch: arrivals.watch, deadline });
   } finally {
     session.client.off("notification", hear);
-    if (!isHeard) await session.query("UNLISTEN *");
+    if (!heard.has(channel)) await session.query("UNLISTEN *");
   }
 }
 

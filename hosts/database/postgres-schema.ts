@@ -61,10 +61,9 @@ export async function locateStore(
   store: StoreTables,
 ): Promise<StorePlace> {
   const parameters = new URLSearchParams(/\?([^#]*)/.exec(url)?.[1]);
-  const named = parameters.getAll("schema").at(-1) || undefined;
+  const named = parameters.getAll("schema").at(-1) ?? "";
   const found = await findTables(pool, store);
-  const tablesIn = (name?: string): FoundTables | undefined =>
-    found.find(({ schema }) => schema === name);
+  const hasTables = (name: string): boolean => found.some(({ schema }) => schema === name);
   // Tables that this user cannot read have never been its store.
   const isOld = (place?: StorePlace): boolean =>
     found.some(
@@ -73,7 +72,7 @@ export async function locateStore(
   const onPath = async (isCurrent: boolean): Promise<StorePlace | undefined> => {
     const [row] = await pool.query<{ path: string; schemas: string[] }>(PATH, [isCurrent]);
     const schema =
-      row?.schemas.find((name) => !store.searchesPath || tablesIn(name)) ?? row?.schemas[0];
+      row?.schemas.find((name) => !store.searchesPath || hasTables(name)) ?? row?.schemas[0];
     if (row === undefined || schema === undefined) return undefined;
     return { schema, path: `${escapeIdentifier(schema)}, ${row.path}`, isDefault: true };
   };
@@ -81,14 +80,14 @@ export async function locateStore(
   const current = await onPath(true);
   const isMeant = isOld(current) || parameters.get("options")?.includes("search_path") === true;
   const usual = isMeant ? current : await onPath(false);
-  if (named === undefined) {
+  if (named === "") {
     if (usual !== undefined) return usual;
     throw pool.errors.with({
       what: "its search path has no schema that the user may use",
       todo: "Grant the user USAGE and CREATE on its schema, or name one with ?schema= in the URL",
     });
   }
-  if (usual !== undefined && isOld(usual) && tablesIn(named) === undefined)
+  if (usual !== undefined && isOld(usual) && !hasTables(named))
     return { ...usual, warning: ignoredSchema(named, usual.schema, store) };
   // PostgreSQL would cut a long name short, so two could mean the same schema.
   if (Buffer.byteLength(named) > 63 || /^pg_|^\$user$|\0/.test(named))

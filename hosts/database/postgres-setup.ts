@@ -10,7 +10,7 @@ import { MARKS, findTables, locateStore } from "./postgres-schema.ts";
 import type { StorePlace, StoreTables } from "./postgres-schema.ts";
 
 /** Rows that are gone, as the rows of another table show. */
-export interface Loss extends Fault {
+interface Loss extends Fault {
   /** A condition. */
   readonly when: string;
   readonly isFatal?: boolean;
@@ -18,7 +18,7 @@ export interface Loss extends Fault {
   readonly adjust?: string;
 }
 
-export interface Remains {
+interface Remains {
   /** The schema, quoted. */
   readonly schema: string;
   readonly exists: (table: string) => boolean;
@@ -144,7 +144,7 @@ class StoreSetup {
     const [row] = await this.#pool.query<{ holds: boolean[] }>(
       `SELECT ARRAY[${items.map(condition).join()}] AS holds`,
     );
-    return items.filter((_, at) => row?.holds[at]);
+    return items.filter((_, at) => row?.holds[at] === true);
   }
 
   #make(parts: readonly StorePart[]): Promise<void> {

@@ -20,11 +20,11 @@ export function settingsTable(name: string): Table {
 }
 
 export function createTable({ name, columns, key }: Table): string {
-  return `CREATE TABLE IF NOT EXISTS ${name} (${columns}${key ? `, PRIMARY KEY (${key})` : ""})`;
+  return `CREATE TABLE IF NOT EXISTS ${name} (${columns}${key === undefined ? "" : `, PRIMARY KEY (${key})`})`;
 }
 
 export function createIndex(table: string, { name, on, where, isUnique }: TableIndex): string {
-  return `CREATE ${isUnique ? "UNIQUE " : ""}INDEX ${name} ON ${table} (${on})${where ? ` WHERE ${where}` : ""}`;
+  return `CREATE ${isUnique ? "UNIQUE " : ""}INDEX ${name} ON ${table} (${on})${where === undefined ? "" : ` WHERE ${where}`}`;
 }
 
 export function createTables(tables: readonly Table[]): string {

@@ -60,7 +60,7 @@ export async function benchCommits(print: Print): Promise<void> {
   const postgres = await Postgres.create("--commit_delay=5000", "--commit_siblings=0");
   const sides = ["server", "mute"].map((kind) => ({ kind, servers: new Array<Server>(), ms: 0 }));
   const atOnce = 10;
-  const times = 5;
+  const times = 3;
   const keepBuying = async (url: string): Promise<void> => {
     for (let time = 0; time < times; time += 1) await buy(url);
   };

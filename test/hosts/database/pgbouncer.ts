@@ -28,7 +28,11 @@ export async function connectTo(url: string): Promise<Client> {
 
 export async function sqlAt(url: string, text: string): Promise<Record<string, unknown>[]> {
   const client = await connectTo(url);
-  return (await client.query(text).finally(() => client.end())).rows;
+  try {
+    return (await client.query<Record<string, unknown>>(text)).rows;
+  } finally {
+    await client.end();
+  }
 }
 
 /** It ends with the test. Returns the URL of a database through it, to which `&name=value` can be added. */

@@ -40,11 +40,11 @@ async function statesOf(url: string, length: number) {
   const clients = await Promise.all(Array.from({ length }, () => connectTo(url)));
   for (const client of clients) await client.query("BEGIN");
   const states = clients.map(async (client) => {
-    const { rows } = await client.query(STATE);
+    const { rows } = await client.query<{ pid: number }>(STATE);
     await client.query("COMMIT").then(() => client.end());
-    return rows[0];
+    return rows;
   });
-  return (await Promise.all(states)).toSorted((a, b) => a.pid - b.pid);
+  return (await Promise.all(states)).flat().toSorted((a, b) => a.pid - b.pid);
 }
 
 async function relayDatabase(url: string) {

@@ -33,7 +33,7 @@ async function use(database: string, text: string) {
     messages: (await readAll(client, "c")).texts,
     warnings: [...sessions.warnings, ...relay.errors].map(String),
   };
-  client.close();
+  await client.close();
   await Promise.all([sessions.close(), relay.close()]);
   return found;
 }
@@ -76,7 +76,10 @@ describe("?schema=", () => {
     const usual = await start("", "a");
     const holder = await connectTo(url);
     onTestFinished(() => holder.end());
-    await holder.query(`SELECT pg_advisory_lock(${0x61757261}), pg_advisory_lock(${0x61757273})`);
+    await holder.query(
+      "SELECT pg_advisory_lock($1), pg_advisory_lock($2)",
+      [0x61757261, 0x61757273],
+    );
     const staging = await start("&schema=staging", "b");
     const live = await start("&schema=live", "c");
     const twin = await start("&options=-c%20search_path%3Dlive", "d");
@@ -179,7 +182,8 @@ describe("a start", () => {
     const { url, sql } = await used();
     await sql(`${verb} aura_sessions, aura_messages`);
     const found = await use(url, "b");
-    const lost = (table: string) => expect.stringContaining(`${table} was dropped or emptied`);
+    const lost = (table: string): unknown =>
+      expect.stringContaining(`${table} was dropped or emptied`);
     expect(found).toEqual({
       ...holding("b"),
       warnings: [lost("aura_sessions"), lost("aura_messages")],
@@ -226,7 +230,7 @@ describe("a start", () => {
     const missing = ["index aura_sessions_due", "function aura_refund", "trigger aura_refund"];
     expect(found).toEqual({
       ...holding("a", "b"),
-      warnings: missing.map((name) => expect.stringContaining(`${name} is missing`)),
+      warnings: missing.map((name): unknown => expect.stringContaining(`${name} is missing`)),
     });
     await sql("DROP INDEX aura_sessions_room");
     const refusal = await use(asGuest(url), "b").catch(String);
