@@ -65,17 +65,22 @@ async function expectPromisesKept(deployment: Deployment, kills: number): Promis
 }
 
 const SHARED = [
-  ["on PostgreSQL", testWith(postgresBin), (postgres: Postgres) => postgres.fresh()],
-  ["behind PgBouncer in transaction mode", testWith(postgresBin, pgbouncer), pooledStore],
+  ["on PostgreSQL", testWith(postgresBin), (postgres: Postgres) => postgres.fresh(), 50],
+  [
+    "behind PgBouncer in transaction mode",
+    testWith(postgresBin, pgbouncer),
+    pooledStore,
+    sized(20, 50),
+  ],
 ] as const;
 
-for (const [where, it, storeOn] of SHARED)
+for (const [where, it, storeOn, kills] of SHARED)
   it(
     `three processes ${where} finish every session through kills and a pause`,
     async () => {
       const postgres = await Postgres.create();
       onTestFinished(() => postgres.remove());
-      const [deployment, kills] = [new Deployment(await storeOn(postgres)), 50];
+      const deployment = new Deployment(await storeOn(postgres));
       await Promise.all([deployment.launch(), deployment.launch(), deployment.launch()]);
       for (let kill = 0; kill < kills; kill += 1) {
         if (kill === kills / 2) await pause(deployment);
