@@ -11,6 +11,8 @@ import { callAuthor } from "../../runtime/interpreter/instruction.ts";
 import { checkout as forCustomer } from "../fixtures/protocols/checkout/generated/checkout.customer.protocol.ts";
 import { checkout } from "../fixtures/protocols/checkout/generated/checkout.protocol.ts";
 import { checkout as forShop } from "../fixtures/protocols/checkout/generated/checkout.shop.protocol.ts";
+import { flaky as forChair } from "../fixtures/protocols/flaky/generated/flaky.chair.protocol.ts";
+import { flaky } from "../fixtures/protocols/flaky/generated/flaky.protocol.ts";
 import { payment as forMember } from "../fixtures/protocols/payment/generated/payment.member.protocol.ts";
 import { payment as forTreasurer } from "../fixtures/protocols/payment/generated/payment.treasurer.protocol.ts";
 import { root } from "../tidy/source.ts";
@@ -24,14 +26,14 @@ describe("outlines", () => {
   const modules = readdirSync(fixtures, { recursive: true, encoding: "utf8" }).filter((name) =>
     /generated.[^.]+\.[^.]+\.protocol\.ts$/.test(name),
   );
-  /** The protocol in `module`, with a word for each function and without its mark as an outline. */
+  /** The protocol in `module`, with a word for each function, and without `retry` and its mark as an outline. */
   const shapeOf = async (module: string): Promise<unknown> => {
     const exported: Record<string, AnyProtocol> = await import(join(fixtures, module));
     const protocol = Object.values(exported).find((each) => "scripts" in each);
     const text = JSON.stringify(
       protocol,
       function (this: Record<string, unknown>, key, value: unknown) {
-        if (key === "outline") return undefined;
+        if (key === "outline" || key === "retry") return undefined;
         // A Zod schema gains a property for each method that was read, also by another test file.
         if (value instanceof $ZodType) return value["_zod"].def;
         // Zod hides the function of a random default behind a getter.
@@ -48,6 +50,12 @@ describe("outlines", () => {
       const whole = module.replace(/\.[^.]+(?=\.protocol\.ts$)/, "");
       expect(await shapeOf(module), module).toEqual(await shapeOf(whole));
     }
+  });
+
+  it("leave out retry, which is its role's code", () => {
+    expect(JSON.stringify(forChair.scripts.chair)).toContain('"retry"');
+    expect(JSON.stringify(flaky.scripts.member)).toContain('"retry"');
+    expect(JSON.stringify(forChair.scripts.member)).not.toContain('"retry"');
   });
 });
 
