@@ -49,6 +49,11 @@ export interface WakeCondition {
   readonly need: number;
 }
 
+/** Whether the wait is for something in this process, such as the backlog or the store. */
+export function isLocal({ epoch, from }: WakeCondition): boolean {
+  return epoch === Infinity && from.length === 0;
+}
+
 export type Task<Result> = Generator<Pause, Result, void>;
 
 /** Awaits the value. The task pauses only for a promise. */

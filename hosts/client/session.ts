@@ -11,6 +11,7 @@ import { serverFailure } from "../../runtime/session/finish/served.ts";
 import type { AnyProtocol } from "../../runtime/session/parties/requirements.ts";
 import type { Receipt } from "../../runtime/receipt/receipt.ts";
 import type { Notice } from "../../runtime/session/observe/notices.ts";
+import type { RunConnection } from "../../runtime/session/observe/progress.ts";
 import { cancelRun } from "../../runtime/session/run/cancel.ts";
 import { epochsOf } from "../../runtime/time/durations.ts";
 import { Notifier } from "../../runtime/time/notifier.ts";
@@ -19,7 +20,6 @@ import { sameValue } from "../../runtime/value/canonical.ts";
 import { secondAfter } from "../wire/seconds.ts";
 import { applicantFor, isOutdated, versionOf } from "./applicant.ts";
 import type { Applicant } from "./applicant.ts";
-import { followConnection } from "./connection.ts";
 import { cancelled, finalError, invalid, invalidMessage, noRooms, otherVersion } from "./errors.ts";
 import { lockedOut, noStore, paused, refused, resumable, slowHandshake } from "./errors.ts";
 import { requireNewParams } from "./options.ts";
@@ -91,14 +91,21 @@ export class ClientSession {
     [this.#protocol, this.#options] = [protocol, options];
     const backlog = new LinkBacklog(options.time, () => this.#socket?.isOpen === true);
     this.#link = new Link(backlog, options.folder !== undefined || options.room !== undefined);
-    const update = followConnection(options.progress, this.#link, () => ({
-      isStored:
-        this.#wasAdmitted &&
-        this.#welcome?.isDurable === true &&
-        (options.room !== undefined || this.#link.offered > 0),
-      isReconnecting: this.#wasAdmitted && !this.#isOnline && !this.#isClosed && !this.#isEnded,
-    }));
+    const update = (): void => options.progress.connect(this.#connection);
     this.#changes.watch(update);
+    options.progress.watch(update);
+  }
+
+  get #connection(): RunConnection {
+    const link = this.#link;
+    // In a room that is still filling, the seat is all that there is to store.
+    const hasNothingToSend =
+      this.#roles === undefined ? this.#hasHeard : link.isDone || this.#options.progress.isIdle;
+    const hasStore = this.#wasAdmitted && this.#welcome?.isDurable === true;
+    return {
+      isStored: hasStore && hasNothingToSend && link.isDelivered,
+      isReconnecting: this.#wasAdmitted && !this.#isOnline && !this.#isClosed && !this.#isEnded,
+    };
   }
 
   async run(): Promise<unknown> {

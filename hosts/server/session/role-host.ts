@@ -3,6 +3,7 @@ import { ProtocolError } from "../../../dsl/errors.ts";
 import { systemEntropy as random } from "../../../runtime/crypto/system-entropy.ts";
 import { stalledError } from "../../../runtime/session/host/stall.ts";
 import { withSealingSecret } from "../../../runtime/session/parties/sealing.ts";
+import { isLocal } from "../../../runtime/task.ts";
 import type { Attempt, WakeCondition } from "../../../runtime/task.ts";
 import { Notifier } from "../../../runtime/time/notifier.ts";
 import { nowOf } from "../../../runtime/time/time-source.ts";
@@ -311,9 +312,4 @@ export class RoleHost {
         });
     } while (!lease.isValid);
   }
-}
-
-/** Whether the wait is for something in this process, such as the backlog or the store. */
-function isLocal({ epoch, from }: WakeCondition): boolean {
-  return epoch === Infinity && from.length === 0;
 }

@@ -1,13 +1,14 @@
 /** What an application can follow of one run: its notices, the values that its roles know, and its open prompts. */
 import type { Prompt, Values } from "../../../dsl/prompt.ts";
 import type { Participants } from "../../../dsl/role.ts";
+import { isLocal } from "../../task.ts";
 import type { Pause, WakeCondition } from "../../task.ts";
 import { Notifier } from "../../time/notifier.ts";
 import type { Notice } from "./notices.ts";
 
 /** How a run of `connect` stands with its server. For any other run, both are false. */
 export interface RunConnection {
-  /** The server's `store` has the session or the seat in its room, and every message that this side has sent so far. */
+  /** The server's `store` has the session or the seat in its room, and every message that this side can send for now. */
   readonly isStored: boolean;
   /** The run has lost its connection, and is trying to get another. */
   readonly isReconnecting: boolean;
@@ -54,6 +55,13 @@ export class Progress implements RunProgress {
   get waits(): readonly WakeCondition[] {
     const conditions = this.pauses.flatMap((pause) => pause.wake?.() ?? []);
     return conditions.filter(({ kind, from }) => kind !== "EpochReached" && from.length > 0);
+  }
+
+  /** Whether every role waits for a message, a time or the answer to a prompt, and none for an action. */
+  get isIdle(): boolean {
+    const isWaiting = ({ wake, isAsking, attempts = [] }: Pause): boolean =>
+      wake !== undefined && attempts.length === 0 && (isAsking === true || !wake().some(isLocal));
+    return this.pauses.length > 0 && this.pauses.every(isWaiting);
   }
 
   /** Why each running role waits. */

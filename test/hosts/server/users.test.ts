@@ -1,7 +1,9 @@
 /** Who gets a session: logins that change, expire or work only once, on one folder. */
 import fs from "node:fs";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
+import { passedAction } from "../../../dsl/contract.ts";
 import { storeOf } from "../../../hosts/react/run-store.ts";
+import { ask } from "../../../runtime/index.ts";
 import type { Orphan } from "../../../runtime/index.ts";
 import { say } from "../../runtime/scripts.ts";
 import { temporaryFolder } from "../relay/harness.ts";
@@ -22,7 +24,11 @@ import type { CustomerOptions } from "./shop.ts";
 const KEPT = expect.stringMatching(/to resume the session/);
 
 /** A credential is a name and a serial number. Each session has ordered, and waits until the test lets its user confirm. */
-async function shop(name: StoreName, options: Options = {}) {
+async function shop(
+  name: StoreName,
+  options: Options = {},
+  { Confirm }: { Confirm?: (context: never) => unknown } = {},
+) {
   const asked: unknown[] = [];
   const saved: unknown[] = [];
   const orphans: Orphan[] = [];
@@ -30,7 +36,11 @@ async function shop(name: StoreName, options: Options = {}) {
   let confirmation = stalled();
   const protocol = shopProtocol(
     [ORDER, awaits("Confirm", "customer"), say("Paid", "paid")],
-    [charges("Order", order), say("Confirm", () => confirmation.run()), awaits("Paid", "shop")],
+    [
+      charges("Order", order),
+      say("Confirm", Confirm ?? (() => confirmation.run())),
+      awaits("Paid", "shop"),
+    ],
   );
   const cluster = await Cluster.of(name, protocol, {
     authenticate: ({ credential }) => {
@@ -247,14 +257,16 @@ it("anonymous users are told apart by their credentials, with one warning", asyn
 
 describe("a run", () => {
   it("says when its messages are stored, and when it reconnects", async () => {
-    const { cluster, visit, drop, confirm } = await shop("SQLite");
-    const { run } = await visit("ann");
+    const { cluster, visit, drop } = await shop("SQLite", {}, { Confirm: passedAction });
+    const { run } = await visit("ann", { actions: { customer: { Confirm: ask } } });
     const { snapshot } = storeOf(run);
-    expect(snapshot()).toMatchObject({ isStored: true, isReconnecting: false });
+    expect(snapshot()).toMatchObject({ status: "asking", isStored: true, isReconnecting: false });
     cluster.network.isReachable = false;
     await drop();
     expect(snapshot()).toMatchObject({ isStored: true, isReconnecting: true });
-    await confirm();
+    const answered = snapshot().prompt?.answer({ text: "yes" });
+    await cluster.pass(3);
+    await answered;
     const stored = watched(run.stored());
     await cluster.pass(1);
     expect(snapshot()).toMatchObject({ status: "waiting", isStored: false, isReconnecting: true });
@@ -264,6 +276,21 @@ describe("a run", () => {
     expect(snapshot()).toMatchObject({ status: "done", isStored: true, isReconnecting: false });
     expect(stored).toEqual({ isOver: true });
   });
+
+  it.each([undefined, "desk"])(
+    "is not stored while an action works on its next message (room: %s)",
+    async (room) => {
+      const upload = stalled();
+      const { cluster, visit } = await shop("SQLite", {}, { Confirm: upload.run });
+      const { run } = await visit("ann", { room });
+      const stored = watched(run.stored());
+      await cluster.pass(3);
+      expect([upload.calls, stored.isOver, run.isStored]).toEqual([1, false, false]);
+      upload.resolve({ text: "yes" });
+      await cluster.pass(1);
+      expect(stored).toEqual({ isOver: true });
+    },
+  );
 
   it("is never stored by a server without a store, or if it is refused", async () => {
     const { visit } = await shop("memory");
