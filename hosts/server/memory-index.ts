@@ -1,6 +1,6 @@
 /** For a service without a store: finds the sessions of rooms, and remembers why the latest sessions were ended. */
 import type { Refusal } from "./refusals.ts";
-import { isOpen } from "./state/head.ts";
+import { isOpen, tokensOf } from "./state/head.ts";
 import type { Head } from "./state/head.ts";
 import type { ServerSession } from "./session/server-session.ts";
 
@@ -34,7 +34,8 @@ export class MemoryIndex {
     if (isOpen(head)) this.room.set(name, id);
     else if (this.room.get(name) === id) this.room.delete(name);
     if (head.seats === before?.seats && head.ending === undefined) return;
-    for (const { token } of before?.seats ?? []) this.token.delete(token);
-    if (head.ending === undefined) for (const { token } of head.seats) this.token.set(token, id);
+    for (const { token } of before ? tokensOf(before) : []) this.token.delete(token);
+    if (head.ending === undefined)
+      for (const { token } of tokensOf(head)) this.token.set(token, id);
   }
 }

@@ -15,6 +15,7 @@ import type { Claim } from "./logins.ts";
 import * as refusals from "./refusals.ts";
 import { refuse } from "./refusals.ts";
 import type { Refusal } from "./refusals.ts";
+import { seatOf } from "./state/gathering.ts";
 import { sizesOf } from "./state/room-sizes.ts";
 import type { ServiceContext } from "./session/context.ts";
 import { isOpen } from "./state/head.ts";
@@ -147,11 +148,13 @@ export class Reception {
       const { protocol, opening, served, time } = session.context;
       const { ending, seats, room } = session.head;
       if (opening === undefined && ending !== undefined) return "ended";
-      const seat = seats.find((each) => each.token === token);
+      const seat = seatOf(seats, token);
       if (seat === undefined) return "ended";
       const tag = ownerTag(token, seat.owner);
       const claim = { ...seat, protocol: protocol ?? served, room: room?.name, tag };
       if (!isChecked && this.#logins.isNeeded(frame, claim)) return claim;
+      const isSeated = seats.includes(seat) || (await session.reclaim(token));
+      if (isSeated !== true) return isSeated === false ? refusals.SEAT_TAKEN_OVER : undefined;
       if (isChecked && !(await session.keepCredential(seat, credentialHash(frame))))
         return undefined;
       if (protocol === undefined && awaitsVersion(session.head, frame, time.epoch()))

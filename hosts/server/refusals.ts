@@ -176,6 +176,12 @@ export const SEAT_LOST: Refusal = {
   hasActed: false,
 };
 
+export const SEAT_TAKEN_OVER: Refusal = {
+  ...SEAT_LOST,
+  what: "another client of this user took its seat in the room while it was offline",
+  todo: "Continue in that client. Once its session has ended, connecting again begins another",
+};
+
 export function roleTaken(role: string): Refusal {
   return {
     ...ROOM_BEGUN,

@@ -105,9 +105,12 @@ export class ServedSessions {
   async countOf(owner: string): Promise<number> {
     const isOwn = ({ head }: ServerSession): boolean =>
       isOpen(head) && head.seats.some((seat) => countedOwner(head, seat) === owner);
-    return (
-      (await this.tables())?.countOf(owner) ?? [...this.resident.values()].filter(isOwn).length
-    );
+    const own = [...this.resident.values()].filter(isOwn);
+    const tables = await this.tables();
+    if (tables === undefined) return own.length;
+    // The user may just have cancelled one.
+    await Promise.all(own.map((session) => session.flushed()));
+    return tables.countOf(owner);
   }
 
   /** The id of the session with this seat, of this room's open session, or of this session on the ledger. */

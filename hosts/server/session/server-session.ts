@@ -14,7 +14,7 @@ import type { Callbacks } from "../../../runtime/wait/callbacks.ts";
 import { ended } from "../refusals.ts";
 import type { Refusal } from "../refusals.ts";
 import { SERVER } from "../../wire/roles.ts";
-import { entered, gathered, gatheringTime } from "../state/gathering.ts";
+import { entered, gathered, gatheringTime, reclaimed } from "../state/gathering.ts";
 import type { Entrant } from "../state/gathering.ts";
 import type { OpenSession } from "../serve-options.ts";
 import {
@@ -192,6 +192,13 @@ export class ServerSession {
     return (await this.#log.flushed()) ? outcome : undefined;
   }
 
+  /** Returns a borrowed seat to its client. Resolves with whether that has it, or with nothing if the session has left memory. */
+  async reclaim(token: string): Promise<boolean | undefined> {
+    this.#log.update((head) => reclaimed(head, token));
+    if (!(await this.#log.flushed())) return undefined;
+    return this.head.seats.some((seat) => seat.token === token);
+  }
+
   /** Records the hash of a seat's latest credential, which may work only once. Returns false if the session has left memory. */
   async keepCredential(seat: Seat, credential: string): Promise<boolean> {
     if (seat.credential === credential) return true;
@@ -210,6 +217,11 @@ export class ServerSession {
   /** Another process may have written this version. */
   hear(version = Infinity): void {
     if (version > this.#log.version) void this.#log.refresh();
+  }
+
+  /** Resolves when the changes so far are stored, or the session has left memory. */
+  async flushed(): Promise<void> {
+    await this.#log.flushed();
   }
 
   /** Does what is due, and resolves when that has begun. */

@@ -12,7 +12,7 @@ import { soon } from "../../../runtime/time/wall-clock.ts";
 import { countsOf } from "../../wire/ledger.ts";
 import { SessionSecrets } from "../store/session-secrets.ts";
 import type { Revision, SessionRow } from "../store/session-row.ts";
-import { countedOwner, isOpen } from "../state/head.ts";
+import { isOpen, tokensOf } from "../state/head.ts";
 import type { Change, Head } from "../state/head.ts";
 
 export interface ReplicaOptions {
@@ -251,5 +251,5 @@ export class SessionReplica {
 }
 
 function seatsOf(head: Head): string {
-  return head.seats.map((seat) => [seat.token, countedOwner(head, seat)]).join();
+  return JSON.stringify(tokensOf(head));
 }

@@ -31,6 +31,7 @@ export interface Entrant {
   readonly isAtLimit?: boolean;
 }
 
+const MAX_FORMER_TOKENS = 8;
 const NO_PARAMS: Ending = {
   code: "InvalidInput",
   reason: "Declined",
@@ -61,17 +62,43 @@ export function entered(head: Head, entrant: Entrant, now: number): Head | Refus
   if (twice !== undefined) return refusals.alreadyMember(twice);
   if (rest.seats.some(({ key }) => key === seat.key)) return refusals.INVALID_GREETING;
   if (digest !== head.digest) return { ...refusals.ROOM_VERSION, digest: head.digest };
-  const isHeir = isReplaced && earlier?.hasParams === true && params === undefined;
-  const agreed = (isHeir ? head : rest).room?.params ?? params;
+  const keepsParams = params === undefined || params === (head.room.params ?? params);
+  const agreed = (keepsParams ? head : rest).room?.params ?? params;
   if (params !== undefined && params !== agreed) return refusals.OTHER_PARAMS;
-  const seats = [...rest.seats, isHeir ? heirOf(earlier, seat) : seat];
+  const seats = [...rest.seats, isReplaced && earlier ? heirOf(earlier, seat, keepsParams) : seat];
   return { ...rest, room: { ...head.room, params: agreed }, seats };
 }
 
-/** A user who comes back without params keeps them. A visit without a folder only borrows the seat of a client with one. */
-function heirOf(earlier: Seat, seat: Seat): Seat {
-  const displaced = earlier.isDurable ? earlier : earlier.displaced;
-  return { ...seat, hasParams: true, displaced: seat.isDurable ? undefined : displaced };
+/** A user who comes back keeps the params, unless they pass others. A client without a folder then only borrows the seat of one with a folder. */
+function heirOf(earlier: Seat, seat: Seat, keepsParams: boolean): Seat {
+  const { token, isDurable, formerTokens = [] } = earlier;
+  const lender = isDurable ? earlier : earlier.displaced;
+  return {
+    ...seat,
+    hasParams: seat.hasParams ?? earlier.hasParams,
+    displaced: keepsParams && !seat.isDurable ? lender : undefined,
+    formerTokens: [...formerTokens, ...(isDurable ? [token] : [])].slice(-MAX_FORMER_TOKENS),
+  };
+}
+
+/** The seat that has this token, or had it before another client of its user came. */
+export function seatOf(seats: readonly Seat[], token: string): Seat | undefined {
+  const own = seats.find((seat) => seat.token === token);
+  const heir = seats.find(({ formerTokens }) => formerTokens?.includes(token) === true);
+  if (own !== undefined || heir === undefined) return own;
+  return heir.displaced?.token === token
+    ? heir.displaced
+    : { ...heir, token, credential: undefined };
+}
+
+/** Gives a borrowed seat back to the client with this token, unless the session has begun. */
+export function reclaimed(head: Head, token: string): Head {
+  const isLent = ({ displaced }: Seat): boolean => displaced?.token === token;
+  if (!isGathering(head)) return head;
+  return withSeats(
+    head,
+    head.seats.map((seat) => (isLent(seat) ? (seat.displaced ?? seat) : seat)),
+  );
 }
 
 /** Frees the seats of clients that will not come back, and begins or ends the session if it is time. */
@@ -155,14 +182,19 @@ function paramsOf({ params }: Room, protocol: AnyProtocol): Uint8Array {
 
 function vacated(head: Head, isGone: (seat: Seat) => boolean): Head {
   const seats = head.seats.map((seat) => (isGone(seat) ? (seat.displaced ?? seat) : seat));
-  const isReturned = seats.some((seat, at) => seat !== head.seats[at]);
-  return without(isReturned ? { ...head, seats } : head, isGone);
+  return without(withSeats(head, seats), isGone);
+}
+
+function without(head: Head, isGone: (seat: Seat) => boolean): Head {
+  return withSeats(
+    head,
+    head.seats.filter((seat) => !isGone(seat)),
+  );
 }
 
 /** The params go with the last client that passed them. */
-function without(head: Head, isGone: (seat: Seat) => boolean): Head {
-  const seats = head.seats.filter((seat) => !isGone(seat));
-  if (seats.length === head.seats.length || head.room === undefined) return head;
+function withSeats(head: Head, seats: readonly Seat[]): Head {
+  if (head.room === undefined || head.seats.every((seat, at) => seat === seats[at])) return head;
   const params = seats.some(({ hasParams }) => hasParams === true) ? head.room.params : undefined;
   return { ...head, seats, room: { ...head.room, params } };
 }

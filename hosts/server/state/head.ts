@@ -87,8 +87,10 @@ export interface Seat {
   readonly owner?: string | undefined;
   /** As `credentialHash`, of the latest credential that was authenticated. Version 0.2 stored none. */
   readonly credential?: string | undefined;
-  /** While the room fills: its user's seat with a folder and the params, which returns if this client leaves. */
+  /** While the room fills: its user's seat with a folder, which this client without one has only borrowed. */
   readonly displaced?: Omit<Seat, "displaced"> | undefined;
+  /** The tokens of the latest clients with a folder that had this seat before. They are told who has it. */
+  readonly formerTokens?: readonly string[] | undefined;
   /** A snapshot of the user, if the server has a store. */
   readonly user?: string | undefined;
   /** The client has a folder. */
@@ -163,8 +165,17 @@ export function hasFinished({ isDone, ending }: Seat): boolean {
 }
 
 /** The user against whose limit an open session's seat counts. A room goes on without those who have finished or left. */
-export function countedOwner({ room }: Head, seat: Seat): string | undefined {
-  return room !== undefined && hasFinished(seat) ? undefined : seat.owner;
+export function countedOwner({ room, isAborted }: Head, seat: Seat): string | undefined {
+  const isOver = isAborted === true || (room !== undefined && hasFinished(seat));
+  return isOver ? undefined : seat.owner;
+}
+
+/** The tokens by which clients find the session, each with the user that it counts against. */
+export function tokensOf(head: Head): readonly { token: string; owner: string | undefined }[] {
+  return head.seats.flatMap((seat) => [
+    { token: seat.token, owner: countedOwner(head, seat) },
+    ...(seat.formerTokens ?? []).map((token) => ({ token, owner: undefined })),
+  ]);
 }
 
 export function isAway({ awayAt = Infinity }: Seat, now: number): boolean {

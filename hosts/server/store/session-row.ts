@@ -8,7 +8,7 @@ import type { SignedEvent } from "../../../runtime/event/envelope.ts";
 import { decode, encode } from "../../../runtime/value/cbor.ts";
 import { binary } from "../../wire/encoding.ts";
 import { readEvents } from "../../wire/ledger.ts";
-import { countedOwner, isOpen } from "../state/head.ts";
+import { isOpen, tokensOf } from "../state/head.ts";
 import type { Head } from "../state/head.ts";
 import type { ServerKey } from "./server-keys.ts";
 import type { SessionTables, StoredHead } from "./session-tables.ts";
@@ -78,9 +78,7 @@ export class SessionRow {
       ),
       secrets: erasesSecrets ? undefined : list("secrets", secrets),
       erasesSecrets,
-      seats: changesSeats
-        ? head.seats.map((seat) => ({ token: seat.token, owner: countedOwner(head, seat) }))
-        : undefined,
+      seats: changesSeats ? tokensOf(head) : undefined,
     });
   }
 

@@ -34,6 +34,7 @@ const seat = v.object({
   sealingKey: text,
   owner: text,
   credential: text,
+  formerTokens: v.optional(names),
   user: text,
   isDurable: v.boolean(),
   hasParams: flag,

@@ -86,6 +86,41 @@ describe.each(EVERYWHERE)("a room in %s", (name, it) => {
     },
   );
 
+  it.each([
+    ["the same params", { params: { item: "tea" } }],
+    ["no params", {}],
+  ])("lends a seat to its user's client with %s and no folder", async (_, look) => {
+    const { cluster, enter } = await hall(name);
+    const first = { folder: temporaryFolder(), params: { item: "tea" } };
+    for (const options of [first, look]) {
+      await (await enter("buyer", options)).run.close();
+      await cluster.pass(1);
+    }
+    const borrower = await enter("buyer", look);
+    const buyer = await enter("buyer", first);
+    await cluster.pass(3);
+    expectFailure(borrower, { code: "NotAdmitted" });
+    const seller = await enter("seller");
+    await cluster.pass(8);
+    expect([buyer.value ?? buyer.error, seller.value]).toEqual([DEAL, DEAL]);
+    expect(await seller.run.roster()).toMatchObject({ params: first.params });
+  });
+
+  it("tells a client that another of its user has its seat, and nobody else", async () => {
+    const { cluster, enter } = await hall(name);
+    const laptop = { folder: temporaryFolder(), params: { item: "tea" } };
+    for (const options of [laptop, { folder: temporaryFolder() }]) {
+      await (await enter("buyer", options)).run.close();
+      await cluster.pass(1);
+    }
+    const stranger = await enter("buyer", { ...laptop, credential: "bob" });
+    await cluster.pass(3);
+    expectFailure(stranger, { what: expect.stringContaining("'buyer' is taken") });
+    const buyer = await enter("buyer", laptop);
+    await cluster.pass(3);
+    expectFailure(buyer, { code: "NotAdmitted", what: expect.stringMatching(/took its seat/) });
+  });
+
   it("does not count against a user who has left it, or has finished", async () => {
     const scripts = {
       ...market(stalled().run).scripts,

@@ -127,6 +127,26 @@ describe.each(["memory", "SQLite"] as const)("with sessions in %s", (name) => {
     ]);
   });
 
+  it("a user at her limit can begin a session as soon as she has cancelled one", async () => {
+    const undo = stalled();
+    const held = { ...charges("Hold", () => ({ text: "held" })), undo: undo.run };
+    const protocol = shopProtocol(
+      [held, ORDER],
+      [awaits("Hold", "shop"), say("Order", stalled().run)],
+    );
+    const cluster = await Cluster.of(name, protocol, { limits: { sessionsPerUser: 1 } });
+    const first = cluster.connect({ credential: "ann" });
+    await cluster.pass(1);
+    first.run.cancel();
+    await first.run.result.catch(() => undefined);
+    const second = cluster.connect({ credential: "ann" });
+    await cluster.pass(1);
+    const third = cluster.connect({ credential: "ann" });
+    await cluster.pass(1);
+    expect([second.error, third.error?.reason]).toEqual([undefined, "LimitExceeded"]);
+    undo.resolve(undefined);
+  });
+
   it("only its user learns how a session has ended meanwhile", async () => {
     const { cluster, park, visit, confirm, saved, orphans } = await shop(name);
     await park("ann 1");
