@@ -28,9 +28,20 @@ export class Reporter {
   /** @param isRoutine a client's doing, which is worth no warning */
   error(failure: unknown, client?: Client, isRoutine = false): void {
     const onError = this.#onError;
-    if (onError !== undefined)
-      this.track(() => onError(failure, client && forLoggers(client))).catch(warn);
-    else if (!isRoutine) warn(failure);
+    if (onError === undefined) return void (isRoutine || warn(failure));
+    const report = (): unknown => {
+      try {
+        return onError(failure, client && forLoggers(client));
+      } catch (error) {
+        // A general reporter may have a second parameter of its own, which the client does not fit.
+        if (client === undefined || !(error instanceof TypeError)) throw error;
+        return onError(failure);
+      }
+    };
+    this.track(report).catch((error: unknown) => {
+      if (!isRoutine && error !== failure) warn(failure);
+      warn(error);
+    });
   }
 
   /** Never rejects: the callback's error is reported. */

@@ -7,6 +7,7 @@ import { vetted } from "../../contracts/claim/generated/vetted.protocol.ts";
 import { edited } from "../../runtime/scripts.ts";
 import { Cluster } from "./cluster.ts";
 import type { AnyProtocol } from "./cluster.ts";
+import { plainShop } from "./shop.ts";
 
 it("the callbacks' arguments are safe to log, and can still be read and copied", async () => {
   const user = { id: "ann", hash: "PRIVATE hash" };
@@ -49,6 +50,33 @@ it("the callbacks' arguments are safe to log, and can still be read and copied",
   expect(reported).toMatchObject({ user, params });
   expect(structuredClone(orphan)).toMatchObject({ user, session: { params } });
   expect(JSON.parse(JSON.stringify(client))).toMatchObject({ user, params });
+});
+
+describe("an onError", () => {
+  const locked = new Error("locked");
+  async function failingWith(onError: (error: unknown) => void) {
+    const warn = vi.spyOn(process, "emitWarning").mockImplementation(() => undefined);
+    onTestFinished(() => warn.mockRestore());
+    const save = () => Promise.reject(locked);
+    const cluster = await Cluster.of("memory", plainShop, { save, onError });
+    cluster.connect();
+    await cluster.pass(5);
+    return warn.mock.calls.map(([warning]) => warning);
+  }
+
+  it("with a second parameter of its own gets the error", async () => {
+    const lines: unknown[] = [];
+    const report = (error: unknown, tag = "shop") => void lines.push([tag.toUpperCase(), error]);
+    expect([await failingWith(report), lines]).toEqual([[], [["SHOP", locked]]]);
+  });
+
+  it("that throws loses neither error", async () => {
+    const full = new Error("the log is full");
+    const report = () => {
+      throw full;
+    };
+    expect(await failingWith(report)).toEqual([locked, full]);
+  });
 });
 
 describe("serve warns of steps that a client can read without receiving them", () => {
