@@ -212,15 +212,17 @@ export class ClientSession {
   }
 
   async #reach(applicant: Applicant, deadline: number, seconds: number): Promise<void> {
-    const { signal, time } = this.#options;
+    const { signal, time, credential } = this.#options;
     const isAnswered = (): boolean => this.#isOnline || this.#isForeign;
     this.#connect(applicant);
     if (await this.#until(isAnswered, signal, deadline)) return;
     if (signal.aborted) {
       // Only its own user can cancel a session.
-      const isDecided = (): boolean =>
-        !this.#isUnconfirmed || this.#isForeign || this.#hasLostConnection;
-      await this.#until(isDecided, undefined, time.epoch() + FAREWELL_SECONDS);
+      // Without a credential, the user may be a cookie's, which the server has begun to check since the last run.
+      const mayBeForeign = this.#stored?.welcome !== undefined && credential === undefined;
+      const wait = this.#isUnconfirmed ? FAREWELL_SECONDS : mayBeForeign ? ABORT_SECONDS : 0;
+      const isDecided = (): boolean => isAnswered() || this.#hasLostConnection;
+      if (wait > 0) await this.#until(isDecided, undefined, time.epoch() + wait);
       if (this.#isUnconfirmed && !this.#isForeign) this.#lose(cancelled(signal), true);
       return;
     }

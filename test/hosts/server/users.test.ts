@@ -209,6 +209,20 @@ describe("reauthenticate", () => {
     expect(saved).toEqual(["bob"]);
   });
 
+  it("lets no other user cancel a session that began without it", async () => {
+    const authenticate = vi.fn<() => string>(() => "ann");
+    const { cluster, park, visit, confirm, saved, order } = await shop("SQLite", { authenticate });
+    await park();
+    await cluster.first.close();
+    await cluster.start({ reauthenticate: true });
+    authenticate.mockReturnValue("bob");
+    expectFailure(await visit(undefined, { signal: AbortSignal.abort() }), { reason: "Cancelled" });
+    authenticate.mockReturnValue("ann");
+    await visit();
+    await confirm();
+    expect([saved, order.mock.calls.length]).toEqual([["ann"], 1]);
+  });
+
   it.each([
     ["refuses", 10, () => false, 0],
     ["throws", 50, () => Promise.reject(new Error("no database")), 1],
