@@ -25,7 +25,7 @@ export class Origins {
     const { origin, cookie } = headers;
     if (origin === undefined) return true;
     if (this.#isAllowed !== undefined)
-      return origin !== "null" && (await this.#isAllowed(origin)) === true;
+      return origin !== "null" && Boolean(await this.#isAllowed(origin));
     if (cookie !== undefined && !this.#hasWarned && !isOwn(origin, headers)) {
       this.#hasWarned = true;
       process.emitWarning(

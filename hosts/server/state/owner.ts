@@ -11,28 +11,40 @@ export interface Ownership {
   readonly hasId: boolean;
 }
 
-const IDS = ["id", "sub", "_id", "userId", "uid"];
+const IDS = ["id", "sub", "_id", "userId", "user_id", "uid"];
 /** An id may be unique only within these. For `iss`, see OpenID Connect Core 1.0, section 5.7. */
-const SCOPES = ["iss", "tenant", "tenantId"];
+const SCOPES = ["iss", "tenant", "tenantId", "tenant_id"];
 const ANYBODY: Ownership = { owner: undefined, hasId: false };
 
 export function ownershipOf(user: unknown): Ownership {
   try {
-    const isRecord = typeof user === "object" && !(user instanceof Uint8Array);
-    const fields = isRecord ? IDS.filter((name) => name in Object(user)) : [];
-    const ids = fields.map((name) => fieldOf(user, name));
-    const isWhole = isRecord && fields.length === 0;
-    const name = isWhole ? dataOf(user) : (isRecord ? ids : [user]).map(idOf).find(isName);
-    if (!isName(name)) return ANYBODY;
-    const scopes = SCOPES.map((scope) => {
-      const value = fieldOf(user, scope);
-      return idOf(fieldOf(value, "id") ?? value);
-    });
-    const text = canonicalText(!isWhole && scopes.some(isName) ? [name, ...scopes] : name);
-    return { owner: toHex(labelled("aura/web/user/v1", text)), hasId: !isWhole };
+    const { name, isId } = nameOf(user);
+    const given = isId ? SCOPES.map((scope) => fieldOf(user, scope)) : [];
+    const scopes = given.map(nameOf);
+    const isUnreadable = (value: unknown, at: number): boolean =>
+      isRecord(value) && !isName(scopes[at]?.name);
+    if (!isName(name) || given.some(isUnreadable)) return ANYBODY;
+    const names = scopes.map((scope) => scope.name);
+    const text = canonicalText(names.some(isName) ? [name, ...names] : name);
+    const hasId = isId && scopes.every((scope) => scope.isId);
+    return { owner: toHex(labelled("aura/web/user/v1", text)), hasId };
   } catch {
     return ANYBODY;
   }
+}
+
+/** The id of a user or a tenant. A record without one is named by its whole value. */
+function nameOf(value: unknown): { readonly name: unknown; readonly isId: boolean } {
+  if (!isRecord(value)) return { name: idOf(value), isId: true };
+  const ids = IDS.filter((field) => field in value).map((field) => idOf(fieldOf(value, field)));
+  return ids.length === 0
+    ? { name: dataOf(value), isId: false }
+    : { name: ids.find(isName), isId: true };
+}
+
+function isRecord(value: unknown): value is object {
+  const isId = value instanceof Uint8Array || typeof fieldOf(value, "toHexString") === "function";
+  return typeof value === "object" && value !== null && !isId;
 }
 
 /** What a client keeps of its seat's owner. With it, a server that has forgotten the session still knows whom to tell so. */

@@ -27,6 +27,9 @@ it.each<[string, (name: string, login: number) => unknown, boolean]>([
   ["claims", (sub, iat) => ({ sub, iat }), true],
   ["subjects of two issuers", (iss, iat) => ({ iss, sub: "1", iat }), true],
   ["ids of two tenants", (id, seen) => ({ id: 0, tenant: { id, seen } }), true],
+  ["ids of two tenants' rows", (id) => ({ id: 0, tenant: new Row(id) }), true],
+  ["ids of two tenants without ids", (slug) => ({ id: 0, tenant: { slug } }), false],
+  ["columns", (tenant_id, seen) => ({ user_id: 0, tenant_id, seen }), true],
   ["rows", (name) => new Row(name), true],
   ["documents", (name, seen) => ({ _id: new ObjectId(name), seen }), true],
   ["compound ids", (a, login) => ({ id: login === 1 ? { a, b: 1 } : { b: 1, a } }), true],
@@ -55,6 +58,7 @@ it.each<unknown>([
   { id: 2 ** 60 },
   { id: () => 1 },
   { id: new WeakMap() },
+  { id: 1, tenant: new WeakMap() },
   Symbol("ann"),
 ])("takes %o for nobody in particular", (user) => {
   expect(ownershipOf(user)).toEqual({ owner: undefined, hasId: false });
