@@ -6,7 +6,7 @@ import type { Duration } from "./duration.ts";
 export interface Retry {
   /** The most calls, including the first. */
   readonly attempts: number;
-  /** The pause after the first failure, which doubles after each further one. A number counts epochs. Default: `"1s"`. */
+  /** The pause after the first failure, which doubles after each further one. A number below 100 counts epochs. Default: `"1s"`. */
   readonly delay?: Duration | number;
   /** The longest pause. */
   readonly maxDelay?: Duration | number;
@@ -15,8 +15,11 @@ export interface Retry {
 }
 
 const isCount = (value: unknown): boolean => Number.isSafeInteger(value) && Number(value) >= 1;
-const isSpan = (value: unknown): boolean => isCount(secondsOf(value) ?? value);
-const SPAN = 'a duration of at least "1s", as a whole number with s, m, h or d';
+/** A larger number was probably meant as milliseconds, and would outlast the step's deadline. */
+const MAX_EPOCHS = 99;
+const isSpan = (value: unknown): boolean =>
+  typeof value === "number" ? isCount(value) && value <= MAX_EPOCHS : isCount(secondsOf(value));
+const SPAN = `a duration of at least "1s", as a whole number with s, m, h or d. A bare number counts epochs, not milliseconds, and is at most ${MAX_EPOCHS}`;
 
 const FIELDS: Readonly<Record<string, readonly [(value: unknown) => boolean, string]>> = {
   attempts: [isCount, "a whole number of at least 1, which includes the first call"],
