@@ -5,6 +5,8 @@ import type { Retry } from "../../index.ts";
 import { withVersions } from "../../runtime/index.ts";
 import { fleet } from "../../runtime/simulator/testing.ts";
 import { flaky } from "../fixtures/protocols/flaky/generated/flaky.protocol.ts";
+import { tryBooking } from "../fixtures/protocols/saga/generated/try-booking.protocol.ts";
+import type { Desk } from "../fixtures/protocols/saga/optional.ts";
 import { temporaryFolder } from "../hosts/relay/harness.ts";
 import { Cluster } from "../hosts/server/cluster.ts";
 import type { AnyProtocol } from "../hosts/server/cluster.ts";
@@ -187,6 +189,7 @@ it.each([
   [{ delay: "1s" }, "retry.attempts is missing"],
   [{ attempts: 0 }, "retry.attempts is invalid"],
   [{ attempts: 2, delay: "100ms" }, "retry.delay is invalid"],
+  [{ attempts: 2, delay: 500 }, "retry.delay is invalid"],
   [{ attempts: 2, maxDelay: -1 }, "retry.maxDelay is invalid"],
   [{ attempts: 2, isFinal: true }, "retry.isFinal is invalid"],
   [{ attempts: 2, backoff: 2 }, "'backoff' is not an option of retry"],
@@ -225,4 +228,24 @@ it("a stored session leaves memory between attempts, and continues under the nex
   const second = cluster.connect({ folder, params });
   await cluster.pass(1);
   expect([second.value, cluster.errors, cluster.orphans]).toEqual(["paid", [], []]);
+});
+
+it("an action that has failed for good in an optional call is not called after a restart", async () => {
+  const book = vi.fn<Desk["book"]>((step) => {
+    if (step === "Pay") throw new Error("declined");
+    return step;
+  });
+  const saw = vi.fn<Desk["saw"]>().mockReturnValueOnce(new Promise(() => undefined));
+  const devices = fleet("agency", "hotel");
+  const { runs } = await devices.start(tryBooking, {
+    participants: { agency: "agency", hotel: "hotel" },
+    inputs: () => ({ book, saw, cancel: () => undefined }),
+    actionTimeout: 0,
+  });
+  await devices.skip("1m");
+  await devices.restart("agency");
+  await runs.agency.result;
+  await devices.skip("1h");
+  expect(book.mock.calls.map(([step]) => step)).toEqual(["Hold", "Room", "Pay"]);
+  expect(runs.agency.orphans).toEqual([]);
 });

@@ -63,7 +63,7 @@ export class RoleEffects implements TrackedRole {
   undoer: Undoer | undefined;
   readonly counts: Counts;
   readonly #effects = new Map<string, Effect>();
-  /** Actions with an `undo` that are journalled as begun, but have no effect: they did not start, or they threw. */
+  /** Actions with an `undo` that are journalled as begun, but did not start. */
   readonly #void = new Set<string>();
   #hasHandlerFailed = false;
   #end: RoleEnd | undefined;
@@ -185,11 +185,14 @@ export class RoleEffects implements TrackedRole {
    * run before a restart may have succeeded.
    */
   ended(call: ActionCall, end: ActionEnd): void {
-    const isEffect = end.status === "answered" || this.#isRepeat(call);
-    if (isEffect) this.#void.delete(call.key);
-    else if (call.undo !== undefined) this.#void.add(call.key);
-    if (isEffect) this.#effects.set(call.key, { call, end });
-    else this.#effects.delete(call.key);
+    const { key } = call;
+    this.#void.delete(key);
+    if (end.status === "answered" || this.#isRepeat(call)) this.#effects.set(key, { call, end });
+    else {
+      this.#effects.delete(key);
+      // The role continues if the step is in an optional call. A restart must not take the action for one that it cut off.
+      this.#write((journal) => journal.record(PREFIX + key, REPORTED));
+    }
     this.review();
   }
 
