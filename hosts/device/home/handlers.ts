@@ -9,7 +9,7 @@ import type { Asking } from "../../../protocols/index.ts";
 import type { DeviceAgent, Invitation, Joining, Orphan, Session } from "../../../runtime/index.ts";
 import { peerText } from "../../../runtime/event/peer-text.ts";
 import { mayUndo } from "../../../runtime/session/finish/late-abort.ts";
-import { retryStalled } from "../../../runtime/session/host/stall.ts";
+import { retryStalled } from "../../../runtime/session/host/resume.ts";
 import { answerInvitations } from "../../../runtime/session/open/answer-invitations.ts";
 import { requireProtocol } from "../../../runtime/session/open/arguments.ts";
 import { fieldOf } from "../../../runtime/session/host/passed-actions.ts";

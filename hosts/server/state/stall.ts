@@ -1,13 +1,11 @@
 /** A stored session that the server cannot run is stalled: it stays as it is, and is tried again. */
-import { stallPause } from "../../../runtime/session/host/stall.ts";
+import { CULPRIT, crashPause, stallPause } from "../../../runtime/session/host/stall.ts";
 import type { Frame } from "../../wire/web-frames.ts";
 import type { Change, Head, Stall } from "./head.ts";
 
 /** One crash is routine. After two, the sessions that were running spread out, so that only the culprit has a third. */
-const [SUSPECT, CULPRIT] = [2, 3];
+const SUSPECT = CULPRIT - 1;
 const SPREAD = { first: 10, max: 10 };
-/** Each attempt may end a process. */
-const AFTER_CRASHES = { first: 120, factor: 4, max: 24 * 60 * 60 };
 const RETURN_SECONDS = 5;
 
 /** Whether the session waits for its next attempt. */
@@ -52,7 +50,7 @@ export function takenOver(head: Head, now: number): Head {
   const pause =
     crashes < CULPRIT
       ? stallPause(session, 0, SPREAD) - SPREAD.first / 2
-      : stallPause(session, crashes - CULPRIT, AFTER_CRASHES);
+      : crashPause(session, crashes);
   const place =
     running.length === 0 ? "" : `, last seen in ${running.map(({ step }) => step).join(" and ")}`;
   const cause = `${crashes} processes in a row have stopped while they ran it${place}`;
@@ -82,6 +80,11 @@ export function givenUp(head: Head, now: number): Head {
     wake: 0,
     lastTry: isUnsafe ? "report" : (head.lastTry ?? "undo"),
   });
+}
+
+/** After the last attempt at the `undo` functions, what is left goes to `onOrphan`. */
+export function reportedOnly(now: number): Change {
+  return (head) => retriedBy(now)({ ...head, lastTry: "report" });
 }
 
 /** Whether the session is to be ended even without its version or its actions. */

@@ -14,7 +14,7 @@ import { Effects } from "./effects.ts";
 import type { TrackedRole } from "./effects.ts";
 import { Journal, isStored } from "./journal.ts";
 import { RoleEffects } from "./role-effects.ts";
-import { hasEnded, roleSecretName } from "./secret.ts";
+import { crashCountName, hasEnded, roleSecretName } from "./secret.ts";
 
 export interface Eraser {
   readonly device: Device;
@@ -42,6 +42,8 @@ export function* eraseRole(eraser: Eraser, session: string, role: string): Task<
   }
   if (known().some(({ isUnhandled }) => isUnhandled)) return;
   if (wasStored) yield* journal.erase();
+  if (wasStored && (yield* isStored(device.erasable, crashCountName(session))))
+    yield* settled(device.erasable.erase(crashCountName(session)));
   yield* settled(device.erasable.erase(name));
   for (const each of known()) effects.roles.delete(each);
 }

@@ -215,6 +215,10 @@ function hasActed({ ledger, device, session, script }: RoleIdentity): boolean {
   return own.some(({ step }) => steps.has(step) || steps.has(labelOf(step)));
 }
 
+export function crashCountName(session: string): string {
+  return `session-${sha256Hex(lengthPrefixed("aura/session/crashes/v1", session))}`;
+}
+
 export function roleSecretName(session: string, role: string): string {
   return `session-${sha256Hex(lengthPrefixed("aura/session/secret/v1", session, role))}`;
 }

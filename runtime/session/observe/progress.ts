@@ -21,6 +21,7 @@ export interface RunProgress<Asked = Prompt, Known = Values> {
   /** The messages that the roles wait for, in all parallel blocks. A role that is busy has none. */
   readonly waits: readonly WakeCondition[];
   readonly connection?: RunConnection;
+  readonly isIdle?: boolean;
   readonly values: Known;
   readonly open: readonly Asked[];
   readonly watch: (listener: () => void) => () => void;

@@ -16,10 +16,13 @@ interface Played {
   /** The result or the error of each side's latest run. */
   readonly results: Partial<Record<Side, unknown>>;
   readonly orphans: Orphan[];
+  errors(): readonly unknown[];
   pass(seconds: number): Promise<unknown>;
   /** Cuts or restores the connection between the sides. */
   connect(isOnline: boolean): void;
   stop(side: Side): Promise<unknown>;
+  /** Unlike `stop`, this never crashes a device. */
+  close(side: Side): Promise<unknown>;
   /** @param onResume runs in the handler, or in the server's `inputs` */
   resume(side: Side, onResume?: () => void): Promise<unknown>;
 }
@@ -75,9 +78,11 @@ const homes =
       results,
       orphans,
       resume,
+      errors: () => world.errors,
       pass: (seconds) => world.pass(seconds),
       connect: (isOnline) => (isOnline ? world.online("a") : world.offline("a")),
       stop: async (side) => world.crash(side),
+      close: (side) => world.close(side),
     };
   };
 
@@ -114,8 +119,10 @@ const web: Opener = async (protocol, params = {}) => {
     results,
     orphans,
     resume,
+    errors: () => cluster.errors,
     pass: (seconds) => cluster.pass(seconds),
     stop,
+    close: stop,
     connect: (isOnline) => {
       network.isReachable = isOnline;
       if (!isOnline) network.drop();

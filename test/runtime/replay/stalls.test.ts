@@ -28,3 +28,50 @@ describe.each(Object.entries(hosts))("a resume that fails three times on %s", (h
     expect([undo, pay].map(({ mock }) => mock.calls.length)).toEqual(isUndone ? [1, 1] : [0, 2]);
   });
 });
+
+describe.each(["an account", "contacts"] as const)("a device of %s that crashes", (host) => {
+  async function crashingIn(place: "pay" | "undo" | "nothing", stop: "stop" | "close" = "stop") {
+    const done = { pay: vi.fn<() => unknown>(never), undo: vi.fn<() => unknown>() };
+    const hold = Object.assign(say("Hold", "held"), { once: true, undo: done.undo });
+    const [before, after] = [waits("Hold", "b"), waits("Pay", "b", { within: 5000 })];
+    const session = await hosts[host](
+      pair(
+        [before, say("Go", place === "nothing" ? never : "go"), after],
+        [hold, waits("Go", "a"), say("Pay", done.pay)],
+      ),
+    );
+    await session.pass(3);
+    if (place === "undo") {
+      done.undo.mockImplementation(never);
+      await session.stop("b");
+      await session.pass(6000);
+    }
+    const resumed = vi.fn<() => void>();
+    for (let starts = 0; starts < 6; starts += 1) {
+      await session[stop]("b");
+      await session.resume("b", resumed);
+      await session.pass(3);
+    }
+    return { session, done, resumed };
+  }
+
+  it.each(["pay", "undo"] as const)(
+    "in %s three times pauses the session, and finishes it once that is corrected",
+    async (place) => {
+      const { session, done, resumed } = await crashingIn(place);
+      expect(resumed).toHaveBeenCalledTimes(3);
+      expect(session.errors()).toContainEqual(expect.stringContaining("stalled after attempt 3"));
+      done[place].mockReset().mockReturnValue({ text: "done" });
+      await session.pass(130);
+      expect([done[place].mock.calls.length, session.orphans]).toEqual([1, []]);
+    },
+  );
+
+  it.each([
+    ["while the session only waits", "nothing", "stop"],
+    ["never, but is closed in an action,", "pay", "close"],
+  ] as const)("%s resumes it each time", async (_, place, stop) => {
+    const { session, resumed } = await crashingIn(place, stop);
+    expect([resumed.mock.calls.length, session.errors()]).toEqual([6, []]);
+  });
+});

@@ -1,0 +1,49 @@
+/**
+ * Counts the starts of a device that ended while it resumed a session, so that an action that ends the process does not
+ * end every later one. A server keeps such a count in its store.
+ */
+import * as v from "valibot";
+import type { Awaitable } from "../../../dsl/action.ts";
+import type { ErasableSecrets } from "../../event/erasable.ts";
+import { FORMAT } from "../../format.ts";
+import { crashCountName } from "../journal/secret.ts";
+
+const recordShape = v.object({ crashes: v.number(), retryAt: v.number() });
+type Crashes = v.InferOutput<typeof recordShape>;
+
+export class CrashCount {
+  readonly #store: ErasableSecrets;
+  readonly #name: string;
+
+  constructor(store: ErasableSecrets, session: string) {
+    this.#store = store;
+    this.#name = crashCountName(session);
+  }
+
+  async read(): Promise<Crashes> {
+    const stored = await unlessFailing(async () => {
+      const bytes = await this.#store.load(this.#name);
+      return bytes && v.parse(recordShape, JSON.parse(new TextDecoder().decode(bytes)));
+    });
+    return stored ?? { crashes: 0, retryAt: 0 };
+  }
+
+  /** Call before the application's code runs, with what the next start is to find if that code never returns. */
+  write(crashes: Crashes): Promise<void> {
+    const text = JSON.stringify({ version: FORMAT, ...crashes });
+    return unlessFailing(() => this.#store.save(this.#name, new TextEncoder().encode(text)));
+  }
+
+  clear(): Promise<void> {
+    return unlessFailing(() => this.#store.erase(this.#name));
+  }
+}
+
+/** A storage that fails only loses the count. The role reports that failure. */
+async function unlessFailing<Value>(work: () => Awaitable<Value>): Promise<Value | undefined> {
+  try {
+    return await work();
+  } catch {
+    return undefined;
+  }
+}

@@ -1,0 +1,115 @@
+/** How a host that keeps its sessions in memory resumes one: again after a failure, and only after a pause if it ends the process. */
+import type { Session } from "../../event/session.ts";
+import { Notifier } from "../../time/notifier.ts";
+import { waitUntil } from "../../time/wait-until.ts";
+import { isOverFor } from "../journal/erase.ts";
+import { CrashCount } from "./crash-count.ts";
+import type { SessionHost } from "./session-host.ts";
+import { CULPRIT, causeOf, crashPause, stallPause, stalledError } from "./stall.ts";
+
+/** A process that lives this long after it has resumed a session was not ended by it. */
+const SURVIVAL_SECONDS = 30;
+/** A device has no `retry` for use after a correction. */
+const MAX_CRASH_PAUSE_SECONDS = 3600;
+
+interface Offer {
+  readonly session: Session;
+  readonly resumed?: true;
+  readonly undoes?: true;
+  readonly outdated?: true;
+}
+
+interface Attempts {
+  /** Calls `joined` once the roles run. An error after that is the session's. */
+  readonly attempt: (joined: () => void) => Promise<void>;
+  readonly onError: (error: unknown) => void;
+  readonly signal: AbortSignal;
+}
+
+/** Answers an invitation. If the host has taken part before, a failure stalls the session, and the answer is repeated. */
+export async function retryStalled(
+  host: SessionHost,
+  { session, resumed, undoes, outdated }: Offer,
+  { attempt, onError, signal }: Attempts,
+): Promise<void> {
+  if (resumed !== true || outdated === true) return attempt(() => undefined);
+  const { ledger, time, device } = host.options;
+  const { id, protocol } = session;
+  const isWaiting = (): boolean => {
+    const state = ledger.state.session(id);
+    if (signal.aborted || host.playing.has(id) || state === undefined) return false;
+    // A session that ends meanwhile is offered anew if it has steps to undo.
+    return undoes ? host.settlement.awaitsUndo(id) : !isOverFor(host.options, state);
+  };
+  const sleepUntil = (epoch: number): Promise<boolean> =>
+    waitUntil(() => false, { watch: () => () => undefined, signal, deadline: { time, epoch } });
+  const count = new CrashCount(device.erasable, id);
+  const { crashes, retryAt } = await count.read();
+  if (retryAt > time.epoch()) {
+    const why = `${crashes} starts in a row have ended while they resumed it`;
+    const todo = "Correct the action that ends the process. The session is tried again by itself";
+    onError(stalledError({ protocol, session: id, attempts: crashes, why, todo }));
+    await sleepUntil(Math.min(retryAt, after(host, MAX_CRASH_PAUSE_SECONDS)));
+    if (!isWaiting()) return;
+  }
+  await count.write({ crashes: crashes + 1, retryAt: retryTime(host, id, crashes + 1) });
+  const survival = followSurvival(host, id, signal, () => void count.clear());
+  let hasJoined = false;
+  for (let attempts = 1; attempts === 1 ? !signal.aborted : isWaiting(); attempts += 1) {
+    try {
+      return await attempt(() => ((hasJoined = true), survival.joined()));
+    } catch (cause) {
+      if (hasJoined || signal.aborted) throw cause;
+      const todo = "Correct its handler, which is called again, or let that decline the session";
+      // Applications recognise their handler's own error.
+      onError(
+        attempts === 1
+          ? cause
+          : stalledError({ protocol, session: id, attempts, why: causeOf(cause), todo, cause }),
+      );
+    } finally {
+      survival.answered();
+    }
+    await sleepUntil(after(host, stallPause(id, attempts - 1)));
+  }
+}
+
+/** Calls back once the session's code has returned or waits for others, the host closes, or it has lived for a while. */
+function followSurvival(
+  host: SessionHost,
+  session: string,
+  signal: AbortSignal,
+  onSurvived: () => void,
+): { readonly joined: () => void; readonly answered: () => void } {
+  const changes = new Notifier();
+  const stops = [host.settlement.watch(() => changes.notify())];
+  let isAnswered = false;
+  const isAtRest = (): boolean => {
+    const progress = host.playing.get(session)?.["~progress"];
+    return (progress?.isIdle ?? isAnswered) && !host.settlement.isBusy;
+  };
+  const deadline = { time: host.options.time, epoch: after(host, SURVIVAL_SECONDS) };
+  void waitUntil(isAtRest, { watch: changes.watch, signal, deadline }).then(() => {
+    for (const stop of stops) stop();
+    onSurvived();
+  });
+  return {
+    joined: () => {
+      const progress = host.playing.get(session)?.["~progress"];
+      if (progress !== undefined) stops.push(progress.watch(() => changes.notify()));
+    },
+    answered: () => {
+      isAnswered = true;
+      changes.notify();
+    },
+  };
+}
+
+function retryTime(host: SessionHost, session: string, crashes: number): number {
+  if (crashes < CULPRIT) return 0;
+  return after(host, Math.min(crashPause(session, crashes), MAX_CRASH_PAUSE_SECONDS));
+}
+
+function after({ options: { time } }: SessionHost, seconds: number): number {
+  return time.epoch() + Math.ceil((seconds * 1000) / (time.epochMs ?? 1000));
+}
