@@ -16,6 +16,7 @@ import {
   attempted,
   isExpendable,
   isStalled,
+  reportedOnly,
   withoutStall,
   withStall,
 } from "../state/stall.ts";
@@ -42,7 +43,7 @@ export interface RoleHostOptions {
 
 /** The name of the server's sealing key among a session's secrets. */
 export const SEALING_SECRET = "sealing";
-/** An orphan whose handler threw is reported again after the session's age, within these bounds. */
+/** An `undo` or `onOrphan` that threw is called again after the session's age, within these bounds. */
 const [MIN_RETRY_SECONDS, MAX_RETRY_SECONDS] = [60, 24 * 60 * 60];
 
 export class RoleHost {
@@ -134,6 +135,26 @@ export class RoleHost {
     if (head.ending !== undefined && !this.#isCancelled) this.#obey(this.#role, head.ending);
     if (isReportDue && this.#stage !== "concluding" && log.draft.reportedAt === undefined)
       void this.#conclude(this.#role);
+    if (context.opening !== undefined && this.#stage === "played" && !this.isActing)
+      this.#stallIfOwing(this.#role);
+  }
+
+  /** A session that has ended is stalled while its `undo` or `onOrphan` fails. Its receipt does not wait for that. */
+  #stallIfOwing({ unhandled }: ServerRole): void {
+    const { log, context } = this.#options;
+    const { reportedAt, lastTry, stall } = log.draft;
+    if (unhandled === undefined || log.secrets.isEmpty) return log.update(withoutStall);
+    if (reportedAt === undefined) return;
+    this.#leaveRole();
+    const attempts = (stall?.attempts ?? 0) + 1;
+    log.update(withStall({ cause: unhandled, attempts, retryAt: this.#retryAt }));
+    if (lastTry === "undo") log.update(reportedOnly(context.time.epoch()));
+  }
+
+  #leaveRole(): void {
+    this.#role?.pause();
+    this.#role = undefined;
+    this.#stage = "absent";
   }
 
   reportStall(stall: Stall | undefined, cause?: unknown): void {
@@ -202,7 +223,7 @@ export class RoleHost {
       isBare: head.lastTry === "report",
       distrustsCutOff: head.lastTry !== undefined && head.crashes !== undefined,
       mayStall: () => opening !== undefined && !isExpendable(log.draft),
-      onRun: () => log.update(withoutStall),
+      onRun: () => head.isDone || log.update(withoutStall),
       isOffline: (id) =>
         log.draft.seats.some(
           (seat) =>
@@ -224,7 +245,7 @@ export class RoleHost {
     if (ending instanceof ResumeFailure) return this.#stall(role, head, ending);
     if (opening !== undefined) await role.tidy();
     if (this.#isPaused) return;
-    log.update(withoutStall);
+    if (!head.isDone) log.update(withoutStall);
     void log.secrets.erasable.erase(SEALING_SECRET);
     const age = time.epoch() - (log.head.overAt ?? time.epoch());
     this.#retryAt = time.epoch() + Math.min(Math.max(age, MIN_RETRY_SECONDS), MAX_RETRY_SECONDS);
@@ -246,9 +267,7 @@ export class RoleHost {
     const { context, log, onChange } = this.#options;
     await role.conclude(undefined);
     if (this.#isPaused) return;
-    role.pause();
-    this.#role = undefined;
-    this.#stage = "absent";
+    this.#leaveRole();
     const stall = afterFailure(head, message, context.time.epoch());
     log.update((now) => withStall(stall)({ ...now, waits: head.waits }));
     this.reportStall(stall, cause);

@@ -14,6 +14,7 @@ import { lateRejection } from "../../../runtime/session/finish/served.ts";
 import { SessionHost } from "../../../runtime/session/host/session-host.ts";
 import type { HostOptions } from "../../../runtime/session/host/session-host.ts";
 import type { Settlement } from "../../../runtime/session/host/settlement.ts";
+import { causeOf } from "../../../runtime/session/host/stall.ts";
 import { PRESETS } from "../../../runtime/session/journal/hosting.ts";
 import type { ServerRule } from "../../../runtime/session/journal/hosting.ts";
 import { reportOrphan } from "../../../runtime/session/journal/orphan.ts";
@@ -100,6 +101,7 @@ export class ServerRole {
   /** Set once the roles have started with it. */
   #joining: object | undefined;
   #hasResult = false;
+  #lastError: unknown;
   #save: "unused" | "running" | "over" = "unused";
 
   constructor(options: ServerRoleOptions) {
@@ -122,7 +124,10 @@ export class ServerRole {
       time,
       backlog,
       ...(stored && { off }),
-      onError: (error) => reporter.error(error, client),
+      onError: (error) => {
+        this.#lastError = error;
+        reporter.error(error, client);
+      },
       onOrphan: options.mayHaveSaved
         ? (orphan) => this.#reportAfterCut(orphan, onOrphan)
         : onOrphan,
@@ -159,6 +164,15 @@ export class ServerRole {
   /** Whether a `once` action or `save` has begun. */
   get hasActed(): boolean {
     return this.#save !== "unused" || this.settlement.hasBegun;
+  }
+
+  /** Why a step is still to be undone or reported, if one is. */
+  get unhandled(): string | undefined {
+    const { hasUnhandled, hasUndo } = this.settlement;
+    if (!hasUnhandled) return undefined;
+    const error = this.#lastError;
+    const cause = error instanceof ProtocolError ? (error.cause ?? error) : error;
+    return `${hasUndo ? "an undo" : "onOrphan"} has failed: ${causeOf(cause)}`;
   }
 
   get isSaving(): boolean {

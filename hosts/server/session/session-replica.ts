@@ -184,12 +184,9 @@ export class SessionReplica {
     const isErased = secrets.length > 0 ? this.secrets.isEmpty : next.head.isErased;
     const head = { ...next.head, isErased };
     const revision = { ...next, head, secrets };
-    const isUnsettled =
-      head.stall !== undefined || (head.isWorking === true && !this.secrets.isEmpty);
     const isWritten = await stored.write(revision, {
       due: dueOf(head),
-      expires:
-        head.reportedAt === undefined || isUnsettled ? undefined : head.reportedAt + retention,
+      expires: head.reportedAt === undefined ? undefined : head.reportedAt + retention,
       erasesSecrets: secrets.length > 0 && isErased === true,
       changesSeats: this.version === 0 || seatsOf(head) !== seatsOf(this.head),
     });

@@ -81,10 +81,10 @@ export const SESSION_LAYOUT: StoreLayout = {
             .filter(exists)
             .map((name) => `${schema}.${name}`)
             .join(", ")}`;
-      // A session that has only just begun may have no rows there yet. One without an expiry may have steps to undo.
+      // A session that has only just begun may have no rows there yet. One that is due or has no expiry may have steps to undo.
       const needsRows = exists(table)
         ? "is_open AND session IS NOT NULL AND version > 1"
-        : "expires IS NULL";
+        : "expires IS NULL OR due IS NOT NULL";
       return {
         when: `NOT ${hasRows(table)} AND ${hasRows("aura_sessions", needsRows)}`,
         isFatal: !exists(table),

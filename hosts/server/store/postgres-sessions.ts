@@ -47,7 +47,7 @@ const VERSION =
 const BATCH_SESSIONS = 200;
 const DELETE_EXPIRED = `
   DELETE FROM aura_sessions WHERE ctid = ANY (ARRAY(
-    SELECT ctid FROM aura_sessions WHERE service = $1 AND expires <= $2
+    SELECT ctid FROM aura_sessions WHERE service = $1 AND expires <= $2 AND due IS NULL
     ORDER BY expires LIMIT ${BATCH_SESSIONS} FOR UPDATE SKIP LOCKED))
   RETURNING 1`;
 

@@ -97,7 +97,7 @@ export interface SessionTables {
   readonly counts: () => Promise<ReadonlyMap<string, number>>;
   /** The number of open sessions in which this user has a seat. */
   readonly countOf: (owner: string) => Promise<number>;
-  /** Deletes the sessions that expire at `now` or earlier, in batches, and gives much unused space back. */
+  /** Deletes the sessions that expire at `now` or earlier and are not due for anything, in batches, and gives much unused space back. */
   readonly expire: (now: number) => Promise<void>;
   /** A value that all services and processes on the database share. With `initial`, it is stored unless there is one. */
   readonly setting: (name: string, initial?: string) => Promise<string | undefined>;

@@ -23,7 +23,7 @@ const TRIGGER = `
 const HAS_SETTINGS = "SELECT 1 FROM sqlite_schema WHERE name = 'aura_session_settings'";
 const DELETE_EXPIRED = `
   DELETE FROM aura_sessions WHERE rowid IN (
-    SELECT rowid FROM aura_sessions WHERE service = $1 AND expires <= $2 LIMIT $3)`;
+    SELECT rowid FROM aura_sessions WHERE service = $1 AND expires <= $2 AND due IS NULL LIMIT $3)`;
 /** About how many rows a session has in all tables. */
 const SESSION_ROWS = 10;
 

@@ -219,6 +219,56 @@ describe.each(STORES)("a role that cannot resume on %s", (name, it) => {
   });
 });
 
+describe.each(STORES)("a session that has ended on %s", (name, it) => {
+  async function owing(onOrphan?: Options["onOrphan"]) {
+    const sale = await held(name, {}, { retention: 100, ...(onOrphan && { onOrphan }) });
+    sale.hold.undo.mockImplementation(fail);
+    sale.order.run.cancel();
+    await sale.cluster.pass(20);
+    return sale;
+  }
+
+  it("is stalled while its undo fails, beyond the retention, and is tried by retry", async () => {
+    const { cluster, session, hold, service } = await owing();
+    const cause = `an undo has failed: ${DOWN.message}`;
+    expect(await service().list()).toMatchObject([{ session, stalled: { cause, attempts: 1 } }]);
+    await cluster.pass(4000);
+    expect((await service().list())[0]?.stalled?.attempts).toBeGreaterThan(5);
+    hold.undo.mockReset();
+    expect(await service().retry(session)).toBe(true);
+    await cluster.pass();
+    expect(hold.undo).toHaveBeenCalledOnce();
+    expect([cluster.orphans, cluster.outcomes]).toEqual([[], ["aborted"]]);
+    expect([await service().list(), await service().retry(session)]).toEqual([[], false]);
+    await cluster.pass(3700);
+    expect(await service().receipt(session)).toBeUndefined();
+  });
+
+  it("keeps its undo through a deployment that lacks its version", async () => {
+    const { cluster, protocol, hold, deploy } = await owing();
+    await deploy({}, edited(protocol));
+    await cluster.pass(4000);
+    hold.undo.mockReset();
+    await deploy();
+    await cluster.pass(10);
+    expect(hold.undo).toHaveBeenCalledOnce();
+  });
+
+  it("gives the step to onOrphan when it is cancelled, and is stalled while that fails", async () => {
+    const onOrphan = vi.fn<() => Promise<void>>(fail);
+    const { cluster, session, service } = await owing(onOrphan);
+    expect(await service().cancel(session)).toBe(true);
+    await cluster.pass(20);
+    const cause = `onOrphan has failed: ${DOWN.message}`;
+    expect(await service().list()).toMatchObject([{ stalled: { cause } }]);
+    onOrphan.mockReset().mockResolvedValue();
+    await service().retry(session);
+    await cluster.pass();
+    expect(onOrphan.mock.calls).toMatchObject([[{ step: "Quote", answer: HELD }, {}]]);
+    expect(await service().list()).toEqual([]);
+  });
+});
+
 describe.each(STORES)("a session that ends its process on %s", (name, it) => {
   it.each(["action", "actions", "save", "onReceipt", "undo"])(
     "in %s is stalled, and finishes once that is corrected",
