@@ -26,6 +26,13 @@ interface Attempts {
   readonly signal: AbortSignal;
 }
 
+interface Survival {
+  readonly joined: () => void;
+  readonly hasJoined: () => boolean;
+  /** An attempt is over. */
+  readonly answered: () => void;
+}
+
 /** Answers an invitation. If the host has taken part before, a failure stalls the session, and the answer is repeated. */
 export async function retryStalled(
   host: SessionHost,
@@ -54,12 +61,11 @@ export async function retryStalled(
   }
   await count.write({ crashes: crashes + 1, retryAt: retryTime(host, id, crashes + 1) });
   const survival = followSurvival(host, id, signal, () => void count.clear());
-  let hasJoined = false;
   for (let attempts = 1; attempts === 1 ? !signal.aborted : isWaiting(); attempts += 1) {
     try {
-      return await attempt(() => ((hasJoined = true), survival.joined()));
+      return await attempt(survival.joined);
     } catch (cause) {
-      if (hasJoined || signal.aborted) throw cause;
+      if (survival.hasJoined() || signal.aborted) throw cause;
       const todo = "Correct its handler, which is called again, or let that decline the session";
       // Applications recognise their handler's own error.
       onError(
@@ -80,21 +86,24 @@ function followSurvival(
   session: string,
   signal: AbortSignal,
   onSurvived: () => void,
-): { readonly joined: () => void; readonly answered: () => void } {
+): Survival {
   const changes = new Notifier();
   const stops = [host.settlement.watch(() => changes.notify())];
+  let hasJoined = false;
   let isAnswered = false;
   const isAtRest = (): boolean => {
     const progress = host.playing.get(session)?.["~progress"];
     return (progress?.isIdle ?? isAnswered) && !host.settlement.isBusy;
   };
   const deadline = { time: host.options.time, epoch: after(host, SURVIVAL_SECONDS) };
-  void waitUntil(isAtRest, { watch: changes.watch, signal, deadline }).then(() => {
+  void waitUntil(isAtRest, { watch: changes.watch, signal, deadline }).finally(() => {
     for (const stop of stops) stop();
     onSurvived();
   });
   return {
+    hasJoined: () => hasJoined,
     joined: () => {
+      hasJoined = true;
       const progress = host.playing.get(session)?.["~progress"];
       if (progress !== undefined) stops.push(progress.watch(() => changes.notify()));
     },
