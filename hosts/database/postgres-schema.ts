@@ -2,6 +2,7 @@
 import { escapeIdentifier } from "pg";
 import { ProtocolError } from "../../dsl/errors.ts";
 import type { PostgresPool, PostgresSession } from "./postgres-pool.ts";
+import { keepsBackend } from "./postgres-probe.ts";
 import { createTable } from "./tables.ts";
 import type { Table } from "./tables.ts";
 
@@ -18,6 +19,7 @@ export interface StoreTables {
   readonly settings: Table;
   /** Includes `settings`. */
   readonly tables: readonly Table[];
+  readonly trigger: { readonly name: string };
   /** Whether tables count in any schema of the search path, or only in the first. */
   readonly searchesPath: boolean;
 }
@@ -62,24 +64,9 @@ export async function locateStore(
 ): Promise<StorePlace> {
   const parameters = new URLSearchParams(/\?([^#]*)/.exec(url)?.[1]);
   const named = parameters.getAll("schema").at(-1) ?? "";
+  const hasPath = parameters.get("options")?.includes("search_path") === true;
   const found = await findTables(pool, store);
-  const hasTables = (name: string): boolean => found.some(({ schema }) => schema === name);
-  // Tables that this user cannot read have never been its store.
-  const isOld = (place?: StorePlace): boolean =>
-    found.some(
-      ({ schema, mark, isReadable }) => schema === place?.schema && mark === null && isReadable,
-    );
-  const onPath = async (isCurrent: boolean): Promise<StorePlace | undefined> => {
-    const [row] = await pool.query<{ path: string; schemas: string[] }>(PATH, [isCurrent]);
-    const schema =
-      row?.schemas.find((name) => !store.searchesPath || hasTables(name)) ?? row?.schemas[0];
-    if (row === undefined || schema === undefined) return undefined;
-    return { schema, path: `${escapeIdentifier(schema)}, ${row.path}`, isDefault: true };
-  };
-  // Behind a pooler, the current path may be one that the application has left there.
-  const current = await onPath(true);
-  const isMeant = isOld(current) || parameters.get("options")?.includes("search_path") === true;
-  const usual = isMeant ? current : await onPath(false);
+  const usual = await defaultPlace(pool, store, found, hasPath);
   if (named === "") {
     if (usual !== undefined) return usual;
     throw pool.errors.with({
@@ -87,7 +74,8 @@ export async function locateStore(
       todo: "Grant the user USAGE and CREATE on its schema, or name one with ?schema= in the URL",
     });
   }
-  if (usual !== undefined && isOld(usual) && !hasTables(named))
+  const hasTables = found.some(({ schema }) => schema === named);
+  if (usual !== undefined && markAt(usual, found) === "old" && !hasTables)
     return { ...usual, warning: ignoredSchema(named, usual.schema, store) };
   // PostgreSQL would cut a long name short, so two could mean the same schema.
   if (Buffer.byteLength(named) > 63 || /^pg_|^\$user$|\0/.test(named))
@@ -98,15 +86,72 @@ export async function locateStore(
   return { schema: named, path: escapeIdentifier(named), isDefault: named === usual?.schema };
 }
 
+/**
+ * Where the search path leads. A path that a pooler's session has been given since its beginning is the pooler's
+ * `connect_query`. In transaction mode it may also be one that the application has left there.
+ *
+ * @param hasPath whether the URL sets the path, which a pooler may pass on in that way
+ */
+async function defaultPlace(
+  pool: PostgresPool,
+  { searchesPath }: StoreTables,
+  found: readonly FoundTables[],
+  hasPath: boolean,
+): Promise<StorePlace | undefined> {
+  const hasTables = (name: string): boolean => found.some(({ schema }) => schema === name);
+  const onPath = async (isCurrent: boolean): Promise<StorePlace | undefined> => {
+    const [row] = await pool.query<{ path: string; schemas: string[] }>(PATH, [isCurrent]);
+    const schema = row?.schemas.find((name) => !searchesPath || hasTables(name)) ?? row?.schemas[0];
+    if (row === undefined || schema === undefined) return undefined;
+    return { schema, path: `${escapeIdentifier(schema)}, ${row.path}`, isDefault: true };
+  };
+  const current = await onPath(true);
+  const first = await onPath(false);
+  if (current === undefined || current.schema === first?.schema) return first;
+  if (first === undefined || hasPath || (await hasOwnSession(pool))) return current;
+  const mark = markAt(current, found);
+  const isFirstNew = [MARKS.default, MARKS.own].some((each) => each === markAt(first, found));
+  const [used, other] =
+    mark === MARKS.default || (mark === "old" && !isFirstNew) ? [current, first] : [first, current];
+  return { ...used, warning: unclearPath(used.schema, other.schema) };
+}
+
+/** Tables that this user cannot read have never been its store. */
+function markAt({ schema }: StorePlace, found: readonly FoundTables[]): string | undefined {
+  const tables = found.find((each) => each.schema === schema && each.isReadable);
+  return tables && (tables.mark ?? "old");
+}
+
+async function hasOwnSession(pool: PostgresPool): Promise<boolean> {
+  const session = await pool.session();
+  try {
+    return session.isDirect || (await keepsBackend(session, pool));
+  } finally {
+    session.discard();
+  }
+}
+
+function unclearPath(used: string, other: string): ProtocolError {
+  return new ProtocolError({
+    code: "InvalidState",
+    what: `the pooler's sessions have search paths that lead to the schemas ${escapeIdentifier(used)} and ${escapeIdentifier(other)}. The store is in the first, which other deployments may share`,
+    todo: "Name this deployment's schema with ?schema= in the database URL",
+  });
+}
+
 function ignoredSchema(
   named: string,
   used: string,
-  { tables, settings }: StoreTables,
+  { tables, settings, trigger }: StoreTables,
 ): ProtocolError {
   const from = escapeIdentifier(used);
   const to = escapeIdentifier(named);
   const create = `CREATE SCHEMA IF NOT EXISTS ${to}`;
-  const moves = tables.map(({ name }) => `ALTER TABLE ${from}.${name} SET SCHEMA ${to}`);
+  const moves = [
+    ...tables.map(({ name }) => `ALTER TABLE ${from}.${name} SET SCHEMA ${to}`),
+    ...tables.map(({ name }) => `COMMENT ON TABLE ${to}.${name} IS '${MARKS.own}'`),
+    `ALTER FUNCTION ${from}.${trigger.name} SET SCHEMA ${to}`,
+  ];
   const empty = createTable({ ...settings, name: `${to}.${settings.name}` });
   return new ProtocolError({
     code: "InvalidState",

@@ -38,7 +38,7 @@ export async function sqlAt(url: string, text: string): Promise<Record<string, u
 /** It ends with the test. Returns the URL of a database through it, to which `&name=value` can be added. */
 export async function startPooler(
   server: Postgres,
-  settings: Record<string, string | number> = {},
+  { connect_query: first, ...settings }: Record<string, string | number> = {},
 ) {
   if (pgbouncer === undefined) throw new Error("PgBouncer is not installed");
   const port = await freePort();
@@ -54,7 +54,8 @@ export async function startPooler(
     pool_mode: "transaction",
     ...settings,
   }).map((setting) => setting.join(" = "));
-  writeFileSync(file, `[databases]\n* = host=${folder}\n[pgbouncer]\n${lines.join("\n")}\n`);
+  const target = `host=${folder}${first === undefined ? "" : ` connect_query='${first}'`}`;
+  writeFileSync(file, `[databases]\n* = ${target}\n[pgbouncer]\n${lines.join("\n")}\n`);
   writeFileSync(`${file}.users`, '"aura" ""\n"guest" ""\n');
   server.own(`${file}.users`);
   const child = spawn(pgbouncer, [server.own(file)], {

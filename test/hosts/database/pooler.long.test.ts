@@ -97,6 +97,37 @@ it("statements do not depend on what the application has left in the session", a
   await expect(query("SELECT pg_sleep(9)")).rejects.toThrow("statement timeout");
 });
 
+it("in session mode, the pooler's connect_query gives a store of its own", async () => {
+  const settings = { pool_mode: "session", server_reset_query: "" };
+  const { through, url, sql } = await pooled({
+    ...settings,
+    connect_query: "SET search_path = staging",
+  });
+  await sql("CREATE SCHEMA staging");
+  await (await sessionsAt(url)).put("live");
+  const staging = await sessionsAt(through);
+  expect([await staging.ids(), staging.warnings]).toEqual([[], []]);
+});
+
+it.each([
+  ["keeps a store of this version", true, "live"],
+  ["keeps the tables of version 0.2 that it leads to", false, "staging"],
+])("in transaction mode, a changed search path %s, with a warning", async (_, isNew, used) => {
+  const { through, url, makeOld } = await pooled({ default_pool_size: 1 });
+  await (await sessionsAt(`${url}&schema=staging`)).put("staging");
+  if (isNew) await makeOld();
+  await (await sessionsAt(url)).put("live");
+  if (!isNew) await makeOld();
+  await sqlAt(through, "SET search_path = staging");
+  const { ids, warnings } = await sessionsAt(through);
+  expect([await ids(), warnings.map(String)]).toEqual([
+    [used],
+    [expect.stringContaining("Name this deployment's schema")],
+  ]);
+  const named = await sessionsAt(`${through}&schema=public`);
+  expect([await named.ids(), named.warnings]).toEqual([["live"], []]);
+});
+
 it("a process that is paused during a statement holds no lock", async () => {
   const { through, url } = await pooled();
   const pool = new PostgresPool(through, clock, RELAY);
