@@ -38,7 +38,7 @@ function adviceFor(owner: DatabaseOwner): readonly Advice[] {
     // PgBouncer gives all its errors this code.
     [
       /^08P01$/,
-      "Check the URL against the pooler's users and databases, and see its log. It must be in session or transaction mode. If it refuses a startup parameter, remove that from the URL, and name a schema with ?schema=",
+      `See the pooler's log. If the ${postgres} behind it is down, wait for that. Otherwise check the URL against the pooler's users and databases. It must be in session or transaction mode. If it refuses a startup parameter, remove that from the URL, and name a schema with ?schema=`,
     ],
     [/^53100$/, `Free space on the database server, or ${freeSpace}`],
     [/^53300$/, `Raise the ${postgres}'s connection limit: a ${program} process uses up to seven`],

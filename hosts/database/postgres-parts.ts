@@ -35,37 +35,69 @@ export function tablePart(table: Table): StorePart {
   const storage = [...table.columns.matchAll(/(\w+) BYTEA/g)].map(
     ([, column]) => `ALTER TABLE ${table.name} ALTER ${column} SET STORAGE EXTERNAL`,
   );
+  const identity = table.key === undefined ? [replicaIdentityPart(table).make] : [];
   return {
     name: `the table ${table.name}`,
     isThere: `${oidOf(table.name)} IS NOT NULL`,
-    make: [createTable(table), ...storage].join("; "),
+    make: [createTable(table), ...storage, ...identity].join("; "),
     isNeeded: true,
   };
 }
 
-export function indexParts(schema: string, { name, key, indexes = [] }: Table): StorePart[] {
-  const qualified = (object: string): string => `${escapeIdentifier(schema)}.${object}`;
-  const parts = indexes.map((index) => ({
-    name: `the index ${index.name}`,
-    isThere: hasIndex(name, index),
-    make: `DROP INDEX IF EXISTS ${qualified(index.name)}; ${createIndex(name, index)}`,
-    isNeeded: index.isUnique === true,
-  }));
+/** Logical replication refuses to change the rows of a published table that has neither this nor a primary key. */
+export function replicaIdentityPart({ name }: Table): StorePart {
+  return {
+    name: `the replica identity of ${name}`,
+    isThere: `NOT EXISTS (SELECT FROM pg_class, pg_publication_tables WHERE pg_class.oid = ${oidOf(name)}
+      AND relreplident = 'd' AND schemaname = current_schema() AND tablename = relname)`,
+    make: `ALTER TABLE ${name} REPLICA IDENTITY FULL`,
+    isNeeded: true,
+  };
+}
+
+export function indexParts({ name, key, indexes = [] }: Table): StorePart[] {
+  const exists = (shape: string): string =>
+    `EXISTS (SELECT FROM pg_index WHERE indrelid = ${oidOf(name)} AND indisvalid AND ${shape})`;
+  const parts = indexes.map((index) => {
+    // A unique index that has lost its condition refuses valid rows.
+    const tooStrict = index.isUnique && index.where !== undefined ? uniqueOn(index.on) : "false";
+    const stale = `indexrelid = ${oidOf(index.name)} OR ${tooStrict}`;
+    return {
+      name: `the index ${index.name}`,
+      isThere: `${exists(shapeOf(index))} AND NOT ${exists(tooStrict)}`,
+      make: `${dropIndexes(name, stale)}; ${createIndex(name, index)}`,
+      isNeeded: index.isUnique === true,
+    };
+  });
   if (key === undefined) return parts;
   const primary = {
     name: `the primary key of ${name}`,
-    isThere: hasIndex(name, { on: key, isUnique: true }),
+    isThere: exists(uniqueOn(key)),
     make: `ALTER TABLE ${name} ADD PRIMARY KEY (${key})`,
     isNeeded: true,
   };
   return [primary, ...parts];
 }
 
-/** By its shape, since a migration tool may rename an index, or make it again without its condition. */
-function hasIndex(table: string, { on, where, isUnique }: Omit<TableIndex, "name">): string {
-  return `EXISTS (SELECT FROM pg_index WHERE indrelid = ${oidOf(table)} AND indisvalid
-    AND indisunique = ${isUnique === true} AND (indpred IS NULL) = ${where === undefined}
-    AND strpos(replace(pg_get_indexdef(indexrelid), '"', ''), '(${on})') > 0)`;
+/** A condition on `pg_index`. A migration tool may rename an index, or make it again without its condition. */
+function shapeOf({ on, where, isUnique }: TableIndex): string {
+  return `indisunique = ${isUnique === true} AND (indpred IS NULL) = ${where === undefined}
+    AND strpos(replace(pg_get_indexdef(indexrelid), '"', ''), '(${on})') > 0`;
+}
+
+/** The same, for an index that makes these columns unique in all rows. Their order does not matter to that. */
+function uniqueOn(columns: string): string {
+  const sorted = columns.split(", ").toSorted().join();
+  return `(indisunique AND indpred IS NULL AND '{${sorted}}' = ARRAY(
+    SELECT attname FROM pg_attribute WHERE attrelid = indrelid AND attnum = ANY (indkey) ORDER BY attname))`;
+}
+
+/** An index that has become a constraint's goes only with that. */
+function dropIndexes(table: string, condition: string): string {
+  return `DO $drop$ DECLARE _drop text; BEGIN FOR _drop IN
+    SELECT coalesce('ALTER TABLE ${table} DROP CONSTRAINT ' || quote_ident(conname), 'DROP INDEX ' || indexrelid::regclass)
+    FROM pg_index LEFT JOIN pg_constraint ON conindid = indexrelid AND conrelid = indrelid
+    WHERE indrelid = ${oidOf(table)} AND (${condition}) LOOP EXECUTE _drop; END LOOP; END $drop$`;
 }
 
 export function markPart({ name }: Table, mark: string): StorePart {

@@ -3,7 +3,14 @@ import { escapeIdentifier, escapeLiteral } from "pg";
 import { ProtocolError } from "../../dsl/errors.ts";
 import type { Fault } from "../../dsl/file-error.ts";
 import { sha256Hex, utf8ToBytes } from "../../runtime/crypto/hash.ts";
-import { indexParts, markPart, schemaPart, tablePart, triggerParts } from "./postgres-parts.ts";
+import {
+  indexParts,
+  markPart,
+  replicaIdentityPart,
+  schemaPart,
+  tablePart,
+  triggerParts,
+} from "./postgres-parts.ts";
 import type { DeleteTrigger, StorePart } from "./postgres-parts.ts";
 import type { PostgresPool } from "./postgres-pool.ts";
 import { MARKS, findTables, locateStore } from "./postgres-schema.ts";
@@ -80,7 +87,8 @@ class StoreSetup {
     const parts = [
       schemaPart(schema),
       ...tables.map(tablePart),
-      ...tables.flatMap((table) => indexParts(schema, table)),
+      ...tables.flatMap((table) => indexParts(table)),
+      ...tables.filter(({ key }) => key === undefined).map(replicaIdentityPart),
       ...triggerParts(trigger),
       oldWrite,
     ];
@@ -100,9 +108,9 @@ class StoreSetup {
       });
     }
     if (missing.length > 0) await this.#make(missing).catch(() => this.#makeEach(missing));
-    // Another process may have been first.
+    // Another process may have been first, and this one may lack the right to comment.
     await this.#checkVersion();
-    const suffix = (await this.#find()).mark === MARKS.own ? `_${this.#hash}` : "";
+    const suffix = ((await this.#find()).mark ?? wanted) === MARKS.own ? `_${this.#hash}` : "";
     return { suffix, warnings: this.#warnings };
   }
 

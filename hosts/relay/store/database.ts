@@ -51,7 +51,7 @@ export interface Database extends DatabaseConnection {
 }
 
 export const SETTINGS: Table = settingsTable("aura_settings");
-export const INSERT_VERSION = `INSERT INTO aura_settings VALUES ('version', '${SCHEMA_VERSION}')`;
+export const INSERT_VERSION = `INSERT INTO aura_settings (name, value) VALUES ('version', '${SCHEMA_VERSION}')`;
 export const SELECT_VERSION =
   "SELECT CAST(value AS INTEGER) AS version FROM aura_settings WHERE name = 'version'";
 

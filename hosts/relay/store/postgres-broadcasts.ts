@@ -33,12 +33,14 @@ const changing = (statement: string, returned = "name"): string => `
 const deleting = (selection: string): string => `
   DELETE FROM aura_settings WHERE name = ANY (ARRAY(
     SELECT name FROM aura_settings WHERE ${selection} FOR UPDATE SKIP LOCKED))`;
-const REGISTER = changing(`INSERT INTO aura_settings VALUES ('poller' || $1, ${EXPIRY})`);
+const REGISTER = changing(
+  `INSERT INTO aura_settings (name, value) VALUES ('poller' || $1, ${EXPIRY})`,
+);
 const RENEW = changing(
   `UPDATE aura_settings SET value = ${EXPIRY} WHERE name = 'poller' || $1 AND value > ${NOW}::text`,
 );
 const SEND = `${changing(`
-  INSERT INTO aura_settings SELECT 'post' || id || 'x' || $3, to_json($2::text[])
+  INSERT INTO aura_settings (name, value) SELECT 'post' || id || 'x' || $3, to_json($2::text[])
   FROM (${POLLERS}) pollers WHERE id <> $4`)} HAVING (SELECT count FROM (${NOTIFY}) sent) > 0`;
 const TAKE = changing(
   deleting(`${under("'post' || $1 || 'x'")} ORDER BY name LIMIT ${TAKEN_ROWS}`),

@@ -14,16 +14,16 @@ export async function initSetting(
   name: string,
   value: string,
 ): Promise<string> {
-  await database.query("INSERT INTO aura_settings VALUES ($1, $2) ON CONFLICT DO NOTHING", [
-    name,
-    value,
-  ]);
+  await database.query(
+    "INSERT INTO aura_settings (name, value) VALUES ($1, $2) ON CONFLICT DO NOTHING",
+    [name, value],
+  );
   return (await readSetting(database, name)) ?? value;
 }
 
 export async function writeSetting(database: Database, name: string, value: string): Promise<void> {
   await database.query(
-    "INSERT INTO aura_settings VALUES ($1, $2) ON CONFLICT (name) DO UPDATE SET value = $2",
+    "INSERT INTO aura_settings (name, value) VALUES ($1, $2) ON CONFLICT (name) DO UPDATE SET value = $2",
     [name, value],
   );
 }

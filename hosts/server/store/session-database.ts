@@ -48,7 +48,7 @@ export interface SessionDatabase extends DatabaseConnection {
 }
 
 export const SETTINGS: Table = settingsTable("aura_session_settings");
-export const INSERT_VERSION = `INSERT INTO aura_session_settings VALUES ('schema_version', '${SCHEMA_VERSION}')`;
+export const INSERT_VERSION = `INSERT INTO aura_session_settings (name, value) VALUES ('schema_version', '${SCHEMA_VERSION}')`;
 export const SELECT_VERSION =
   "SELECT CAST(value AS INTEGER) AS version FROM aura_session_settings WHERE name = 'schema_version'";
 

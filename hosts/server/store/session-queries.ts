@@ -31,7 +31,8 @@ const COUNTS = `
 const COUNT_OF = `
   SELECT CAST(count(DISTINCT id) AS INTEGER) AS count FROM aura_session_seats WHERE service = $1 AND owner = $2`;
 const SETTING = "SELECT value FROM aura_session_settings WHERE name = $1";
-const INIT_SETTING = "INSERT INTO aura_session_settings VALUES ($1, $2) ON CONFLICT DO NOTHING";
+const INIT_SETTING =
+  "INSERT INTO aura_session_settings (name, value) VALUES ($1, $2) ON CONFLICT DO NOTHING";
 
 /** libsql returns an `ArrayBuffer`, and pg a `Buffer` that may be a part of a larger one. */
 const bytes = v.pipe(

@@ -119,6 +119,8 @@ describe("?schema=", () => {
       holding("c"),
     );
     for (const each of live.warnings) await sql(adviceOf(each)[0] ?? "");
+    await sql('GRANT USAGE ON SCHEMA "Live" TO guest');
+    expect(await use(`${asGuest(url)}&schema=Live`, "d")).toEqual(holding("a", "b", "d"));
     expect(await use(`${url}&schema=Live`, "d")).toEqual(holding("a", "b", "d"));
     expect(await use(url, "e")).toEqual(holding("e"));
   });
@@ -150,6 +152,14 @@ describe("a start", () => {
       "DROP INDEX aura_sessions_room; CREATE UNIQUE INDEX aura_sessions_room ON aura_sessions (service, room)",
       ["a"],
     ],
+    [
+      "DROP INDEX aura_sessions_room; CREATE UNIQUE INDEX renamed ON aura_sessions (room, service)",
+      ["a"],
+    ],
+    [
+      "DROP INDEX aura_sessions_room; ALTER TABLE aura_sessions ADD CONSTRAINT aura_sessions_room UNIQUE (service, room)",
+      ["a"],
+    ],
     ["ALTER TABLE aura_sessions DROP CONSTRAINT aura_sessions_pkey, DISABLE TRIGGER ALL", ["a"]],
     ["DELETE FROM aura_settings WHERE name = 'version'", ["a"]],
     [`DROP TABLE ${ALL}`, []],
@@ -165,6 +175,19 @@ describe("a start", () => {
     for (const found of await Promise.all([1, 2, 3].map(() => use(url, "b"))))
       expect(found).toEqual(holding(...kept, "b"));
     expect(await sql(OBJECTS)).toEqual(before);
+  });
+
+  it.each([
+    "ALTER TABLE aura_sessions DROP CONSTRAINT aura_sessions_pkey, ADD PRIMARY KEY (id, service)",
+    "ALTER TABLE aura_session_seats REPLICA IDENTITY DEFAULT; CREATE PUBLICATION changes FOR ALL TABLES",
+    `DROP TABLE ${ALL}; CREATE TABLE aura_settings (value TEXT NOT NULL, name TEXT PRIMARY KEY);
+      CREATE TABLE aura_session_settings (LIKE aura_settings INCLUDING ALL)`,
+  ])("works after %s", async (change) => {
+    const { url, sql } = await used();
+    await sql(change);
+    await use(url, "a");
+    expect(await use(url, "b")).toEqual(holding("a", "b"));
+    expect(await (await sessionsAt(url)).put("b", 2)).toBe(true);
   });
 
   it("makes up for the deletions that a missing trigger let through", async () => {
