@@ -90,7 +90,8 @@ export function paused(): ProtocolError {
 }
 
 /** For a client without a folder whose login has failed. The server's side of the session goes on unseen. */
-export function lockedOut({ code, reason, what, todo, cause }: ProtocolError): ProtocolError {
+export function lockedOut({ code, what, todo, cause }: ProtocolError): ProtocolError {
+  const reason = "OutcomeUnknown";
   return new ProtocolError({ code, reason, what, todo: `${todo}. ${CHECK_FIRST}`, cause });
 }
 

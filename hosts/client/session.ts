@@ -371,7 +371,7 @@ export class ClientSession {
         outwaits: ({ code, isDenied }, seconds) =>
           isDenied !== true &&
           // A missing version takes a deployment, and authenticate may throw for a bad credential, so a new visit says so.
-          ((code !== "Outdated" && code !== "NotAdmitted") || this.#hasHeard) &&
+          ((code !== "Outdated" && code !== "NotAdmitted") || this.#wasAdmitted) &&
           !this.#hasAllEvents() &&
           (seconds < RESUME_SECONDS || this.#roles?.isOverdue !== true),
         onLoss: () => {

@@ -105,7 +105,7 @@ class ProtocolService implements SessionService {
     this.#sessions = new ServedSessions(context, this.#store ?? key ?? serverKey(random(32)));
     this.#reception = new Reception(context, this.#sessions);
     this.ready = Promise.resolve(this.#sessions.tables()).then(() => undefined);
-    this.ready.catch((error: unknown) => this.#closing ?? this.#sessions.reportStoreError(error));
+    this.ready.catch((error: unknown) => this.#closing ?? this.#sessions.reportSeldom(error));
   }
 
   get publicKey(): string {

@@ -44,7 +44,7 @@ export class Reception {
 
   constructor(context: ServiceContext, sessions: ServedSessions) {
     [this.#context, this.#sessions] = [context, sessions];
-    this.#logins = new Logins(context, (error) => sessions.reportStoreError(error));
+    this.#logins = new Logins(context, (error) => sessions.reportSeldom(error));
   }
 
   /** Takes no new client. Without a store, those of open sessions can still come back. */
@@ -73,7 +73,7 @@ export class Reception {
     if (!(error instanceof ProtocolError) || this.#context.settings.store === undefined)
       throw error;
     if (this.#isClosing) return this.#closed;
-    this.#sessions.reportStoreError(error);
+    this.#sessions.reportSeldom(error);
     return refusals.STORE_FAILED;
   }
 
@@ -83,14 +83,8 @@ export class Reception {
     frame: Frame<"hello" | "resume">,
   ): Promise<Outcome> {
     const token = sha256Hex(frame.token);
-    const { origins, reporter } = this.#context;
-    const isAllowed = await origins
-      .allows(request)
-      .catch((error: unknown) => reporter.error(error));
-    if (isAllowed !== true)
-      return frame.type === "hello"
-        ? refusals.OTHER_ORIGIN
-        : refusals.denied(refusals.OTHER_ORIGIN);
+    const fault = await this.#originFault(request, frame.type === "resume");
+    if (fault !== undefined) return fault;
     const check = (claim: Claim): Promise<Refusal | undefined> =>
       this.#asking(socket, this.#logins.again(request, frame, claim));
     let known = await this.#return(socket, token, frame, false);
@@ -120,6 +114,17 @@ export class Reception {
         rooms.take(admitted.room, () => this.#admit(socket, admitted)),
       ),
     );
+  }
+
+  /** A client that returns keeps its session, and outwaits a test that fails. */
+  async #originFault(request: IncomingMessage, isReturning: boolean): Promise<Refusal | undefined> {
+    try {
+      if (await this.#context.origins.allows(request)) return undefined;
+      return isReturning ? refusals.denied(refusals.OTHER_ORIGIN) : refusals.OTHER_ORIGIN;
+    } catch (error) {
+      this.#sessions.reportSeldom(error);
+      return { ...refusals.ORIGINS_THREW, ...(isReturning && { isTemporary: true }) };
+    }
   }
 
   #asking<Answer>(socket: WebSocket, answer: Promise<Answer>): Promise<Answer> {

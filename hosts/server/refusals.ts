@@ -75,6 +75,12 @@ export const OTHER_ORIGIN: Refusal = {
   todo: "Add the page's location.origin to the origins of serve. A file or a sandboxed frame has none",
 };
 
+export const ORIGINS_THREW: Refusal = {
+  ...UNKNOWN_USER,
+  what: "the server could not check this page's origin",
+  todo: "See the server's onError for what its origins function threw",
+};
+
 export const TOO_MANY_SESSIONS: Refusal = {
   code: "Aborted",
   reason: "ServerFull",

@@ -33,8 +33,9 @@ export class Reporter {
       try {
         return onError(failure, client && forLoggers(client));
       } catch (error) {
-        // A general reporter may have a second parameter of its own, which the client does not fit.
-        if (client === undefined || !(error instanceof TypeError)) throw error;
+        // A general reporter may have a second parameter of its own, with a default, which the client does not fit.
+        if (client === undefined || onError.length > 1 || !(error instanceof TypeError))
+          throw error;
         return onError(failure);
       }
     };

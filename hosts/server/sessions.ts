@@ -36,7 +36,7 @@ const PAGE = 500;
 /** A session of a missing version that is this overdue has no other process either. */
 const STRANDED_SECONDS = 60;
 const NAMED_SESSIONS = 5;
-/** A store that fails does so for every session, and is reported this seldom. */
+/** A store or a login service that fails does so for every session, and is reported this seldom. */
 const QUIET_SECONDS = 60;
 
 export class ServedSessions {
@@ -72,7 +72,7 @@ export class ServedSessions {
       attend: (id) => this.#attend(id),
       onTick: async (tables) =>
         this.#reportStranded(tables, context.time.epoch() - STRANDED_SECONDS),
-      onError: (error) => this.reportStoreError(error),
+      onError: (error) => this.reportSeldom(error),
     });
   }
 
@@ -163,7 +163,7 @@ export class ServedSessions {
     return list.toSorted((a, b) => a.since.getTime() - b.since.getTime());
   }
 
-  reportStoreError(error: unknown): void {
+  reportSeldom(error: unknown): void {
     const { reporter, time } = this.#context;
     const text = error instanceof Error ? error.message : "";
     for (const [each, until] of this.#quiet) if (until <= time.epoch()) this.#quiet.delete(each);
@@ -184,7 +184,7 @@ export class ServedSessions {
       onWrite: (id, version) => this.resident.get(id)?.hear(version),
       onReconnect: () => this.resident.forEach((session) => session.hear()),
       watched: () => this.resident.keys(),
-      onWarning: (warning) => this.reportStoreError(warning),
+      onWarning: (warning) => this.reportSeldom(warning),
     });
     if (this.#countedAt === -Infinity) await this.#reportStranded(tables);
     return tables;
@@ -216,7 +216,12 @@ export class ServedSessions {
    */
   async #reportStranded(tables: SessionTables, dueBy = Infinity): Promise<void> {
     const { name } = this.#context.served;
-    for (const [kind, count] of await this.#recount(tables)) {
+    const counts = new Map(await this.#recount(tables));
+    if (dueBy === Infinity)
+      for await (const row of rowsOf(tables.unsettled))
+        if (!this.#kinds().includes(row.kind) && this.#listed(tables, row) !== undefined)
+          counts.set(row.kind, (counts.get(row.kind) ?? 0) + 1);
+    for (const [kind, count] of counts) {
       if (this.#kinds().includes(kind) || this.#stranded.has(kind)) continue;
       const first = await tables.due(kind, undefined, NAMED_SESSIONS);
       if ((first[0]?.due ?? Infinity) > dueBy) continue;
@@ -229,7 +234,7 @@ export class ServedSessions {
           ? ""
           : `; stalled: ${first.map(({ id }) => id).join(", ")}${count > first.length ? " and others" : ""}`;
       const all = `${what} (${count} open, of version ${kind.split(" ")[0]}${ids})`;
-      this.reportStoreError(new ProtocolError({ code, reason, what: all, todo }));
+      this.reportSeldom(new ProtocolError({ code, reason, what: all, todo }));
     }
   }
 
@@ -237,13 +242,9 @@ export class ServedSessions {
     // A session may end between the two queries.
     const list = new Map<string, OpenSession>();
     for (const page of [tables.list, tables.unsettled])
-      for (let last: string | undefined = ""; last !== undefined;) {
-        const rows = await page(last, PAGE);
-        for (const row of rows) {
-          const entry = this.#listed(tables, row);
-          if (entry !== undefined) list.set(row.id, entry);
-        }
-        last = rows[PAGE - 1]?.id;
+      for await (const row of rowsOf(page)) {
+        const entry = this.#listed(tables, row);
+        if (entry !== undefined) list.set(row.id, entry);
       }
     return [...list.values()];
   }
@@ -263,7 +264,7 @@ export class ServedSessions {
       const running = this.resident.get(row.id)?.running ?? head.running;
       return listed(row.id, { ...head, stall, running }, head.waits ?? [], new Map());
     } catch (error) {
-      this.reportStoreError(error);
+      this.reportSeldom(error);
       return undefined;
     }
   }
@@ -272,7 +273,7 @@ export class ServedSessions {
     const attend = async (session: ServerSession): Promise<true> => (await session.attend(), true);
     await this.use(id, attend).catch((error: unknown) => {
       if (this.#isClosing) return;
-      this.reportStoreError(error);
+      this.reportSeldom(error);
       this.#sweeper?.expect(this.#context.time.epoch() + 10);
     });
   }
@@ -305,7 +306,7 @@ export class ServedSessions {
       },
       stored: tables && new SessionRow(tables, id, key),
       onWritten: (head, before) => this.#written(session, head, before),
-      onStoreError: (error) => this.reportStoreError(error),
+      onStoreError: (error) => this.reportSeldom(error),
       onGone: (due) => {
         this.resident.delete(id);
         this.#sweeper?.expect(due);
@@ -322,5 +323,13 @@ export class ServedSessions {
       Number(each !== undefined && (this.#store ? isOpen(each) : each.ending === undefined));
     this.#count = Math.max(0, this.#count + counts(head) - counts(before));
     if (this.#store === undefined) this.#index.update(session, before);
+  }
+}
+
+async function* rowsOf(page: SessionTables["list"]): AsyncIterable<StoredHead> {
+  for (let last: string | undefined = ""; last !== undefined;) {
+    const rows = await page(last, PAGE);
+    yield* rows;
+    last = rows[PAGE - 1]?.id;
   }
 }

@@ -89,9 +89,10 @@ describe("serve warns of steps that a client can read without receiving them", (
 
   async function served(version = protocol, more = {}) {
     const warnings: string[] = [];
-    const spy = vi
-      .spyOn(process, "emitWarning")
-      .mockImplementation((text) => void warnings.push(String(text)));
+    const spy = vi.spyOn(process, "emitWarning").mockImplementation((text, options) => {
+      expect(options).toEqual({ code: "AURA_UNSEALED_STEP" });
+      warnings.push(String(text));
+    });
     onTestFinished(() => spy.mockRestore());
     return {
       warnings,

@@ -1,6 +1,16 @@
 import type { IncomingMessage } from "node:http";
 import { expect, it, onTestFinished, vi } from "vitest";
-import { PAID, expectFailure, openShop, plainShop } from "./shop.ts";
+import { say } from "../../runtime/scripts.ts";
+import {
+  ORDER,
+  PAID,
+  awaits,
+  expectFailure,
+  openShop,
+  plainShop,
+  shopProtocol,
+  stalled,
+} from "./shop.ts";
 import type { ShopOptions } from "./shop.ts";
 
 /** Two clients whose requests have these headers. */
@@ -41,6 +51,28 @@ it.each<[string, ShopOptions["origins"]]>([
   expect(authenticate).not.toHaveBeenCalled();
 });
 
+it("a running client outwaits a test of origins that fails", async () => {
+  const allows = vi.fn<() => unknown>(() => "yes");
+  const order = stalled();
+  const protocol = shopProtocol(
+    [ORDER, say("Paid", "paid")],
+    [say("Order", order.run), awaits("Paid", "shop")],
+  );
+  const { network, buy, pass, errors } = openShop(protocol, { origins: allows as never });
+  network.server.prependListener("upgrade", ({ headers }: IncomingMessage) => {
+    headers.origin = "https://shop.test";
+  });
+  const client = buy();
+  await pass(1);
+  allows.mockRejectedValue(new Error("no list"));
+  network.drop();
+  await pass(40);
+  allows.mockReset();
+  order.resolve({ text: "tea" });
+  await pass(5);
+  expect([client.value ?? client.error, errors.length]).toEqual([PAID, 1]);
+});
+
 it.each([
   [{ origin: "https://blog.test" }, 1],
   [{ origin: "null" }, 1],
@@ -51,6 +83,7 @@ it.each([
 ])("without origins, admits %o with %i warnings", async (headers, count) => {
   const { client, warnings } = await visit(headers);
   expect([client.value, warnings.length]).toEqual([PAID, count]);
+  for (const [, options] of warnings) expect(options).toEqual({ code: "AURA_CROSS_ORIGIN_COOKIE" });
   expect(JSON.stringify(warnings)).not.toContain("secret");
 });
 

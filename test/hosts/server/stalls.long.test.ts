@@ -247,6 +247,7 @@ describe.each(STORES)("a session that has ended on %s", (name, it) => {
   it("keeps its undo through a deployment that lacks its version", async () => {
     const { cluster, protocol, hold, deploy } = await owing();
     await deploy({}, edited(protocol));
+    expect(cluster.errors.at(-1)).toMatchObject({ code: "Outdated" });
     await cluster.pass(4000);
     hold.undo.mockReset();
     await deploy();

@@ -244,7 +244,11 @@ describe("reauthenticate", () => {
     const ann = await visit(undefined, { folder: undefined });
     cookie.mockReturnValue(false);
     await drop(20);
-    expectFailure(ann, { code: "NotAdmitted", todo: expect.stringMatching(/may have happened/) });
+    expectFailure(ann, {
+      code: "NotAdmitted",
+      reason: "OutcomeUnknown",
+      todo: expect.stringMatching(/may have happened/),
+    });
     expect(orphans).toMatchObject([{ step: "Order" }]);
   });
 
