@@ -8,6 +8,11 @@ import type { TimeSource } from "./time-source.ts";
 /** A century. It keeps a deadline a safe integer on any clock. */
 export const MAX_SECONDS = 36_500 * 86_400;
 
+/** Rounded up. */
+export function epochsIn(seconds: number, { epochMs = 1000 }: TimeSource): number {
+  return Math.ceil((seconds * 1000) / epochMs);
+}
+
 /**
  * The option's value in epochs, rounded up.
  *

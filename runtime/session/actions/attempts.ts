@@ -6,7 +6,7 @@ import type { Retry } from "../../../dsl/retry.ts";
 import { attempting, isPromise } from "../../task.ts";
 import type { Task } from "../../task.ts";
 import { backoff } from "../../time/backoff.ts";
-import { MAX_SECONDS } from "../../time/durations.ts";
+import { MAX_SECONDS, epochsIn } from "../../time/durations.ts";
 import { nowOf } from "../../time/time-source.ts";
 import { waitFor } from "../../wait/watch.ts";
 import type { Watch } from "../../wait/watch.ts";
@@ -133,8 +133,7 @@ export class Attempts {
   }
 
   #epochs(span: string | number): number {
-    const { epochMs = 1000 } = this.#env.time;
-    return typeof span === "number" ? span : Math.ceil(((secondsOf(span) ?? 1) * 1000) / epochMs);
+    return typeof span === "number" ? span : epochsIn(secondsOf(span) ?? 1, this.#env.time);
   }
 
   #record(state: State): void {

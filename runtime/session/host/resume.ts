@@ -1,5 +1,6 @@
 /** How a host that keeps its sessions in memory resumes one: again after a failure, and only after a pause if it ends the process. */
 import type { Session } from "../../event/session.ts";
+import { epochsIn } from "../../time/durations.ts";
 import { Notifier } from "../../time/notifier.ts";
 import { waitUntil } from "../../time/wait-until.ts";
 import { isOverFor } from "../journal/erase.ts";
@@ -9,7 +10,7 @@ import { CULPRIT, causeOf, crashPause, stallPause, stalledError } from "./stall.
 
 /** A process that lives this long after it has resumed a session was not ended by it. */
 const SURVIVAL_SECONDS = 30;
-/** A device has no `retry` for use after a correction. */
+/** A device has nothing like `service.retry` to end the pause after a correction. */
 const MAX_CRASH_PAUSE_SECONDS = 3600;
 
 interface Offer {
@@ -19,7 +20,7 @@ interface Offer {
   readonly outdated?: true;
 }
 
-interface Attempts {
+interface Answering {
   /** Calls `joined` once the roles run. An error after that is the session's. */
   readonly attempt: (joined: () => void) => Promise<void>;
   readonly onError: (error: unknown) => void;
@@ -37,7 +38,7 @@ interface Survival {
 export async function retryStalled(
   host: SessionHost,
   { session, resumed, undoes, outdated }: Offer,
-  { attempt, onError, signal }: Attempts,
+  { attempt, onError, signal }: Answering,
 ): Promise<void> {
   if (resumed !== true || outdated === true) return attempt(() => undefined);
   const { ledger, time, device } = host.options;
@@ -59,9 +60,9 @@ export async function retryStalled(
     await sleepUntil(Math.min(retryAt, after(host, MAX_CRASH_PAUSE_SECONDS)));
     if (!isWaiting()) return;
   }
-  await count.write({ crashes: crashes + 1, retryAt: retryTime(host, id, crashes + 1) });
-  const survival = followSurvival(host, id, signal, () => void count.clear());
-  for (let attempts = 1; attempts === 1 ? !signal.aborted : isWaiting(); attempts += 1) {
+  for (let attempts = 1; attempts === 1 || isWaiting(); attempts += 1) {
+    await count.write({ crashes: crashes + 1, retryAt: retryTime(host, id, crashes + 1) });
+    const survival = followSurvival(host, id, signal, () => void count.clear());
     try {
       return await attempt(survival.joined);
     } catch (cause) {
@@ -120,5 +121,5 @@ function retryTime(host: SessionHost, session: string, crashes: number): number 
 }
 
 function after({ options: { time } }: SessionHost, seconds: number): number {
-  return time.epoch() + Math.ceil((seconds * 1000) / (time.epochMs ?? 1000));
+  return time.epoch() + epochsIn(seconds, time);
 }

@@ -4,6 +4,7 @@ import { callAuthor } from "../../interpreter/instruction.ts";
 import { stored } from "../../task.ts";
 import type { Task } from "../../task.ts";
 import { backoff } from "../../time/backoff.ts";
+import { epochsIn } from "../../time/durations.ts";
 import { Notifier } from "../../time/notifier.ts";
 import { loggable } from "../../value/loggable.ts";
 import { abortWatch } from "../../wait/aborts.ts";
@@ -337,7 +338,7 @@ export class Compensation implements Undoer {
 
   #after(seconds: number): number {
     const { time } = this.#role.env;
-    return time.epoch() + Math.ceil((seconds * 1000) / (time.epochMs ?? 1000));
+    return time.epoch() + epochsIn(seconds, time);
   }
 
   /** Never ends by itself. Of the role's signals, only the device's shutdown still applies. */

@@ -67,6 +67,21 @@ describe.each(["an account", "contacts"] as const)("a device of %s that crashes"
     },
   );
 
+  it("after its handler has failed once at each start pauses the session too", async () => {
+    const pay = vi.fn<() => unknown>(never);
+    const session = await hosts[host](pair([waits("Pay", "b")], [say("Pay", pay)]));
+    await session.pass(3);
+    for (let starts = 0; starts < 6; starts += 1) {
+      await session.stop("b");
+      await session.resume(
+        "b",
+        vi.fn<() => void>().mockImplementationOnce(() => expect.unreachable()),
+      );
+      await session.pass(5);
+    }
+    expect(pay).toHaveBeenCalledTimes(4);
+  });
+
   it.each([
     ["while the session only waits", "nothing", "stop"],
     ["never, but is closed in an action,", "pay", "close"],
