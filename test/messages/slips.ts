@@ -29,6 +29,7 @@ interface Sample {
   readonly end?: string;
 }
 
+const retry = ["{ attempts: 2 }", "3", '{ delay: "1s" }', '{ attempts: 2, delay: "soon" }'];
 const sent: Row = {
   by: ['"chair"', '"voter"', '"guest"'],
   event: ["Asked", "5"],
@@ -37,6 +38,7 @@ const sent: Row = {
   accept: ["isFair", "() => true"],
   once: ["true", '"yes"'],
   undo: ["() => 0", "5"],
+  retry,
 };
 const family: Row = { ...sent, by: ['"voter"', '"chair"', '"guest"'] };
 const late: Row = { onTimeout: ['"absent"', '"later"'] };
@@ -87,8 +89,13 @@ const samples: readonly Sample[] = [
     session: "Plan",
     verb: "local",
     label: "Plan",
-    options: { action: ['() => 1, at: "chair"'], once: ["true", '"yes"'], undo: ["() => 0", "5"] },
-    optional: ["once", "undo"],
+    options: {
+      action: ['() => 1, at: "chair"'],
+      once: ["true", '"yes"'],
+      undo: ["() => 0", "5"],
+      retry,
+    },
+    optional: ["once", "undo", "retry"],
   },
   {
     session: "Ask",
@@ -109,7 +116,7 @@ const samples: readonly Sample[] = [
     verb: "broadcast",
     label: "Ask",
     options: sent,
-    optional: ["once", "undo", "accept", "payload"],
+    optional: ["once", "undo", "retry", "accept", "payload"],
   },
   {
     session: "Vote* . Pin",
@@ -128,21 +135,21 @@ const samples: readonly Sample[] = [
     verb: "broadcast",
     label: "Ask",
     options: { ...sent, ...late },
-    optional: ["once", "undo", "accept", "payload"],
+    optional: ["once", "undo", "retry", "accept", "payload"],
   },
   {
     session: "Ask?",
     verb: "send",
     label: "Ask",
     options: { ...sent, ...late, to: ['"clerk"', '"chair"', '"guest"'], sealed: ["true", "false"] },
-    optional: ["once", "undo", "accept", "payload", "sealed"],
+    optional: ["once", "undo", "retry", "accept", "payload", "sealed"],
   },
   {
     session: "Ask*?",
     verb: "collect",
     label: "Ask",
     options: { ...family, ...late, atLeast: ['"all"', '"most"', "true"] },
-    optional: ["once", "undo", "accept", "payload"],
+    optional: ["once", "undo", "retry", "accept", "payload"],
   },
   {
     session: "Ask*?",
@@ -155,7 +162,7 @@ const samples: readonly Sample[] = [
       atLeast: ['"all"', '"most"'],
       sealed: ["true", "false"],
     },
-    optional: ["once", "undo", "accept", "payload", "sealed"],
+    optional: ["once", "undo", "retry", "accept", "payload", "sealed"],
   },
   {
     session: "Vote* . Count",
@@ -210,8 +217,9 @@ const samples: readonly Sample[] = [
       by: ['"chair"', '"voter"', '"guest"'],
       decide: ['() => "Yes"', '() => "Maybe"'],
       branches: [branches],
+      retry,
     },
-    optional: ["decide"],
+    optional: ["decide", "retry"],
   },
   {
     session: "rec Loop { Ask . { Yes . Loop | No } }",
