@@ -13,6 +13,7 @@ import { Progress } from "../../runtime/session/observe/progress.ts";
 import type { RunConnection, FollowedRun } from "../../runtime/session/observe/progress.ts";
 import type { TimeSource } from "../../runtime/time/time-source.ts";
 import type { AnyProtocol } from "../../runtime/session/parties/requirements.ts";
+import { redacted } from "../../runtime/value/loggable.ts";
 import { finalError } from "./errors.ts";
 import { checked } from "./options.ts";
 import type { GivenOptions } from "./options.ts";
@@ -152,7 +153,7 @@ export function connect(protocol: AnyProtocol, options: GivenOptions): Connected
   const failure = result.catch((error: unknown) => error).finally(progress.end);
   const orFailure = async <Value>(value: Value | undefined): Promise<Value> =>
     value ?? Promise.reject(await failure);
-  return {
+  return redacted<ConnectedRun<unknown>>({
     ...progress.followed,
     result,
     get isStored() {
@@ -174,5 +175,5 @@ export function connect(protocol: AnyProtocol, options: GivenOptions): Connected
       await failure;
       return orFailure(await session?.receipt());
     },
-  };
+  });
 }

@@ -3,7 +3,7 @@ import { isPlainObject } from "./plain.ts";
 
 const INSPECT = Symbol.for("nodejs.util.inspect.custom");
 
-/** A session's `origin` and an invitation's `earlier` hold the params too. */
+/** A session's `origin` and an invitation's `earlier` hold the params too, and a run's `~progress` its values. */
 const PRIVATE: readonly string[] = [
   "user",
   "users",
@@ -15,6 +15,7 @@ const PRIVATE: readonly string[] = [
   "inputs",
   "brought",
   "answer",
+  "~progress",
 ];
 
 /**
@@ -25,8 +26,15 @@ export function loggable<Value extends object>(
   value: Value,
   names: readonly string[] = PRIVATE,
 ): Value {
-  const copy = { ...value };
-  return Object.defineProperty(copy, INSPECT, { value: () => masked(copy, names) });
+  return redacted({ ...value }, names);
+}
+
+/** As `loggable`, without a copy: for an object with getters. */
+export function redacted<Value extends object>(
+  value: Value,
+  names: readonly string[] = PRIVATE,
+): Value {
+  return Object.defineProperty(value, INSPECT, { value: () => masked(value, names) });
 }
 
 /** For a callback that may be a logger, which can serialise or merge the fields. The private ones can only be read by name. */

@@ -21,6 +21,7 @@ import type { TimeSource } from "../../../runtime/time/time-source.ts";
 import { PARTY_KEY, rosterOf } from "../../../runtime/session/parties/roster.ts";
 import { requireAccountless } from "../../../runtime/session/parties/requirements.ts";
 import type { AnyProtocol } from "../../../runtime/session/parties/requirements.ts";
+import { redacted } from "../../../runtime/value/loggable.ts";
 import { CARD_PREFIX, parseCard } from "./card.ts";
 import type { Card } from "./card.ts";
 import { partyDevice } from "./identity.ts";
@@ -114,7 +115,7 @@ export function pendingRun(
   const starting = start(cancelling.signal, progress);
   const result = starting.then((started) => started.result);
   result.then(progress.end, progress.end);
-  return {
+  return redacted<PromptingRun<unknown>>({
     ...progress.followed,
     session,
     result,
@@ -123,5 +124,5 @@ export function pendingRun(
     async *events() {
       yield* (await starting).events();
     },
-  };
+  });
 }

@@ -8,6 +8,7 @@ import { rolesPlayedBy } from "../../../runtime/event/session.ts";
 import type { DeviceAgent, PromptingRun } from "../../../runtime/index.ts";
 import type { ScriptsByRole } from "../../../runtime/monitor/local-types.ts";
 import { writeLateAbort } from "../../../runtime/session/finish/late-abort.ts";
+import { loggable } from "../../../runtime/value/loggable.ts";
 import { mayHaveStarted, requireSpace } from "../disk/storage.ts";
 import { inSeconds } from "../../wire/seconds.ts";
 import type { OpenDevice } from "./lifecycle.ts";
@@ -63,7 +64,7 @@ export class Starts {
     });
     // Avoids an unhandled rejection if the application never reads `result`.
     result.catch(() => undefined);
-    return { ...started.run, result };
+    return loggable({ ...started.run, result });
   }
 
   /** Writes the missing aborts, now or later. */

@@ -20,6 +20,7 @@ import type { Pause, Task } from "../../task.ts";
 import { epochsOf } from "../../time/durations.ts";
 import type { TimeSource } from "../../time/time-source.ts";
 import type { Backlog } from "../../wait/backlog.ts";
+import { redacted } from "../../value/loggable.ts";
 import { Siblings } from "../finish/siblings.ts";
 import { Effects } from "../journal/effects.ts";
 import type { Hosting } from "../journal/hosting.ts";
@@ -170,7 +171,7 @@ export class SessionHost {
       this.options.observe?.(notice);
     };
     const cancelling = new AbortController();
-    const run: PromptingRun<unknown> = {
+    const run = redacted<PromptingRun<unknown>>({
       session,
       get result() {
         return result;
@@ -178,7 +179,7 @@ export class SessionHost {
       ...progress.followed,
       latest: () => progress.latest,
       cancel: (reason) => cancelling.abort(reason),
-    };
+    });
     // Registered before the session is announced, so that it never appears as an invitation.
     this.playing.set(session.id, run);
     let saving: Promise<void> | undefined;
