@@ -10,6 +10,7 @@ import type { DeviceAgent, Invitation, Joining, Orphan, Session } from "../../..
 import { peerText } from "../../../runtime/event/peer-text.ts";
 import { mayUndo } from "../../../runtime/session/finish/late-abort.ts";
 import { retryStalled } from "../../../runtime/session/host/resume.ts";
+import type { Join } from "../../../runtime/session/host/resume.ts";
 import { answerInvitations } from "../../../runtime/session/open/answer-invitations.ts";
 import { requireProtocol } from "../../../runtime/session/open/arguments.ts";
 import { fieldOf } from "../../../runtime/session/host/passed-actions.ts";
@@ -51,6 +52,12 @@ export type Handler<Params, Who extends Participants, Inputs, Result, Actions = 
   asking: Asking,
 ) => Awaitable<HandlerAnswer<Inputs, Result, Actions>>;
 
+interface Answering {
+  readonly signal: AbortSignal;
+  readonly join: Join;
+  readonly onJoined: (() => void) | undefined;
+}
+
 export class Handlers {
   readonly #open: OpenDevice;
   readonly #contacts: Contacts;
@@ -90,8 +97,7 @@ export class Handlers {
       return retryStalled(agent.host, invitation, {
         signal,
         onError: open.options.onError,
-        attempt: (joined) =>
-          this.#answer(agent, invitation, handler, signal, () => (joined(), onJoined?.())),
+        attempt: (join) => this.#answer(agent, invitation, handler, { signal, join, onJoined }),
       });
     };
     const listen = (agent: DeviceAgent, signal: AbortSignal): Promise<void> =>
@@ -127,8 +133,7 @@ export class Handlers {
     agent: DeviceAgent,
     invitation: Invitation<Params, Who, Inputs, Result, Actions> & FromContact,
     handler: Handler<Params, Who, Inputs, Result, Actions>,
-    signal: AbortSignal,
-    onJoined: () => void,
+    { signal, join, onJoined }: Answering,
   ): Promise<void> {
     const { session, from, outdated, resumed } = invitation;
     if (this.#starts.hasFailed(session.id)) return;
@@ -170,11 +175,13 @@ export class Handlers {
       const { onOrphan = this.#open.options.onOrphan } = answer;
       if (answer.onRun === undefined) refusePrompts(invitation, answer);
       const joining = { ...answer, onOrphan };
-      run = agent.join(invitation, withContact<Inputs, Result, Actions>(joining, invitation));
+      run = join(() =>
+        agent.join(invitation, withContact<Inputs, Result, Actions>(joining, invitation)),
+      );
       // A peer with steps to undo waits for this role's end without a deadline.
       const { scripts } = invitation.protocol;
       if (Object.values(scripts).some(mayUndo)) this.#starts.follow({ agent, scripts, run });
-      onJoined();
+      onJoined?.();
       await (answer.onRun === undefined ? run.result : answer.onRun(run));
     } catch (error) {
       // An interrupted session stays open, for the next attempt or a corrected program.

@@ -5,6 +5,7 @@ import { drive } from "../../task.ts";
 import type { Task } from "../../task.ts";
 import { mutableCopy } from "../../value/plain.ts";
 import { waitFor } from "../../wait/watch.ts";
+import type { Progress } from "../observe/progress.ts";
 import { placeOf } from "../role/role-env.ts";
 import type { Question } from "./asking.ts";
 import { checkAnswer } from "./check-answer.ts";
@@ -50,7 +51,7 @@ function* askPerson(question: Question): Task<{ readonly value: unknown } | unde
       isBusy: () => false,
       // A step that is over already shows no prompt.
       onWaiting: (condition) => {
-        if (!isShown) progress.show(open.prompt());
+        if (!isShown) progress.show(open.prompt(progress));
         isShown = true;
         watch.onWaiting(condition);
       },
@@ -91,7 +92,7 @@ class OpenPrompt {
     this.#question = question;
   }
 
-  prompt(): Prompt {
+  prompt(progress: Progress): Prompt {
     const { env, step, context, epochMs = 1000 } = this.#question;
     const { path: [role = env.script.role, ...calls] = [], params } = step.action;
     const { signal } = this.#closing;
@@ -103,7 +104,7 @@ class OpenPrompt {
       context: Object.freeze(params === undefined ? given : Object.assign(given, { params })),
       deadline: epoch === Infinity ? undefined : Math.floor(epoch * epochMs),
       signal,
-      answer: (value: unknown) => this.#answer(value),
+      answer: (value: unknown) => progress.answering(() => this.#answer(value)),
     });
   }
 

@@ -1,9 +1,9 @@
 /** How a host that keeps its sessions in memory resumes one: again after a failure, and only after a pause if it ends the process. */
 import type { Session } from "../../event/session.ts";
 import { epochsIn } from "../../time/durations.ts";
-import { Notifier } from "../../time/notifier.ts";
 import { waitUntil } from "../../time/wait-until.ts";
 import { isOverFor } from "../journal/erase.ts";
+import type { FollowedRun, RunProgress } from "../observe/progress.ts";
 import { CrashCount } from "./crash-count.ts";
 import type { SessionHost } from "./session-host.ts";
 import { CULPRIT, causeOf, crashPause, stallPause, stalledError } from "./stall.ts";
@@ -20,18 +20,13 @@ interface Offer {
   readonly outdated?: true;
 }
 
+/** Starts the roles with the application's answer, by this function. An error after that is the session's. */
+export type Join = <Run extends FollowedRun<unknown, unknown>>(start: () => Run) => Run;
+
 interface Answering {
-  /** Calls `joined` once the roles run. An error after that is the session's. */
-  readonly attempt: (joined: () => void) => Promise<void>;
+  readonly attempt: (join: Join) => Promise<void>;
   readonly onError: (error: unknown) => void;
   readonly signal: AbortSignal;
-}
-
-interface Survival {
-  readonly joined: () => void;
-  readonly hasJoined: () => boolean;
-  /** An attempt is over. */
-  readonly answered: () => void;
 }
 
 /** Answers an invitation. If the host has taken part before, a failure stalls the session, and the answer is repeated. */
@@ -40,7 +35,7 @@ export async function retryStalled(
   { session, resumed, undoes, outdated }: Offer,
   { attempt, onError, signal }: Answering,
 ): Promise<void> {
-  if (resumed !== true || outdated === true) return attempt(() => undefined);
+  if (resumed !== true || outdated === true) return attempt((start) => start());
   const { ledger, time, device } = host.options;
   const { id, protocol } = session;
   const isWaiting = (): boolean => {
@@ -60,13 +55,22 @@ export async function retryStalled(
     await sleepUntil(Math.min(retryAt, after(host, MAX_CRASH_PAUSE_SECONDS)));
     if (!isWaiting()) return;
   }
-  for (let attempts = 1; attempts === 1 || isWaiting(); attempts += 1) {
-    await count.write({ crashes: crashes + 1, retryAt: retryTime(host, id, crashes + 1) });
-    const survival = followSurvival(host, id, signal, () => void count.clear());
+  const joined = new Set<unknown>();
+  const join: Join = (start) => {
+    void count.write({ crashes: crashes + 1, retryAt: retryTime(host, id, crashes + 1) });
+    let run: ReturnType<typeof start> | undefined;
     try {
-      return await attempt(survival.joined);
+      joined.add((run = start()));
+      return run;
+    } finally {
+      void survived(host, id, run?.["~progress"], signal).then(() => count.clear());
+    }
+  };
+  for (let attempts = 1; attempts === 1 || isWaiting(); attempts += 1) {
+    try {
+      return await attempt(join);
     } catch (cause) {
-      if (survival.hasJoined() || signal.aborted) throw cause;
+      if (joined.size > 0 || signal.aborted) throw cause;
       const todo = "Correct its handler, which is called again, or let that decline the session";
       // Applications recognise their handler's own error.
       onError(
@@ -74,45 +78,27 @@ export async function retryStalled(
           ? cause
           : stalledError({ protocol, session: id, attempts, why: causeOf(cause), todo, cause }),
       );
-    } finally {
-      survival.answered();
     }
     await sleepUntil(after(host, stallPause(id, attempts - 1)));
   }
 }
 
-/** Calls back once the session's code has returned or waits for others, the host closes, or it has lived for a while. */
-function followSurvival(
+/** Resolves once the session's code has returned or waits, the host closes, or it has lived for a while. */
+function survived(
   host: SessionHost,
   session: string,
+  progress: RunProgress<unknown, unknown> | undefined,
   signal: AbortSignal,
-  onSurvived: () => void,
-): Survival {
-  const changes = new Notifier();
-  const stops = [host.settlement.watch(() => changes.notify())];
-  let hasJoined = false;
-  let isAnswered = false;
-  const isAtRest = (): boolean => {
-    const progress = host.playing.get(session)?.["~progress"];
-    return (progress?.isIdle ?? isAnswered) && !host.settlement.isBusy;
+): Promise<boolean> {
+  const { playing, settlement, options } = host;
+  const isAtRest = (): boolean =>
+    (!playing.has(session) || progress?.isWaiting === true) && !settlement.isBusy;
+  const watch = (wake: () => void): (() => void) => {
+    const stops = [settlement.watch(wake), progress?.watch(wake)];
+    return () => stops.forEach((stop) => stop?.());
   };
-  const deadline = { time: host.options.time, epoch: after(host, SURVIVAL_SECONDS) };
-  void waitUntil(isAtRest, { watch: changes.watch, signal, deadline }).finally(() => {
-    for (const stop of stops) stop();
-    onSurvived();
-  });
-  return {
-    hasJoined: () => hasJoined,
-    joined: () => {
-      hasJoined = true;
-      const progress = host.playing.get(session)?.["~progress"];
-      if (progress !== undefined) stops.push(progress.watch(() => changes.notify()));
-    },
-    answered: () => {
-      isAnswered = true;
-      changes.notify();
-    },
-  };
+  const deadline = { time: options.time, epoch: after(host, SURVIVAL_SECONDS) };
+  return waitUntil(isAtRest, { watch, signal, deadline });
 }
 
 function retryTime(host: SessionHost, session: string, crashes: number): number {

@@ -21,7 +21,7 @@ export interface RunProgress<Asked = Prompt, Known = Values> {
   /** The messages that the roles wait for, in all parallel blocks. A role that is busy has none. */
   readonly waits: readonly WakeCondition[];
   readonly connection?: RunConnection;
-  readonly isIdle?: boolean;
+  readonly isWaiting?: boolean;
   readonly values: Known;
   readonly open: readonly Asked[];
   readonly watch: (listener: () => void) => () => void;
@@ -48,6 +48,7 @@ export class Progress implements RunProgress {
   readonly watch = this.#changes.watch;
   #isOver = false;
   #dropped = 0;
+  #answers = 0;
 
   get latest(): Notice | undefined {
     return this.#notices.at(-1);
@@ -58,11 +59,29 @@ export class Progress implements RunProgress {
     return conditions.filter(({ kind, from }) => kind !== "EpochReached" && from.length > 0);
   }
 
-  /** Whether every role waits for a message, a time or the answer to a prompt, and none for an action. */
-  get isIdle(): boolean {
-    const isWaiting = ({ wake, isAsking, attempts = [] }: Pause): boolean =>
-      wake !== undefined && attempts.length === 0 && (isAsking === true || !wake().some(isLocal));
+  /** Whether every role waits for a message, a time or input, and none computes. */
+  get isWaiting(): boolean {
+    const isWaiting = ({ wake, isAsking }: Pause): boolean =>
+      wake !== undefined && (isAsking === true || !wake().some(isLocal));
     return this.pauses.length > 0 && this.pauses.every(isWaiting);
+  }
+
+  /** Whether the roles wait, and no action or answer is on its way to becoming a message. */
+  get isIdle(): boolean {
+    const hasAction = this.pauses.some(({ attempts = [] }) => attempts.length > 0);
+    return this.isWaiting && !hasAction && this.#answers === 0;
+  }
+
+  /** Follows the call of a prompt's `answer`. */
+  async answering(call: () => Promise<void>): Promise<void> {
+    this.#answers += 1;
+    this.#changes.notify();
+    try {
+      await call();
+    } finally {
+      this.#answers -= 1;
+      this.#changes.notify();
+    }
   }
 
   /** Why each running role waits. */

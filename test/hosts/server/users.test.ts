@@ -303,6 +303,7 @@ describe("a run", () => {
     await drop();
     expect(snapshot()).toMatchObject({ isStored: true, isReconnecting: true });
     const answered = snapshot().prompt?.answer({ text: "yes" });
+    expect(run.isStored).toBe(false);
     await cluster.pass(3);
     await answered;
     const stored = watched(run.stored());

@@ -24,7 +24,7 @@ interface Played {
   /** Unlike `stop`, this never crashes a device. */
   close(side: Side): Promise<unknown>;
   /** @param onResume runs in the handler, or in the server's `inputs` */
-  resume(side: Side, onResume?: () => void): Promise<unknown>;
+  resume(side: Side, onResume?: () => unknown): Promise<unknown>;
 }
 
 export type Opener = (protocol: ReturnType<typeof pair>, params?: object) => Promise<Played>;
@@ -58,9 +58,9 @@ const homes =
   async (protocol, params = {}) => {
     const world = new World();
     const { results, orphans, onOrphan, follow } = reports();
-    const resume = async (side: Side, onResume?: () => void) =>
-      (await world.open(side, { onOrphan })).handle(protocol, () => {
-        onResume?.();
+    const resume = async (side: Side, onResume?: () => unknown) =>
+      (await world.open(side, { onOrphan })).handle(protocol, async () => {
+        await onResume?.();
         return { onRun: (run) => follow(side, run) };
       });
     if (isAccount) await world.account(["a", "b"]).then(() => world.close("a", "b"));

@@ -67,6 +67,20 @@ describe.each(["an account", "contacts"] as const)("a device of %s that crashes"
     },
   );
 
+  it.each(["a retry", "its handler"])("while it waits for %s is not paused", async (cause) => {
+    const busy = () => Promise.reject(new Error("busy"));
+    const pay = Object.assign(say("Pay", busy), { retry: { attempts: 2, delay: "5m" } });
+    const session = await hosts[host](pair([waits("Pay", "b")], [pay]));
+    await session.pass(3);
+    const resumed = vi.fn<() => unknown>(cause === "a retry" ? undefined : never);
+    for (let starts = 0; starts < 6; starts += 1) {
+      await session.stop("b");
+      await session.resume("b", resumed);
+      await session.pass(3);
+    }
+    expect([resumed.mock.calls.length, session.errors()]).toEqual([6, []]);
+  });
+
   it("after its handler has failed once at each start pauses the session too", async () => {
     const pay = vi.fn<() => unknown>(never);
     const session = await hosts[host](pair([waits("Pay", "b")], [say("Pay", pay)]));
