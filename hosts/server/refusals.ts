@@ -177,7 +177,7 @@ export const ROOM_BEGUN: Refusal = {
 
 export const SEAT_LOST: Refusal = {
   ...ROOM_BEGUN,
-  what: "this client lost its place in the room while it was offline",
+  what: "this client lost its place in the room: it was offline, or its user's client with a folder came back",
   todo: CONNECT_AGAIN,
   hasActed: false,
 };

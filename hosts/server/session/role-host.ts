@@ -119,6 +119,8 @@ export class RoleHost {
   /** Call while the lease is valid. */
   advance(isReportDue: boolean): void {
     const { log, context } = this.#options;
+    const hasPlayed = this.#stage === "played" || this.#stage === "concluding";
+    if (context.opening !== undefined && hasPlayed) this.#stallIfOwing();
     const head = log.draft;
     if (head.isOpened !== true) return void (isReportDue && this.#finish());
     const isNeeded = (this.wake ?? Infinity) <= nowOf(context.time);
@@ -135,20 +137,28 @@ export class RoleHost {
     if (head.ending !== undefined && !this.#isCancelled) this.#obey(this.#role, head.ending);
     if (isReportDue && this.#stage !== "concluding" && log.draft.reportedAt === undefined)
       void this.#conclude(this.#role);
-    if (context.opening !== undefined && this.#stage === "played" && !this.isActing)
-      this.#stallIfOwing(this.#role);
   }
 
   /** A session that has ended is stalled while its `undo` or `onOrphan` fails. Its receipt does not wait for that. */
-  #stallIfOwing({ unhandled }: ServerRole): void {
+  #stallIfOwing(): void {
     const { log, context } = this.#options;
     const { reportedAt, lastTry, stall } = log.draft;
-    if (unhandled === undefined || log.secrets.isEmpty) return log.update(withoutStall);
-    if (reportedAt === undefined) return;
+    const cause = log.secrets.isEmpty ? undefined : this.#role?.unhandled;
+    if (cause === undefined) return void (this.isActing || log.update(withoutStall));
+    // Slow attempts can take half an hour.
+    if (stall === undefined) log.update((head) => ({ ...head, stall: { cause, attempts: 0 } }));
+    if (this.isActing || reportedAt === undefined) return;
     this.#leaveRole();
     const attempts = (stall?.attempts ?? 0) + 1;
-    log.update(withStall({ cause: unhandled, attempts, retryAt: this.#retryAt }));
+    log.update(withStall({ cause, attempts, retryAt: this.#nextAttempt() }));
     if (lastTry === "undo") log.update(reportedOnly(context.time.epoch()));
+  }
+
+  #nextAttempt(): number {
+    const { log, context } = this.#options;
+    const now = context.time.epoch();
+    const age = now - (log.head.overAt ?? now);
+    return now + Math.min(Math.max(age, MIN_RETRY_SECONDS), MAX_RETRY_SECONDS);
   }
 
   #leaveRole(): void {
@@ -239,7 +249,7 @@ export class RoleHost {
 
   async #play(role: ServerRole, head: Head): Promise<void> {
     const { context, log, events, onChange } = this.#options;
-    const { protocol = context.served, time, opening } = context;
+    const { protocol = context.served, opening } = context;
     const participants = castOf(protocol, [{ id: SERVER, roles: head.serverRoles }, ...head.seats]);
     const ending = await (head.isDone ? role.finishUndo() : role.play(participants, head.digest));
     if (ending instanceof ResumeFailure) return this.#stall(role, head, ending);
@@ -247,8 +257,7 @@ export class RoleHost {
     if (this.#isPaused) return;
     if (!head.isDone) log.update(withoutStall);
     void log.secrets.erasable.erase(SEALING_SECRET);
-    const age = time.epoch() - (log.head.overAt ?? time.epoch());
-    this.#retryAt = time.epoch() + Math.min(Math.max(age, MIN_RETRY_SECONDS), MAX_RETRY_SECONDS);
+    this.#retryAt = this.#nextAttempt();
     const isAborted = hasAborted(events.ledger, head.session ?? "");
     if (this.#stage === "playing") this.#stage = "played";
     if (ending !== undefined) log.update(withEnding(ending));

@@ -166,11 +166,11 @@ export class ServerRole {
     return this.#save !== "unused" || this.settlement.hasBegun;
   }
 
-  /** Why a step is still to be undone or reported, if one is. */
+  /** Why a step is still to be undone or reported, if an attempt has failed. */
   get unhandled(): string | undefined {
     const { hasUnhandled, hasUndo } = this.settlement;
-    if (!hasUnhandled) return undefined;
     const error = this.#lastError;
+    if (!hasUnhandled || error === undefined) return undefined;
     const cause = error instanceof ProtocolError ? (error.cause ?? error) : error;
     return `${hasUndo ? "an undo" : "onOrphan"} has failed: ${causeOf(cause)}`;
   }

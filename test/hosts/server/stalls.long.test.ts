@@ -244,6 +244,23 @@ describe.each(STORES)("a session that has ended on %s", (name, it) => {
     expect(await service().receipt(session)).toBeUndefined();
   });
 
+  it("is listed from the first failure of a slow undo, and pauses after the third", async () => {
+    const { cluster, order, hold, service } = await held(name);
+    const { time } = cluster;
+    hold.undo.mockImplementation(
+      () => new Promise((_, reject) => time.at(time.epoch() + 30, () => reject(DOWN))),
+    );
+    order.run.cancel();
+    await cluster.pass(40);
+    expect(await service().list()).toMatchObject([{ stalled: { attempts: 0 } }]);
+    await cluster.pass(100);
+    expect(await service().list()).toMatchObject([{ stalled: { attempts: 1 } }]);
+    expect(hold.undo).toHaveBeenCalledTimes(3);
+    hold.undo.mockReset();
+    await cluster.pass(100);
+    expect([hold.undo.mock.calls.length, await service().list()]).toEqual([1, []]);
+  });
+
   it("keeps its undo through a deployment that lacks its version", async () => {
     const { cluster, protocol, hold, deploy } = await owing();
     await deploy({}, edited(protocol));
