@@ -39,10 +39,10 @@ export async function retryStalled(
   const { ledger, time, device } = host.options;
   const { id, protocol } = session;
   const isWaiting = (): boolean => {
-    const state = ledger.state.session(id);
-    if (signal.aborted || host.playing.has(id) || state === undefined) return false;
+    const recorded = ledger.state.session(id);
+    if (signal.aborted || host.playing.has(id) || recorded === undefined) return false;
     // A session that ends meanwhile is offered anew if it has steps to undo.
-    return undoes ? host.settlement.awaitsUndo(id) : !isOverFor(host.options, state);
+    return undoes ? host.settlement.awaitsUndo(id) : !isOverFor(host.options, recorded);
   };
   const sleepUntil = (epoch: number): Promise<boolean> =>
     waitUntil(() => false, { watch: () => () => undefined, signal, deadline: { time, epoch } });
@@ -55,12 +55,13 @@ export async function retryStalled(
     await sleepUntil(Math.min(retryAt, after(host, MAX_CRASH_PAUSE_SECONDS)));
     if (!isWaiting()) return;
   }
-  const joined = new Set<unknown>();
+  const state = { hasJoined: false };
   const join: Join = (start) => {
     void count.write({ crashes: crashes + 1, retryAt: retryTime(host, id, crashes + 1) });
     let run: ReturnType<typeof start> | undefined;
     try {
-      joined.add((run = start()));
+      run = start();
+      state.hasJoined = true;
       return run;
     } finally {
       void survived(host, id, run?.["~progress"], signal).then(() => count.clear());
@@ -70,7 +71,7 @@ export async function retryStalled(
     try {
       return await attempt(join);
     } catch (cause) {
-      if (joined.size > 0 || signal.aborted) throw cause;
+      if (state.hasJoined || signal.aborted) throw cause;
       const todo = "Correct its handler, which is called again, or let that decline the session";
       // Applications recognise their handler's own error.
       onError(
