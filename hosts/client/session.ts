@@ -288,7 +288,7 @@ export class ClientSession {
     this.#hasEffects = this.#welcome?.hasEffects;
     this.#isUnconfirmed =
       this.#welcome !== undefined &&
-      (this.#welcome.reauthenticates === true || !this.#stored.hasCredential(credential));
+      (this.#welcome.reauthenticates === true || this.#isOtherLogin(credential));
     if (this.#stored.roster === undefined) requireNewParams(this.#protocol, this.#options);
   }
 
@@ -404,7 +404,7 @@ export class ClientSession {
   #greeting(applicant: Applicant, credential: string | undefined): Frame<"hello" | "resume"> {
     if (this.#welcome === undefined) return applicant.hello;
     const { token, room, roles } = applicant.hello;
-    const isKnown = this.#wasAdmitted || this.#stored?.hasCredential(credential) === true;
+    const isKnown = this.#wasAdmitted || !this.#isOtherLogin(credential);
     return {
       type: "resume",
       token,
@@ -415,6 +415,13 @@ export class ClientSession {
         isLeaving: this.#isEnded || this.#options.signal.aborted || undefined,
       }),
     };
+  }
+
+  /** A call without the option `credential` relies on the session's token. */
+  #isOtherLogin(credential: ClientOptions["credential"]): boolean {
+    return (
+      this.#options.credential !== undefined && this.#stored?.hasCredential(credential) !== true
+    );
   }
 
   /** A run that has not begun leaves the stored session as it is. Returns false for any other. */

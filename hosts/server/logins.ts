@@ -76,7 +76,9 @@ export class Logins {
   isNeeded(frame: Greeting, { credential }: Claim): boolean {
     if (this.#context.settings.reauthenticate === true) return true;
     if (frame.type === "resume" && frame.login === undefined) return false;
-    return credential === undefined ? !isKnown(frame) : credential !== credentialHash(frame);
+    if (credential === credentialHash(frame)) return false;
+    const isComparable = credential !== undefined && frame.credential !== undefined;
+    return isComparable || !isKnown(frame);
   }
 
   /** Returns nothing if the seat is this user's. No refusal ends the session. */
@@ -90,12 +92,9 @@ export class Logins {
     if ("code" in login) return { ...login, isTemporary: true };
     if (!login.hasId) this.#warn();
     const isOwner = ownerTag(claim.token, login.owner) === claim.tag;
-    // Version 0.2 recorded no credential. A user who needs none had none then, so it has not changed.
+    // Version 0.2 recorded no credential.
     const isUnrecorded =
       claim.credential === undefined && frame.type === "resume" && frame.login?.user === undefined;
-    const needsNone = frame.credential === undefined && login.hasId;
-    if (isUnrecorded && needsNone && this.#context.settings.reauthenticate !== true)
-      return undefined;
     // Only their credentials tell anonymous users apart.
     const isUnchanged =
       isUnrecorded || isKnown(frame) || claim.credential === credentialHash(frame);

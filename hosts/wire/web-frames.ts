@@ -61,7 +61,7 @@ const frame = v.union([
     /** Version 0.2 sends neither this nor its credential. */
     login: v.optional(
       v.object({
-        /** The server has admitted this run before, or this credential. */
+        /** The server has admitted this run before, or this credential, or the run relies on the session's token. */
         isKnown: v.boolean(),
         /** As in the welcome and the hello. They count only if the server no longer has the session. */
         user: v.optional(v.string()),

@@ -94,7 +94,7 @@ describe.each(["memory", "SQLite"] as const)("with sessions in %s", (name) => {
   });
 
   it.each([
-    ["has no credential", undefined, {}, true, "Declined"],
+    ["has logged out", () => undefined, {}, true, "Declined"],
     ["cancels", "bob", { signal: AbortSignal.abort() }, true, "Cancelled"],
     ["cancels offline", "bob", { signal: AbortSignal.abort() }, false, "Cancelled"],
     ["is offline", "bob", { handshakeTimeout: 3 }, false, "Disconnected"],
@@ -115,6 +115,15 @@ describe.each(["memory", "SQLite"] as const)("with sessions in %s", (name) => {
       expect([saved, order.mock.calls.length, orphans]).toEqual([["ann"], 1, []]);
     },
   );
+
+  it("a call without a credential resumes by the session's token", async () => {
+    const { park, visit, drop, confirm, asked, saved } = await shop(name);
+    await park("ann 1");
+    await visit();
+    await drop();
+    await confirm();
+    expect([asked, saved]).toEqual([["ann 1"], ["ann"]]);
+  });
 
   it("a user cancels her session with a new credential", async () => {
     const { cluster, park, visit, orphans, folder } = await shop(name);
@@ -288,7 +297,7 @@ it("anonymous users are told apart by their credentials, with one warning", asyn
   const { park, order } = await shop("memory", { authenticate: () => true });
   for (const credential of ["a", "a"]) await park(credential);
   expect([order.mock.calls.length, warned]).toEqual([1, []]);
-  for (const credential of ["b", undefined, "a", "b"]) await park(credential);
+  for (const credential of ["b", "c", "a", "b"]) await park(credential);
   expect(order).toHaveBeenCalledTimes(3);
   expect(warned).toEqual([[expect.any(String), { code: "AURA_USER_WITHOUT_ID" }]]);
 });
