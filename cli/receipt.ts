@@ -15,6 +15,7 @@ import { forceFlag, writeOutput } from "./output.ts";
 import { pageOf } from "./page.ts";
 import { addPassphraseFlag, takesNoValue } from "./passphrase.ts";
 import { accessToLedger } from "./ledger-keys.ts";
+import { serverSignatures } from "./served-parties.ts";
 
 interface ReceiptFlags {
   readonly check?: string;
@@ -108,6 +109,7 @@ function summary(receipt: Receipt): readonly string[] {
     ...(calledBy === undefined ? [] : [`called by session ${calledBy}`]),
     `of account ${account}`,
     `with ${roles.join("; ")}`,
+    ...serverSignatures(participants),
     `${counted(events.length, "event")}, ${outcome.status}`,
     ...warningsOf(receipt).map((doubt) => `but ${doubt}`),
     ...faults.map(({ device, what, events: shown, saidBy }) => {

@@ -1,6 +1,7 @@
 /** What a receipt says, once it is known to hold. */
 import type { Receipt, ReceiptEvent, ReceiptFault } from "aura-choreography/runtime";
 import { warningsOf } from "../../runtime/receipt/warnings.ts";
+import { serverSignatures } from "../served-parties.ts";
 import { element } from "./element.ts";
 
 export function shown(receipt: Receipt): readonly Node[] {
@@ -10,6 +11,7 @@ export function shown(receipt: Receipt): readonly Node[] {
   const roles = Object.entries(participants).map(([role, players]) =>
     element("li", "", `${role}: `, ...spaced([players].flat().map(name))),
   );
+  const signers = serverSignatures(participants).map((text) => element("li", "", text));
   const { calledBy } = receipt;
   const caller =
     calledBy === undefined ? [] : [element("li", "quiet", `called by session ${calledBy}`)];
@@ -22,7 +24,7 @@ export function shown(receipt: Receipt): readonly Node[] {
     ),
     ...warningsOf(receipt).map((doubt) => element("p", "warning", `But ${doubt}.`)),
     element("h3", "", `${protocol}, ${ending(receipt)}`),
-    element("ul", "roles", ...roles, element("li", "quiet", params), ...caller),
+    element("ul", "roles", ...roles, ...signers, element("li", "quiet", params), ...caller),
     ...(faults.length > 0 ? [element("h3", "", "Who is at fault")] : []),
     ...faults.map((fault) => faultOf(fault, name)),
     element("h3", "", "Events in causal order"),
