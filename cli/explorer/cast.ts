@@ -5,7 +5,9 @@ import type { Script } from "../../dsl/projection/script.ts";
 import { doubtOf } from "../../runtime/session/journal/doubt.ts";
 import type { Notice } from "../../runtime/session/observe/notices.ts";
 import type { ScriptsByRole } from "../../runtime/monitor/local-types.ts";
-import type { Moment } from "./model.ts";
+import { durationText } from "../duration.ts";
+import type { Lane, Moment } from "./model.ts";
+import { withDurations } from "./reworded.ts";
 
 /** A role of the choreography that is shown; `step` is the one that runs another, where it plays in that. */
 export interface PlayedRole {
@@ -23,13 +25,30 @@ export class Cast {
   readonly #computed = new Set<string>();
   /** Labels of the steps with `failover`. */
   readonly #voted = new Set<string>();
+  /** The role that writes a step, by protocol and label. */
+  readonly #writers = new Map<string, string>();
+  readonly #server: string | undefined;
 
-  constructor(scripts: ScriptsByRole) {
+  /** @param server the device that acts as a server */
+  constructor(scripts: ScriptsByRole, server?: string) {
+    this.#server = server;
     for (const [role, script] of Object.entries(scripts)) this.#add(script, { role });
   }
 
   partOf({ protocol, role }: Pick<Notice, "protocol" | "role">): PlayedRole | undefined {
     return this.#parts.get(`${protocol} ${role}`);
+  }
+
+  /** A server goes by its roles. */
+  laneOf(device: string, role: string): Lane {
+    const isOnServer = device === this.#server && role !== "";
+    return isOnServer ? { device, role, name: role, isOnServer } : { device, role };
+  }
+
+  /** The names of the devices that a role hears or waits for. */
+  sendersIn({ protocol, step, from }: Extract<Notice, { kind: "waiting" | "received" }>): string[] {
+    const role = this.#writers.get(`${protocol} ${step}`) ?? "the server";
+    return from.map((device) => (device === this.#server ? role : device));
   }
 
   /** What a role waits for; empty if it is for its peers to confirm. */
@@ -68,12 +87,12 @@ export class Cast {
       case "wrote":
         return { kind: "wrote", text: `sends ${step}` };
       case "received": {
-        const { from } = notice;
+        const from = this.sendersIn(notice);
         if (from.length === 0) return { kind: "heard", text: `continues without ${step}` };
         return { kind: "heard", text: `receives ${step}`, more: `from ${from.join(", ")}` };
       }
       case "slept":
-        return { kind: "did", text: `slept for ${notice.epochs} epochs` };
+        return { kind: "did", text: `slept for ${durationText(notice.epochs)}` };
       case "blamed": {
         const { device, reason, evidence } = notice.blame;
         const shown = evidence.map((hash) => hash.slice(0, 12)).join(", ");
@@ -85,8 +104,12 @@ export class Cast {
         return { kind: "returned", text: "completes" };
       case "aborted":
         if (isCalled)
-          return { kind: "fault", text: `aborts the call of ${protocol}`, more: notice.reason };
-        return { kind: "gave up", text: "aborts", more: notice.reason };
+          return {
+            kind: "fault",
+            text: `aborts the call of ${protocol}`,
+            more: withDurations(notice.reason),
+          };
+        return { kind: "gave up", text: "aborts", more: withDurations(notice.reason) };
     }
   }
 
@@ -97,6 +120,8 @@ export class Cast {
       if ("failover" in node) this.#voted.add(node.label);
       if (node.instruction === "WriteToLedger" || node.instruction === "Branch") {
         this.#said.add(node.label);
+        if (node.instruction === "WriteToLedger" || node.decide !== undefined)
+          this.#writers.set(`${script.protocol} ${node.label}`, part.role);
       }
       if (node.instruction === "RunSubProtocol") {
         this.#add(node.script, { role: part.role, step: part.step ?? node.label });

@@ -21,7 +21,7 @@ import { isUnbounded, lengthOf, lengthUntil } from "../../dsl/length.ts";
 import type { ProjectedBody } from "../../dsl/projection/local.ts";
 import { commentOn } from "./comments.ts";
 import type { Detail, Explored, Finding, ShownStep } from "./model.ts";
-import { epochs, sentenceOf } from "./words.ts";
+import { sentenceOf, timeSpan } from "./words.ts";
 
 type Step = GlobalStep<SourceCode>;
 
@@ -209,7 +209,7 @@ function ruleOf({ accept }: EventStep): string | undefined {
 }
 
 function patience(step: EventStep): string {
-  const after = `after ${epochs(step.within)}`;
+  const after = `after ${timeSpan(step.within)}`;
   if ("failover" in step) return `${after}; a majority can then continue without it`;
   return canBeMissing(step)
     ? `${after}; the session continues without it`
@@ -220,12 +220,12 @@ function patience(step: EventStep): string {
 function callPatience(step: Step): string | undefined {
   if (step.verb !== "call" || step.within === undefined) return undefined;
   const then = step.onTimeout === undefined ? "aborts" : "continues with the results so far";
-  return `after ${epochs(step.within)}; the session ${then}`;
+  return `after ${timeSpan(step.within)}; the session ${then}`;
 }
 
 function latest(sum: string | undefined): string | undefined {
   if (sum === undefined) return undefined;
-  return isUnbounded(sum) ? "no limit, because of a stream" : `${epochs(sum)} after the start`;
+  return isUnbounded(sum) ? "no limit, because of a stream" : `${timeSpan(sum)} after the start`;
 }
 
 function sameness(isView: boolean): string {

@@ -1,7 +1,7 @@
 /** Whose events each device lacked, in a run of which only the writes are known: a ledger, or a counterexample. */
 import { waitStatus } from "../../runtime/interpreter/wait-rule.ts";
 import type { Quorum } from "../../runtime/interpreter/wait-rule.ts";
-import { flatSteps } from "./model.ts";
+import { flatSteps, nameOf } from "./model.ts";
 import type { ShownRun, ShownStep, ShownWait } from "./model.ts";
 
 type Written = Pick<ShownRun, "lanes" | "moments">;
@@ -46,7 +46,7 @@ export function inferredWaits(run: Written, steps: readonly ShownStep[]): readon
       while (now < stop) {
         const late = authors.filter(({ at }) => at > now);
         const next = Math.min(stop, ...late.map(({ at }) => at));
-        const [missing, have] = [late.map(({ device }) => device), authors.length - late.length];
+        const [missing, have] = [late.map(({ name }) => name), authors.length - late.length];
         const wait = { lane, from: now, step: label, at: label, missing, have, need };
         waits.push(next === Infinity ? wait : { ...wait, to: next });
         now = next;
@@ -77,6 +77,7 @@ function withEnds(path: readonly Visit[], { lanes, moments }: Written) {
             {
               device,
               role,
+              name: nameOf(lanes[lane]),
               at: visit.writes.get(lane) ?? Infinity,
               leftAt: visit.need === undefined ? Infinity : leftAt(lane),
             },

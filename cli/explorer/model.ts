@@ -1,6 +1,7 @@
 /** What the explorer's page shows: plain data, made by `aura explore` and by the simulator in the page. */
 
 import type { Scenario } from "../../runtime/simulator/runs/scenario.ts";
+import { durationText } from "../duration.ts";
 
 /** One choreography, and runs of it. */
 export interface Explored {
@@ -88,6 +89,8 @@ export interface ShownRun {
   readonly waits: readonly ShownWait[];
   /** What ought to hold, and does not: sentences without their full stops. */
   readonly broken: readonly string[];
+  /** The length of an epoch, unless that is a second. */
+  readonly epochMs?: number;
   /** The simulated world that it happened in. */
   readonly world?: PlayedWorld;
 }
@@ -107,6 +110,10 @@ export type SimulatorAnswer = { readonly run: ShownRun } | { readonly failed: st
 export interface Lane {
   readonly device: string;
   readonly role: string;
+  /** A user or a role, where the device's id tells a reader nothing. */
+  readonly name?: string;
+  /** A server plays the role, and signs for it. */
+  readonly isOnServer?: boolean;
 }
 
 export interface Moment {
@@ -145,12 +152,21 @@ export interface ShownWait {
   readonly step: string;
   /** Label of the step of the choreography that is shown. */
   readonly at: string;
-  /** Devices that are not heard yet. */
+  /** The names of those that are not heard yet. */
   readonly missing: readonly string[];
   readonly have: number;
   readonly need: number;
   /** Its deadline. Missing if it has none, or if the wait was not observed, but inferred from what was written. */
   readonly until?: number | undefined;
+}
+
+export function nameOf(lane: Lane | undefined): string {
+  return lane?.name ?? lane?.device ?? "";
+}
+
+/** So many epochs of a run, as a duration. */
+export function timeText({ epochMs = 1000 }: Pick<ShownRun, "epochMs">, epochs: number): string {
+  return durationText((epochs * epochMs) / 1000);
 }
 
 /** Each step, and after it those inside it. */

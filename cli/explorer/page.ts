@@ -12,14 +12,16 @@ import { findTrial, withFlags } from "../load.ts";
 import { readJson } from "../run/json.ts";
 import type { TrialFlags } from "../trial-flags.ts";
 import { pageOf } from "../page.ts";
+import { openRoles } from "../passed.ts";
 import { scenarioOfWord } from "../scenario.ts";
 import { bundled } from "./bundle.ts";
 import { choreographyFile } from "./file.ts";
+import { firstRun } from "./first-run.ts";
 import { explored } from "./choreography.ts";
 import { commentAtHead } from "./comments.ts";
 import { flatSteps } from "./model.ts";
 import type { Explored, ShownRun } from "./model.ts";
-import { calmWorld, play } from "./play.ts";
+import { play } from "./play.ts";
 import { protocolOfRun, signedRunIn } from "./receipt-in.ts";
 import { isToldWord, runOfTold, toldOfWord } from "./told-run.ts";
 
@@ -49,23 +51,22 @@ export async function explorerPage(
   const signed = run.map((from) => signedRunIn(resolve(cwd, from), shown));
   const scenarios = replay.filter((word) => !isToldWord(word)).map(scenarioOfWord);
   const given = [...signed, ...told.map((each) => runOfTold(each, shown))];
-  const worlds =
-    given.length + scenarios.length === 0
-      ? [calmWorld(3)]
-      : scenarios.map((scenario) => ({ scenario, branches: {}, isMadeUp: false }));
+  const worlds = scenarios.map((scenario) => ({ scenario, branches: {}, isMadeUp: false }));
   const doubts: string[] = [];
   const played: ShownRun[] = [];
   let simulator: string | undefined;
   try {
     // The scripts of version 0.1 run, even if their choreography breaks a later rule.
     if (isWrong(shown) && !hasCurrentFormat1Scripts(sourcePath(protocol, cwd))) throw unfinished;
-    if (worlds.length > 0) {
+    if (worlds.length > 0 || given.length === 0) {
       expectCurrent(protocol, cwd);
       const { trial: found, modules } = await findTrial(protocol, cwd);
       const name = Object.values(found.scripts)[0]?.protocol;
       // A file's first choreography is often one that the trial's calls.
       if (given.length === 0 && name !== shown.name) shown = choreographyIn(protocol, cwd, name);
       const trial = await withFlags(found, wanted, cwd);
+      const isContract = openRoles((found.contract ?? found).scripts).length > 0;
+      if (worlds.length === 0) played.push(await firstRun(trial, isContract));
       for (const world of worlds) played.push(await play(trial, world));
       const files = actions.map((file) => resolve(cwd, file));
       simulator = await bundled(modules, files, readJson("--params", wanted.params, cwd));

@@ -3,11 +3,13 @@ import type { Script } from "../../dsl/projection/script.ts";
 import { deciding } from "../../runtime/simulator/edit.ts";
 import { runScenario } from "../../runtime/simulator/index.ts";
 import type { Scenario, Trial } from "../../runtime/simulator/index.ts";
+import { durationText } from "../duration.ts";
 import { missingParams, openRoles, requirePassed } from "../passed.ts";
 import { Cast } from "./cast.ts";
 import { madeUp } from "./made-up.ts";
 import type { ShownRun, PlayedWorld } from "./model.ts";
 import { Recorder } from "./recorder.ts";
+import { withDurations } from "./reworded.ts";
 
 /** Where the protocol has no trial and needs one, what devices say is made up. */
 export async function play(trial: Trial, world: PlayedWorld): Promise<ShownRun> {
@@ -29,13 +31,13 @@ export async function play(trial: Trial, world: PlayedWorld): Promise<ShownRun> 
       }
     : trial;
   const scripts = changed(played, (script) => deciding(script, branches));
-  const recorder = new Recorder(new Cast(scripts));
+  const recorder = new Recorder(new Cast(scripts, isMadeUp ? undefined : trial.server));
   const { broken } = await runScenario({ ...played, scripts }, scenario, recorder);
   const run = recorder.run(scenario.devices);
   const lack = lacksActions ? "there are no actions; pass --actions" : "there is no trial.ts";
   const note = isMadeUp ? [`placeholder payloads: ${lack}`] : [];
-  const title = [titleOf(scenario), ...quorumIn(run.waits), ...note].join("; ");
-  return { ...run, title, broken: broken.map(({ what }) => what), world };
+  const title = [titleOf(scenario, run.lanes), ...quorumIn(run.waits), ...note].join("; ");
+  return { ...run, title, broken: broken.map(({ what }) => withDurations(what)), world };
 }
 
 /** What "threshold" comes to in this run, by its first wait for fewer than all. */
@@ -52,10 +54,10 @@ function changed({ scripts }: Trial, change: (script: Script) => Script): Trial[
   );
 }
 
-function titleOf({ devices, network: { latency = [0, 0] } }: Scenario): string {
-  const [least, most] = latency;
-  const span = least === most ? `${most}` : `${least} to ${most}`;
-  return `simulated: ${devices.length} devices; a message takes ${span} ${span === "1" ? "epoch" : "epochs"}`;
+function titleOf({ network: { latency = [0, 0] } }: Scenario, lanes: ShownRun["lanes"]): string {
+  const { size } = new Set(lanes.map(({ device }) => device));
+  const span = [...new Set(latency)].map((each) => durationText(each)).join(" to ");
+  return `simulated: ${size} participants; a message takes ${span}`;
 }
 
 /** A calm world in which one sees who waits for whom. */

@@ -3,10 +3,13 @@ import type { ProtocolError } from "../../dsl/errors.ts";
 import { UNTIL_CANCELLED } from "../../dsl/stream.ts";
 import type { SignedEvent } from "../../runtime/event/envelope.ts";
 import type { Notice } from "../../runtime/session/observe/notices.ts";
+import { readRecord } from "../../runtime/event/record.ts";
 import { eventInWords } from "../../runtime/receipt/words.ts";
 import type { Onlooker } from "../../runtime/simulator/index.ts";
+import { durationText } from "../duration.ts";
 import type { Cast, PlayedRole } from "./cast.ts";
 import type { Arrow, Lane, Moment, ShownRun, ShownWait } from "./model.ts";
+import { payloadText } from "./reworded.ts";
 
 type OpenWait = { -readonly [Key in keyof ShownWait]: ShownWait[Key] };
 
@@ -89,8 +92,7 @@ export class Recorder implements Onlooker {
     if (isMore && written === undefined) return;
     this.#end(lane);
     const at = this.#moments.length;
-    const words = written === undefined ? (said.more ?? "") : eventInWords(written);
-    const more = words === "no payload" ? "" : words;
+    const more = written === undefined ? (said.more ?? "") : contentOf(written);
     const moment = { epoch, lane, step: part.step ?? step, ...said, more };
     if (notice.kind === "wrote") {
       this.#moments.push({ ...moment, slot: { label: step, turn: iteration } });
@@ -112,7 +114,8 @@ export class Recorder implements Onlooker {
   }
 
   #wait(part: PlayedRole, notice: Extract<Notice, { kind: "waiting" }>): void {
-    const { device, from: missing, have, need, deadline } = notice;
+    const { device, have, need, deadline } = notice;
+    const missing = this.#cast.sendersIn(notice);
     // A wait for the end of a stream has a deadline only in name.
     const until = deadline < UNTIL_CANCELLED ? deadline : undefined;
     const lane = this.#laneOf(device, part.role);
@@ -140,7 +143,14 @@ export class Recorder implements Onlooker {
       (lane) => lane.device === device && [role, ""].includes(lane.role),
     );
     const at = found >= 0 ? found : this.#lanes.length;
-    this.#lanes[at] = { device, role };
+    this.#lanes[at] = this.#cast.laneOf(device, role);
     return at;
   }
+}
+
+function contentOf(event: SignedEvent): string {
+  const record = readRecord(event);
+  return record.kind === "cooldown"
+    ? `everyone waits for ${durationText(record.until - event.epoch)}`
+    : payloadText(eventInWords(event));
 }

@@ -1,51 +1,79 @@
 /** The run that a receipt tells of: what devices signed, and what each had seen by then. */
-import { membersOf } from "../../runtime/event/session.ts";
-import { addresseeOf } from "../../runtime/event/addressed.ts";
-import { recordStep } from "../../runtime/event/record.ts";
-import { votedLabel } from "../../runtime/event/vote.ts";
-import type { Receipt, ReceiptEvent } from "../../runtime/index.ts";
+import { readEvents } from "../../hosts/wire/ledger.ts";
+import { fromHex } from "../../runtime/crypto/hash.ts";
+import { readRecord } from "../../runtime/event/record.ts";
+import type { Receipt, ReceiptEvent, ReceiptFault } from "../../runtime/index.ts";
 import { warningsOf } from "../../runtime/receipt/warnings.ts";
+import { isServed, serverSignatures } from "../served-parties.ts";
+import { betweenDevices, betweenRoles } from "./conversation.ts";
 import { inferredWaits } from "./inferred-waits.ts";
 import { flatSteps } from "./model.ts";
 import type { Lane, Moment, ShownRun, ShownStep } from "./model.ts";
+import { partyName, signedLanes, withNames } from "./signed-lanes.ts";
+import type { UserNames } from "./signed-lanes.ts";
+import { laneOf } from "./signed-moment.ts";
+import type { SignedScene } from "./signed-moment.ts";
 
-export function runOfReceipt(receipt: Receipt, steps: readonly ShownStep[]): ShownRun {
+export function runOfReceipt(
+  receipt: Receipt,
+  steps: readonly ShownStep[],
+  userOf?: UserNames,
+): ShownRun {
   const { participants, events, faults, session, outcome } = byEpoch(receipt);
-  const lanes = Object.keys(participants).flatMap((role) =>
-    membersOf(participants, role).map((device): Lane => ({ device, role })),
-  );
-  const all = flatSteps(steps);
-  // A real clock has counted for long.
-  const start = Math.min(...events.map(({ epoch }) => epoch));
-  const said = events.map((event) =>
-    momentOf({ ...event, epoch: event.epoch - start }, lanes, all),
-  );
-  const arrows = events.flatMap(({ author, after }, to) =>
-    after
-      .filter((number) => events[number - 1]?.author !== author)
-      .map((number) => ({ from: number - 1, to })),
-  );
-  const epoch = said.at(-1)?.epoch ?? 0;
-  const blamed = faults.map(({ device, what, events: shown, saidBy }): Moment => {
-    const source =
-      saidBy.length === 0 ? "it signed both itself" : `claimed by ${saidBy.join(", ")}`;
-    return {
-      epoch,
-      lane: laneOf(device, lanes),
-      kind: "blamed",
-      step: events[(shown.at(-1) ?? 0) - 1]?.step ?? "",
-      text: `is to blame: ${what}`,
-      more: source,
-      evidence: shown.map((number) => number - 1),
-    };
+  const scene = sceneOf(receipt, flatSteps(steps), userOf);
+  const { lanes, epochMs } = scene;
+  const between = isServed(participants) ? betweenRoles : betweenDevices;
+  const { moments: said, arrows, places } = between(events, scene);
+  const inferred = inferredWaits({ lanes, moments: said }, steps);
+  const blamed = faults.map((fault): Moment => {
+    const evidence = fault.events.flatMap((number) => places[number - 1] ?? []);
+    // Without evidence, a party of several roles is blamed in the one that owes the earliest step.
+    const owed = scene.steps.find(({ label }) =>
+      inferred.some(({ at, to }) => at === label && said[to ?? -1]?.kind === "gave up"),
+    );
+    const proof = said[evidence.at(-1) ?? -1];
+    const roles = scene.steps.find(({ label }) => label === proof?.step)?.from ?? owed?.from;
+    const place = { epoch: said.at(-1)?.epoch ?? 0, lane: laneOf(fault.device, lanes, roles) };
+    return { ...place, step: proof?.step ?? "", evidence, ...blameOf(fault, lanes) };
   });
-  const moments = [...said, ...blamed];
-  const waits = inferredWaits({ lanes, moments }, steps).map((wait) =>
+  const waits = inferred.map((wait) =>
     outcome.status === "open" ? wait : { to: said.length - 1, ...wait },
   );
-  const title = `session ${session.slice(0, 12)}, as its devices signed it`;
-  const broken = warningsOf(receipt).map((doubt) => `Not fully verified: ${doubt}`);
-  return { title, lanes, moments, arrows, waits, broken };
+  const [signers = "each participant signed its own events"] = serverSignatures(participants);
+  const title = `session ${session.slice(0, 12)}; ${signers}`;
+  const broken = warningsOf(receipt).map(
+    (doubt) => `Not fully verified: ${withNames(doubt, lanes)}`,
+  );
+  return { title, lanes, moments: [...said, ...blamed], arrows, waits, broken, epochMs };
+}
+
+/** The epoch from which a run's times count. */
+export function startOf({ events }: Receipt): number {
+  return events.reduce((first, { epoch }) => Math.min(first, epoch), Infinity);
+}
+
+function sceneOf(receipt: Receipt, steps: readonly ShownStep[], userOf?: UserNames): SignedScene {
+  const signed = readEvents(receipt.proof.events.map((hex) => fromHex(hex)));
+  const records = new Map(signed.map((event) => [event.hash, readRecord(event)]));
+  const opening = [...records.values()].find((record) => record.kind === "opened");
+  const order = steps.flatMap(({ from, to }) => [...from, ...to]);
+  const lanes = signedLanes(receipt.participants, order, userOf);
+  return {
+    lanes,
+    steps,
+    records,
+    start: startOf(receipt),
+    epochMs: opening?.session.epochMs ?? 1000,
+  };
+}
+
+function blameOf(
+  { what, saidBy }: ReceiptFault,
+  lanes: readonly Lane[],
+): Pick<Moment, "kind" | "text" | "more"> {
+  const accusers = saidBy.map((id) => partyName(id, lanes)).join(", ");
+  const more = saidBy.length === 0 ? "it signed both itself" : `claimed by ${accusers}`;
+  return { kind: "blamed", text: `is to blame: ${what}`, more };
 }
 
 /** Its events in the order of time, but none before one that its author had seen. */
@@ -63,45 +91,4 @@ function byEpoch(receipt: Receipt): Receipt {
     events: timed.map(({ event }) => ({ ...event, after: moved(event.after) })),
     faults: receipt.faults.map((fault) => ({ ...fault, events: moved(fault.events) })),
   };
-}
-
-function momentOf(event: ReceiptEvent, lanes: Lane[], steps: readonly ShownStep[]): Moment {
-  const { author, epoch, says, turn } = event;
-  const record = recordStep(event.step);
-  const label = labelOf(event);
-  const step = steps.find((each) => each.label === label);
-  const isOf = ({ device, role }: Lane): boolean =>
-    device === author &&
-    (record === undefined ? (step?.from.includes(role) ?? true) : role === record.role);
-  const lane = lanes.some(isOf) ? lanes.findIndex(isOf) : laneOf(author, lanes);
-  if (record === undefined && step !== undefined) {
-    const to = addresseeOf(event.step);
-    const text = to === undefined ? `sends ${label}` : `sends ${label} to ${to}`;
-    const written = { slot: { label, turn }, ...(to !== undefined && { addressee: to }) };
-    return { epoch, lane, kind: "wrote", step: label, text, more: says, ...written };
-  }
-  const voted = votedLabel(event.step);
-  if (voted !== undefined)
-    return {
-      epoch,
-      lane,
-      kind: "wrote",
-      step: voted,
-      text: `votes on whether ${voted} counts`,
-      more: says,
-    };
-  const kind = record === undefined ? "wrote" : record.kind === "aborted" ? "gave up" : "returned";
-  return { epoch, lane, kind, step: "", text: says, more: "" };
-}
-
-/** The label that the choreography has: what is for one device of a family ends in its name. */
-function labelOf({ step }: Pick<ReceiptEvent, "step">): string {
-  const device = addresseeOf(step);
-  return device === undefined ? step : step.slice(0, -device.length - 1);
-}
-
-/** The first lane of a device; one that has no role gets a lane of its own. */
-function laneOf(device: string, lanes: Lane[]): number {
-  const found = lanes.findIndex((lane) => lane.device === device);
-  return found >= 0 ? found : lanes.push({ device, role: "" }) - 1;
 }

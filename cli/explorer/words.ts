@@ -4,6 +4,7 @@ import type { GlobalStep, GlobalType, Send } from "../../dsl/global.ts";
 import { everyone } from "../../dsl/index.ts";
 import { secondsOf } from "../../dsl/duration.ts";
 import { UNTIL_CANCELLED } from "../../dsl/stream.ts";
+import { durationText } from "../duration.ts";
 
 type Kinds = GlobalType<unknown>["roles"];
 
@@ -24,7 +25,7 @@ export function sentenceOf(step: GlobalStep<unknown>, kinds: Kinds): string {
         ? "everyone computes the same value"
         : `${the(step.at)} computes it`;
     case "wait":
-      return `${the(step.at)} sleeps for ${epochs(step.epochs)}${vetoed(step)}`;
+      return `${the(step.at)} sleeps for ${timeSpan(step.epochs)}${vetoed(step)}`;
     case "check":
       return `${the(step.at)} checks for ${step.of} without waiting`;
     case "choice":
@@ -73,11 +74,11 @@ function enough(atLeast: unknown): string {
   return atLeast === "all" ? "receivers wait for all" : `the quorum is ${amountText(atLeast)}`;
 }
 
-/** A number of epochs, or what it depends on. */
-export function epochs(amount: unknown): string {
+/** A duration, or what it depends on. An epoch counts as a second. */
+export function timeSpan(amount: unknown): string {
   const text = amountText(amount);
   if (secondsOf(amount) !== undefined) return text;
-  return text === "1" ? "1 epoch" : `${text} epochs`;
+  return /^\d+$/.test(text) ? durationText(Number(text)) : `${text} seconds`;
 }
 
 function vetoed({

@@ -49,7 +49,7 @@ describe("a call with each", () => {
     });
     expect(states).toContain("run sample as owner with each of worker, and wait for 2 of them");
     expect(detail("Map", "Known to")).toBe("master");
-    expect(detail("Map", "Times out")).toBe("after 30 epochs; the session aborts");
+    expect(detail("Map", "Times out")).toBe("after 30s; the session aborts");
   });
 
   it("shows that the quorum is optional", () => {
@@ -59,7 +59,7 @@ describe("a call with each", () => {
       "Note over master,worker: Map*? = sample(owner = master, sampler = worker)",
     ]);
     expect(detail("Map", "Times out")).toBe(
-      "after 10 epochs; the session continues with the results so far",
+      "after 10s; the session continues with the results so far",
     );
   });
 });

@@ -81,7 +81,7 @@ it("says of dkd what it is for, and why a device waits, as one steps through", a
   expect(await page.innerText("header")).toContain("any threshold devices derive one key");
   await press(page, 1);
   expect(await page.innerText(".lanes li:first-child")).toMatch(
-    /phone\s+as coordinator\s+waits for Commit from phone, laptop and tablet, until epoch 10/,
+    /phone\s+as coordinator\s+waits for Commit from phone, laptop and tablet, until 10s after the start/,
   );
   expect(await page.innerText("[aria-current=step]")).toContain("Describe");
   await page.keyboard.press("ArrowLeft");
@@ -129,7 +129,7 @@ it("plays two-buyer again on another branch, and beside the first run", async ()
   await page.getByText("sends Reject").waitFor();
   await page.getByLabel("beside the first run").check();
   await page.getByRole("button", { name: /^moment/ }).click();
-  expect(await page.innerText(".pane:last-child p.moment")).toContain("laptop sends Reject");
+  expect(await page.innerText(".pane:last-child p.moment")).toContain("buyer2 sends Reject");
   expect(await page.locator(".pane").count()).toBe(2);
   await picture(page, "two-buyer");
 });

@@ -188,12 +188,12 @@ function tokensOf(
   roles: readonly ShownRole[],
 ): ReadonlyMap<string, readonly Token[]> {
   const tokens = new Map<string, Token[]>();
-  lanes.forEach(({ device, role }, lane) => {
+  lanes.forEach(({ device, role, name: shown = device }, lane) => {
     const { last, wait } = status[lane] ?? {};
     const label = wait?.at ?? last?.step;
     if (label === undefined) return;
     const colour = roles.findIndex(({ name }) => name === role);
-    const token = { device, role: colour, isWaiting: wait !== undefined };
+    const token = { device: shown, role: colour, isWaiting: wait !== undefined };
     tokens.set(label, [...(tokens.get(label) ?? []), token]);
   });
   return tokens;

@@ -1,6 +1,7 @@
 /** Runs, moment by moment: who does what, who waits, and for whom. */
 import { useMemo } from "preact/hooks";
 import type { ComponentChildren, JSX } from "preact";
+import { nameOf, timeText } from "../model.ts";
 import type { Lane, ShownRun, ShownRole } from "../model.ts";
 import {
   Whereabouts,
@@ -91,7 +92,7 @@ function Difference({
       </Link>
       :{" "}
       {before === after
-        ? `${before}, in another epoch or with other content`
+        ? `${before}, at another time or with other content`
         : `in the first run ${before}, in the second ${after}`}
       .
     </p>
@@ -115,7 +116,7 @@ function Caption({ run, now, go }: Omit<PaneProps, "roles">): JSX.Element {
   const { epoch, more, slot, evidence = [] } = run.moments[now] ?? {};
   return (
     <p class="moment" aria-live="polite" aria-atomic="true">
-      {epoch !== undefined && <span class="epoch">epoch {epoch} </span>}
+      {epoch !== undefined && <span class="epoch">+{timeText(run, epoch)} </span>}
       <b>{momentInWords(run, now)}</b>
       {slot !== undefined && slot.turn > 0 && ` in iteration ${slot.turn + 1}`}{" "}
       <small>{more}</small>
@@ -144,7 +145,7 @@ function Summary({ run, go }: Pick<PaneProps, "run" | "go">): JSX.Element {
       {run.moments[0]?.epoch !== undefined && (
         <p>
           <Link to={run.moments.length - 1} go={go}>
-            By epoch {run.moments.at(-1)?.epoch}
+            After {timeText(run, run.moments.at(-1)?.epoch ?? 0)}
           </Link>
           : {outcome}.{" "}
           {blame >= 0 && (
@@ -178,7 +179,7 @@ function Pane({ run, now: wanted, go, roles }: PaneProps): JSX.Element {
       <Summary run={run} go={go} />
       <Caption run={run} now={now} go={go} />
       <div class="scroll" style={{ "--lanes": run.lanes.length }}>
-        <ul class="lanes" aria-label="What each device does now">
+        <ul class="lanes" aria-label="What each participant does now">
           {run.lanes.map((lane, at) => (
             <LaneCard
               lane={lane}
@@ -204,9 +205,12 @@ interface LaneCardProps {
 function LaneCard({ lane, colour, status, isNow }: LaneCardProps): JSX.Element {
   const { last, wait } = status;
   const does = wait === undefined ? (last?.text ?? "has done nothing yet") : whyItWaits(wait);
+  const name = nameOf(lane);
+  const isRole = [name, name.replace(/[ -]\d+$/, "")].includes(lane.role);
+  const notes = [isRole ? [] : `as ${lane.role}`, lane.isOnServer === true ? "on the server" : []];
   return (
     <li class={`role-${colour} ${isNow ? "now" : ""}`}>
-      <b>{lane.device}</b> {!lane.device.startsWith(lane.role) && <small>as {lane.role}</small>}
+      <b>{name}</b> <small>{notes.flat().join(", ")}</small>
       <p>{does}</p>
     </li>
   );

@@ -1,4 +1,6 @@
 /** Where everybody stands at a moment of a run, and why. */
+import { durationText } from "../../duration.ts";
+import { nameOf } from "../model.ts";
 import type { Moment, ShownRun, ShownWait } from "../model.ts";
 
 export interface Status {
@@ -60,13 +62,15 @@ export function whyItWaits({ step, missing, have, need, until }: ShownWait): str
     left > 0 && left < missing.length
       ? `${left} more ${step} from ${listed(missing, "or")}`
       : `${step} from ${listed(missing, "and")}`;
-  return until === undefined ? `lacks ${what}` : `waits for ${what}, until epoch ${until}`;
+  return until === undefined
+    ? `lacks ${what}`
+    : `waits for ${what}, until ${durationText(until)} after the start`;
 }
 
 /** Who does what in a moment. */
 export function momentInWords({ moments, lanes }: ShownRun, at: number): string {
   const moment = moments[at];
-  return moment === undefined ? "nothing happens" : `${lanes[moment.lane]?.device} ${moment.text}`;
+  return moment === undefined ? "nothing happens" : `${nameOf(lanes[moment.lane])} ${moment.text}`;
 }
 
 /** How far the devices have come at the end of a run. */
@@ -78,12 +82,12 @@ export function outcomeInWords({ moments, lanes }: ShownRun): string {
   );
   const endOf = (device: string): string => {
     const own = new Set(
-      lanes.flatMap((lane, at) => (lane.device === device ? [ends.get(at)] : [])),
+      lanes.flatMap((lane, at) => (nameOf(lane) === device ? [ends.get(at)] : [])),
     );
     if (own.has("gave up")) return "aborted";
     return own.has(undefined) ? "not finished" : "finished";
   };
-  const devices = [...new Set(lanes.map(({ device }) => device))];
+  const devices = [...new Set(lanes.map(nameOf))];
   const ending = (end: string) =>
     listed(
       devices.filter((device) => endOf(device) === end),

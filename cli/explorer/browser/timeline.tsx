@@ -1,6 +1,7 @@
 /** Lines of time, one a lane, from top to bottom. Only what can be seen is drawn. */
 import { useLayoutEffect, useRef, useState } from "preact/hooks";
 import type { JSX } from "preact";
+import { timeText } from "../model.ts";
 import type { Moment, ShownRun } from "../model.ts";
 import { whyItWaits } from "./status.ts";
 
@@ -68,7 +69,7 @@ export function Timeline({ run, now, go, colours }: TimelineProps): JSX.Element 
               class={`moment ${moment.kind.replace(" ", "-")} role-${colours[moment.lane]} ${at > now ? "later" : ""}`}
               transform={`translate(0 ${y(at)})`}
             >
-              <Row moment={moment} before={moments[at - 1]} x={x(moment.lane)} width={width} />
+              <Row moment={moment} time={newTime(run, at)} x={x(moment.lane)} width={width} />
             </g>
           ))}
         </svg>
@@ -77,22 +78,30 @@ export function Timeline({ run, now, go, colours }: TimelineProps): JSX.Element 
   );
 }
 
+/** The time of a moment, unless the one before has the same. */
+function newTime(run: ShownRun, at: number): string | undefined {
+  const epoch = run.moments[at]?.epoch;
+  return epoch === undefined || epoch === run.moments[at - 1]?.epoch
+    ? undefined
+    : timeText(run, epoch);
+}
+
 interface RowProps {
   readonly moment: Moment;
-  readonly before: Moment | undefined;
+  readonly time: string | undefined;
   readonly x: number;
   readonly width: number;
 }
 
-function Row({ moment: { epoch, kind, text }, before, x, width }: RowProps): JSX.Element {
+function Row({ moment: { kind, text }, time, x, width }: RowProps): JSX.Element {
   const isRight = x > width * 0.6;
   return (
     <>
-      {before?.epoch !== epoch && (
+      {time !== undefined && (
         <>
           <line class="tick" x2={width} y1={-row / 2} y2={-row / 2} />
           <text class="epoch" x="4" y="2">
-            epoch {epoch}
+            +{time}
           </text>
         </>
       )}
@@ -133,7 +142,7 @@ export function Legend(): JSX.Element {
           {name}
         </span>
       ))}
-      <span>epoch: a tick of the clock</span>
+      <span>times count from the start</span>
     </p>
   );
 }

@@ -1,9 +1,10 @@
 /** What if it were otherwise? Each change runs the protocol again. */
 import type { JSX } from "preact";
 import type { DeviceFault } from "aura-choreography/simulator";
+import { durationText } from "../../duration.ts";
 import type { Moment, ShownRun, ShownStep, PlayedWorld } from "../model.ts";
 
-/** In epochs. It is above the usual deadlines of a few minutes. */
+/** In seconds. It is above the usual deadlines of a few minutes. */
 const MAX_LATENCY = 600;
 
 interface WhatIfProps {
@@ -43,7 +44,7 @@ export function WhatIf({ world, run, moment, choices, change }: WhatIfProps): JS
             change({ ...world, scenario: { ...scenario, network: { ...network, latency } } });
           }}
         />{" "}
-        epochs
+        seconds
       </label>
       {choices.map(({ label, parts }) => (
         <label>
@@ -101,7 +102,7 @@ function faultText({ kind, devices, at, step, aim }: DeviceFault): string {
   if (kind === "mute" && aim?.on === "write" && aim.deadlines === undefined)
     return `${who} went silent from ${aim.step} in iteration ${(aim.iteration ?? 0) + 1} on`;
   if (aim !== undefined) return `${who}: ${kind} at step ${aim.step}`;
-  if (kind === "crash") return `${who} lost power in epoch ${at}`;
-  if (step === undefined) return `${who}: ${kind} from epoch ${at}`;
+  if (kind === "crash") return `${who} lost power after ${durationText(at)}`;
+  if (step === undefined) return `${who}: ${kind} after ${durationText(at)}`;
   return kind === "corrupt" ? `${who} lied in ${step}` : `${who} went silent from ${step} on`;
 }

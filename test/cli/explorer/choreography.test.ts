@@ -37,7 +37,7 @@ it("says what happens, what for, who knows it then, and when it is done at the l
   expect(detail(initiate, "Agreement")).toMatch(/^Agreed/);
   expect(detail(reveal, "Agreement")).toMatch(/^View/);
   expect(detail(reveal, "Validated by")).toBe("The author used its share of the key.");
-  expect(detail(reveal, "Latest finish")).toBe("60 epochs after the start");
+  expect(detail(reveal, "Latest finish")).toBe("1m after the start");
 });
 
 it("has the steps of each branch, and what each role does there", () => {

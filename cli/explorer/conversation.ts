@@ -1,0 +1,75 @@
+/** The arrows between signed events. */
+import type { ReceiptEvent } from "../../runtime/index.ts";
+import { nameOf } from "./model.ts";
+import type { Arrow, Moment } from "./model.ts";
+import { momentOf } from "./signed-moment.ts";
+import type { SignedScene } from "./signed-moment.ts";
+
+interface Conversation {
+  readonly moments: readonly Moment[];
+  readonly arrows: readonly Arrow[];
+  /** The number of each event's moment. */
+  readonly places: readonly number[];
+}
+
+/** An arrow leads to an event from those that its author had seen last. */
+export function betweenDevices(events: readonly ReceiptEvent[], scene: SignedScene): Conversation {
+  const arrows = events.flatMap(({ author, after }, to) =>
+    after
+      .filter((number) => events[number - 1]?.author !== author)
+      .map((number) => ({ from: number - 1, to })),
+  );
+  const moments = events.map((event) => momentOf(event, scene));
+  return { moments, arrows, places: [...events.keys()] };
+}
+
+/**
+ * A server's roles share one chain of events, which does not show who told whom. So an arrow leads from a message to
+ * each of its receivers: at once within the server, and otherwise to the receiver's first event that follows from it.
+ */
+export function betweenRoles(events: readonly ReceiptEvent[], scene: SignedScene): Conversation {
+  const moments: Moment[] = [];
+  const arrows: Arrow[] = [];
+  const unseen = new Set<{ author: string; number: number; from: number; lane: number }>();
+  const [pasts, ended] = [pastsOf(events), new Set<number>()];
+  const places = events.map((event, at) => {
+    const moment = momentOf(event, scene);
+    const [from, sender] = [moments.push(moment) - 1, scene.lanes[moment.lane]];
+    if (moment.kind === "gave up" || moment.kind === "returned") ended.add(moment.lane);
+    for (const sent of unseen) {
+      if (sent.lane !== moment.lane || (pasts[at]?.get(sent.author) ?? 0) < sent.number) continue;
+      arrows.push({ from: sent.from, to: from });
+      unseen.delete(sent);
+    }
+    for (const lane of receiversOf(moment, scene).filter((each) => !ended.has(each))) {
+      if (sender?.isOnServer === true && scene.lanes[lane]?.isOnServer === true)
+        arrows.push({ from, to: moments.push(received(moment, lane, nameOf(sender))) - 1 });
+      else unseen.add({ author: event.author, number: at + 1, from, lane });
+    }
+    return from;
+  });
+  return { moments, arrows, places };
+}
+
+function received({ epoch = 0, step }: Moment, lane: number, sender: string): Moment {
+  return { epoch, lane, kind: "heard", step, text: `receives ${step}`, more: `from ${sender}` };
+}
+
+function receiversOf({ slot, lane, addressee }: Moment, { lanes, steps }: SignedScene): number[] {
+  const roles = steps.find(({ label }) => label === slot?.label)?.to ?? [];
+  return lanes.flatMap(({ device, role }, at) =>
+    at !== lane && roles.includes(role) && device === (addressee ?? device) ? at : [],
+  );
+}
+
+/** Vector clocks: for each event, the number of each author's last event in its past. */
+function pastsOf(events: readonly ReceiptEvent[]): readonly ReadonlyMap<string, number>[] {
+  const pasts: Map<string, number>[] = [];
+  for (const { author, after } of events) {
+    const past = new Map([[author, pasts.length + 1]]);
+    for (const [other, number] of after.flatMap((parent) => [...(pasts[parent - 1] ?? [])]))
+      past.set(other, Math.max(number, past.get(other) ?? 0));
+    pasts.push(past);
+  }
+  return pasts;
+}

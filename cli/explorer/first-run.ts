@@ -1,0 +1,64 @@
+/** The run that the explorer shows if none is named. Its devices are named after their roles. */
+import { ProtocolError } from "../../dsl/errors.ts";
+import { familiesIn } from "../../runtime/simulator/trial.ts";
+import type { Trial } from "../../runtime/simulator/trial.ts";
+import { deviceNames } from "../../runtime/simulator/world/device.ts";
+import type { Lane, PlayedWorld, ShownRun } from "./model.ts";
+import { calmWorld, play } from "./play.ts";
+
+/**
+ * Only a run shows who plays what. It is repeated under the new ids, so that payloads and errors have them too.
+ *
+ * @param isContract whether the roles pass their actions
+ */
+export async function firstRun(trial: Trial, isContract: boolean): Promise<ShownRun> {
+  const { server, parties = isContract || server !== undefined } = trial;
+  const world = worldFor(trial);
+  const { devices } = world.scenario;
+  const run = await play(trial, world);
+  // The devices of an account take several roles each.
+  if (!parties && devices.some((device) => rolesOf(device, run.lanes).length > 1)) return run;
+  try {
+    const ids = idsByRole(devices, run.lanes, server);
+    const named = await play(trial, withDevices(run.world ?? world, ids));
+    return outcomeOf(named) === outcomeOf(run) ? named : run;
+  } catch (error) {
+    // A trial or its params may name devices.
+    if (error instanceof ProtocolError) return run;
+    throw error;
+  }
+}
+
+/** Three devices, or as many as the roles need. A trial's server has an id of `aura simulate`. */
+function worldFor({ scripts, server }: Trial): PlayedWorld {
+  const families = familiesIn(scripts).size;
+  const count = Math.max(3, Object.keys(scripts).length - families + Math.min(families, 1));
+  const [world, simulated] = [calmWorld(count), deviceNames(count)];
+  const isShort = world.scenario.devices.length < count;
+  return isShort || simulated.includes(server ?? "") ? withDevices(world, simulated) : world;
+}
+
+function withDevices(world: PlayedWorld, devices: readonly string[]): PlayedWorld {
+  return { ...world, scenario: { ...world.scenario, devices } };
+}
+
+function rolesOf(device: string, lanes: readonly Lane[]): readonly string[] {
+  return lanes.flatMap((lane) => (lane.device === device ? lane.role : []));
+}
+
+/** An id has at most 32 lowercase letters, digits and hyphens. */
+function idsByRole(devices: readonly string[], lanes: readonly Lane[], server?: string): string[] {
+  const stems = devices.map((device) => {
+    if (device === server) return server;
+    const words = rolesOf(device, lanes).flatMap((role) => role.match(/[A-Z]*[a-z\d]*/g) ?? []);
+    return words.filter(Boolean).join("-").toLowerCase().slice(0, 28) || "bystander";
+  });
+  return stems.map((stem, at) => {
+    if (stems.indexOf(stem) === stems.lastIndexOf(stem)) return stem;
+    return `${stem}-${stems.slice(0, at + 1).filter((each) => each === stem).length}`;
+  });
+}
+
+function outcomeOf({ moments, broken }: ShownRun): string {
+  return `${moments.filter(({ kind }) => kind === "returned").length} ${broken.length}`;
+}
