@@ -36,6 +36,7 @@ export const REASONS = [
   "DownloadFailed",
   "Unverified",
   "Stalled",
+  "UnknownSession",
   "Failed",
 ] as const;
 

@@ -47,6 +47,8 @@ export interface WakeCondition {
   /** `have` of the `need` events have arrived. */
   readonly have: number;
   readonly need: number;
+  /** @internal It waits for a person or for its server, although it names no device. */
+  readonly isExternal?: true;
 }
 
 /** Whether the wait is for something in this process, such as the backlog or the store. */

@@ -1,6 +1,5 @@
 /** Checks a client's greeting. Until it is authenticated, a client causes no public-key operation and learns nothing of the protocol. */
 import type { IncomingMessage } from "node:http";
-import { ProtocolError } from "../../dsl/errors.ts";
 import { present } from "../../dsl/present.ts";
 import { isPublicKey } from "../../runtime/account/constitution.ts";
 import { sha256Hex, toHex } from "../../runtime/crypto/hash.ts";
@@ -9,7 +8,6 @@ import type { AnyProtocol } from "../../runtime/session/parties/requirements.ts"
 import { versionsOf } from "../../runtime/session/open/versions.ts";
 import { isSealed } from "../../runtime/session/sealing/offers.ts";
 import { sameValue } from "../../runtime/value/canonical.ts";
-import { snapshotOf } from "../../runtime/value/snapshot.ts";
 import { fromWire } from "../../runtime/value/wire.ts";
 import { credentialHash } from "../wire/credential.ts";
 import { decodeParams, headOf } from "../wire/opening.ts";
@@ -17,6 +15,7 @@ import * as refusals from "./refusals.ts";
 import type { Refusal } from "./refusals.ts";
 import type { Logins } from "./logins.ts";
 import type { Entrant } from "./state/gathering.ts";
+import { storedUser } from "./state/owner.ts";
 import type { ServiceContext } from "./session/context.ts";
 import { MAX_ROOM_NAME } from "../wire/web-frames.ts";
 import type { Frame } from "../wire/web-frames.ts";
@@ -29,8 +28,6 @@ export interface Admitted extends Entrant {
   readonly clientRoles: readonly string[];
   readonly user: unknown;
 }
-
-const MAX_USER_LENGTH = 32 * 1024;
 
 export async function authenticate(
   context: ServiceContext,
@@ -45,6 +42,7 @@ export async function authenticate(
   const roles = clientRoles.filter((role) => room === undefined || hello.roles.includes(role));
   if (room !== undefined && (room === "" || room.length > MAX_ROOM_NAME))
     return refusals.INVALID_GREETING;
+  if (clientRoles.length === 0) return refusals.NO_CLIENTS;
   const login = await logins.first(request, hello, { protocol: protocol ?? served, room, roles });
   if ("code" in login) return login;
   if (protocol === undefined) return refusals.otherVersion(served.name);
@@ -80,7 +78,11 @@ function pairFault(
   rest: readonly string[],
 ): Refusal | undefined {
   // Alone, a client would play every role that the server means to divide.
-  if (own.length === 0 || (settings.families ?? settings.roomTimeout) !== undefined)
+  if (
+    own.length === 0 ||
+    settings.invitedOnly === true ||
+    (settings.families ?? settings.roomTimeout) !== undefined
+  )
     return refusals.NEEDS_ROOM;
   return sameValue(roles.toSorted(), rest.toSorted()) ? undefined : refusals.wrongRoles(rest);
 }
@@ -111,16 +113,10 @@ function identityOf(
   { settings, reporter }: ServiceContext,
 ): { readonly user?: string } | Refusal {
   if (settings.store === undefined) return {};
-  const snapshot = snapshotOf(user);
-  const isStorable = typeof snapshot === "string" && snapshot.length <= MAX_USER_LENGTH;
-  if (isStorable) return { user: snapshot };
-  const why = typeof snapshot === "string" ? "it is too large" : snapshot.message;
-  reporter.error(
-    new ProtocolError({
-      code: "InvalidInput",
-      what: `the user that authenticate returned cannot be stored: ${why}`,
-      todo: "Return a little plain data, such as { id: String(row.id) }, and look the rest up in actions",
-    }),
-  );
-  return refusals.UNSTORABLE_USER;
+  try {
+    return { user: storedUser(user, "the user that authenticate returned") };
+  } catch (error) {
+    reporter.error(error);
+    return refusals.UNSTORABLE_USER;
+  }
 }

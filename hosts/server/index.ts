@@ -1,7 +1,7 @@
-/** Plays a role for clients that call `connect`, each in a private ledger of its own. */
+/** Plays roles on a server, for clients that call `connect` and for the application's own routes. Each session has a private ledger. */
 import { ProtocolError } from "../../dsl/errors.ts";
 import type { OfRoles } from "../../dsl/passing.ts";
-import type { OnlyFor, Protocol } from "../../dsl/protocol.ts";
+import type { GivenParams, OnlyFor, Protocol } from "../../dsl/protocol.ts";
 import type { Participants } from "../../dsl/role.ts";
 import { systemEntropy as random } from "../../runtime/crypto/system-entropy.ts";
 import type { AnyProtocol } from "../../runtime/session/parties/requirements.ts";
@@ -10,12 +10,30 @@ import { waitUntil } from "../../runtime/time/wait-until.ts";
 import { Shutdown } from "../../runtime/wait/callbacks.ts";
 import type { Callbacks } from "../../runtime/wait/callbacks.ts";
 import { secondAfter } from "../wire/seconds.ts";
+import { answerPrompt } from "./answering.ts";
+import { unconfirmed } from "./arguments.ts";
 import { Handshakes } from "./handshakes.ts";
+import { listPrompts, listSessions } from "./listings.ts";
+import { resultOf } from "./results.ts";
+import { startSession } from "./starting.ts";
+import type { ServedPrompt } from "./workflow-types.ts";
 import { Reception } from "./reception.ts";
 import { CLOSING, HANDING_OVER } from "./refusals.ts";
 import type { Playing } from "../wire/roles.ts";
-import type { IfListed, KeepDurations, OpenSession, ServeOptions } from "./serve-options.ts";
-import type { SessionService, Settings } from "./serve-options.ts";
+import type {
+  IfListed,
+  KeepDurations,
+  ListedSession,
+  MaybeClients,
+  OpenSession,
+} from "./serve-options.ts";
+import type {
+  PromptSettings,
+  RoleSettings,
+  SessionService,
+  Settings,
+  WorkflowService,
+} from "./serve-options.ts";
 import { contextOf } from "./serve-settings.ts";
 import type { ServiceContext } from "./session/context.ts";
 import type { ServerSession } from "./session/server-session.ts";
@@ -25,8 +43,11 @@ import { ServerStore } from "./store/server-store.ts";
 import { route } from "./upgrades.ts";
 import { subprotocolOf } from "../wire/web-frames.ts";
 
+export { ask } from "../../runtime/session/actions/ask.ts";
+export type { ServedPrompt } from "./workflow-types.ts";
 export type {
   FamilySizes,
+  ListedSession,
   OpenSession,
   ServeLimits,
   ServeOptions,
@@ -34,14 +55,17 @@ export type {
   ServedSession,
   Service,
   SessionService,
+  WorkflowService,
 } from "./serve-options.ts";
 
 /** How long `close` waits, after its deadline, for the callbacks and the messages that report what was cut off. */
 const REPORT_SECONDS = 2;
+/** How long `start` and `answer` wait for a store that fails. */
+const STORE_SECONDS = 20;
 const MAX_REASON_LENGTH = 1000;
 
 /**
- * Serves the protocol over WebSockets on an existing HTTP server.
+ * Plays some or all roles of the protocol. Clients play the others, over WebSockets on an existing HTTP server.
  *
  * @throws ProtocolError `InvalidInput` for an invalid option, or a protocol that needs an account; `Storage` for a
  *   folder that cannot be used
@@ -56,9 +80,10 @@ export function serve<
   Own extends string = string,
   Role extends Own = Own,
   Written = unknown,
+  Input = unknown,
 >(
-  protocol: Protocol<Params, Who, Inputs, Result, unknown, Actions> & OnlyFor<Own>,
-  options: ServeOptions<
+  protocol: Protocol<Params, Who, Inputs, Result, Input, Actions> & OnlyFor<Own>,
+  options: RoleSettings<
     NoInfer<Params>,
     NoInfer<Who>,
     NoInfer<Inputs>,
@@ -67,20 +92,22 @@ export function serve<
     NoInfer<OfRoles<Actions, Role>> | KeepDurations<Written>,
     IfListed<OfRoles<NoInfer<Actions>, NoInfer<Role>>, Written>
   > &
+    MaybeClients<NoInfer<Who>, User> &
+    PromptSettings<OfRoles<NoInfer<Actions>, NoInfer<Role>>, NoInfer<User>> &
     Playing<Role>,
-): SessionService;
+): WorkflowService<Params, Who, Result, OfRoles<Actions, Role>, User, GivenParams<Params, Input>>;
 export function serve(protocol: AnyProtocol, settings: Settings): SessionService {
   return new ProtocolService(contextOf(protocol, settings));
 }
 
-class ProtocolService implements SessionService {
+class ProtocolService implements WorkflowService {
   readonly ready: Promise<void>;
   readonly #context: ServiceContext;
   readonly #store: ServerStore | undefined;
   readonly #sessions: ServedSessions;
   readonly #reception: Reception;
   readonly #handshakes: Handshakes;
-  readonly #detach: () => void;
+  readonly #detach: (() => void) | undefined;
   #closing: Shutdown | undefined;
 
   constructor(context: ServiceContext) {
@@ -97,11 +124,13 @@ class ProtocolService implements SessionService {
       isAuthenticating: (socket) => this.#reception.authenticating.has(socket),
       onError: (error) => reporter.error(error),
     });
-    this.#detach = route(server, subprotocolOf(served), path, {
-      upgrade: (request, stream, head) => this.#handshakes.upgrade(request, stream, head),
-      isExclusive: settings.exclusive === true,
-      isClosing: () => this.#closing !== undefined,
-    });
+    this.#detach =
+      server &&
+      route(server, subprotocolOf(served), path, {
+        upgrade: (request, stream, head) => this.#handshakes.upgrade(request, stream, head),
+        isExclusive: settings.exclusive === true,
+        isClosing: () => this.#closing !== undefined,
+      });
     this.#sessions = new ServedSessions(context, this.#store ?? key ?? serverKey(random(32)));
     this.#reception = new Reception(context, this.#sessions);
     this.ready = Promise.resolve(this.#sessions.tables()).then(() => undefined);
@@ -122,8 +151,27 @@ class ProtocolService implements SessionService {
     return this.#sessions.count;
   }
 
-  list(): Promise<readonly OpenSession[]> {
-    return this.#sessions.list();
+  start(options: unknown): Promise<void> {
+    return this.#inTime("start", startSession(this.#context, this.#sessions, options));
+  }
+
+  prompts(filter: unknown = {}): Promise<readonly ServedPrompt[]> {
+    return listPrompts(this.#context, this.#sessions, filter);
+  }
+
+  answer(id: unknown, step: unknown, value: unknown, options: unknown = {}): Promise<void> {
+    return this.#inTime("answer", answerPrompt(this.#sessions, { id, step, value }, options));
+  }
+
+  result(id: unknown, options: unknown = {}): Promise<unknown> {
+    return resultOf(this.#context, this.#sessions, id, options);
+  }
+
+  list(filter: unknown): Promise<readonly ListedSession[]>;
+  list(): Promise<readonly OpenSession[]>;
+  list(filter?: unknown): Promise<readonly OpenSession[]> {
+    if (filter === undefined) return this.#sessions.list();
+    return listSessions(this.#context, this.#sessions, filter);
   }
 
   async cancel(id: string, reason: unknown = "it was cancelled"): Promise<boolean> {
@@ -143,12 +191,15 @@ class ProtocolService implements SessionService {
 
   close(): Promise<void> {
     const { time, seconds } = this.#context;
-    this.#closing ??= new Shutdown(this.#close(), {
-      hosts: () => this.#callbacks(),
-      time,
-      timeoutMs: seconds.close * 1000,
-      onChange: () => this.#sessions.changes.notify(),
-    });
+    this.#closing ??= new Shutdown(
+      this.#close().finally(() => this.#sessions.watchers.close()),
+      {
+        hosts: () => this.#callbacks(),
+        time,
+        timeoutMs: seconds.close * 1000,
+        onChange: () => this.#sessions.changes.notify(),
+      },
+    );
     return this.#closing.wait();
   }
 
@@ -162,8 +213,18 @@ class ProtocolService implements SessionService {
         what: "the session's id is not a string",
         todo: "Pass the id of an entry of service.list(), or a session's id from a callback",
       });
-    if (!/^[\da-f]{32,64}$/.test(id)) return undefined;
-    return this.#sessions.use((await this.#sessions.find("session", id)) ?? id, work);
+    return this.#sessions.lookUp(id, (rowId) => this.#sessions.use(rowId, work));
+  }
+
+  /** A session keeps trying to write, but a request must get its response. */
+  #inTime(method: "start" | "answer", work: Promise<void>): Promise<void> {
+    const { time } = this.#context;
+    return new Promise((resolve, reject) => {
+      const cancel = time.at(secondAfter(time, STORE_SECONDS), () =>
+        reject(unconfirmed(method, `within ${STORE_SECONDS} s`)),
+      );
+      work.finally(cancel).then(resolve, reject);
+    });
   }
 
   /** The route stays while sessions drain, so that their clients can reconnect. */
@@ -175,7 +236,7 @@ class ProtocolService implements SessionService {
     this.#handshakes.refuseWaiting(this.#store === undefined ? CLOSING : HANDING_OVER);
     for (const session of resident.values()) session.close();
     await this.#settle(secondAfter(time, seconds.close));
-    this.#detach();
+    this.#detach?.();
     for (const session of resident.values()) session.abandon();
     const reportBy = secondAfter(time, REPORT_SECONDS);
     const disconnected = this.#handshakes.close(REPORT_SECONDS);
@@ -190,7 +251,10 @@ class ProtocolService implements SessionService {
   async #settle(epoch: number): Promise<void> {
     const { resident, changes } = this.#sessions;
     const isSettled = (): boolean =>
-      [...resident.values()].every(({ callbacks }) => callbacks?.awaitsClose() === true);
+      [...resident.values()].every(({ callbacks }) => {
+        const busy = callbacks.filter(({ running }) => running.size > 0);
+        return busy.length > 0 && busy.every((each) => each.awaitsClose());
+      });
     await waitUntil(isSettled, {
       watch: changes.watch,
       deadline: { time: this.#context.time, epoch },
@@ -198,6 +262,6 @@ class ProtocolService implements SessionService {
   }
 
   #callbacks(): readonly Callbacks[] {
-    return [...this.#sessions.resident.values()].flatMap(({ callbacks }) => callbacks ?? []);
+    return [...this.#sessions.resident.values()].flatMap(({ callbacks }) => callbacks);
   }
 }

@@ -107,7 +107,9 @@ export class Logins {
     { protocol, room, roles }: Place,
     report: (error: unknown) => void,
   ): Promise<Login | Refusal> {
-    const { roles: own, settings } = this.#context;
+    const { roles: current, settings } = this.#context;
+    // A seat outlasts the move of its role to the server.
+    const own = current.filter((role) => !roles.includes(role));
     const open = Object.keys(protocol.roles).filter((role) => !own.includes(role));
     const played = open.filter((role) => room === undefined || roles.includes(role));
     // In a room the client chooses its roles, so each needs the application's consent.
@@ -125,7 +127,7 @@ export class Logins {
       for (const role of asked)
         if (users.every(Boolean))
           users.push(
-            await settings.authenticate(
+            await settings.authenticate?.(
               loggable({ credential, request, participants, role, room }),
             ),
           );

@@ -3,9 +3,7 @@ import type { IncomingMessage } from "node:http";
 import type { WebSocket } from "ws";
 import { ProtocolError } from "../../dsl/errors.ts";
 import { sha256Hex, toHex } from "../../runtime/crypto/hash.ts";
-import { sealingKeyOf } from "../../runtime/crypto/hpke.ts";
 import { systemEntropy as random } from "../../runtime/crypto/system-entropy.ts";
-import { isSealed } from "../../runtime/session/sealing/offers.ts";
 import { credentialHash } from "../wire/credential.ts";
 import { secondAfter } from "../wire/seconds.ts";
 import { authenticate } from "./authentication.ts";
@@ -19,11 +17,12 @@ import { seatOf } from "./state/gathering.ts";
 import { sizesOf } from "./state/room-sizes.ts";
 import type { ServiceContext } from "./session/context.ts";
 import { isOpen } from "./state/head.ts";
-import type { Head, Room } from "./state/head.ts";
+import type { Room } from "./state/head.ts";
 import { ownerTag } from "./state/owner.ts";
 import { awaitsVersion } from "./state/stall.ts";
 import type { ServerSession } from "./session/server-session.ts";
 import type { ServedSessions } from "./sessions.ts";
+import { startedId } from "./store/session-row.ts";
 import { Turns } from "./turns.ts";
 import { RESUME_SECONDS } from "../wire/web-frames.ts";
 import type { Frame } from "../wire/web-frames.ts";
@@ -38,8 +37,6 @@ export class Reception {
   readonly #sessions: ServedSessions;
   readonly #logins: Logins;
   readonly #turns = { token: new Turns(), owner: new Turns(), room: new Turns() };
-  /** Sessions that are being stored. */
-  #pending = 0;
   #isClosing = false;
 
   constructor(context: ServiceContext, sessions: ServedSessions) {
@@ -201,36 +198,27 @@ export class Reception {
   }
 
   async #create(socket: WebSocket, admitted: Admitted): Promise<Outcome | undefined> {
-    const { time, roles } = this.#context;
-    const { protocol, seat, digest } = admitted;
+    const { protocol, seat } = admitted;
+    if (await this.#isReserved(admitted)) return refusals.NOT_INVITED;
     const room = await this.#asking(socket, this.#roomOf(admitted));
     if (room !== undefined && "code" in room) return room;
-    const isKeyed = roles.length > 0 && isSealed(Object.values(protocol.scripts));
-    const secret = isKeyed ? random(32) : undefined;
-    const sealingKey = secret && toHex(await sealingKeyOf(secret));
-    const tables = await this.#sessions.tables();
-    await this.#sessions.refreshCount(this.#pending);
     const id = room === undefined ? seat.token : toHex(random(16));
-    if (socket.readyState !== socket.OPEN || this.#sessions.resident.has(id)) return undefined;
-    if (this.#sessions.count + this.#pending >= this.#context.limits.sessions)
-      return refusals.TOO_MANY_SESSIONS;
-    const head: Head = {
-      digest,
-      since: time.epoch(),
-      activeAt: time.epoch(),
-      serverRoles: roles,
-      sealingKey,
-      seats: [room === undefined ? seat : this.#present(admitted)],
-      room,
-      isDone: roles.length === 0,
-    };
-    const session = this.#sessions.add(id, head, tables);
-    this.#pending += Number(tables !== undefined);
-    const seated = session.use(async () => {
-      const isCreated = await session.create(secret);
-      return isCreated ? this.#attach(session, socket, admitted) : undefined;
-    }, true);
-    return seated.finally(() => (this.#pending -= Number(tables !== undefined)));
+    const outcome = await this.#sessions.create(id, protocol, {
+      head: () => {
+        const seats = [room === undefined ? seat : this.#present(admitted)];
+        const isWanted = socket.readyState === socket.OPEN;
+        return isWanted ? { serverRoles: this.#context.roles, seats, room } : undefined;
+      },
+      store: async (session, secret) =>
+        (await session.create(secret)) ? this.#attach(session, socket, admitted) : undefined,
+    });
+    return outcome === "full" ? refusals.TOO_MANY_SESSIONS : outcome;
+  }
+
+  /** A page that is reloaded after the end of a started session must not begin it again, with params of its own. */
+  async #isReserved({ room }: Admitted): Promise<boolean> {
+    if (this.#context.settings.invitedOnly === true) return true;
+    return room !== undefined && (await this.#sessions.read(startedId(room))) !== undefined;
   }
 
   #attach(session: ServerSession, socket: WebSocket, { seat, user }: Admitted): "seated" {

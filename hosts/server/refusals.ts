@@ -149,6 +149,18 @@ export const NEEDS_ROOM: Refusal = {
   todo: "Pass room",
 };
 
+export const NO_CLIENTS: Refusal = {
+  ...INVALID_GREETING,
+  what: "the server plays every role",
+  todo: "Remove this client's role from the role of serve",
+};
+
+export const NOT_INVITED: Refusal = {
+  ...UNKNOWN_USER,
+  what: "this room has no seat for this user and role",
+  todo: "Pass as room the id of a session that the server has started with this user, and that has not ended",
+};
+
 export const NO_SIZES: Refusal = {
   ...INVALID_GREETING,
   what: "the server does not know how many clients this room takes",
@@ -157,7 +169,7 @@ export const NO_SIZES: Refusal = {
 
 export const OTHER_PARAMS: Refusal = {
   ...INVALID_GREETING,
-  what: "a client in this room has passed other params",
+  what: "this room has other params",
   todo: "Pass the same params, leave them out to accept the room's, or use another room",
 };
 

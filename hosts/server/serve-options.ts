@@ -1,6 +1,7 @@
 /** The options of `serve`. */
 import type { IncomingMessage } from "node:http";
 import type { Awaitable } from "../../dsl/action.ts";
+import type { TypeWitness } from "../../dsl/global-type.ts";
 import type { Duration } from "../../dsl/duration.ts";
 import type { Participants } from "../../dsl/role.ts";
 import type { Receipt } from "../../runtime/receipt/receipt.ts";
@@ -9,6 +10,12 @@ import type { Observer } from "../../runtime/session/observe/notices.ts";
 import type { TimeSource } from "../../runtime/time/time-source.ts";
 import type { RolesOf } from "../wire/roles.ts";
 import type { HttpServer } from "./upgrades.ts";
+import type {
+  ServedPromptsIn,
+  SessionDetails,
+  SessionFilter,
+  Workflows,
+} from "./workflow-types.ts";
 
 /** The client of one session, as passed to `actions`, `inputs`, `save` and the callbacks. It is logged without `user` and `params`. */
 export interface ServedClient<Params, User> {
@@ -24,16 +31,18 @@ export interface ServedClient<Params, User> {
   readonly participants: Participants;
 }
 
-/** A {@link ServedClient} with its room. There, `user` is that of the client that entered first. */
+/** A {@link ServedClient} with its room. There, `user` is that of the client that entered first, or the first of `service.start`. */
 export interface ServedSession<Params, User> extends ServedClient<Params, User> {
+  /** That of `service.start`. */
+  readonly id?: string;
   readonly room?: string;
-  /** In a room, each client's user, by its id in `participants`. */
+  /** In a room, each client's user, by its id in `participants`. Also those of `service.start`: by role, or by a member's id. */
   readonly users?: Readonly<Record<string, User>>;
 }
 
 /** A session that has not ended or is stalled, as `service.list()` shows it. */
 export interface OpenSession {
-  /** For `service.cancel` and `service.retry`. */
+  /** For the service's other methods: the id of `service.start`, or one that the server has made. */
   readonly id: string;
   /** The id that callbacks and receipts have. Absent until the session has begun. */
   readonly session?: string;
@@ -102,15 +111,10 @@ interface ErrorReporter {
   <Thrown>(errors: Record<string, Thrown>): void;
 }
 
-interface ServerSettings<Params, Who, Result, User> {
+/** These are needed only if clients connect. */
+interface ClientSettings<Who, User> {
   /** An `http` or `https` server, or that of a framework. */
   readonly server: HttpServer;
-  /** The role or roles that the server plays, or `[]` for none. A client plays the rest, or shares them in a room. */
-  readonly role: RolesOf<Who>;
-  /** The URL path at which to accept WebSockets. Defaults to every path. */
-  readonly path?: string;
-  /** Hides this protocol's WebSockets from the server's other `upgrade` listeners, for plugins that answer every upgrade. */
-  readonly exclusive?: boolean;
   /** Returns the user, as a string or with an `id`, or a falsy value to refuse the client. `() => true` admits everyone. */
   readonly authenticate: (client: {
     readonly credential: string | undefined;
@@ -121,6 +125,28 @@ interface ServerSettings<Params, Who, Result, User> {
     readonly role: keyof Who & string;
     readonly room: string | undefined;
   }) => Awaitable<User | false | null | undefined>;
+}
+
+export interface PromptSettings<Actions, User> {
+  /** Called for each prompt once it is stored, as to send a mail. While the prompt is open, a failure or a crash repeats the call. */
+  readonly onPrompt?: (prompt: ServedPromptsIn<Actions, User>) => unknown;
+}
+
+/** Both options, or neither. */
+export type MaybeClients<Who, User> = Partial<ClientSettings<Who, User>> &
+  ({ readonly server?: never } | { readonly authenticate: {} });
+
+interface ServerSettings<Params, Who, Result, User> {
+  /** The role or roles that the server plays, or `[]` for none. A client plays the rest, or shares them in a room. */
+  readonly role: RolesOf<Who>;
+  /** The URL path at which to accept WebSockets. Defaults to every path. */
+  readonly path?: string;
+  /** Hides this protocol's WebSockets from the server's other `upgrade` listeners, for plugins that answer every upgrade. */
+  readonly exclusive?: boolean;
+  /** Clients begin no session. They only enter the rooms of `service.start`. */
+  readonly invitedOnly?: boolean | undefined;
+  /** The type of users, as `type<User>()`, where there is no `authenticate` to infer it from. */
+  readonly user?: TypeWitness<User>;
   /**
    * Calls `authenticate` for every connection, as cookies and revoked users need. By default, a client that returns to its
    * session is authenticated only if its credential has changed.
@@ -178,12 +204,14 @@ interface ServerSettings<Params, Who, Result, User> {
 }
 
 /** The options without their types. */
-export type Settings = ServerSettings<unknown, Participants, unknown, unknown> & {
-  readonly inputs?: unknown;
-  readonly actions?: unknown;
-};
+export type Settings = ServerSettings<unknown, Participants, unknown, unknown> &
+  Partial<ClientSettings<Participants, unknown>> &
+  PromptSettings<unknown, unknown> & {
+    readonly inputs?: unknown;
+    readonly actions?: unknown;
+  };
 
-/** Options of `serve`. */
+/** Options of `serve` for a server with clients. */
 export type ServeOptions<
   Params,
   Who,
@@ -192,7 +220,14 @@ export type ServeOptions<
   User,
   Actions = unknown,
   Listed = Actions,
-> = ServerSettings<Params, Who, Result, User> & {
+> = ClientSettings<Who, User> & RoleSettings<Params, Who, Inputs, Result, User, Actions, Listed>;
+
+export type RoleSettings<Params, Who, Inputs, Result, User, Actions, Listed> = ServerSettings<
+  Params,
+  Who,
+  Result,
+  User
+> & {
   /** The server's private inputs, or a function that returns them for each session. */
   readonly inputs?: Inputs | ((client: ServedSession<Params, NoInfer<User>>) => Awaitable<Inputs>);
   /** By role and by label, the functions that a contract leaves out; or a function that returns them for each session. */
@@ -237,7 +272,7 @@ export interface Service {
   close(): Promise<void>;
 }
 
-/** What `serve` returns. */
+/** The part of a service that does not depend on its protocol. */
 export interface SessionService extends Service {
   /** Resolves when the store is open. If it rejects, `onError` is told too, and the service keeps trying. */
   readonly ready: Promise<void>;
@@ -260,4 +295,29 @@ export interface SessionService extends Service {
   retry(id: string): Promise<boolean>;
   /** The signed record of a session that is open, or that the store still keeps. */
   receipt(id: string): Promise<Receipt | undefined>;
+}
+
+/** A session as `service.list` shows it with a filter. */
+export interface ListedSession<
+  Params = unknown,
+  Who = Participants,
+  Result = unknown,
+  User = unknown,
+>
+  extends OpenSession, SessionDetails<Params, Who, Result, User> {}
+
+/** What `serve` returns. */
+export interface WorkflowService<
+  Params = unknown,
+  Who = Participants,
+  Result = unknown,
+  Actions = unknown,
+  User = unknown,
+  Given = Params,
+>
+  extends SessionService, Workflows<Given, Who, Result, Actions, User> {
+  /** The open sessions, the oldest first, or the ended ones. With `id`, that session in either state. */
+  list(filter: SessionFilter): Promise<readonly ListedSession<Params, Who, Result, User>[]>;
+  /** The open and the stalled sessions, of all processes on the store, the oldest first. */
+  list(): Promise<readonly OpenSession[]>;
 }

@@ -1,5 +1,6 @@
 /** Checks the options of `serve`, and fills in their defaults. */
 import { ProtocolError } from "../../dsl/errors.ts";
+import type { Script } from "../../dsl/projection/script.ts";
 import { getOrMake } from "../../runtime/get-or-make.ts";
 import { requireAccountless } from "../../runtime/session/parties/requirements.ts";
 import type { AnyProtocol } from "../../runtime/session/parties/requirements.ts";
@@ -13,6 +14,8 @@ import { inSeconds } from "../wire/seconds.ts";
 import { Origins } from "./origins.ts";
 import { Reporter } from "./reporter.ts";
 import { otherRoles } from "../wire/roles.ts";
+import { askedSteps } from "./session/asked-steps.ts";
+import { orderClock } from "./state/lists.ts";
 import { sizesOf } from "./state/room-sizes.ts";
 import type { Settings } from "./serve-options.ts";
 import { mayHaveEffects, servedScripts } from "./served-scripts.ts";
@@ -27,33 +30,30 @@ const MIN_LEASE_SECONDS = 2;
 export function contextOf(served: AnyProtocol, given: Settings): ServiceContext {
   const settings = isRoleless(given) ? withoutRole(given) : given;
   const roles = [settings.role].flat();
+  const bound = new Map<AnyProtocol, readonly Script[]>();
   for (const version of versionsOf(served)) {
     requireAccountless(version);
-    if (!isRoleless(given)) otherRoles(version, settings.role);
-    servedScripts({ ...served, scripts: version.scripts }, settings).forEach(requireCode);
+    if (!isRoleless(given)) otherRoles(version, settings.role, true);
+    bound.set(version, servedScripts({ ...served, scripts: version.scripts }, settings));
+    bound.get(version)?.forEach(requireCode);
   }
-  if (typeof settings.authenticate !== "function")
-    throw invalid(
-      "authenticate",
-      "a function that returns the user, or () => true to admit everyone",
-    );
-  if (typeof (settings.reauthenticate ?? false) !== "boolean")
-    throw invalid("reauthenticate", "true or false");
-  requireHttpServer(settings.server);
+  const clientRoles = Object.keys(served.roles).filter((role) => !roles.includes(role));
+  requireReception(settings, clientRoles);
+  if (settings.onPrompt !== undefined && typeof settings.onPrompt !== "function")
+    throw invalid("onPrompt", "a function");
   const path: unknown = settings.path ?? "/";
   if (typeof path !== "string" || !path.startsWith("/"))
     throw invalid("path", "a path that starts with /");
   const key: unknown = settings.secretKey ?? new Uint8Array(32);
   if (!(key instanceof Uint8Array) || key.length !== 32)
     throw invalid("secretKey", 'a Uint8Array of 32 secret bytes, such as Buffer.from(hex, "hex")');
-  const clientRoles = Object.keys(served.roles).filter((role) => !roles.includes(role));
   if (settings.families !== undefined && typeof settings.families !== "function")
     sizesOf(served, clientRoles, settings.families);
   const time = inSeconds(settings.time ?? wallClock({ epochMs: 1000 }));
   const unsealed = new UnsealedSteps(served);
   for (const version of versionsOf(served)) {
     const others = Object.keys(version.roles).filter((role) => !roles.includes(role));
-    unsealed.warn(version, others, false);
+    if (others.length > 0) unsealed.warn(version, others, false);
   }
   const effects = new Map<AnyProtocol, boolean>();
   return {
@@ -70,7 +70,34 @@ export function contextOf(served: AnyProtocol, given: Settings): ServiceContext 
       getOrMake(effects, version, () =>
         mayHaveEffects({ ...served, scripts: version.scripts }, settings),
       ),
+    askedOf: (version, role) => {
+      const script =
+        bound.get(version)?.find((each) => each.role === role) ?? version.scripts[role];
+      return script === undefined ? [] : [...askedSteps(script).keys()];
+    },
+    nextOrder: orderClock(time),
   };
+}
+
+/** With `invitedOnly`, the clients may connect to another process on the store. */
+function requireReception(settings: Settings, clientRoles: readonly string[]): void {
+  const { server, authenticate, invitedOnly, store } = settings;
+  for (const name of ["reauthenticate", "invitedOnly"] as const)
+    if (typeof (settings[name] ?? false) !== "boolean") throw invalid(name, "true or false");
+  const isNeeded = clientRoles.length > 0 && (invitedOnly !== true || store === undefined);
+  if (!isNeeded && (server === undefined || (!authenticate && clientRoles.length === 0))) return;
+  if ((server ?? authenticate) === undefined)
+    throw new ProtocolError({
+      code: "InvalidInput",
+      what: `nobody can play ${clientRoles.join(" and ")}`,
+      todo: "List every role in the option role, or pass server and authenticate for the clients",
+    });
+  if (typeof authenticate !== "function")
+    throw invalid(
+      "authenticate",
+      "a function that returns the user, or () => true to admit everyone",
+    );
+  requireHttpServer(server);
 }
 
 /** @throws ProtocolError `InvalidInput` if options that only a role uses show that it was forgotten */

@@ -1,7 +1,7 @@
 /** What the server knows of its own roles before a session begins. */
 import type { Script } from "../../dsl/projection/script.ts";
 import { hasOnceStep, hasPassedSteps } from "../../runtime/monitor/local-types.ts";
-import { bindRoles, ownActions, unattended } from "../../runtime/session/host/passed-actions.ts";
+import { bindRoles, ownActions } from "../../runtime/session/host/passed-actions.ts";
 import type { Versioned } from "../../runtime/session/host/passed-actions.ts";
 import type { Settings } from "./serve-options.ts";
 
@@ -14,7 +14,7 @@ export function servedScripts(protocol: Versioned, { role, actions }: Settings):
   const roles = [role].flat();
   return typeof actions === "function"
     ? roles.flatMap((each) => protocol.scripts[each] ?? [])
-    : unattended(bindRoles(protocol.scripts, roles, ownActions(protocol, actions)));
+    : bindRoles(protocol.scripts, roles, ownActions(protocol, actions));
 }
 
 /** Whether a session may have a side effect. Actions that are not made yet may come with an `undo`, and so be `once`. */

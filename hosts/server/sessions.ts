@@ -1,8 +1,15 @@
 /** The sessions of a service: those in memory, and the way to those in its store. */
 import { ProtocolError } from "../../dsl/errors.ts";
+import { toHex } from "../../runtime/crypto/hash.ts";
+import { sealingKeyOf } from "../../runtime/crypto/hpke.ts";
+import { systemEntropy as random } from "../../runtime/crypto/system-entropy.ts";
+import type { SignedEvent } from "../../runtime/event/envelope.ts";
+import { getOrMake } from "../../runtime/get-or-make.ts";
+import type { AnyProtocol } from "../../runtime/session/parties/requirements.ts";
+import { isSealed } from "../../runtime/session/sealing/offers.ts";
 import { versionFor, versionsOf } from "../../runtime/session/open/versions.ts";
 import { Notifier } from "../../runtime/time/notifier.ts";
-import { MemoryIndex } from "./memory-index.ts";
+import { MemoryIndex, keysIn } from "./memory-index.ts";
 import * as refusals from "./refusals.ts";
 import type { Refusal } from "./refusals.ts";
 import type { OpenSession } from "./serve-options.ts";
@@ -11,16 +18,29 @@ import { countedOwner, isOpen } from "./state/head.ts";
 import type { Head } from "./state/head.ts";
 import { listed } from "./session/served-session.ts";
 import { ServerSession } from "./session/server-session.ts";
+import { sessionPlace } from "./state/lists.ts";
 import { needsVersion } from "./state/stall.ts";
+import { indexEarlierSessions, pagesOf } from "./store/earlier-sessions.ts";
 import type { ServerKey } from "./store/server-keys.ts";
 import type { ServerStore } from "./store/server-store.ts";
-import type { SessionTables, StoredHead } from "./store/session-tables.ts";
-import { SessionRow, kindOf, roomHash } from "./store/session-row.ts";
-import type { Revision } from "./store/session-row.ts";
+import type { KeyRange, SessionTables, StoredHead } from "./store/session-tables.ts";
+import { SessionRow, kindOf, roomHash, startedId } from "./store/session-row.ts";
+import type { HeadRow, Revision } from "./store/session-row.ts";
 import { Sweeper } from "./store/sweeper.ts";
 import { Turns } from "./turns.ts";
+import { SessionWatchers } from "./watchers.ts";
 
-const CLOSED = {
+interface NewSession<Result> {
+  /** Nothing if the session is not wanted any more. */
+  readonly head: (
+    key: ServerKey,
+  ) => Pick<Head, "serverRoles" | "seats" | "room" | "start"> | undefined;
+  readonly store: (session: ServerSession, sealingSecret?: Uint8Array) => Result | Promise<Result>;
+}
+
+type OpenedRow = HeadRow & Pick<StoredHead, "kind">;
+
+export const CLOSED = {
   code: "InvalidState",
   reason: "Closed",
   what: "the service is closed",
@@ -32,7 +52,8 @@ const OTHER_KEY = {
   what: "the store has a session that was encrypted under another key",
   todo: "Pass the secretKey that it began with, or restore the folder's server.key",
 } as const;
-const PAGE = 500;
+/** The highest version that the tables can hold. */
+const NO_ENTRIES = 2 ** 31 - 1;
 /** A session of a missing version that is this overdue has no other process either. */
 const STRANDED_SECONDS = 60;
 const NAMED_SESSIONS = 5;
@@ -43,6 +64,7 @@ export class ServedSessions {
   /** By id. Without a store, this includes ended sessions whose actions or callbacks still run. */
   readonly resident = new Map<string, ServerSession>();
   readonly changes = new Notifier();
+  readonly watchers = new SessionWatchers();
   readonly #context: ServiceContext;
   readonly #store: ServerStore | undefined;
   readonly #keys: readonly ServerKey[];
@@ -52,6 +74,9 @@ export class ServedSessions {
   readonly #quiet = new Map<string, number>();
   /** The kinds of sessions that have been reported as overdue. */
   readonly #stranded = new Set<string>();
+  /** New sessions, until their first write. */
+  readonly #unstored = new Set<ServerSession>();
+  #indexing: Promise<void> | undefined;
   #count = 0;
   #countedAt = -Infinity;
   #isClosing = false;
@@ -95,13 +120,6 @@ export class ServedSessions {
     return this.#store && this.#tables(this.#store);
   }
 
-  /** Counts again before a client is refused, since other processes may have ended sessions. */
-  async refreshCount(pending: number): Promise<void> {
-    const [{ limits, time }, tables] = [this.#context, await this.tables()];
-    const isDoubtful = this.#count + pending >= limits.sessions && this.#countedAt < time.epoch();
-    if (tables?.isShared === true && isDoubtful) await this.#recount(tables);
-  }
-
   async countOf(owner: string): Promise<number> {
     const isOwn = ({ head }: ServerSession): boolean =>
       isOpen(head) && head.seats.some((seat) => countedOwner(head, seat) === owner);
@@ -119,7 +137,7 @@ export class ServedSessions {
     const tables = await this.tables();
     if (tables !== undefined) return tables.find(by, by === "room" ? roomHash(value) : value);
     if (by !== "session") return this.#index[by].get(value);
-    return [...this.resident.values()].find(({ head }) => head.session === value)?.id;
+    return this.#inMemory(true).find(({ head }) => head.session === value)?.id;
   }
 
   endingOf(token: string): Refusal | undefined {
@@ -145,22 +163,106 @@ export class ServedSessions {
     }
   }
 
-  /** A new session, which is not stored yet. */
-  add(id: string, head: Head, tables: SessionTables | undefined): ServerSession {
-    const { key } = this;
-    if (key === undefined) throw new TypeError("an open store has no key");
-    if (tables !== undefined) this.#requireRunning();
-    return this.#add(id, head, key, tables);
+  /** Tries the row of a session that was started under this id, and then those that a listed id or a ledger's id can mean. */
+  async lookUp<Found>(
+    id: string,
+    attempt: (rowId: string) => Promise<Found | undefined>,
+  ): Promise<Found | undefined> {
+    const found = await attempt(startedId(id));
+    if (found !== undefined || !/^[\da-f]{32,64}$/.test(id)) return found;
+    return attempt((await this.find("session", id)) ?? id);
   }
 
+  /** Makes a session. Returns nothing if another has its id, or it is not wanted any more. */
+  async create<Result>(
+    id: string,
+    protocol: AnyProtocol,
+    making: NewSession<Result>,
+  ): Promise<Result | "full" | undefined> {
+    const { time, roles, limits, nextOrder } = this.#context;
+    const order = nextOrder();
+    const isKeyed = roles.length > 0 && isSealed(Object.values(protocol.scripts));
+    const secret = isKeyed ? random(32) : undefined;
+    const sealingKey = secret && toHex(await sealingKeyOf(secret));
+    const tables = await this.tables();
+    const isFull = (): boolean => this.#count + this.#unstored.size >= limits.sessions;
+    // Other processes may have ended sessions.
+    if (tables?.isShared === true && isFull() && this.#countedAt < time.epoch())
+      await this.#recount(tables);
+    const { key } = this;
+    if (key === undefined) throw new TypeError("an open store has no key");
+    const [own, rival] = [making.head(key), this.resident.get(id)];
+    if (own === undefined || rival !== undefined) return void (await rival?.refreshed());
+    if (this.#ended().has(id) || this.#index.room.has(own.room?.name ?? "")) return undefined;
+    if (isFull()) return "full";
+    if (tables !== undefined || own.start !== undefined) this.#requireRunning();
+    const [{ digest }, since, isDone] = [protocol, time.epoch(), roles.length === 0];
+    const head = { digest, since, order, activeAt: since, sealingKey, isDone, ...own };
+    const session = this.#add(id, head, key, tables);
+    this.#unstored.add(session);
+    return session.use(() => making.store(session, secret), true);
+  }
+
+  /** A session's head, for which it need not enter memory. */
+  async read(id: string): Promise<HeadRow | undefined> {
+    const tables = await this.tables();
+    if (tables !== undefined) {
+      const row = await tables.read(id, NO_ENTRIES);
+      return row && { ...row, head: this.#rowOf(tables, row).headOf(row) };
+    }
+    const revision = this.resident.get(id)?.revision ?? this.#ended().get(id);
+    return revision && revision.version > 0 ? { ...revision, id } : undefined;
+  }
+
+  async eventsOf(id: string): Promise<readonly SignedEvent[]> {
+    const tables = await this.tables();
+    const row = await tables?.read(id, 0);
+    if (tables && row) return this.#rowOf(tables, row).revisionOf(row).events;
+    return (this.resident.get(id)?.revision ?? this.#ended().get(id))?.events ?? [];
+  }
+
+  /** As `SessionTables.indexed`. A session that this process cannot read has no row. */
+  async indexed(range: KeyRange): Promise<readonly { key: string; row: HeadRow | undefined }[]> {
+    const tables = await this.tables();
+    if (tables === undefined) return keysIn(this.#inMemory(range.isReversed), range);
+    const opened = new Map<string, HeadRow | undefined>();
+    return (await tables.indexed(range)).map(({ key, row }) => ({
+      key,
+      row: row && getOrMake(opened, row.id, () => this.#opened(tables, row)),
+    }));
+  }
+
+  /** Resolves once the lists have the sessions of earlier releases too. */
+  async indexEarlier(): Promise<void> {
+    const tables = await this.tables();
+    if (tables === undefined) return;
+    const reader = this.#keys.map(({ publicKey }) => publicKey).join();
+    this.#indexing ??= indexEarlierSessions(tables, reader, (row) => this.#opened(tables, row));
+    await this.#indexing.catch((error: unknown) => {
+      this.#indexing = undefined;
+      throw error;
+    });
+  }
+
+  /** The open and the stalled sessions. */
   async list(): Promise<readonly OpenSession[]> {
     const tables = await this.tables();
-    const resident = (): readonly OpenSession[] =>
-      [...this.resident.values()].flatMap((session) =>
-        isOpen(session.head) ? session.listed : [],
-      );
-    const list = tables === undefined ? resident() : await this.#listStored(tables);
-    return list.toSorted((a, b) => a.since.getTime() - b.since.getTime());
+    // A session may end between the two queries.
+    const rows =
+      tables === undefined
+        ? this.#inMemory(false).filter(({ head }) => isOpen(head))
+        : [...(await this.#shown(tables, "list")), ...(await this.#shown(tables, "unsettled"))];
+    return [...new Map(rows.map((row) => [sessionPlace(row.id, row.head), row]))]
+      .toSorted(([one], [other]) => (one < other ? -1 : 1))
+      .map(([, row]) => this.listed(row));
+  }
+
+  listed({ id, head }: HeadRow): OpenSession {
+    const session = this.resident.get(id);
+    const { waits = [] } = (this.#store === undefined ? session : undefined) ?? head;
+    const { users = new Map<string, unknown>() } = session?.context ?? this.#ended().get(id) ?? {};
+    const running = session?.running ?? head.running;
+    return listed(id, { ...head, stall: this.#stallOf(head), running }, waits, users);
   }
 
   reportSeldom(error: unknown): void {
@@ -181,9 +283,15 @@ export class ServedSessions {
   async #tables(store: ServerStore): Promise<SessionTables> {
     this.#requireRunning();
     const tables = await store.open({
-      onWrite: (id, version) => this.resident.get(id)?.hear(version),
-      onReconnect: () => this.resident.forEach((session) => session.hear()),
-      watched: () => this.resident.keys(),
+      onWrite: (id, version) => {
+        this.resident.get(id)?.hear(version);
+        this.watchers.tell(id, version);
+      },
+      onReconnect: () => {
+        this.resident.forEach((session) => session.hear());
+        this.watchers.wakeAll();
+      },
+      watched: () => new Set([...this.resident.keys(), ...this.watchers.ids]),
       onWarning: (warning) => this.reportSeldom(warning),
     });
     if (this.#countedAt === -Infinity) await this.#reportStranded(tables);
@@ -218,9 +326,8 @@ export class ServedSessions {
     const { name } = this.#context.served;
     const counts = new Map(await this.#recount(tables));
     if (dueBy === Infinity)
-      for await (const row of rowsOf(tables.unsettled))
-        if (!this.#kinds().includes(row.kind) && this.#listed(tables, row) !== undefined)
-          counts.set(row.kind, (counts.get(row.kind) ?? 0) + 1);
+      for (const { kind } of await this.#shown(tables, "unsettled"))
+        counts.set(kind, (counts.get(kind) ?? 0) + 1);
     for (const [kind, count] of counts) {
       if (this.#kinds().includes(kind) || this.#stranded.has(kind)) continue;
       const first = await tables.due(kind, undefined, NAMED_SESSIONS);
@@ -238,35 +345,51 @@ export class ServedSessions {
     }
   }
 
-  async #listStored(tables: SessionTables): Promise<readonly OpenSession[]> {
-    // A session may end between the two queries.
-    const list = new Map<string, OpenSession>();
-    for (const page of [tables.list, tables.unsettled])
-      for await (const row of rowsOf(page)) {
-        const entry = this.#listed(tables, row);
-        if (entry !== undefined) list.set(row.id, entry);
-      }
-    return [...list.values()];
+  #ended(): ReturnType<MemoryIndex["ended"]> {
+    return this.#index.ended(this.#context.time.epoch());
   }
 
-  /** Nothing for a session that this process cannot read, or that has ended and is not stalled. */
-  #listed(tables: SessionTables, row: StoredHead): OpenSession | undefined {
+  #inMemory(withEnded: boolean): readonly HeadRow[] {
+    const all = new Map<string, Revision>(withEnded ? this.#ended() : []);
+    for (const [id, { revision }] of this.resident) all.set(id, revision);
+    return Array.from(all, ([id, { version, head }]) => ({ id, version, head }));
+  }
+
+  /** Leaves out the sessions that this process cannot read, and those that have ended and are not stalled. */
+  async #shown(tables: SessionTables, which: "list" | "unsettled"): Promise<readonly OpenedRow[]> {
+    const rows: OpenedRow[] = [];
+    for await (const page of pagesOf(tables[which]))
+      rows.push(...page.flatMap((row) => this.#opened(tables, row) ?? []));
+    return rows.filter(({ head }) => isOpen(head) || this.#stallOf(head) !== undefined);
+  }
+
+  #stallOf(head: Head): Head["stall"] {
     const { served } = this.#context;
-    const key = this.#store?.keyOf(row.kind);
-    if (key === undefined) return undefined;
+    const isStranded =
+      versionFor(served, head.digest) === undefined && (isOpen(head) || needsVersion(head));
+    const cause = `this process does not serve version ${head.digest} of ${served.name}`;
+    return isStranded ? { cause, attempts: 0 } : head.stall;
+  }
+
+  /** Nothing for a session that this process cannot read. */
+  #opened(tables: SessionTables, row: StoredHead): OpenedRow | undefined {
+    if (this.#store?.keyOf(row.kind) === undefined) return undefined;
     try {
-      const head = new SessionRow(tables, row.id, key).headOf(row);
-      const isStranded =
-        versionFor(served, head.digest) === undefined && (isOpen(head) || needsVersion(head));
-      const cause = `this process does not serve version ${head.digest} of ${served.name}`;
-      const stall = isStranded ? { cause, attempts: 0 } : head.stall;
-      if (!isOpen(head) && stall === undefined) return undefined;
-      const running = this.resident.get(row.id)?.running ?? head.running;
-      return listed(row.id, { ...head, stall, running }, head.waits ?? [], new Map());
+      return { ...row, head: this.#rowOf(tables, row).headOf(row) };
     } catch (error) {
       this.reportSeldom(error);
       return undefined;
     }
+  }
+
+  #keyOf({ kind }: StoredHead): ServerKey {
+    const key = this.#store?.keyOf(kind);
+    if (key === undefined) throw new ProtocolError(OTHER_KEY);
+    return key;
+  }
+
+  #rowOf(tables: SessionTables, row: StoredHead): SessionRow {
+    return new SessionRow(tables, row.id, this.#keyOf(row));
   }
 
   async #attend(id: string): Promise<void> {
@@ -280,16 +403,25 @@ export class ServedSessions {
 
   async #load(id: string): Promise<ServerSession | undefined> {
     const tables = await this.tables();
-    const row = this.resident.has(id) ? undefined : await tables?.read(id, 0);
-    if (this.resident.has(id) || tables === undefined || row === undefined)
-      return this.resident.get(id);
-    this.#requireRunning();
-    const key = this.#store?.keyOf(row.kind);
-    if (key === undefined) throw new ProtocolError(OTHER_KEY);
-    const session = this.#add(id, new SessionRow(tables, id, key).revisionOf(row), key, tables);
-    // A write that followed the read found nobody to tell.
-    if (tables.isShared) session.hear();
-    return session;
+    if (this.resident.has(id)) return this.resident.get(id);
+    if (tables === undefined) {
+      const ended = this.#ended().get(id);
+      return ended && this.key && this.#add(id, ended, this.key);
+    }
+    // A write may follow the read, before there is a session to tell.
+    let latest = 0;
+    const stop = this.watchers.add(id, (version) => (latest = Math.max(latest, version)));
+    try {
+      const row = await tables.read(id, 0);
+      if (this.resident.has(id) || row === undefined) return this.resident.get(id);
+      this.#requireRunning();
+      const revision = this.#rowOf(tables, row).revisionOf(row);
+      const session = this.#add(id, revision, this.#keyOf(row), tables);
+      session.hear(latest);
+      return session;
+    } finally {
+      stop();
+    }
   }
 
   #add(id: string, first: Head | Revision, key: ServerKey, tables?: SessionTables): ServerSession {
@@ -302,12 +434,15 @@ export class ServedSessions {
         key,
         opening: tables?.opening,
         isShared: tables?.isShared === true,
-        users: new Map(),
+        users: this.#ended().get(id)?.users ?? new Map(),
       },
       stored: tables && new SessionRow(tables, id, key),
       onWritten: (head, before) => this.#written(session, head, before),
       onStoreError: (error) => this.reportSeldom(error),
+      onOvertaken: () => void this.#attend(id),
       onGone: (due) => {
+        if (tables === undefined) this.#index.keep(session);
+        this.#unstored.delete(session);
         this.resident.delete(id);
         this.#sweeper?.expect(due);
         this.changes.notify();
@@ -320,16 +455,13 @@ export class ServedSessions {
   /** Without a store, a session counts until its clients have left, because it takes memory until then. */
   #written(session: ServerSession, head: Head, before: Head | undefined): void {
     const counts = (each: Head | undefined): number =>
-      Number(each !== undefined && (this.#store ? isOpen(each) : each.ending === undefined));
+      Number(
+        each !== undefined &&
+          (this.#store ? isOpen(each) : (each.ending ?? each.reportedAt) === undefined),
+      );
+    this.#unstored.delete(session);
+    this.watchers.tell(session.id, session.revision.version, head);
     this.#count = Math.max(0, this.#count + counts(head) - counts(before));
     if (this.#store === undefined) this.#index.update(session, before);
-  }
-}
-
-async function* rowsOf(page: SessionTables["list"]): AsyncIterable<StoredHead> {
-  for (let last: string | undefined = ""; last !== undefined;) {
-    const rows = await page(last, PAGE);
-    yield* rows;
-    last = rows[PAGE - 1]?.id;
   }
 }

@@ -43,13 +43,14 @@ export function castOf(
  * The session's id covers the params and each party's roles and keys, so parties that compare it compare those.
  *
  * @param ledger of the roster's parties
+ * @param roster needs a random `nonce` if it has no client, whose id would be fresh
  * @param isJoined whether this party has accepted the params before
  * @throws ProtocolError `InvalidInput` for params that the schema refuses
  */
 export function sessionOf(
   protocol: AnyProtocol,
   ledger: Ledger,
-  roster: Roster,
+  roster: Roster & { readonly nonce?: Uint8Array },
   isJoined = false,
 ): Session {
   const participants = castOf(protocol, roster.parties);
@@ -58,7 +59,7 @@ export function sessionOf(
     roster: { account: ledger.account, constitution: ledger.state.constitution },
     script: headOf(protocol),
     participants,
-    nonce: labelled("aura/web/opening/v1", ...keys),
+    nonce: roster.nonce ?? labelled("aura/web/opening/v1", ...keys),
     sealingKeys: sealingKeysFor(Object.values(protocol.scripts), participants, ledger),
   };
   return openWired(spec, decodeParams(roster.params), isJoined ? joinedParams : undefined);

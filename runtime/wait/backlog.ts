@@ -9,6 +9,8 @@ export interface Backlog {
   isUnread(): boolean;
   /** Calls back when `isUnread` may have changed. Returns how to unsubscribe. */
   watch(wake: () => void): () => void;
+  /** On a server: whether an answer that was stored before this deadline has yet to become a message. */
+  readonly holds?: (deadline: number) => boolean;
   /** On a client: when it last sent events that had waited for a connection, or `-Infinity`. */
   readonly lateDelivery?: () => number;
   /** The part that concerns one session, if the host can tell. On such a part, it adds a session that the first calls. */

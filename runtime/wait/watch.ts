@@ -40,6 +40,7 @@ export interface Watch<Answer, Late> extends WaitScope {
   /** The remaining fields describe the wait to observers and to the simulator. */
   readonly kind: WakeCondition["kind"];
   readonly need: number;
+  readonly isExternal?: true;
   readonly have?: () => number;
   readonly missing: () => readonly string[];
 }
@@ -85,7 +86,7 @@ export function* waitFor<Answer, Late>(watch: Watch<Answer, Late>): Task<Answer 
       if (changes !== seen) continue;
       if (isDue(watch)) return atDeadline();
       // The backlog's end wakes a wait that is past its deadline.
-      isHeld = watch.backlog?.isUnread() === true && nowOf(time) >= deadline;
+      isHeld = nowOf(time) >= deadline && isHeldBack(watch);
       const mustTell = isNews;
       isNews = false;
       if (mustTell) onWaiting(condition);
@@ -103,12 +104,14 @@ export function* waitFor<Answer, Late>(watch: Watch<Answer, Late>): Task<Answer 
 }
 
 /** Whether the deadline has passed. The awaited events may be in the backlog, so that is read first. */
-export function isDue({
-  time,
-  deadline,
-  backlog,
-}: Pick<Watch<unknown, unknown>, "time" | "deadline" | "backlog">): boolean {
-  return nowOf(time) >= deadline && backlog?.isUnread() !== true;
+export function isDue(watch: Timing): boolean {
+  return nowOf(watch.time) >= watch.deadline && !isHeldBack(watch);
+}
+
+type Timing = Pick<Watch<unknown, unknown>, "time" | "deadline" | "backlog">;
+
+function isHeldBack({ deadline, backlog }: Timing): boolean {
+  return backlog?.isUnread() === true || backlog?.holds?.(deadline) === true;
 }
 
 function subscribe(
@@ -128,5 +131,7 @@ function subscribe(
 function conditionOf(watch: Watch<unknown, unknown>, since: number): WakeCondition {
   const { kind, place, deadline, need, missing, have = () => 0 } = watch;
   const { step = "" } = place;
-  return { kind, step, epoch: Math.floor(deadline), from: missing(), have: have(), need, since };
+  const epoch = Math.floor(deadline);
+  const condition = { kind, step, epoch, from: missing(), have: have(), need, since };
+  return watch.isExternal ? { ...condition, isExternal: true } : condition;
 }

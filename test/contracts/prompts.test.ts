@@ -275,18 +275,6 @@ it("gives a client's events from the start, and ends both feeds if the handshake
 describe("ask is refused", () => {
   const NOBODY = "is left to ask, but nobody can read prompts here";
 
-  it("by serve, also among the actions of one session", async () => {
-    const options = {
-      server: site().network.server,
-      role: "desk",
-      authenticate: () => true,
-    } as const;
-    expect(() => serve(form, { ...options, actions: { desk: { Thanks: ask } } })).toThrow(NOBODY);
-    const { errors, pass } = await visit(form, { desk: { Thanks: ask } }, { visitor });
-    await pass(1);
-    expect(errors.map(String)).toEqual([expect.stringContaining(NOBODY)]);
-  });
-
   it("in a simulation", async () => {
     const playing = { participants: { visitor: "a", desk: "b" }, actions: { visitor, desk } };
     await expect(async () => fleet("a", "b").play(form, playing)).rejects.toThrow(NOBODY);

@@ -22,6 +22,10 @@ export interface ServiceContext {
   >;
   /** Whether a session of this version may have a side effect on the server. */
   readonly hasEffects: (version: AnyProtocol) => boolean;
+  /** The steps that the role may leave to `ask`. */
+  readonly askedOf: (version: AnyProtocol, role: string) => readonly string[];
+  /** As `orderClock`. */
+  readonly nextOrder: () => number;
 }
 
 export interface SessionContext extends ServiceContext {

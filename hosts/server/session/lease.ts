@@ -18,6 +18,7 @@ export class SessionLease {
   readonly #deferred = new Set<() => void>();
   /** As of this process's last write. */
   #until = 0;
+  #wasHeld = false;
 
   /** @param onNeeded a timer waits for the lease */
   constructor(context: SessionContext, onNeeded: () => void) {
@@ -41,7 +42,12 @@ export class SessionLease {
 
   /** Whether this process has ever held it. */
   get wasHeld(): boolean {
-    return this.#until > 0;
+    return this.#wasHeld;
+  }
+
+  /** Whether the role runs under a claim that is not stored yet. No side effect begins before it is. */
+  get isAssumed(): boolean {
+    return this.#until > 0 && !this.#wasHeld;
   }
 
   get isNeeded(): boolean {
@@ -80,7 +86,12 @@ export class SessionLease {
 
   /** Call with each head that this process has written. */
   written(head: Head): void {
-    if (head.lease?.holder === this.#holder) this.#until = head.lease.until;
+    this.assume(head);
+    this.#wasHeld = this.#until > 0;
+  }
+
+  assume({ lease }: Head): void {
+    if (lease?.holder === this.#holder) this.#until = lease.until;
   }
 
   runDeferred(): void {

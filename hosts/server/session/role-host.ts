@@ -1,12 +1,17 @@
 /** Decides when this process runs a session's role, and records in the head what the role waits for. */
 import { ProtocolError } from "../../../dsl/errors.ts";
 import { systemEntropy as random } from "../../../runtime/crypto/system-entropy.ts";
+import type { Device } from "../../../runtime/event/device.ts";
 import { stalledError } from "../../../runtime/session/host/stall.ts";
 import { withSealingSecret } from "../../../runtime/session/parties/sealing.ts";
+import { isSealed } from "../../../runtime/session/sealing/offers.ts";
 import { isLocal } from "../../../runtime/task.ts";
 import type { Attempt, WakeCondition } from "../../../runtime/task.ts";
 import { Notifier } from "../../../runtime/time/notifier.ts";
 import { nowOf } from "../../../runtime/time/time-source.ts";
+import { secretsIn } from "../../../runtime/value/secret.ts";
+import { snapshotOf } from "../../../runtime/value/snapshot.ts";
+import type { Backlog } from "../../../runtime/wait/backlog.ts";
 import { secondAfter } from "../../wire/seconds.ts";
 import type { LinkBacklog } from "../../wire/link-backlog.ts";
 import { castOf } from "../../wire/opening.ts";
@@ -21,14 +26,18 @@ import {
   withStall,
 } from "../state/stall.ts";
 import type { SessionContext } from "./context.ts";
-import { isAway, NEVER, withEnding } from "../state/head.ts";
+import { isAway, isWorkflow, NEVER, ownParties, withEnding } from "../state/head.ts";
 import type { Ending, Head, Stall, Wait } from "../state/head.ts";
+import { withClosedInbox } from "../state/inbox.ts";
+import { storedError, withOutcome } from "../state/outcome.ts";
+import { memberKey } from "../store/server-keys.ts";
 import type { SessionLease } from "./lease.ts";
 import { ResumeFailure } from "./resume-failure.ts";
 import { clientOf } from "./served-session.ts";
-import { ServerRole } from "./server-role.ts";
+import { ServerParties } from "./server-parties.ts";
 import { hasAborted } from "./session-ledger.ts";
 import type { SessionLedger } from "./session-ledger.ts";
+import { SessionPrompts } from "./session-prompts.ts";
 import type { SessionReplica } from "./session-replica.ts";
 
 export interface RoleHostOptions {
@@ -49,7 +58,10 @@ const [MIN_RETRY_SECONDS, MAX_RETRY_SECONDS] = [60, 24 * 60 * 60];
 export class RoleHost {
   readonly #options: RoleHostOptions;
   readonly #released = new Notifier();
-  #role: ServerRole | undefined;
+  #role: ServerParties | undefined;
+  #prompts: SessionPrompts | undefined;
+  /** The deadlines at which a role has waited for an answer. */
+  readonly #held = new Set<number>();
   #playing: Promise<void> | undefined;
   #stage: "absent" | "playing" | "played" | "concluding" = "absent";
   #retryAt = 0;
@@ -62,7 +74,7 @@ export class RoleHost {
     this.#options = options;
   }
 
-  get role(): ServerRole | undefined {
+  get role(): ServerParties | undefined {
     return this.#role;
   }
 
@@ -75,7 +87,7 @@ export class RoleHost {
   get isSaving(): boolean {
     const { context, log } = this.#options;
     const hasBegun = context.opening !== undefined && log.draft.saved !== undefined;
-    return hasBegun && this.#role?.isSaveOver !== true;
+    return hasBegun && this.#role?.lead.isSaveOver !== true;
   }
 
   /** Whether stopping now would cut off a side effect or a callback. */
@@ -94,7 +106,7 @@ export class RoleHost {
 
   /** The actions that run or wait for their next attempt. Nothing unless the role is in this process. */
   get running(): readonly Attempt[] | undefined {
-    if (this.#role?.isSaving === true) return [{ step: "save", attempt: 1 }];
+    if (this.#role?.lead.isSaving === true) return [{ step: "save", attempt: 1 }];
     return this.#role?.pauses.flatMap(({ attempts = [] }) => attempts);
   }
 
@@ -107,11 +119,8 @@ export class RoleHost {
     const isRetried = context.opening !== undefined && !log.secrets.isEmpty;
     if (this.#stage === "played") return isRetried ? this.#retryAt : undefined;
     if (ending !== undefined) return 0;
-    const pauses = this.#role?.pauses ?? [];
-    if (pauses.length === 0 || pauses.some((pause) => !pause.wake || pause.isAsking)) return 0;
-    const first = Math.min(
-      ...this.#conditions().map((each) => (isLocal(each) ? 0 : each.epoch + 1)),
-    );
+    if (!this.#isResting() || this.#prompts?.isBehind === true) return 0;
+    const first = Math.min(...this.#conditions().map(({ epoch }) => epoch + 1));
     if (first >= NEVER) return undefined;
     return first > nowOf(context.time) ? first : 0;
   }
@@ -134,9 +143,35 @@ export class RoleHost {
       this.#released.notify();
     }
     if (this.#role === undefined) return;
+    if (this.isPlaying && this.#role.pauses.length > 0) this.#updatePrompts();
     if (head.ending !== undefined && !this.#isCancelled) this.#obey(this.#role, head.ending);
     if (isReportDue && this.#stage !== "concluding" && log.draft.reportedAt === undefined)
       void this.#conclude(this.#role);
+  }
+
+  /** The keys and secrets of one of the server's parties. */
+  deviceOf(id: string): Device {
+    const [{ key }, { secrets }] = [this.#options.context, this.#options.log];
+    const own =
+      id === SERVER
+        ? { signing: key.signing, erasable: secrets.erasable }
+        : { signing: memberKey(key, id), erasable: secrets.of(id) };
+    return withSealingSecret({ id, random, ...own }, secrets.load(SEALING_SECRET) ?? random(32));
+  }
+
+  /** Whether every role waits for a message, a time or an answer. */
+  #isResting(): boolean {
+    const pauses = this.#role?.pauses ?? [];
+    if (pauses.length === 0 || pauses.some(({ wake, calls = [] }) => !wake || calls.length > 0))
+      return false;
+    return this.#conditions().every((each) => !isLocal(each) || each.isExternal === true);
+  }
+
+  #updatePrompts(): void {
+    this.#prompts?.update(() => this.#isResting());
+    if ([...this.#held].every((deadline) => this.#prompts?.holds(deadline) === true)) return;
+    this.#held.clear();
+    this.#released.notify();
   }
 
   /** A session that has ended is stalled while its `undo` or `onOrphan` fails. Its receipt does not wait for that. */
@@ -162,6 +197,7 @@ export class RoleHost {
   }
 
   #leaveRole(): void {
+    this.#prompts?.stop();
     this.#role?.pause();
     this.#role = undefined;
     this.#stage = "absent";
@@ -184,13 +220,14 @@ export class RoleHost {
   /** Stops the role without a record. */
   pause(): void {
     this.#isPaused = true;
+    this.#prompts?.stop();
     this.#cancelTimer?.();
     this.#role?.pause();
   }
 
   /** Whether the role lacks the lease, or the events behind an abort that waits for `save`. */
   #isHeldUp(): boolean {
-    const [{ lease, events }, role] = [this.#options, this.#role];
+    const [{ lease, events }, role] = [this.#options, this.#role?.lead];
     const hasSaveBegun = role?.isSaving === true || role?.isSaveOver === true;
     if (lease.isValid && !(hasSaveBegun && events.isBehind)) return false;
     this.#isWaiting = true;
@@ -201,56 +238,81 @@ export class RoleHost {
     return (this.#role?.pauses ?? []).flatMap(({ wake }) => wake?.() ?? []);
   }
 
-  #start(head: Head): void {
-    const { context, log, lease, backlog, onChange } = this.#options;
-    const { key, opening } = context;
-    const [ledger, { erasable }] = [this.#options.events.forRole(), log.secrets];
-    const device = { id: SERVER, signing: key.signing, random, erasable };
-    const role = new ServerRole({
-      context,
-      device: withSealingSecret(device, log.secrets.load(SEALING_SECRET) ?? random(32)),
-      ledger,
-      time: lease.time,
-      backlog: {
-        isUnread: () => backlog.isUnread() || this.#isHeldUp(),
-        watch: (wake) => {
-          const stops = [backlog.watch(wake), this.#released.watch(wake)];
-          return () => stops.forEach((stop) => stop());
-        },
+  #backlog(): Backlog {
+    const { backlog } = this.#options;
+    return {
+      isUnread: () => backlog.isUnread() || this.#isHeldUp(),
+      holds: (deadline) => {
+        const isHeld = this.#prompts?.holds(deadline) === true;
+        if (isHeld) this.#held.add(deadline);
+        return isHeld;
       },
-      client: clientOf(context, head, ledger),
-      isResumed: head.wasJoined === true,
-      isWoken:
-        head.wasJoined === true ||
-        (opening !== undefined &&
-          head.room !== undefined &&
-          head.seats.some((seat) => isAway(seat, context.time.epoch()))),
-      mayHaveSaved: head.saved !== undefined,
-      isSaved: head.isSaved === true,
-      stored: opening === undefined ? undefined : () => this.#stored(),
-      onJoin: () =>
-        log.update((now) => (now.wasJoined === true ? now : { ...now, wasJoined: true })),
-      isBare: head.lastTry === "report",
-      distrustsCutOff: head.lastTry !== undefined && head.crashes !== undefined,
-      mayStall: () => opening !== undefined && !isExpendable(log.draft),
-      onRun: () => head.isDone || log.update(withoutStall),
-      isOffline: (id) =>
-        log.draft.seats.some(
-          (seat) =>
-            seat.id === id && (seat.ending !== undefined || isAway(seat, context.time.epoch())),
-        ),
-      beginSave: () => this.#beginSave(),
-      onChange,
-    });
+      watch: (wake) => {
+        const stops = [backlog.watch(wake), this.#released.watch(wake)];
+        return () => stops.forEach((stop) => stop());
+      },
+    };
+  }
+
+  #start(head: Head): void {
+    const { context, log, lease, events, onChange } = this.#options;
+    const [{ opening }, ledger] = [context, events.forRole()];
+    const members = ownParties(head).flatMap(({ id }) => (id === SERVER ? [] : this.deviceOf(id)));
+    const role = new ServerParties(
+      {
+        context,
+        device: this.deviceOf(SERVER),
+        ledger,
+        time: lease.time,
+        backlog: this.#backlog(),
+        client: clientOf(context, head, ledger),
+        isResumed: head.wasJoined === true,
+        isWoken:
+          head.wasJoined === true ||
+          (opening !== undefined &&
+            (head.start !== undefined ||
+              (head.room !== undefined &&
+                head.seats.some((seat) => isAway(seat, context.time.epoch()))))),
+        mayHaveSaved: head.saved !== undefined,
+        isSaved: head.isSaved === true,
+        stored: opening === undefined ? undefined : () => this.#stored(),
+        onJoin: () =>
+          log.update((now) => (now.wasJoined === true ? now : { ...now, wasJoined: true })),
+        isBare: head.lastTry === "report",
+        distrustsCutOff: head.lastTry !== undefined && head.crashes !== undefined,
+        mayStall: () => opening !== undefined && !isExpendable(log.draft),
+        onRun: () => head.isDone || log.update(withoutStall),
+        isOffline: (id) =>
+          log.draft.seats.some(
+            (seat) =>
+              seat.id === id && (seat.ending !== undefined || isAway(seat, context.time.epoch())),
+          ),
+        beginSave: () => this.#beginSave(),
+        onResult: (result) => this.#keep(result),
+        onFailure: (failure) => log.update((now) => ({ ...now, error: storedError(failure) })),
+        onChange,
+      },
+      members,
+    );
+    this.#prompts = new SessionPrompts({ context, log, live: () => role.prompts, onChange });
     [this.#role, this.#stage] = [role, "playing"];
     this.#isCancelled = false;
     this.#playing = this.#play(role, head);
   }
 
-  async #play(role: ServerRole, head: Head): Promise<void> {
+  /** A result that follows from sealed steps would outlast their keys, so only a workflow keeps one. */
+  #keep(value: unknown): void {
+    const { log, context } = this.#options;
+    const scripts = Object.values(context.protocol?.scripts ?? {});
+    const isKept = isWorkflow(log.draft) || !(isSealed(scripts) || secretsIn(value).size > 0);
+    const result = isKept && snapshotOf(value);
+    if (typeof result === "string") log.update((head) => ({ ...head, result }));
+  }
+
+  async #play(role: ServerParties, head: Head): Promise<void> {
     const { context, log, events, onChange } = this.#options;
     const { protocol = context.served, opening } = context;
-    const participants = castOf(protocol, [{ id: SERVER, roles: head.serverRoles }, ...head.seats]);
+    const participants = castOf(protocol, [...ownParties(head), ...head.seats]);
     const ending = await (head.isDone ? role.finishUndo() : role.play(participants, head.digest));
     if (ending instanceof ResumeFailure) return this.#stall(role, head, ending);
     if (opening !== undefined) await role.tidy();
@@ -264,15 +326,18 @@ export class RoleHost {
     // The only call of `save` has failed, so later reports can be trusted too.
     if (ending !== undefined && head.saved === undefined)
       log.update((now) => ({ ...now, saved: undefined, hasActed: role.hasActed || now.hasActed }));
-    log.update((now) =>
-      now.isDone ? now : { ...now, isDone: true, isAborted: isAborted || now.isAborted },
-    );
+    const { end } = role.lead;
+    log.update((now) => {
+      if (now.isDone) return now;
+      const done = { ...now, isDone: true, isAborted: isAborted || now.isAborted };
+      return withClosedInbox(withOutcome(done, end));
+    });
     events.closeIfOver();
     onChange();
   }
 
   /** @param head as of the role's start */
-  async #stall(role: ServerRole, head: Head, { message, cause }: ResumeFailure): Promise<void> {
+  async #stall(role: ServerParties, head: Head, { message, cause }: ResumeFailure): Promise<void> {
     const { context, log, onChange } = this.#options;
     await role.conclude(undefined);
     if (this.#isPaused) return;
@@ -283,19 +348,19 @@ export class RoleHost {
     onChange();
   }
 
-  #obey(role: ServerRole, { reason, why }: Ending): void {
+  #obey(role: ServerParties, { reason, why }: Ending): void {
     const { time, seconds } = this.#options.context;
     if (this.isSaving) return;
     this.#isCancelled = true;
     // A session whose result is about to be stored should count as completed.
-    if (role.isSaving)
+    if (role.lead.isSaving)
       this.#cancelTimer = time.at(secondAfter(time, seconds.close), () =>
         role.abandon(`${why}, and save has not returned`),
       );
-    else role.cancel(reason, why);
+    else role.cancel({ reason, why });
   }
 
-  async #conclude(role: ServerRole): Promise<void> {
+  async #conclude(role: ServerParties): Promise<void> {
     const { log, context, events, onChange } = this.#options;
     this.#stage = "concluding";
     await this.#playing;
@@ -315,7 +380,7 @@ export class RoleHost {
     const { log, context } = this.#options;
     const now = context.time.epoch();
     void log.secrets.erasable.erase(SEALING_SECRET);
-    log.update((head) => ({ ...head, reportedAt: now, overAt: head.overAt ?? now }));
+    log.update((head) => withClosedInbox({ ...head, reportedAt: now, overAt: head.overAt ?? now }));
   }
 
   /** Records that `save` begins, unless the session has an ending. */

@@ -1,17 +1,34 @@
 /** A session as the application sees it. */
 import { present } from "../../../dsl/present.ts";
+import type { Participants } from "../../../dsl/role.ts";
+import { fromHex } from "../../../runtime/crypto/hash.ts";
+import type { SignedEvent } from "../../../runtime/event/envelope.ts";
 import { openedStep, readRecord } from "../../../runtime/event/record.ts";
 import { readOrigin } from "../../../runtime/event/session.ts";
 import type { Ledger } from "../../../runtime/ledger/ledger.ts";
-import { joinedParams, withParsedParams } from "../../../runtime/origin/params.ts";
+import { joinedParams, parsedParams, withParsedParams } from "../../../runtime/origin/params.ts";
+import { versionFor } from "../../../runtime/session/open/versions.ts";
 import { loggable } from "../../../runtime/value/loggable.ts";
 import { restore } from "../../../runtime/value/snapshot.ts";
+import { fromWire } from "../../../runtime/value/wire.ts";
 import { vacancies } from "../state/gathering.ts";
+import { decodeParams, headOf } from "../../wire/opening.ts";
 import { SERVER } from "../../wire/roles.ts";
 import type { OpenSession, ServedSession } from "../serve-options.ts";
-import type { SessionContext } from "./context.ts";
-import { hasFinished, isGathering, isOpen, NEVER } from "../state/head.ts";
-import type { Head, Seat, Stall, Wait } from "../state/head.ts";
+import type { ServiceContext, SessionContext } from "./context.ts";
+import {
+  assigneeAt,
+  hasFinished,
+  isGathering,
+  isOpen,
+  isWorkflow,
+  NEVER,
+  ownParties,
+} from "../state/head.ts";
+import type { Head, Seat, Stall, StoredPrompt, Wait } from "../state/head.ts";
+import { openPrompts } from "../state/inbox.ts";
+import { outcomeOf } from "../state/outcome.ts";
+import type { ServedPrompt, SessionDetails } from "../workflow-types.ts";
 
 export type Client = ServedSession<unknown, unknown>;
 
@@ -20,7 +37,7 @@ type Users = ReadonlyMap<string, unknown>;
 /** The argument of the application's callbacks. Nothing, unless the ledger has the session's opening. */
 export function clientOf(
   { served, protocol, users: known }: SessionContext,
-  { session: id = "", seats, room, wasJoined }: Head,
+  { session: id = "", seats, room, wasJoined, start }: Head,
   ledger: Ledger,
 ): Client | undefined {
   const [record] = ledger.events({ session: id, step: openedStep }).map(readRecord);
@@ -34,12 +51,17 @@ export function clientOf(
   } = withParsedParams(
     { ...record.session, origin },
     script,
-    wasJoined === true || room !== undefined ? joinedParams : undefined,
+    wasJoined === true || (room ?? start) !== undefined ? joinedParams : undefined,
   );
   const versions = protocol === undefined || digest === served.digest ? undefined : served.versions;
   const params = versions === undefined ? own : versions.paramsFor(own, readOrigin(origin)?.params);
-  const users = seats.map((seat) => [seat.id, userOf(seat, known)] as const);
-  const inRoom = room && { room: room.name, users: Object.fromEntries(users) };
+  const named = (start?.users ?? []).flatMap(({ role, isMember, party, user }) => {
+    const name = isMember ? party : role;
+    return name === undefined ? [] : [[name, restore(user)] as const];
+  });
+  const users = [...named, ...seats.map((seat) => [seat.id, userOf(seat, known)] as const)];
+  const all = (room ?? start) && Object.fromEntries(users);
+  const inRoom = present({ id: start?.id, room: room?.name, users: all });
   return loggable({ user: users[0]?.[1], params, session: id, participants, ...inRoom });
 }
 
@@ -55,7 +77,7 @@ export function listed(id: string, head: Head, waits: readonly Wait[], known: Us
     deadline: dateOf(deadline),
   });
   return {
-    id,
+    id: head.start?.id ?? id,
     ...present({ session, room: room?.name, stalled: stall && shownStall(stall) }),
     ...(running.length > 0 && {
       running: running.map(({ step, attempt, retryAt }) => ({
@@ -69,8 +91,76 @@ export function listed(id: string, head: Head, waits: readonly Wait[], known: Us
     waiting:
       room !== undefined && isGathering(head)
         ? [{ roles: vacancies(head), from: [], deadline: dateOf(room.deadline) }]
-        : (!isOpen(head) ? [] : head.isDone ? clientWaits(seats) : waits).map(shown),
+        : [
+            ...openPrompts(head).map(({ step, role, party, deadline = NEVER }) => ({
+              step,
+              roles: [role],
+              from: [party],
+              deadline: dateOf(deadline),
+            })),
+            ...(!isOpen(head)
+              ? []
+              : head.isDone
+                ? clientWaits(seats)
+                : outerWaits(head, waits)
+            ).map(shown),
+          ],
   };
+}
+
+/** In a workflow, the prompts stand for the waits of the server's parties for each other. */
+function outerWaits(head: Head, waits: readonly Wait[]): readonly Wait[] {
+  if (!isWorkflow(head)) return waits;
+  const own = new Set(ownParties(head).map(({ id }) => id));
+  const asked = new Set(openPrompts(head).map(({ step }) => step.split(".").at(-1)));
+  const outer = waits.filter(({ step, from }) =>
+    from.length === 0 ? !asked.has(step) : from.some((party) => !own.has(party)),
+  );
+  return [...new Map(outer.map((wait) => [wait.step, wait])).values()];
+}
+
+export function shownPrompt(id: string, head: Head, prompt: StoredPrompt): ServedPrompt {
+  const { role, step, deadline } = prompt;
+  const valueAt = (at: number): unknown => restore(head.inbox?.values[at] ?? "null");
+  const assignee = assigneeAt(head, prompt);
+  return {
+    id: head.start?.id ?? id,
+    promptId: prompt.id,
+    role,
+    step,
+    context: Object.fromEntries(prompt.context.map(([name, at]) => [name, valueAt(at)])),
+    deadline: deadline && Math.round(deadline * 1000),
+    ...(assignee && { user: restore(assignee.user) }),
+  };
+}
+
+/** @param events are needed for the params of a client without a room */
+export async function detailsOf(
+  { served }: ServiceContext,
+  head: Head,
+  events: () => Promise<readonly SignedEvent[]>,
+): Promise<SessionDetails<unknown, Participants, unknown, unknown>> {
+  const { start, room, digest, overAt } = head;
+  const hex = (start ?? room)?.params;
+  const sent = hex === undefined ? paramsIn(await events()) : fromWire(decodeParams(fromHex(hex)));
+  const version = sent === undefined ? undefined : versionFor(served, digest);
+  const own = version === undefined ? sent : parsedParams(headOf(version), sent, joinedParams);
+  const versions = version === undefined || version === served ? undefined : served.versions;
+  const named = start?.users ?? [];
+  const users = [...new Map(named.map((each) => [each.role, each]))].map(([role, { isMember }]) => {
+    const all = named.filter((each) => each.role === role).map(({ user }) => restore(user));
+    return [role, isMember ? all : all[0]] as const;
+  });
+  return {
+    params: versions === undefined ? own : versions.paramsFor(own, sent),
+    users: Object.fromEntries(users),
+    ...(overAt !== undefined && { endedAt: dateOf(overAt), ...outcomeOf(head, served.name) }),
+  };
+}
+
+function paramsIn([first]: readonly SignedEvent[]): unknown {
+  const record = first && readRecord(first);
+  return record?.kind === "opened" ? record.session.params : undefined;
 }
 
 function shownStall({ cause, attempts, retryAt }: Stall): OpenSession["stalled"] {

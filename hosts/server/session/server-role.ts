@@ -1,8 +1,9 @@
-/** Runs the server's roles in one session, with the application's `inputs`, `save` and callbacks. */
+/** Runs the roles of one of the server's parties in a session, with the application's `inputs`, `save` and callbacks. */
 import type { Awaitable } from "../../../dsl/action.ts";
 import { ProtocolError } from "../../../dsl/errors.ts";
 import type { ProtocolErrorReason } from "../../../dsl/errors.ts";
 import { present } from "../../../dsl/present.ts";
+import type { Prompt } from "../../../dsl/prompt.ts";
 import type { Participants } from "../../../dsl/role.ts";
 import type { Device } from "../../../runtime/event/device.ts";
 import type { SignedEvent } from "../../../runtime/event/envelope.ts";
@@ -10,11 +11,12 @@ import { rolesPlayedBy } from "../../../runtime/event/session.ts";
 import type { Ledger } from "../../../runtime/ledger/ledger.ts";
 import { makeReceipt } from "../../../runtime/receipt/make.ts";
 import { abortCauseOf } from "../../../runtime/session/finish/abort-record.ts";
-import { lateRejection } from "../../../runtime/session/finish/served.ts";
+import { lateRejection, serverEnd } from "../../../runtime/session/finish/served.ts";
 import { SessionHost } from "../../../runtime/session/host/session-host.ts";
 import type { HostOptions } from "../../../runtime/session/host/session-host.ts";
 import type { Settlement } from "../../../runtime/session/host/settlement.ts";
 import { causeOf } from "../../../runtime/session/host/stall.ts";
+import { sessionOn } from "../../../runtime/session/journal/erase.ts";
 import { PRESETS } from "../../../runtime/session/journal/hosting.ts";
 import type { ServerRule } from "../../../runtime/session/journal/hosting.ts";
 import { reportOrphan } from "../../../runtime/session/journal/orphan.ts";
@@ -23,12 +25,7 @@ import { hasEnded } from "../../../runtime/session/journal/secret.ts";
 import type { Notice } from "../../../runtime/session/observe/notices.ts";
 import { Progress } from "../../../runtime/session/observe/progress.ts";
 import type { Invitation } from "../../../runtime/session/open/invitations.ts";
-import {
-  declineOn,
-  invitationsOn,
-  joinOn,
-  refusePrompts,
-} from "../../../runtime/session/open/joining.ts";
+import { declineOn, invitationsOn, joinOn } from "../../../runtime/session/open/joining.ts";
 import { Cancellation, cancelRun, cancelled } from "../../../runtime/session/run/cancel.ts";
 import type { Pause } from "../../../runtime/task.ts";
 import type { TimeSource } from "../../../runtime/time/time-source.ts";
@@ -72,6 +69,9 @@ export interface ServerRoleOptions extends Required<Pick<ServerRule, "isOffline"
   readonly onRun: () => void;
   /** The role has accepted the opening. */
   readonly onJoin: () => void;
+  /** Called before the lead saves and completes. */
+  readonly onResult: (result: unknown) => void;
+  readonly onFailure: (error: ProtocolError) => void;
   /** Resolves when `save` may begin, or with the ending that came first. */
   readonly beginSave: () => Promise<Ending | undefined>;
   /** The roles have moved on, or a callback has returned. */
@@ -90,6 +90,7 @@ class Reported extends Error {}
 
 export class ServerRole {
   readonly #options: ServerRoleOptions;
+  readonly #lead: ServerRole;
   readonly #host: SessionHost;
   readonly #progress = new Progress();
   readonly #reporter: Reporter;
@@ -104,7 +105,9 @@ export class ServerRole {
   #lastError: unknown;
   #save: "unused" | "running" | "over" = "unused";
 
-  constructor(options: ServerRoleOptions) {
+  /** @param lead given for a member of a family, which leaves the result and the session's errors to that */
+  constructor(options: ServerRoleOptions, lead?: ServerRole) {
+    this.#lead = lead ?? this;
     const { context, device, ledger, time, backlog, client, stored, onChange } = options;
     const { observe, onOrphan: handler } = context.settings;
     const reporter = new Reporter(context.settings, (returned) =>
@@ -140,7 +143,7 @@ export class ServerRole {
         decider: "server",
         server: SERVER,
         isOffline: options.isOffline,
-        serverState: () => (this.#isInDoubt ? "unknown" : undefined),
+        serverState: () => (this.#lead.#isInDoubt ? "unknown" : undefined),
       },
       settings:
         stored === undefined
@@ -159,6 +162,17 @@ export class ServerRole {
   /** Why each of the running roles waits. */
   get pauses(): readonly Pause[] {
     return this.#progress.pauses;
+  }
+
+  get prompts(): readonly Prompt[] {
+    return this.#progress.open;
+  }
+
+  /** As the ledger has it. */
+  get end(): "completed" | ProtocolError | undefined {
+    const { ledger, client } = this.#options;
+    const session = client && sessionOn(ledger, client.session);
+    return session && serverEnd({ ledger, session, hosting: this.#host.hosting });
   }
 
   /** Whether a `once` action or `save` has begun. */
@@ -207,7 +221,7 @@ export class ServerRole {
   }
 
   /**
-   * Plays the session that a client has opened. Never rejects.
+   * Plays the session, once it is opened. Never rejects.
    *
    * @returns the end, if the ledger may have no record of it, or why the role is stalled
    */
@@ -299,9 +313,6 @@ export class ServerRole {
       actions: await this.#option("actions", client),
       save: (result: unknown) => this.#saveResult(result, client),
     };
-    // `serve` has checked actions that are the same for all sessions.
-    if (typeof this.#options.context.settings.actions === "function")
-      refusePrompts(invitation, joining);
     if (!this.#off.signal.aborted) await this.#run(invitation, joining);
   }
 
@@ -348,9 +359,11 @@ export class ServerRole {
   }
 
   async #saveResult(result: unknown, client: Client): Promise<void> {
-    const { context, beginSave, isSaved } = this.#options;
+    const { context, beginSave, isSaved, onResult } = this.#options;
     const { settings, served } = context;
     this.#hasResult = true;
+    if (this.#lead !== this) return;
+    onResult(result);
     if (settings.save === undefined || isSaved) return;
     const ending = await beginSave();
     if (ending !== undefined) this.cancel(ending.reason, ending.why);
@@ -376,7 +389,7 @@ export class ServerRole {
       const stop = (): void => reject(cancelled(this.#cancelling.signal.reason, { protocol }));
       signal.addEventListener("abort", stop);
       new Promise((answer) => answer(call())).then(resolve, (error: unknown) => {
-        this.#reporter.error(error, client);
+        if (this.#lead === this) this.#reporter.error(error, client);
         reject(new Reported());
       });
     });
@@ -384,13 +397,15 @@ export class ServerRole {
 
   #reportAfterCut(orphan: Orphan, onOrphan: HostOptions["onOrphan"]): Awaitable<void> {
     const onError = (error: unknown): void => this.#reporter.error(error, this.#options.client);
-    if (this.#isInDoubt) return void (orphan.once && onError(doubtfulOrphan(orphan)));
+    if (this.#lead.#isInDoubt) return void (orphan.once && onError(doubtfulOrphan(orphan)));
     return onOrphan === undefined ? void reportOrphan(orphan, { onError }) : onOrphan(orphan);
   }
 
   #hasEnded({ session, participants }: Client): boolean {
-    const place = { device: SERVER, ledger: this.#options.ledger };
-    return rolesPlayedBy(participants, SERVER).every((role) => hasEnded(place, session, role));
+    const place = { device: this.#options.device.id, ledger: this.#options.ledger };
+    return rolesPlayedBy(participants, place.device).every((role) =>
+      hasEnded(place, session, role),
+    );
   }
 
   async #fail(
@@ -398,7 +413,7 @@ export class ServerRole {
     invitation: Invited,
     client: Client,
   ): Promise<Ending | ResumeFailure | undefined> {
-    const { isWoken, mayStall, stored } = this.#options;
+    const { isWoken, mayStall, stored, onFailure } = this.#options;
     if (this.#off.signal.aborted) return undefined;
     const isOpen = stored !== undefined && !this.#hasEnded(client);
     if (isOpen && isWoken && !this.#hasResult && mayStall() && (await this.#needsActions(client)))
@@ -410,7 +425,11 @@ export class ServerRole {
       failure instanceof ProtocolError &&
       CLIENT_FAULTS.has(failure.code) &&
       !OWN_FAULTS.has(failure.reason);
-    if (!(failure instanceof Reported)) this.#reporter.error(thrownBy(failure), client, isRoutine);
+    const isLead = this.#lead === this;
+    const isShared = isRoutine || (failure instanceof ProtocolError && failure.code === "Aborted");
+    if (!(failure instanceof Reported) && (isLead || !isShared))
+      this.#reporter.error(thrownBy(failure), client, isRoutine);
+    if (isLead && isKnown && failure instanceof ProtocolError) onFailure(failure);
     const ending: Ending =
       this.#save === "unused"
         ? { reason: "ActionFailed", why: "it could not start its role" }

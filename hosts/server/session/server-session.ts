@@ -8,15 +8,17 @@ import { completedStep } from "../../../runtime/event/record.ts";
 import { hasStream } from "../../../runtime/monitor/local-types.ts";
 import { makeReceipt } from "../../../runtime/receipt/make.ts";
 import type { Receipt } from "../../../runtime/receipt/receipt.ts";
+import { Notifier } from "../../../runtime/time/notifier.ts";
 import { nowOf } from "../../../runtime/time/time-source.ts";
+import { waitUntil } from "../../../runtime/time/wait-until.ts";
 import { soon } from "../../../runtime/time/wall-clock.ts";
 import type { Callbacks } from "../../../runtime/wait/callbacks.ts";
 import { ended } from "../refusals.ts";
 import type { Refusal } from "../refusals.ts";
 import { SERVER } from "../../wire/roles.ts";
+import { secondAfter } from "../../wire/seconds.ts";
 import { entered, gathered, gatheringTime, reclaimed } from "../state/gathering.ts";
 import type { Entrant } from "../state/gathering.ts";
-import type { OpenSession } from "../serve-options.ts";
 import {
   givenUp,
   isNewCulprit,
@@ -27,11 +29,19 @@ import {
 } from "../state/stall.ts";
 import type { Revision, SessionRow } from "../store/session-row.ts";
 import type { SessionContext } from "./context.ts";
-import { HOLDER_SECONDS, isGathering, isOpen, withEnding, withSeat } from "../state/head.ts";
-import type { Ending, Head, Seat } from "../state/head.ts";
+import {
+  HOLDER_SECONDS,
+  isGathering,
+  isOpen,
+  isWorkflow,
+  withEnding,
+  withSeat,
+} from "../state/head.ts";
+import type { Change, Ending, Head, Seat } from "../state/head.ts";
+import { noticeTime, pendingAnswers, takesAnswers } from "../state/inbox.ts";
+import { InboxNotices } from "./inbox-notices.ts";
 import { SessionLease } from "./lease.ts";
 import { RoleHost, SEALING_SECRET } from "./role-host.ts";
-import { listed } from "./served-session.ts";
 import { SessionClients } from "./session-clients.ts";
 import { SessionLedger, needingRole } from "./session-ledger.ts";
 import { SessionReplica } from "./session-replica.ts";
@@ -46,8 +56,12 @@ export interface ServerSessionOptions {
   readonly onStoreError: (error: unknown) => void;
   /** The session has left this process's memory. `due` says when it needs a process again. */
   readonly onGone: (due: number) => void;
+  /** Called after that, if an answer was stored while this process gave the lease up. */
+  readonly onOvertaken: () => void;
 }
 
+/** How long a call waits for the roles to reach their next prompts. */
+const REST_SECONDS = 2;
 const SILENT: Ending = { reason: "Disconnected", why: "the client was silent for too long" };
 const DESERTED: Ending = {
   reason: "Disconnected",
@@ -65,7 +79,10 @@ export class ServerSession {
   readonly #ledger: SessionLedger;
   readonly #clients: SessionClients;
   readonly #host: RoleHost;
+  readonly #notices: InboxNotices;
+  readonly #reviews = new Notifier();
   readonly #onGone: () => void;
+  readonly #onOvertaken: () => void;
   #state: "resident" | "closing" | "leaving" | "gone" = "resident";
   /** Calls in progress, which keep the session in memory. */
   #users = 0;
@@ -77,10 +94,11 @@ export class ServerSession {
     const { id, context, stored } = options;
     const onChange = (): void => this.#schedule();
     const onEnd = (seat: string, ending: Ending): void => this.#endSeat(seat, ending);
-    const onRoleChange = stored === undefined ? () => undefined : onChange;
+    const onRoleChange = (): void => void (this.#followsRoles && onChange());
     let resolve = (): void => undefined;
     [this.id, this.context, this.gone] = [id, context, new Promise((done) => (resolve = done))];
     this.#onGone = () => (options.onGone(this.#dueOf(this.head)), resolve());
+    this.#onOvertaken = options.onOvertaken;
     const lease = (this.#lease = new SessionLease(context, onChange));
     const log = (this.#log = new SessionReplica(first, {
       stored,
@@ -88,6 +106,7 @@ export class ServerSession {
       retention: context.seconds.retention,
       hasStreams: Object.values(context.protocol?.scripts ?? {}).some(hasStream),
       stamp: (head) => this.#stamp(head),
+      expectsMore: () => this.#isReviewDue && isWorkflow(this.#log.draft),
       dueOf: (head) => this.#dueOf(head),
       onWritten: (head, before) => (
         lease.written(head),
@@ -115,6 +134,7 @@ export class ServerSession {
     const [{ backlog }, events] = [this.#clients, this.#ledger];
     backlog.watch(onRoleChange);
     this.#host = new RoleHost({ id, context, log, lease, backlog, events, onChange: onRoleChange });
+    this.#notices = new InboxNotices({ id, context, log, ledger: () => events.ledger, onChange });
   }
 
   get head(): Head {
@@ -126,21 +146,32 @@ export class ServerSession {
     return this.#state === "resident" || this.#state === "closing";
   }
 
-  get listed(): OpenSession {
-    return listed(
-      this.id,
-      { ...this.head, running: this.running },
-      this.#host.waits,
-      this.context.users,
-    );
+  /** What is stored, without the secrets. */
+  get revision(): Revision {
+    const { version, head, events } = this.#log;
+    return { version, head, events, secrets: [] };
+  }
+
+  get waits(): Head["waits"] {
+    return this.#host.waits;
   }
 
   get running(): Head["running"] {
     return this.#host.running;
   }
 
-  get callbacks(): Callbacks | undefined {
-    return this.#host.role?.settlement.callbacks;
+  get callbacks(): readonly Callbacks[] {
+    return this.#host.role?.settlements.map(({ callbacks }) => callbacks) ?? [];
+  }
+
+  /** Whether the head records what the roles do. */
+  get #followsRoles(): boolean {
+    if (this.context.opening !== undefined || isWorkflow(this.#log.draft)) return true;
+    return (this.#host.role?.prompts.length ?? 0) > 0;
+  }
+
+  get #isActing(): boolean {
+    return this.#host.isActing || this.#notices.isBusy;
   }
 
   /** What a client that returns after the end is told. */
@@ -177,6 +208,64 @@ export class ServerSession {
     );
     log.touch();
     return log.flushed();
+  }
+
+  /** As `create`, for `service.start`. Without clients, the roles begin at once. */
+  async start(sealingSecret: Uint8Array | undefined): Promise<boolean> {
+    const { start, room } = this.head;
+    this.#log.speculate();
+    try {
+      if (start && room === undefined)
+        this.#ledger.announce(this.#host.deviceOf(SERVER), start.params);
+    } catch (error) {
+      this.drop();
+      throw error;
+    }
+    void this.create(sealingSecret);
+    this.#lease.assume(this.#log.draft);
+    return this.#settled();
+  }
+
+  /**
+   * Stores a change that may add an answer. If no process has the session, its roles run first, so that one write holds the
+   * answer and all that follows from it. Resolves with false if the session has left memory before that write.
+   */
+  answer(change: Change): Promise<boolean> {
+    const [log, lease] = [this.#log, this.#lease];
+    log.update((before) => {
+      const head = change(before);
+      return head !== before && pendingAnswers(head).length > 0 ? this.#needing(head) : head;
+    });
+    const isFree = (log.draft.lease ?? log.draft.stall) === undefined && !lease.isOwn(log.draft);
+    if (isFree && log.isCollecting && this.#state === "resident" && !this.#clients.isConnected) {
+      log.update((head) => this.#claimed(head));
+      lease.assume(log.draft);
+      if (lease.isAssumed) log.speculate();
+    }
+    return this.#settled();
+  }
+
+  /** Waits a moment for the roles to reach their next prompts, waits or actions, here or in another process. */
+  async rested(): Promise<void> {
+    const { time } = this.context;
+    const isMoving = (): boolean => {
+      const [{ head, isClean }, isHere] = [this.#log, this.#host.isPlaying];
+      if (!takesAnswers(head) || isStalled(head)) return false;
+      if (this.#isReviewDue || !isClean || pendingAnswers(head).length > 0) return true;
+      const attempts = this.running ?? head.running ?? [];
+      return (isHere ? this.#wake() : head.wake) === 0 && attempts.length === 0;
+    };
+    await waitUntil(() => this.#state === "gone" || !isMoving(), {
+      watch: this.#reviews.watch,
+      deadline: { time, epoch: secondAfter(time, REST_SECONDS) },
+    });
+  }
+
+  /** The page that follows a form then finds the next prompt. */
+  async #settled(): Promise<boolean> {
+    const isStored = await this.#log.flushed();
+    if (isStored && this.#lease.isOwn(this.head)) await this.rested();
+    return isStored;
   }
 
   /** Seats a client in the room. Returns nothing if the session has left memory. */
@@ -222,6 +311,11 @@ export class ServerSession {
   /** Resolves when the changes so far are stored, or the session has left memory. */
   async flushed(): Promise<void> {
     await this.#log.flushed();
+  }
+
+  /** Resolves when it is stored and up to date, or has left memory. */
+  async refreshed(): Promise<void> {
+    await this.#log.refresh();
   }
 
   /** Does what is due, and resolves when that has begun. */
@@ -270,7 +364,7 @@ export class ServerSession {
       if (!this.#hasActed()) this.#end({ reason: "ServerClosing", why: "it is shutting down" });
     } else if (this.#state === "resident") {
       this.#state = "closing";
-      this.#host.role?.settlement.hold();
+      this.#host.role?.settlements.forEach((each) => each.hold());
       this.#schedule();
     }
   }
@@ -278,7 +372,8 @@ export class ServerSession {
   /** For a shutdown that has reached its deadline. A stored session is then dropped, and its lease lapses. */
   abandon(): void {
     const why = "it shut down before the session had finished";
-    if (this.context.opening !== undefined) return this.#host.role?.settlement.abandon();
+    if (this.context.opening !== undefined)
+      return this.#host.role?.settlements.forEach((each) => each.abandon());
     this.#end({ reason: "OutcomeUnknown", why });
     this.#host.role?.abandon(why);
   }
@@ -290,8 +385,10 @@ export class ServerSession {
     this.#log.close();
     this.#timer?.cancel();
     if (this.context.opening !== undefined) this.#host.pause();
+    this.#notices.stop();
     this.#clients.disconnect();
     this.#onGone();
+    this.#reviews.notify();
   }
 
   #lose(): void {
@@ -342,7 +439,7 @@ export class ServerSession {
 
   /** A room goes on without the client. */
   #endSeat(id: string, ending: Ending): void {
-    const { room, seats, isDone } = this.#log.draft;
+    const { room, seats, isDone, start, session } = this.#log.draft;
     const isStored = this.context.opening !== undefined;
     const seat = seats.find((each) => each.id === id);
     if (seat === undefined || seat.ending !== undefined) return;
@@ -350,7 +447,8 @@ export class ServerSession {
     if (isStored && isDone && seat.isDone === true && ending.reason === "Disconnected") return;
     if (room === undefined) return this.#end(ending);
     this.#log.update((head) => this.#gathered(withSeat(id, { ending })(head)));
-    if (!isStored && this.#log.head.seats.every((each) => each.ending)) this.#end(ending);
+    const outlastsClients = isStored || (start !== undefined && (!isDone || session === undefined));
+    if (!outlastsClients && this.#log.head.seats.every((each) => each.ending)) this.#end(ending);
   }
 
   /** Each write of the holder renews the lease, and says when the role needs a process. */
@@ -359,12 +457,12 @@ export class ServerSession {
     if (this.context.opening === undefined || !lease.isOwn(head)) return head;
     if (host.role === undefined) return lease.taken(head);
     const wake = this.#wake();
-    const isWorking = wake === 0;
+    const isWorking = wake === 0 || noticeTime(head) <= nowOf(this.context.time);
     return {
       ...lease.taken(head),
       wake,
       isWorking,
-      isBusy: isWorking && !head.isDone,
+      isBusy: wake === 0 && !head.isDone,
       crashes: isWorking ? head.crashes : undefined,
       waits: host.waits,
       running: host.running,
@@ -389,19 +487,20 @@ export class ServerSession {
     return desertedTime(head, this.context);
   }
 
-  /** With a store, in a turn of its own: by then the role has done what it can, and its waits are real. */
+  /** If the head follows the roles, in a turn of its own: by then the role has done what it can, and its waits are real. */
   #schedule(): void {
     if (this.#isReviewDue || !this.isResident) return;
     this.#isReviewDue = true;
     const review = (): void => ((this.#isReviewDue = false), this.#reviewOrDrop());
-    if (this.context.opening === undefined) void Promise.resolve().then(review);
-    else soon(review);
+    if (this.#followsRoles) soon(review);
+    else void Promise.resolve().then(review);
   }
 
   /** A fault in one session must not end the process. */
   #reviewOrDrop(): void {
     try {
       this.#review();
+      this.#reviews.notify();
     } catch (error) {
       this.context.reporter.error(error);
       this.drop();
@@ -410,7 +509,7 @@ export class ServerSession {
 
   #review(): void {
     const [log, now] = [this.#log, nowOf(this.context.time)];
-    if (!this.isResident || log.version === 0) return;
+    if (!this.isResident || (log.version === 0 && !this.#lease.isAssumed)) return;
     log.update((head) => (this.#lapseTime(head) <= now ? withEnding(SILENT)(head) : head));
     this.#clients.update();
     log.update((head) => {
@@ -421,14 +520,21 @@ export class ServerSession {
     const isWorking = this.#state === "resident" && this.#work(now);
     const { backlog } = this.#clients;
     if (log.head.ending !== undefined && backlog.isUnread()) backlog.clear();
-    if (this.context.opening === undefined && log.head.reportedAt !== undefined) return this.drop();
+    const isReported = log.head.reportedAt !== undefined && !this.#notices.isBusy;
+    if (this.context.opening === undefined && isReported) return this.drop();
     if (this.#mayLeave(isWorking)) return void this.#leave();
     const own = this.#lease.isOwn(log.draft) && !isGathering(log.draft);
     const due = own ? reportTime(log.draft, this.context) : this.#dueOf(log.draft);
     const retry = own && !this.#host.isPlaying ? this.#host.wake : undefined;
-    const renewal = isWorking || this.#host.isActing ? this.#lease.renewalTime : Infinity;
+    const renewal = isWorking || this.#isActing ? this.#lease.renewalTime : Infinity;
     if (own && renewal <= now && log.isClean) log.touch();
-    const times = [due, retry ?? Infinity, renewal, this.#clients.silenceTime];
+    const times = [
+      due,
+      retry ?? Infinity,
+      renewal,
+      noticeTime(log.draft),
+      this.#clients.silenceTime,
+    ];
     const end = Math.min(this.#lapseTime(log.draft), this.#desertedTime(log.draft));
     this.#setTimer(Math.min(end, ...times.filter((time) => time > now)));
   }
@@ -438,15 +544,17 @@ export class ServerSession {
     const [log, lease, host] = [this.#log, this.#lease, this.#host];
     if (!lease.isOwn(log.draft) && this.#mayRun(log.draft))
       log.update((head) => this.#claimed(head));
-    if (!lease.isOwn(log.head)) return false;
+    if (!lease.isOwn(log.head) && !lease.isAssumed) return false;
     this.#ledger.catchUp();
     const isReportDue = reportTime(log.draft, this.context) <= now;
     if (lease.isValid) {
       lease.runDeferred();
       host.advance(isReportDue);
     }
+    const isNoticeDue = !isStalled(log.draft) && noticeTime(log.draft) <= now;
+    if (lease.isValid && !isStalled(log.draft)) this.#notices.update(now);
     const wake = this.#wake();
-    const isWorking = (wake ?? Infinity) <= now || isReportDue || lease.isNeeded;
+    const isWorking = (wake ?? Infinity) <= now || isReportDue || isNoticeDue || lease.isNeeded;
     const isStale = !isWorking && host.role !== undefined && wake !== log.draft.wake;
     if (isStale && this.context.opening !== undefined && log.isClean) log.touch();
     return isWorking;
@@ -468,11 +576,14 @@ export class ServerSession {
   }
 
   #mayLeave(isWorking: boolean): boolean {
-    if (this.context.opening === undefined || this.#host.isActing) return false;
+    if (this.context.opening === undefined || this.#isActing) return false;
     if (this.#state === "closing") return true;
     const isWanted = this.#users > 0 || this.#clients.isConnected || isWorking;
     const isDraining = this.#host.isPlaying && this.#clients.backlog.isUnread();
-    return !isWanted && !isDraining && this.#log.isClean;
+    const { draft, isClean, isCollecting } = this.#log;
+    // The write that holds the roles' work also gives the lease up.
+    const isLastWrite = isCollecting && isWorkflow(draft) && this.#host.role !== undefined;
+    return !isWanted && !isDraining && (isClean || isLastWrite);
   }
 
   /** Stores what is left, and gives the lease up. */
@@ -502,6 +613,8 @@ export class ServerSession {
     this.#host.pause();
     if (await log.flushed()) this.#clients.update();
     this.drop();
+    if (lease.wasHeld && !isStalled(log.head) && pendingAnswers(log.head).length > 0)
+      this.#onOvertaken();
   }
 
   #setTimer(at: number): void {
@@ -510,8 +623,8 @@ export class ServerSession {
     this.#timer?.cancel();
     const fire = (): void => {
       this.#timer = undefined;
-      if (this.context.opening === undefined) this.#reviewOrDrop();
-      else this.#schedule();
+      if (this.#followsRoles) this.#schedule();
+      else this.#reviewOrDrop();
     };
     this.#timer = { at, cancel: this.context.time.at(at, fire) };
   }

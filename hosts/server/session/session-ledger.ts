@@ -1,4 +1,6 @@
 /** A served session's ledger in this process. It admits the clients' events, and follows the log. */
+import { fromHex } from "../../../runtime/crypto/hash.ts";
+import type { Device } from "../../../runtime/event/device.ts";
 import type { SignedEvent } from "../../../runtime/event/envelope.ts";
 import { abortedStep, recordStep } from "../../../runtime/event/record.ts";
 import { getOrMake } from "../../../runtime/get-or-make.ts";
@@ -7,13 +9,15 @@ import { areStepsOver } from "../../../runtime/session/finish/served.ts";
 import { sessionOn } from "../../../runtime/session/journal/erase.ts";
 import { hasEnded } from "../../../runtime/session/journal/secret.ts";
 import { CausalPast } from "../../../runtime/session/role/causal-past.ts";
+import { announce } from "../../../runtime/session/send/write.ts";
+import { sessionOf } from "../../wire/opening.ts";
 import { PartyLedger, countsOf, readEvents } from "../../wire/ledger.ts";
 import { SERVER } from "../../wire/roles.ts";
 import { partiesOf } from "../state/gathering.ts";
 import { streamTerms } from "../state/stream-terms.ts";
 import type { Frame } from "../../wire/web-frames.ts";
 import type { SessionContext } from "./context.ts";
-import { HOLDER_SECONDS, isGathering, isOpen, withSeat } from "../state/head.ts";
+import { HOLDER_SECONDS, isGathering, isOpen, ownParties, withSeat } from "../state/head.ts";
 import type { Change, Ending, Head } from "../state/head.ts";
 import type { SessionLease } from "./lease.ts";
 import type { SessionReplica } from "./session-replica.ts";
@@ -96,12 +100,23 @@ export class SessionLedger {
     for (const event of log.events) {
       const { author, bytes } = event;
       left[author] = (left[author] ?? 0) - 1;
-      const wasKnown = author === SERVER || left[author] >= 0;
+      const wasKnown = isOwn(log.head, author) || left[author] >= 0;
       isHeld ||= !wasKnown && isRecord("aborted", event, log.draft);
       if (wasKnown || !isHeld) party.restore(bytes);
     }
     [this.#party, this.#followed] = [party, 0];
     return party.ledger;
+  }
+
+  /** Opens a session that has no client to do so. */
+  announce(device: Device, params: string): void {
+    const { log, context } = this.#options;
+    const [{ ledger }, { served, time }] = [this, context];
+    const parties = partiesOf(log.draft, device.signing.publicKey);
+    const roster = { parties, params: fromHex(params), nonce: device.random(16) };
+    const session = sessionOf(served, ledger, roster);
+    announce({ session, device, ledger, time });
+    log.update(this.#active(session, false));
   }
 
   /** Whether the role has events yet to see. */
@@ -191,7 +206,7 @@ export class SessionLedger {
       event.author === SERVER && isRecord("completed", event, log.draft);
     const party = new PartyLedger(partiesOf(head, serverKey), SERVER, (added) => {
       log.append(added);
-      if (log.draft.crashes !== undefined && added.some(({ author }) => author === SERVER))
+      if (log.draft.crashes !== undefined && added.some(({ author }) => isOwn(head, author)))
         log.update((now) => ({ ...now, crashes: undefined }));
       if (log.draft.saved !== undefined && added.some(isCompletion))
         log.update((now) => ({ ...now, saved: undefined, isSaved: true }));
@@ -242,6 +257,10 @@ export class SessionLedger {
   }
 }
 
+function isOwn(head: Head, party: string): boolean {
+  return ownParties(head).some(({ id }) => id === party);
+}
+
 /** Clients do not confirm each other's events, so the server takes only the first version of each step. */
 function hasSecondVersion(party: PartyLedger, events: readonly SignedEvent[]): boolean {
   const firsts = new Map<string, string>();
@@ -257,11 +276,11 @@ function isRecord(kind: string, { session, step }: SignedEvent, head: Head): boo
   return session === head.session && recordStep(step)?.kind === kind;
 }
 
-/** In a room, the process that has the role in memory gets a moment to answer before another replays it. */
+/** In a room or at a prompt, the process that has the role in memory gets a moment to answer before another replays it. */
 export function needingRole(head: Head, now: number): Head {
-  const { isDone, wake, lease, room } = head;
+  const { isDone, wake, lease, room, inbox } = head;
   if (isDone || wake === 0) return head;
-  if (lease === undefined || room === undefined) return { ...head, wake: 0 };
+  if (lease === undefined || (room ?? inbox) === undefined) return { ...head, wake: 0 };
   const until = Math.max(lease.until, now + HOLDER_SECONDS);
   return { ...head, wake: 0, lease: { ...lease, until } };
 }

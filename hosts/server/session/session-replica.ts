@@ -12,7 +12,7 @@ import { soon } from "../../../runtime/time/wall-clock.ts";
 import { countsOf } from "../../wire/ledger.ts";
 import { SessionSecrets } from "../store/session-secrets.ts";
 import type { Revision, SessionRow } from "../store/session-row.ts";
-import { isOpen, tokensOf } from "../state/head.ts";
+import { isOpen } from "../state/head.ts";
 import type { Change, Head } from "../state/head.ts";
 
 export interface ReplicaOptions {
@@ -23,19 +23,21 @@ export interface ReplicaOptions {
   readonly stamp: Change;
   /** Whether old segments may be dropped. Otherwise a client could make some up, to get round its limit of bytes. */
   readonly hasStreams: boolean;
+  /** Whether more changes are about to follow, which can share the next write. */
+  readonly expectsMore: () => boolean;
   readonly dueOf: (head: Head) => number;
   /** Called after each write of this process, with the head before it if the session existed. */
   readonly onWritten: (head: Head, before: Head | undefined) => void;
   /** Called after each read that found news, before the next write. */
   readonly onRead: (head: Head) => void;
-  /** The session was deleted or set back in the store, or its room is another session's. */
+  /** The session was deleted or set back in the store, its room is another session's, or a speculation has failed. */
   readonly onGone: () => void;
   /** The store failed. The log tries again. */
   readonly onError: (error: unknown) => void;
 }
 
 /** A link's backlog takes two turns of the event loop to drain. After three, a quick answer shares its question's write. */
-const TURNS = 3;
+const [TURNS, MAX_TURNS] = [3, 12];
 const RETRY_SECONDS = 1;
 
 export class SessionReplica {
@@ -58,6 +60,9 @@ export class SessionReplica {
   readonly #reads = { wanted: 0, done: 0 };
   /** A role has left a segment since the last look. */
   #mayDrop = false;
+  #isSpeculative = false;
+  /** A write has been sent, and its outcome is not known. */
+  #isWriting = false;
   #isRunning = false;
   #isClosed = false;
 
@@ -71,6 +76,21 @@ export class SessionReplica {
   /** Nothing is left to write or to read. */
   get isClean(): boolean {
     return !this.#isRunning;
+  }
+
+  /** Whether a change is stored together with all those before it. */
+  get isCollecting(): boolean {
+    return !this.#isWriting;
+  }
+
+  /** Whether the draft is either stored as it is, or given up with this copy. */
+  get isSpeculating(): boolean {
+    return this.#isSpeculative && !this.#isWriting;
+  }
+
+  /** The roles run ahead of the next write. If another comes first, their work is void, and the copy is given up. */
+  speculate(): void {
+    this.#isSpeculative = true;
   }
 
   get hasStreams(): boolean {
@@ -163,6 +183,7 @@ export class SessionReplica {
     if (this.#isClosed) return;
     if ((row?.version ?? 0) < this.version) return this.#options.onGone();
     if (row !== undefined && row.version > this.version) {
+      if (this.#isSpeculative) return this.#options.onGone();
       const revision = stored.revisionOf(row);
       // Only this copy can have made a session of its id with this first seat.
       if (this.version === 0 && revision.head.seats[0]?.id !== this.head.seats[0]?.id)
@@ -175,8 +196,10 @@ export class SessionReplica {
   }
 
   async #write(stored: SessionRow): Promise<void> {
-    for (let turn = 0; turn < TURNS; turn += 1) await new Promise<void>(soon);
+    for (let turn = 0; turn < (this.#options.expectsMore() ? MAX_TURNS : TURNS); turn += 1)
+      await new Promise<void>(soon);
     if (this.#isClosed) return;
+    this.#isWriting = true;
     const [{ dueOf, retention }, { wanted }] = [this.#options, this.#writes];
     const [next, changes] = [this.#next(), this.#changes.length];
     const isReplacement = next.head.dropped?.version === next.version;
@@ -188,10 +211,10 @@ export class SessionReplica {
       due: dueOf(head),
       expires: head.reportedAt === undefined ? undefined : head.reportedAt + retention,
       erasesSecrets: secrets.length > 0 && isErased === true,
-      changesSeats: this.version === 0 || seatsOf(head) !== seatsOf(this.head),
+      before: this.version === 0 ? undefined : this.head,
     });
     if (isWritten) this.#written(revision, changes, wanted);
-    else if (this.version > 0) this.#reads.wanted += 1;
+    else if (this.version > 0 && !this.#isSpeculative) this.#reads.wanted += 1;
     else this.#options.onGone();
     if (isWritten && isReplacement) await stored.tables.truncate(stored.id, next.version);
   }
@@ -219,6 +242,7 @@ export class SessionReplica {
 
   #written(revision: Revision, changes: number, wanted: number): void {
     const before = this.version === 0 ? undefined : this.head;
+    [this.#isWriting, this.#isSpeculative] = [false, false];
     this.#changes = this.#changes.slice(changes);
     this.#take(revision);
     this.#writes.done = wanted;
@@ -245,8 +269,4 @@ export class SessionReplica {
     if (head.isErased === true || isReplaced) this.secrets.forgetStored();
     this.secrets.apply(secrets);
   }
-}
-
-function seatsOf(head: Head): string {
-  return JSON.stringify(tokensOf(head));
 }

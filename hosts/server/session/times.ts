@@ -1,5 +1,6 @@
 /** When a session's head next asks for something, in seconds. `Infinity` stands for never. */
 import { RESUME_SECONDS } from "../../wire/web-frames.ts";
+import { noticeTime } from "../state/inbox.ts";
 import { isStalled } from "../state/stall.ts";
 import type { SessionContext } from "./context.ts";
 import { hasFinished, isGathering, isOpen } from "../state/head.ts";
@@ -14,7 +15,12 @@ const ALONE_SECONDS = 3;
 export function neededTime(head: Head, context: SessionContext): number {
   return (
     head.stall?.retryAt ??
-    Math.min(head.wake ?? Infinity, reportTime(head, context), desertedTime(head, context))
+    Math.min(
+      head.wake ?? Infinity,
+      reportTime(head, context),
+      desertedTime(head, context),
+      noticeTime(head),
+    )
   );
 }
 
@@ -22,6 +28,7 @@ export function neededTime(head: Head, context: SessionContext): number {
 export function desertedTime(head: Head, { seconds }: SessionContext): number {
   const { stream, seats, activeAt } = head;
   if (stream === undefined || !isOpen(head) || head.saved !== undefined) return Infinity;
+  if (seats.length === 0) return Infinity;
   const patience = Math.max(stream.patience, RESUME_SECONDS);
   const goneAt = ({ ending, isDurable, awayAt = activeAt }: Seat): number => {
     if (ending !== undefined) return Math.min(awayAt, activeAt) + RESUME_SECONDS;
@@ -47,6 +54,11 @@ export function lapseTime(head: Head, context: SessionContext, heardAt: number):
   if (ending !== undefined) return Infinity;
   if (context.opening !== undefined)
     return isOpened === true ? Infinity : reportTime(head, context);
+  if (head.start !== undefined) {
+    // Its own deadlines bound it, with or without clients.
+    if (isGathering(head) || (isOpened === true && !head.isDone) || !room) return Infinity;
+    return Math.min(Math.max(heardAt, head.activeAt) + RESUME_SECONDS, overAt + FINISH_SECONDS);
+  }
   if (room === undefined && isOpened !== true) return since + OPEN_SECONDS;
   return Math.min(heardAt + RESUME_SECONDS, overAt + FINISH_SECONDS);
 }
@@ -57,7 +69,7 @@ export function reportTime(head: Head, { opening, seconds }: SessionContext): nu
   if (head.reportedAt !== undefined || isGathering(head) || isStalled(head)) return Infinity;
   if (head.ending !== undefined) return 0;
   // In memory, a report also ends the connections.
-  if (opening === undefined) return Infinity;
+  if (opening === undefined && head.seats.length > 0) return Infinity;
   if (head.isOpened !== true)
     return activeAt + (room === undefined ? OPEN_SECONDS : RESUME_SECONDS);
   if (!head.isDone) return Infinity;

@@ -11,7 +11,7 @@ import type { Roster } from "../../wire/opening.ts";
 import * as refusals from "../refusals.ts";
 import type { Refusal } from "../refusals.ts";
 import { SERVER } from "../../wire/roles.ts";
-import { isAway, isGathering, withEnding } from "./head.ts";
+import { isAway, isGathering, ownParties, withEnding } from "./head.ts";
 import type { Ending, Head, Room, Seat } from "./head.ts";
 import { RESUME_SECONDS } from "../../wire/web-frames.ts";
 
@@ -44,6 +44,7 @@ export function entered(head: Head, entrant: Entrant, now: number): Head | Refus
   const { seat, digest, params } = entrant;
   const seated = head.seats.find(({ token }) => token === seat.token);
   if (seated !== undefined) return seated.owner === seat.owner ? head : refusals.OTHER_USER;
+  if (!isInvited(head, seat)) return refusals.NOT_INVITED;
   if (head.room === undefined || !isGathering(head)) return refusals.ROOM_BEGUN;
   if (entrant.isAtLimit === true && head.seats.every(({ owner }) => owner !== seat.owner))
     return refusals.TOO_MANY_OF_USER;
@@ -67,6 +68,16 @@ export function entered(head: Head, entrant: Entrant, now: number): Head | Refus
   if (params !== undefined && params !== agreed) return refusals.OTHER_PARAMS;
   const seats = [...rest.seats, isReplaced && earlier ? heirOf(earlier, seat, keepsParams) : seat];
   return { ...rest, room: { ...head.room, params: agreed }, seats };
+}
+
+/** A role for which `service.start` has named users is theirs alone. */
+function isInvited({ start, room }: Head, { roles, owner }: Seat): boolean {
+  if (start === undefined) return true;
+  return roles.every((role) => {
+    const named = start.users.filter((user) => user.role === role);
+    const isFree = named.length === 0 || named.some((user) => user.owner === owner);
+    return isFree && room?.sizes.some((size) => size.role === role) === true;
+  });
 }
 
 /** A user who comes back keeps the params, unless they pass others. A client without a folder then only borrows the seat of one with a folder. */
@@ -106,7 +117,7 @@ export function gathered(given: Head, venue: Venue, now: number): Head {
   if (given.room === undefined || !isGathering(given)) return given;
   const head = vacated(given, (seat) => seat.ending !== undefined || lapseTime(seat) <= now);
   const { sizes, deadline } = given.room;
-  if (head.seats.length === 0)
+  if (head.seats.length === 0 && head.start === undefined)
     return withEnding({ reason: "Disconnected", why: "everyone left the room" })(head);
   // A client without a folder may be gone for good.
   const ready = vacated(head, (seat) => !seat.isDurable && isAway(seat, now));
@@ -134,8 +145,8 @@ export function vacancies({ room, seats }: Head): readonly string[] {
 }
 
 export function partiesOf(head: Head, serverKey: Uint8Array): Roster["parties"] {
-  const server = { ...head, id: SERVER, roles: head.serverRoles, key: toHex(serverKey) };
-  return [server, ...head.seats]
+  const keys = { key: toHex(serverKey), sealingKey: head.sealingKey };
+  return [...ownParties(head).map((party) => ({ ...keys, ...party })), ...head.seats]
     .filter(({ roles }) => roles.length > 0)
     .map(({ id, roles, key, sealingKey }) => ({
       id,
@@ -195,7 +206,9 @@ function without(head: Head, isGone: (seat: Seat) => boolean): Head {
 /** The params go with the last client that passed them. */
 function withSeats(head: Head, seats: readonly Seat[]): Head {
   if (head.room === undefined || head.seats.every((seat, at) => seat === seats[at])) return head;
-  const params = seats.some(({ hasParams }) => hasParams === true) ? head.room.params : undefined;
+  const params = seats.some(({ hasParams }) => hasParams === true)
+    ? head.room.params
+    : head.start?.params;
   return { ...head, seats, room: { ...head.room, params } };
 }
 

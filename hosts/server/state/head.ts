@@ -1,5 +1,7 @@
 /** The state of a served session beside its events. It changes only through pure functions, which a store can apply again after a conflict. */
+import type { ProtocolError } from "../../../dsl/errors.ts";
 import type { Attempt } from "../../../runtime/task.ts";
+import { SERVER } from "../../wire/roles.ts";
 import type { Ending } from "../refusals.ts";
 
 export type { Ending };
@@ -8,7 +10,16 @@ export type { Ending };
 export interface Head {
   readonly digest: string;
   readonly since: number;
+  /** As `orderClock`, at the beginning. Version 0.2 stored none. */
+  readonly order?: number | undefined;
+  /** Those of the party `"server"`. */
   readonly serverRoles: readonly string[];
+  readonly start?: Start | undefined;
+  readonly inbox?: Inbox | undefined;
+  /** A snapshot of what the server's roles have returned, if it is kept. */
+  readonly result?: string | undefined;
+  readonly isCompleted?: boolean | undefined;
+  readonly error?: StoredError | undefined;
   readonly sealingKey?: string | undefined;
   readonly seats: readonly Seat[];
   readonly room?: Room | undefined;
@@ -58,6 +69,90 @@ export interface Head {
   readonly stall?: Stall | undefined;
   /** A stalled session was cancelled. Its steps are undone if its actions can be had now, or they are only reported. */
   readonly lastTry?: "undo" | "report" | undefined;
+}
+
+/** What `service.start` was given. */
+export interface Start {
+  readonly id: string;
+  /** Encoded, with their defaults. */
+  readonly params: string;
+  /** A hash of the params as they were passed. */
+  readonly fingerprint: string;
+  readonly users: readonly Assignee[];
+}
+
+export interface Assignee {
+  readonly role: string;
+  /** The role is a family. */
+  readonly isMember: boolean;
+  /** These two are as in `Seat`. */
+  readonly owner: string;
+  readonly user: string;
+  /** The server's party that plays for this user. Absent if a client does. */
+  readonly party?: string | undefined;
+  /** Of a party other than `"server"`. */
+  readonly key?: string | undefined;
+}
+
+export interface Inbox {
+  /** How many changes the holders of the lease have made. */
+  readonly serial: number;
+  readonly prompts: readonly StoredPrompt[];
+  /** The snapshots in the prompts' contexts. The members of a family share most of theirs. */
+  readonly values: readonly string[];
+  readonly answers: readonly StoredAnswer[];
+  /** Of the latest answers, also of those that are taken. */
+  readonly tickets: readonly string[];
+  /** Where there has been a prompt. */
+  readonly asked: readonly Slot[];
+}
+
+export interface Slot {
+  readonly party: string;
+  readonly role: string;
+  readonly step: string;
+}
+
+export interface StoredPrompt extends Slot {
+  /** Its `promptId`, and its place in the lists. */
+  readonly id: string;
+  /** Its idempotency key, which is the same in every replay. */
+  readonly call: string;
+  /** Which of the steps with this label it is. */
+  readonly form: number;
+  readonly isRepeated: boolean;
+  readonly deadline?: number | undefined;
+  /** Each field's name, and its position in `values`. */
+  readonly context: readonly (readonly [string, number])[];
+  /** Set until `onPrompt` has returned. */
+  readonly notice?: Notice | undefined;
+}
+
+export interface StoredAnswer extends Slot {
+  /** A hash of its user, step and key. Without a key it is random, and tells a call whether its own write took effect. */
+  readonly ticket: string;
+  readonly key?: string | undefined;
+  /** That of its prompt. Absent while the answer is early. */
+  readonly call?: string | undefined;
+  /** A snapshot. */
+  readonly value: string;
+  readonly at: number;
+  /** Set once no role can take it, until it is reported. */
+  readonly notice?: Notice | undefined;
+}
+
+/** A callback that is due. */
+export interface Notice {
+  readonly at: number;
+  readonly failures: number;
+}
+
+export interface StoredError
+  extends
+    Pick<ProtocolError, "code" | "what" | "todo" | "blamed" | "missing">,
+    Partial<Pick<ProtocolError, "reason" | "detail">> {
+  readonly step?: string | undefined;
+  readonly role?: string | undefined;
 }
 
 export interface Stall {
@@ -158,6 +253,26 @@ export function isOpen(head: Head): boolean {
   if ((overAt ?? ending) !== undefined) return false;
   if (!isDone || isGathering(head)) return true;
   return room !== undefined && isAborted !== true && !seats.every(hasFinished);
+}
+
+/** Whether the application drives the session: it has started it, or answers its prompts. */
+export function isWorkflow({ start, inbox }: Head): boolean {
+  return (start ?? inbox) !== undefined;
+}
+
+/** The party `"server"`, and the members of families for which the server signs with another `key`. */
+export function ownParties({
+  serverRoles,
+  start,
+}: Head): readonly { id: string; roles: readonly string[]; key?: string }[] {
+  const members = (start?.users ?? []).flatMap(({ party: id, role, key }) =>
+    id === undefined || key === undefined ? [] : { id, roles: [role], key },
+  );
+  return [{ id: SERVER, roles: serverRoles }, ...members];
+}
+
+export function assigneeAt({ start }: Head, { party, role }: Slot): Assignee | undefined {
+  return start?.users.find((user) => user.party === party && user.role === role);
 }
 
 export function hasFinished({ isDone, ending }: Seat): boolean {

@@ -1,4 +1,5 @@
 /** How the server tells users apart. A seat's *owner* is a hash of its user's id. */
+import { ProtocolError } from "../../../dsl/errors.ts";
 import { labelled, toHex } from "../../../runtime/crypto/hash.ts";
 import { canonicalText } from "../../../runtime/value/canonical.ts";
 import { fieldOf } from "../../../runtime/value/schema-node.ts";
@@ -14,6 +15,7 @@ export interface Ownership {
 const IDS = ["id", "sub", "_id", "userId", "user_id", "uid"];
 /** An id may be unique only within these. For `iss`, see OpenID Connect Core 1.0, section 5.7. */
 const SCOPES = ["iss", "tenant", "tenantId", "tenant_id"];
+const MAX_USER_LENGTH = 32 * 1024;
 const ANYBODY: Ownership = { owner: undefined, hasId: false };
 
 export function ownershipOf(user: unknown): Ownership {
@@ -31,6 +33,18 @@ export function ownershipOf(user: unknown): Ownership {
   } catch {
     return ANYBODY;
   }
+}
+
+/** @throws ProtocolError `InvalidInput` unless the user is a little plain data */
+export function storedUser(user: unknown, name: string): string {
+  const snapshot = snapshotOf(user);
+  if (typeof snapshot === "string" && snapshot.length <= MAX_USER_LENGTH) return snapshot;
+  const why = typeof snapshot === "string" ? "it is too large" : snapshot.message;
+  throw new ProtocolError({
+    code: "InvalidInput",
+    what: `${name} cannot be stored: ${why}`,
+    todo: "Use a little plain data, such as { id: String(row.id) }, and look the rest up in actions",
+  });
 }
 
 /** The id of a user or a tenant. A record without one is named by its whole value. */

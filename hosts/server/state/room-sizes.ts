@@ -6,7 +6,7 @@ import { fieldOf } from "../../../runtime/session/host/passed-actions.ts";
 import type { RoleSize } from "./head.ts";
 
 /** With the server, if it has a role. */
-const MAX_PARTIES = 64;
+export const MAX_PARTIES = 64;
 
 const count = v.pipe(v.number(), v.safeInteger(), v.minValue(1));
 const size = v.union([

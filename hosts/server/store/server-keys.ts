@@ -7,6 +7,7 @@ import { fromHex, labelled, toHex } from "../../../runtime/crypto/hash.ts";
 import { signatures } from "../../../runtime/crypto/signature.ts";
 import type { SignatureKeyPair } from "../../../runtime/crypto/signature.ts";
 import { systemEntropy as random } from "../../../runtime/crypto/system-entropy.ts";
+import { getOrMake } from "../../../runtime/get-or-make.ts";
 import { nodeFiles } from "../../../runtime/platform/node-files.ts";
 import type { SessionTables } from "./session-tables.ts";
 
@@ -16,6 +17,8 @@ export interface ServerKey {
   readonly publicKey: string;
   /** Encrypts the sessions in the store. */
   readonly vault: Uint8Array;
+  /** Those that `memberKey` has derived. */
+  readonly members: Map<string, SignatureKeyPair>;
 }
 
 const KEY_FILE = "server.key";
@@ -23,7 +26,14 @@ const KEY_FILE = "server.key";
 export function serverKey(secret: Uint8Array): ServerKey {
   const signing = signatures.keyPair(secret);
   const vault = labelled("aura/web/store/v1", secret);
-  return { signing, publicKey: toHex(signing.publicKey), vault };
+  return { signing, publicKey: toHex(signing.publicKey), vault, members: new Map() };
+}
+
+/** Signs for a member of a family on the server, because no roster has a key twice. */
+export function memberKey({ signing, members }: ServerKey, party: string): SignatureKeyPair {
+  return getOrMake(members, party, () =>
+    signatures.keyPair(labelled("aura/web/member/v1", signing.secretKey, party)),
+  );
 }
 
 /**

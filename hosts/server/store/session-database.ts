@@ -53,7 +53,8 @@ export const SELECT_VERSION =
   "SELECT CAST(value AS INTEGER) AS version FROM aura_session_settings WHERE name = 'schema_version'";
 
 /**
- * A seat's `owner` is null once its session has closed, so that the index holds only the seats that count.
+ * A seat's `owner` is null once its session has closed, so that the index holds only the seats that count. The same table
+ * holds the index keys of the lists, so an upgrade needs no right to create or alter a table.
  *
  * @param text a type that sorts by bytes
  */

@@ -26,6 +26,21 @@ const UNSETTLED = `
   WITH ended AS MATERIALIZED (SELECT id FROM aura_sessions WHERE service = $1 AND due IS NOT NULL AND NOT is_open)
   SELECT id, version, kind, head FROM aura_sessions
   WHERE service = $1 AND id IN (SELECT id FROM ended WHERE id > $2 ORDER BY id LIMIT $3) ORDER BY id`;
+const ALL = `
+  SELECT id, version, kind, head FROM aura_sessions WHERE service = $1 AND id > $2 ORDER BY id LIMIT $3`;
+/** Subqueries, because with stale statistics a join may read all of the service's sessions. */
+const INDEXED = `
+  SELECT token, id, ${["version", "kind", "head"]
+    .map(
+      (name) => `(SELECT ${name} FROM aura_sessions WHERE service = $1 AND id = k.id) AS ${name}`,
+    )
+    .join()}
+  FROM aura_session_seats k WHERE token > $2 AND token < $3 ORDER BY token`;
+const KEYS_AT_ONCE = 200;
+const ADD_KEYS = `INSERT INTO aura_session_seats (service, id, token)
+  SELECT service, id, column2 FROM (VALUES ${Array.from({ length: KEYS_AT_ONCE }, (_, at) => `($${2 * at + 2}, $${2 * at + 3})`).join()}) AS k
+  CROSS JOIN aura_sessions WHERE service = $1 AND id = column1
+    AND NOT EXISTS (SELECT 1 FROM aura_session_seats WHERE token = column2)`;
 const COUNTS = `
   SELECT kind, CAST(count(*) AS INTEGER) AS count FROM aura_sessions WHERE service = $1 AND is_open GROUP BY kind`;
 const COUNT_OF = `
@@ -45,15 +60,14 @@ const parts = v.array(
 );
 const ids = v.array(v.object({ id: text }));
 const dues = v.array(v.object({ id: text, due: number }));
-const heads = v.array(v.object({ id: text, version: number, kind: text, head: bytes }));
+const head = v.object({ id: text, version: number, kind: text, head: bytes });
+const heads = v.array(head);
+const keyed = v.array(v.looseObject({ token: text, version: v.nullable(number) }));
 const kinds = v.array(v.object({ kind: text, count: number }));
 const total = v.tuple([v.object({ count: number })]);
 const values = v.array(v.object({ value: text }));
 
-type Queries = Pick<
-  SessionTables,
-  "read" | "truncate" | "find" | "due" | "list" | "unsettled" | "counts" | "countOf" | "setting"
->;
+type Queries = Omit<SessionTables, "isShared" | "opening" | "write" | "expire" | "close">;
 
 export function sessionQueries(query: SessionDatabase["query"], service: string): Queries {
   /** A key may come from a user. None that is stored has a NUL, which PostgreSQL refuses. */
@@ -62,6 +76,7 @@ export function sessionQueries(query: SessionDatabase["query"], service: string)
   const setting = async (name: string): Promise<string | undefined> =>
     v.parse(values, await query(SETTING, [name]))[0]?.value;
   return {
+    service,
     read: async (id, after) => {
       const [first, ...rest] = v.parse(parts, await lookUp(READ, id, after));
       if (!first?.bytes) return undefined;
@@ -79,6 +94,22 @@ export function sessionQueries(query: SessionDatabase["query"], service: string)
     list: async (after, limit) => v.parse(heads, await query(LIST, [service, after, limit])),
     unsettled: async (after, limit) =>
       v.parse(heads, await query(UNSETTLED, [service, after, limit])),
+    all: async (after, limit) => v.parse(heads, await query(ALL, [service, after, limit])),
+    indexed: async ({ above, below, isReversed, limit }) => {
+      const sql = `${INDEXED} ${isReversed ? "DESC" : "ASC"} LIMIT $4`;
+      const rows = await query(sql, [service, service + above, service + below, limit]);
+      return v.parse(keyed, rows).map((row) => ({
+        key: row.token.slice(service.length),
+        row: row.version === null ? undefined : v.parse(head, row),
+      }));
+    },
+    addKeys: async (keys) => {
+      for (let start = 0; start < keys.length; start += KEYS_AT_ONCE) {
+        const batch = Array.from({ length: KEYS_AT_ONCE }, (_, at) => keys[start + at]);
+        const pairs = batch.flatMap(({ id, key } = { id: "", key: "" }) => [id, service + key]);
+        await query(ADD_KEYS, [service, ...pairs]);
+      }
+    },
     counts: async () =>
       new Map(
         v.parse(kinds, await query(COUNTS, [service])).map(({ kind, count }) => [kind, count]),

@@ -10,6 +10,7 @@ import { binary } from "../../wire/encoding.ts";
 import { readEvents } from "../../wire/ledger.ts";
 import { isOpen, tokensOf } from "../state/head.ts";
 import type { Head } from "../state/head.ts";
+import { indexKeys } from "../state/lists.ts";
 import type { ServerKey } from "./server-keys.ts";
 import type { SessionTables, StoredHead } from "./session-tables.ts";
 import { decodeHead, encodeHead } from "./stored-head.ts";
@@ -25,11 +26,16 @@ export interface Revision {
   readonly secrets: readonly SecretEdit[];
 }
 
+export interface HeadRow extends Pick<Revision, "version" | "head"> {
+  readonly id: string;
+}
+
 export interface WriteOptions {
   readonly due: number;
   readonly expires: number | undefined;
   readonly erasesSecrets: boolean;
-  readonly changesSeats: boolean;
+  /** The stored head, unless the session is new. */
+  readonly before: Head | undefined;
 }
 
 type Part = "head" | "events" | "secrets";
@@ -46,6 +52,11 @@ export function roomHash(name: string): string {
   return toHex(labelled("aura/web/room/v1", name));
 }
 
+/** The row of a session that `service.start` has named. No token's hash has this length. */
+export function startedId(name: string): string {
+  return toHex(labelled("aura/web/started/v1", name).subarray(0, 24));
+}
+
 export class SessionRow {
   readonly tables: SessionTables;
   readonly id: string;
@@ -57,7 +68,9 @@ export class SessionRow {
 
   /** Returns false if another write has taken the version, or another session the room. */
   write({ version, head, events, secrets }: Revision, options: WriteOptions): Promise<boolean> {
-    const { due, expires, erasesSecrets, changesSeats } = options;
+    const { due, expires, erasesSecrets, before } = options;
+    const seats = this.#seatsOf(head);
+    const isSame = before && JSON.stringify(seats) === JSON.stringify(this.#seatsOf(before));
     const seal = (part: Part, bytes: Uint8Array): Uint8Array =>
       sealAtRest(bytes, this.#key.vault, this.#place(part, version), random);
     const list = (part: Part, items: readonly unknown[]): Uint8Array | undefined =>
@@ -78,7 +91,7 @@ export class SessionRow {
       ),
       secrets: erasesSecrets ? undefined : list("secrets", secrets),
       erasesSecrets,
-      seats: changesSeats ? tokensOf(head) : undefined,
+      seats: isSame === true ? undefined : seats,
     });
   }
 
@@ -101,6 +114,11 @@ export class SessionRow {
 
   headOf({ version, head }: StoredHead): Head {
     return decodeHead(this.#open("head", version, head));
+  }
+
+  #seatsOf(head: Head): ReturnType<typeof tokensOf> {
+    const keys = indexKeys(this.id, head).map((key) => this.tables.service + key);
+    return [...tokensOf(head), ...keys.map((token) => ({ token, owner: undefined }))];
   }
 
   #open(part: Part, version: number, sealed: Uint8Array): Uint8Array {

@@ -24,6 +24,16 @@ export class SessionSecrets {
     };
   }
 
+  /** The members of a family name their secrets alike. */
+  of(party: string): ErasableSecrets {
+    const { erasable } = this;
+    return {
+      load: (name) => erasable.load(`${party} ${name}`),
+      save: (name, secret) => erasable.save(`${party} ${name}`, secret),
+      erase: (name) => erasable.erase(`${party} ${name}`),
+    };
+  }
+
   get isEmpty(): boolean {
     const names = [...this.#stored.keys(), ...this.#changed.keys()];
     return names.every((name) => this.load(name) === undefined);

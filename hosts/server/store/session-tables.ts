@@ -28,7 +28,7 @@ export interface SessionWrite {
 }
 
 interface StoredSeat {
-  /** A hash of the client's resumption token. */
+  /** A hash of the client's resumption token, or an index key after `SessionTables.service`. */
   readonly token: string;
   /** A hash of the user. */
   readonly owner: string | undefined;
@@ -45,6 +45,14 @@ interface StoredEntry {
   readonly version: number;
   readonly events: Uint8Array | undefined;
   readonly secrets: Uint8Array | undefined;
+}
+
+/** The index keys between two others. */
+export interface KeyRange {
+  readonly above: string;
+  readonly below: string;
+  readonly isReversed: boolean;
+  readonly limit: number;
 }
 
 export interface DueSession {
@@ -65,6 +73,8 @@ export interface TablesListener {
 
 /** The sessions of one service. Every call has a deadline, and fails with a `ProtocolError` of the code `Storage`. */
 export interface SessionTables {
+  /** A hash of the service's name. It begins the stored index keys, so that each service has a range of its own. */
+  readonly service: string;
   /** Whether other processes may use the database. */
   readonly isShared: boolean;
   /**
@@ -93,6 +103,16 @@ export interface SessionTables {
   readonly list: (after: string, limit: number) => Promise<readonly StoredHead[]>;
   /** The same for those that have ended and still need a process. */
   readonly unsettled: SessionTables["list"];
+  /** The same for all sessions. */
+  readonly all: SessionTables["list"];
+  /** The keys in a range, in order, each with its session unless that was deleted without its keys. */
+  readonly indexed: (
+    range: KeyRange,
+  ) => Promise<readonly { readonly key: string; readonly row: StoredHead | undefined }[]>;
+  /** Adds index keys to the sessions that exist and lack them. */
+  readonly addKeys: (
+    keys: readonly { readonly id: string; readonly key: string }[],
+  ) => Promise<void>;
   /** The number of open sessions, by kind. */
   readonly counts: () => Promise<ReadonlyMap<string, number>>;
   /** The number of open sessions in which this user has a seat. */

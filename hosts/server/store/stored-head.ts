@@ -1,14 +1,17 @@
 /** The stored form of a session's head. */
 import * as v from "valibot";
+import type { ProtocolErrorCode } from "../../../dsl/errors.ts";
 import { REASONS } from "../../../dsl/reasons.ts";
 import { utf8ToBytes } from "../../../runtime/crypto/hash.ts";
 import { refuseNewer } from "../../../runtime/format.ts";
 import { restore } from "../../../runtime/value/snapshot.ts";
+import { isWorkflow } from "../state/head.ts";
 import type { Head, Seat } from "../state/head.ts";
 import { ownershipOf } from "../state/owner.ts";
 import { REFUSAL_CODES } from "../../wire/web-frames.ts";
 
-const VERSION = 1;
+/** Only workflows get version 2. Version 0.2 can run any other session, beside this release or after a rollback. */
+const VERSION = 2;
 
 const [text, time, flag] = [
   v.optional(v.string()),
@@ -51,10 +54,73 @@ const room = v.object({
   params: text,
   duration: time,
 });
+const start = v.object({
+  id: v.string(),
+  params: v.string(),
+  fingerprint: v.string(),
+  users: v.array(
+    v.object({
+      role: v.string(),
+      isMember: v.boolean(),
+      owner: v.string(),
+      user: v.string(),
+      party: text,
+      key: text,
+    }),
+  ),
+});
+const slot = { party: v.string(), role: v.string(), step: v.string() };
+const notice = v.optional(v.object({ at: v.number(), failures: v.number() }));
+const inbox = v.object({
+  serial: v.number(),
+  prompts: v.array(
+    v.object({
+      ...slot,
+      id: v.string(),
+      call: v.string(),
+      form: v.number(),
+      isRepeated: v.boolean(),
+      deadline: time,
+      context: v.array(v.tuple([v.string(), v.number()])),
+      notice,
+    }),
+  ),
+  values: names,
+  answers: v.array(
+    v.object({
+      ...slot,
+      ticket: v.string(),
+      key: text,
+      call: text,
+      value: v.string(),
+      at: v.number(),
+      notice,
+    }),
+  ),
+  tickets: names,
+  asked: v.array(v.object(slot)),
+});
+const error = v.object({
+  code: v.custom<ProtocolErrorCode>((code) => typeof code === "string"),
+  reason: v.fallback(v.optional(v.picklist(REASONS)), "Failed"),
+  detail: text,
+  what: v.string(),
+  todo: v.string(),
+  blamed: v.array(v.object({ device: v.string(), reason: v.string(), evidence: names })),
+  missing: names,
+  step: text,
+  role: text,
+});
 const head = v.object({
   digest: v.string(),
   since: v.number(),
+  order: time,
   serverRoles: names,
+  start: v.optional(start),
+  inbox: v.optional(inbox),
+  result: text,
+  isCompleted: flag,
+  error: v.optional(error),
   sealingKey: text,
   seats: v.array(v.object({ ...seat.entries, displaced: v.optional(seat) })),
   room: v.optional(room),
@@ -91,7 +157,7 @@ const head = v.object({
 });
 
 export function encodeHead(value: Head): Uint8Array {
-  return utf8ToBytes(JSON.stringify({ version: VERSION, ...value }));
+  return utf8ToBytes(JSON.stringify({ version: isWorkflow(value) ? VERSION : 1, ...value }));
 }
 
 /** @throws ProtocolError `Outdated` for the head of a newer release */

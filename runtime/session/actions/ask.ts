@@ -27,6 +27,12 @@ export const ask: (context: unknown) => never = /* @__PURE__ */ Object.assign(
   { asks: askPerson },
 );
 
+const questions = /* @__PURE__ */ new WeakMap<Prompt, Question>();
+
+export function questionOf(prompt: Prompt): Question | undefined {
+  return questions.get(prompt);
+}
+
 function* askPerson(question: Question): Task<{ readonly value: unknown } | undefined> {
   const { env, key, watch, progress, keep } = question;
   if (progress === undefined) {
@@ -49,6 +55,7 @@ function* askPerson(question: Question): Task<{ readonly value: unknown } | unde
       atDeadline: () => ({ over: watch.atDeadline() }),
       listen: (wake) => open.listen(wake),
       isBusy: () => false,
+      isExternal: true,
       // A step that is over already shows no prompt.
       onWaiting: (condition) => {
         if (!isShown) progress.show(open.prompt(progress));
@@ -98,7 +105,7 @@ class OpenPrompt {
     const { signal } = this.#closing;
     const given = context(() => signal);
     const epoch = Math.min(peersDeadline(this.#question), env.session.expires ?? Infinity);
-    return Object.freeze({
+    const prompt = Object.freeze({
       step: [...calls, step.label].join("."),
       role,
       context: Object.freeze(params === undefined ? given : Object.assign(given, { params })),
@@ -106,6 +113,8 @@ class OpenPrompt {
       signal,
       answer: (value: unknown) => progress.answering(() => this.#answer(value)),
     });
+    questions.set(prompt, this.#question);
+    return prompt;
   }
 
   listen(wake: () => void): () => void {

@@ -1,15 +1,15 @@
 /** Checks a person's answer before the role takes it, so that an invalid one does not end the session. */
 import type { Awaitable } from "../../../dsl/action.ts";
 import { ProtocolError } from "../../../dsl/errors.ts";
-import type { AnswerIssue } from "../../../dsl/errors.ts";
-import type { PayloadSchema, SchemaIssue } from "../../../dsl/event.ts";
+import type { AnswerIssue, ErrorPlace } from "../../../dsl/errors.ts";
+import type { AnyEvent, PayloadSchema, SchemaIssue } from "../../../dsl/event.ts";
 import { nodeOf } from "../../interpreter/frames.ts";
 import { settled } from "../../task.ts";
 import type { Task } from "../../task.ts";
 import { mutableCopy } from "../../value/plain.ts";
 import { restore, snapshotOf } from "../../value/snapshot.ts";
 import { placeOf } from "../role/role-env.ts";
-import { EncodedPayload, encodePayload } from "../send/payload.ts";
+import { EncodedPayload, encodeAlone, encodePayload } from "../send/payload.ts";
 import type { Question } from "./asking.ts";
 
 export interface ValidAnswer {
@@ -21,44 +21,88 @@ export interface ValidAnswer {
   readonly value: unknown;
 }
 
+/** What a step takes: a payload, the name of a branch, or else any plain data. */
+export interface Expected {
+  readonly writes?: { readonly event: AnyEvent; readonly isSealed: boolean };
+  readonly branches?: readonly string[];
+}
+
+/** In characters. A schema may drop most of a webhook's body, and a `local` step has none. */
+const MAX_SNAPSHOT = 1024 * 1024;
+
 /** @throws ProtocolError `InvalidInput` with `issues` */
 export function* checkAnswer({ env, step, state }: Question, answer: unknown): Task<ValidAnswer> {
   const { label, writes } = step;
-  const refusal = (
-    what: string,
-    todo: string,
-    issues: readonly AnswerIssue[] = [],
-    cause?: unknown,
-  ) =>
-    new ProtocolError({
-      code: "InvalidInput",
-      what,
-      todo,
-      where: placeOf(env, label),
-      issues: issues.length > 0 ? issues : [{ path: [], message: what }],
-      cause,
-    });
+  const where = placeOf(env, label);
   if (writes !== undefined) {
-    try {
-      const wire = yield* encodePayload({ ...writes, label }, answer, env);
-      return { answer, stored: wire, value: new EncodedPayload(wire) };
-    } catch (error) {
-      if (!(error instanceof ProtocolError) || error.code !== "InvalidInput") throw error;
-      const issues = yield* settled(issuesOf(writes.event.schema, answer));
-      const todo = issues.length > 0 ? "Correct this error's issues, and answer again" : error.todo;
-      throw refusal(error.what, todo, issues, error.cause);
-    }
+    const encoding = encodePayload({ ...writes, label }, answer, env);
+    const wire = yield* withIssues(encoding, writes.event, answer, where);
+    return { answer, stored: wire, value: new EncodedPayload(wire) };
   }
   const node = nodeOf(state.frames);
-  const branches = node?.instruction === "Branch" ? Object.keys(node.branches) : undefined;
-  if (branches?.some((branch) => branch === answer) === false)
-    throw refusal("the answer names no branch", `Answer with one of: ${branches.join(", ")}`);
+  if (node?.instruction === "Branch") requireBranch(Object.keys(node.branches), answer, where);
+  return { answer, stored: answer, value: restore(requireSnapshot(answer, where)) };
+}
+
+/** The same check, for an answer that is stored until its role runs. */
+export function* answerSnapshot(
+  { writes, branches }: Expected,
+  answer: unknown,
+  where: ErrorPlace,
+): Task<string> {
+  const snapshot = requireSnapshot(answer, where);
+  if (snapshot.length > MAX_SNAPSHOT)
+    throw refusal(
+      where,
+      "the answer is over 1 MiB",
+      "Store it elsewhere, and answer with its name",
+    );
+  if (branches !== undefined) requireBranch(branches, answer, where);
+  if (writes !== undefined)
+    yield* withIssues(encodeAlone(writes, answer, where), writes.event, answer, where);
+  return snapshot;
+}
+
+function* withIssues(
+  encoding: Task<unknown>,
+  { schema }: AnyEvent,
+  answer: unknown,
+  where: ErrorPlace,
+): Task<unknown> {
+  try {
+    return yield* encoding;
+  } catch (error) {
+    if (!(error instanceof ProtocolError) || error.code !== "InvalidInput") throw error;
+    const issues = yield* settled(issuesOf(schema, answer));
+    const todo = issues.length > 0 ? "Correct this error's issues, and answer again" : error.todo;
+    throw refusal(where, error.what, todo, issues, error.cause);
+  }
+}
+
+function requireBranch(branches: readonly string[], answer: unknown, where: ErrorPlace): void {
+  if (branches.some((branch) => branch === answer)) return;
+  throw refusal(where, "the answer names no branch", `Answer with one of: ${branches.join(", ")}`);
+}
+
+function requireSnapshot(answer: unknown, where: ErrorPlace): string {
   const snapshot = snapshotOf(answer);
-  if (typeof snapshot === "string") return { answer, stored: answer, value: restore(snapshot) };
+  if (typeof snapshot === "string") return snapshot;
   throw refusal(
+    where,
     `the answer cannot be stored: ${snapshot.message}`,
     "Answer with plain data, without functions or class instances",
   );
+}
+
+function refusal(
+  where: ErrorPlace,
+  what: string,
+  todo: string,
+  found: readonly AnswerIssue[] = [],
+  cause?: unknown,
+): ProtocolError {
+  const issues = found.length > 0 ? found : [{ path: [], message: what }];
+  return new ProtocolError({ code: "InvalidInput", what, todo, where, issues, cause });
 }
 
 interface MaybeZod extends PayloadSchema<unknown> {
@@ -70,7 +114,10 @@ interface Refused {
 }
 
 /** The validator's own messages. They may quote the value, so they stay out of the error's text. */
-async function issuesOf(schema: MaybeZod | undefined, answer: unknown): Promise<AnswerIssue[]> {
+export async function issuesOf(
+  schema: MaybeZod | undefined,
+  answer: unknown,
+): Promise<AnswerIssue[]> {
   const value = mutableCopy(answer);
   try {
     // Zod's `validate` can leave a rejected promise unhandled: see `parse.ts`.

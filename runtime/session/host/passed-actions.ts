@@ -85,7 +85,7 @@ export function unattended<Bound extends readonly Script[]>(scripts: Bound): Bou
     const node = nodesWithin([script]).find((each) => Object.values(each).some(isAsk));
     if (node === undefined) continue;
     const todo =
-      "Pass a function. ask needs the run of connect, start, join or fleet.start, or a handler with onRun";
+      "Pass a function. ask needs serve, the run of connect, start, join or fleet.start, or a handler with onRun";
     refuse(
       script,
       `'${node.label}' is left to ask, but nobody can read prompts here`,

@@ -138,10 +138,12 @@ function roleEnv(options: DriverOptions, secret: RoleSecret, caller: RoleEnv | u
   const { session, script, scripts = { [script.role]: script }, device, inputs, ledger } = options;
   const { onOrphan, off, effects = new Effects({ off }) } = options;
   const { hosting } = effects;
-  // Only another device could have ended the session.
-  const isAlone = Object.values(session.participants)
-    .flat()
-    .every((id) => id === device.id);
+  // Among peers, only another device could have ended the session.
+  const isAlone =
+    hosting.rule.decider === "peers" &&
+    Object.values(session.participants)
+      .flat()
+      .every((id) => id === device.id);
   const { journal } = secret;
   const readings = new Readings(secret, session.id);
   return {

@@ -5,7 +5,7 @@ import type { AnyEvent } from "../../../dsl/event.ts";
 import { EVENT_LIMITS } from "../../event/envelope.ts";
 import { SEALED_LIMITS } from "../../event/sealed.ts";
 import type { Task } from "../../task.ts";
-import { outgoing } from "../../value/outgoing.ts";
+import { outgoing, outgoingTask } from "../../value/outgoing.ts";
 import type { Outgoing, Sending } from "../../value/outgoing.ts";
 import { isCopyOf } from "../../value/plain.ts";
 import { fromWire } from "../../value/wire.ts";
@@ -46,6 +46,15 @@ export function* encodePayload(
   // Stripped fields and defaults are settled in the bytes.
   if (!isCopyOf(sent, payload) && !isCopyOf(payload, sent)) env.computed.normalized.add(label);
   return wire;
+}
+
+/** As {@link encodePayload}, outside a role. */
+export function* encodeAlone(
+  { event, isSealed }: { readonly event: AnyEvent; readonly isSealed: boolean },
+  payload: unknown,
+  place: ErrorPlace,
+): Task<unknown> {
+  return wireOf(yield* outgoingTask(payload, sendingOf(event, isSealed)), event, place);
 }
 
 /** The wire form of a session record, such as an abort. Records are written synchronously. */

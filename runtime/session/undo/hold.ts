@@ -131,6 +131,7 @@ function* holdClient(role: Finishing, label: string): Task<ProtocolError | undef
     check,
     deadline,
     atDeadline: () => timeout(role, label),
+    isExternal: true,
   });
   return end === "completed" ? yield* awaitMessages(role, label, deadline) : end;
 }

@@ -1,0 +1,199 @@
+/** `service.answer`: checks the user and the value, and stores the answer. The role takes it from there, in whichever process. */
+import { ProtocolError } from "../../dsl/errors.ts";
+import type { ErrorPlace } from "../../dsl/errors.ts";
+import { labelled, toHex } from "../../runtime/crypto/hash.ts";
+import { systemEntropy as random } from "../../runtime/crypto/system-entropy.ts";
+import { answerSnapshot } from "../../runtime/session/actions/check-answer.ts";
+import { versionsOf } from "../../runtime/session/open/versions.ts";
+import type { AnyProtocol } from "../../runtime/session/parties/requirements.ts";
+import { drive } from "../../runtime/task.ts";
+import { mutableCopy } from "../../runtime/value/plain.ts";
+import {
+  afterWrite,
+  fieldsOf,
+  optionalText,
+  quoted,
+  requireText,
+  unknownSession,
+} from "./arguments.ts";
+import { versionGone } from "./refusals.ts";
+import { askedSteps } from "./session/asked-steps.ts";
+import type { ServerSession } from "./session/server-session.ts";
+import type { ServedSessions } from "./sessions.ts";
+import { assigneeAt, ownParties } from "./state/head.ts";
+import type { Slot, StoredPrompt } from "./state/head.ts";
+import {
+  EMPTY_INBOX,
+  MAX_EARLY_ANSWERS,
+  takesAnswers,
+  targetOf,
+  withAnswer,
+} from "./state/inbox.ts";
+import type { Objection, Reply } from "./state/inbox.ts";
+import { ownershipOf } from "./state/owner.ts";
+
+interface Request extends Omit<Reply, "slots"> {
+  readonly step: string;
+  readonly value: unknown;
+  /** Empty for a user who is nobody, as in a request without a login. */
+  readonly owner: string | undefined;
+}
+
+/** False if the session has left memory first. */
+interface Attempt {
+  readonly stored: Promise<boolean>;
+}
+
+const SHOW_PROMPTS = "Show the user what service.prompts has now";
+const OBJECTIONS = {
+  ended: {
+    what: "the session takes no more answers",
+    todo: "See service.result for how it has ended",
+  },
+  closed: {
+    what: "the prompt is not open: it is answered, over, or still to come",
+    todo: `${SHOW_PROMPTS}. For an answer that may come early or twice, pass key without promptId`,
+  },
+  unnamed: {
+    what: "the step is asked more than once, so this answer may be meant for another prompt",
+    todo: "Put the prompt's promptId into the form, and pass it with the answer",
+  },
+  full: {
+    reason: "LimitExceeded",
+    what: `the session has ${MAX_EARLY_ANSWERS} answers that wait for their prompts`,
+    todo: "Send this one again later",
+  },
+} as const satisfies Record<Objection, unknown>;
+
+export async function answerPrompt(
+  sessions: ServedSessions,
+  given: { readonly id: unknown; readonly step: unknown; readonly value: unknown },
+  options: unknown,
+): Promise<void> {
+  const fields = fieldsOf("answer", options, ["user", "key", "promptId"]);
+  const [id, step] = [requireText("session's id", given.id), requireText("step", given.step)];
+  const [key, promptId] = ["key", "promptId"].map((name) => optionalText(name, fields[name]));
+  const owner = "user" in fields ? (ownershipOf(fields["user"]).owner ?? "") : undefined;
+  const hash =
+    key === undefined ? random(12) : labelled("aura/web/answer/v1", owner ?? "", step, key);
+  const ticket = toHex(hash.subarray(0, 12));
+  const request = { step, value: mutableCopy(given.value), owner, ticket, key, promptId };
+  for (let isFirst = true; ; isFirst = false) {
+    const attempt = await sessions
+      .lookUp(id, (rowId) => sessions.use(rowId, (session) => offer(session, request)))
+      .catch((error: unknown) => Promise.reject(isFirst ? error : afterWrite("answer", error)));
+    if (attempt === undefined) throw unknownSession(id);
+    if (await attempt.stored) return;
+  }
+}
+
+/** It returns before the write, so that the session can leave memory with that write. */
+async function offer(session: ServerSession, request: Request): Promise<Attempt | undefined> {
+  const { protocol, served, time } = session.context;
+  const { ticket, key } = request;
+  if (session.head.inbox?.tickets.includes(ticket) === true)
+    return { stored: Promise.resolve(true) };
+  const where = { protocol: served.name, step: request.step };
+  if (protocol === undefined)
+    throw takesAnswers(session.head)
+      ? new ProtocolError(versionGone(served.name))
+      : objection("ended", { protocol: served.name });
+  const reply = { ...request, slots: slotsFor(session, protocol, request) };
+  let target = targetOf(session.head, reply, time.epoch());
+  if (target === "closed") {
+    // The prompt may be about to follow from the previous answer.
+    await session.rested();
+    if (!session.isResident) return undefined;
+    target = targetOf(session.head, reply, time.epoch());
+  }
+  if (target === "repeat") return { stored: Promise.resolve(true) };
+  if (typeof target === "string") throw objection(target, where);
+  const [at, value] = [time.epoch(), await checked(protocol, target, request.value)];
+  if (!session.isResident) return undefined;
+  let refused: Objection | undefined;
+  const stored = session.answer((head) => {
+    const found = targetOf(head, reply, at);
+    refused = typeof found === "string" && found !== "repeat" ? found : undefined;
+    if (typeof found === "string") return head;
+    const { party, role, step } = found;
+    const call = "call" in found ? found.call : undefined;
+    const answer = { party, role, step, ticket, key, call, value, at };
+    return { ...head, inbox: withAnswer(head.inbox ?? EMPTY_INBOX, answer) };
+  });
+  const judged = stored.then((isStored) => {
+    if (isStored && refused !== undefined) throw objection(refused, where);
+    return isStored;
+  });
+  // The caller attaches its handler a moment later.
+  judged.catch(() => undefined);
+  return { stored: judged };
+}
+
+/** Where this user may answer the step. */
+function slotsFor(
+  { head, context }: ServerSession,
+  protocol: AnyProtocol,
+  { step, owner }: Request,
+): readonly Slot[] {
+  const all = ownParties(head).flatMap(({ id: party, roles }) =>
+    roles.flatMap((role) =>
+      context.askedOf(protocol, role).map((each) => ({ party, role, step: each })),
+    ),
+  );
+  const slots = all.filter((slot) => slot.step === step);
+  const [first] = slots;
+  if (first === undefined) throw neverAsked(context.served, step, all);
+  const own = slots.filter((slot) => assigneeAt(head, slot)?.owner === owner);
+  if (own.length > 0) return own;
+  const hasUser = assigneeAt(head, first) !== undefined;
+  throw new ProtocolError({
+    code: "NotAdmitted",
+    what: hasUser
+      ? `only the role's user may answer, and this is ${owner ? "another" : "no"} user`
+      : "the role has no user in this session, so no user may answer for it",
+    todo: hasUser
+      ? "Pass as user the one whom service.start has named for the role"
+      : "Name one in service.start. Or check the caller yourself, as for a webhook, and leave the option user out",
+    where: { protocol: protocol.name, step, role: first.role },
+  });
+}
+
+function neverAsked(served: AnyProtocol, step: string, asked: readonly Slot[]): ProtocolError {
+  const scripts = versionsOf(served).flatMap((version) => Object.values(version.scripts));
+  const steps = [...new Set(asked.map((slot) => JSON.stringify(slot.step)))];
+  const fault = {
+    what: `no role on the server leaves ${quoted(step)} to ask in this session`,
+    todo:
+      steps.length === 0
+        ? "Pass ask as the step's action"
+        : `Pass a prompt's step: ${steps.join(", ")}`,
+    where: { protocol: served.name },
+  };
+  return scripts.some((script) => askedSteps(script).has(step))
+    ? new ProtocolError({ code: "InvalidState", ...fault })
+    : new ProtocolError({ code: "InvalidInput", ...fault });
+}
+
+/** An early answer must fit one of the schemas that its step may have. Returns its snapshot. */
+async function checked(
+  { name, scripts }: AnyProtocol,
+  target: Slot | StoredPrompt,
+  value: unknown,
+): Promise<string> {
+  const { role, step } = target;
+  const script = scripts[role];
+  const all = (script && askedSteps(script).get(step)) ?? [];
+  const own = "form" in target ? all[target.form] : undefined;
+  let failure: unknown;
+  for (const expected of own === undefined ? all : [own])
+    try {
+      return await drive(answerSnapshot(expected, value, { protocol: name, role, step }));
+    } catch (error) {
+      failure ??= error;
+    }
+  throw failure;
+}
+
+function objection(name: Objection, where: ErrorPlace): ProtocolError {
+  return new ProtocolError({ code: "InvalidState", ...OBJECTIONS[name], where });
+}

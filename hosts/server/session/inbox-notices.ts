@@ -1,0 +1,141 @@
+/** For the lease's holder: calls `onPrompt` for each open prompt, and reports each unused answer, until that has succeeded. */
+import { ProtocolError } from "../../../dsl/errors.ts";
+import type { Ledger } from "../../../runtime/ledger/ledger.ts";
+import { stallPause } from "../../../runtime/session/host/stall.ts";
+import { sessionOn } from "../../../runtime/session/journal/erase.ts";
+import { loggable } from "../../../runtime/value/loggable.ts";
+import { restore } from "../../../runtime/value/snapshot.ts";
+import { secondAfter } from "../../wire/seconds.ts";
+import { assigneeAt } from "../state/head.ts";
+import type { Inbox, Notice, StoredAnswer, StoredPrompt } from "../state/head.ts";
+import { holderChange, openPrompts, withoutAnswer } from "../state/inbox.ts";
+import type { SessionContext } from "./context.ts";
+import { clientOf, shownPrompt } from "./served-session.ts";
+import type { Client } from "./served-session.ts";
+import type { SessionReplica } from "./session-replica.ts";
+
+interface InboxNoticesOptions {
+  readonly id: string;
+  readonly context: SessionContext;
+  readonly log: SessionReplica;
+  readonly ledger: () => Ledger;
+  readonly onChange: () => void;
+}
+
+type Item = StoredPrompt | StoredAnswer;
+
+const CALLBACK_SECONDS = 60;
+
+export class InboxNotices {
+  readonly #options: InboxNoticesOptions;
+  /** The attempts that have begun, and that the stored head still shows as due. */
+  #begun: ReadonlySet<string> = new Set();
+  /** For each running callback, how to cancel its timer. */
+  readonly #running = new Set<() => void>();
+
+  constructor(options: InboxNoticesOptions) {
+    this.#options = options;
+  }
+
+  get isBusy(): boolean {
+    return this.#running.size > 0;
+  }
+
+  /** Tells only of what is stored. */
+  update(now: number): void {
+    const { head } = this.#options.log;
+    if (head.inbox === undefined) return;
+    const [before, begun] = [this.#begun, new Set<string>()];
+    this.#begun = begun;
+    for (const item of [...openPrompts(head), ...head.inbox.answers]) {
+      if (item.notice === undefined || item.notice.at > now) continue;
+      const attempt = `${nameOf(item)} ${item.notice.failures}`;
+      begun.add(attempt);
+      if (!before.has(attempt)) void this.#attempt(item, item.notice);
+    }
+  }
+
+  stop(): void {
+    for (const cancel of this.#running) cancel();
+  }
+
+  async #attempt(item: Item, { failures }: Notice): Promise<void> {
+    const { log, context, onChange } = this.#options;
+    const { time, reporter } = context;
+    let cancel = (): void => undefined;
+    const late = new Promise((_, reject) => {
+      cancel = time.at(secondAfter(time, CALLBACK_SECONDS), () => reject(this.#tooSlow(item)));
+    });
+    let next: Notice | undefined;
+    this.#running.add(cancel);
+    try {
+      await Promise.race([late, "ticket" in item ? this.#tellUnused(item) : this.#tellOpen(item)]);
+    } catch (error) {
+      reporter.error(error, this.#client());
+      next = { at: secondAfter(time, stallPause(nameOf(item), failures)), failures: failures + 1 };
+    }
+    cancel();
+    this.#running.delete(cancel);
+    log.update(holderChange(log.draft, (inbox) => withNotice(inbox, item, next)));
+    onChange();
+  }
+
+  #tellOpen(prompt: StoredPrompt): unknown {
+    const { id, log, context } = this.#options;
+    const shown = shownPrompt(id, log.head, prompt);
+    return context.settings.onPrompt?.(loggable(shown, ["user", "context"]));
+  }
+
+  #tellUnused(answer: StoredAnswer): unknown {
+    const { id, log, context, ledger } = this.#options;
+    const { role, step, ticket, key: idempotencyKey = ticket, value } = answer;
+    const [{ onOrphan }, client] = [context.settings, this.#client()];
+    const session = client && sessionOn(ledger(), client.session);
+    const assignee = assigneeAt(log.head, answer);
+    const user = assignee === undefined ? client?.user : restore(assignee.user);
+    const end = {
+      status: "answered",
+      answer: restore(value),
+      once: false,
+      resumes: false,
+    } as const;
+    const orphan = { role, step, idempotencyKey, user, ...end };
+    if (onOrphan !== undefined && client !== undefined && session !== undefined)
+      return onOrphan(loggable({ ...orphan, session }), client);
+    const error = new ProtocolError({
+      code: "Aborted",
+      reason: "Orphaned",
+      what: `session ${JSON.stringify(log.head.start?.id ?? id)} has stored an answer that no prompt took`,
+      todo: "Settle it with its sender. This error's field orphan has the answer, and onOrphan gets those of sessions that have begun",
+      where: { protocol: context.served.name, role, step },
+    });
+    Object.defineProperty(error, "orphan", { value: loggable({ ...orphan, session }) });
+    return context.reporter.error(error, client);
+  }
+
+  #client(): Client | undefined {
+    const { log, context, ledger } = this.#options;
+    return log.head.isOpened === true ? clientOf(context, log.head, ledger()) : undefined;
+  }
+
+  #tooSlow(item: Item): ProtocolError {
+    return new ProtocolError({
+      code: "Timeout",
+      what: `${"ticket" in item ? "onOrphan" : "onPrompt"} did not return within ${CALLBACK_SECONDS} s, and is called again`,
+      todo: "Give its requests a timeout, and do not wait for the session in it",
+      where: { protocol: this.#options.context.served.name, role: item.role, step: item.step },
+    });
+  }
+}
+
+function nameOf(item: Item): string {
+  return "ticket" in item ? item.ticket : item.id;
+}
+
+/** An answer that has been reported is dropped. */
+function withNotice(inbox: Inbox, item: Item, notice: Notice | undefined): Inbox {
+  if ("ticket" in item && notice === undefined) return withoutAnswer(inbox, item.ticket);
+  const noted = <Each extends Item>(each: Each): Each =>
+    nameOf(each) === nameOf(item) ? { ...each, notice } : each;
+  return { ...inbox, prompts: inbox.prompts.map(noted), answers: inbox.answers.map(noted) };
+}

@@ -1,0 +1,154 @@
+/**
+ * A session's open prompts, and the answers that its roles have not taken yet. Any process can add an answer. Only the
+ * lease's holder opens and closes prompts.
+ */
+import { isOpen } from "./head.ts";
+import type { Head, Inbox, Slot, StoredAnswer, StoredPrompt } from "./head.ts";
+
+/** A call of `service.answer`, by a user who may answer at these slots. */
+export interface Reply {
+  readonly slots: readonly Slot[];
+  readonly ticket: string;
+  readonly key: string | undefined;
+  readonly promptId: string | undefined;
+}
+
+/** Why a reply is not taken. An `unnamed` one could be meant for another prompt of its step. */
+export type Objection = "ended" | "closed" | "unnamed" | "full";
+
+export const EMPTY_INBOX: Inbox = {
+  serial: 0,
+  prompts: [],
+  values: [],
+  answers: [],
+  tickets: [],
+  asked: [],
+};
+
+export const MAX_EARLY_ANSWERS = 100;
+/** A stream has no last answer. */
+const MAX_TICKETS = 1000;
+
+/** A prompt's deadline is only an estimate, so it closes the prompt only while a role is yet to time out. */
+export function openPrompts(head: Head, now = -Infinity): readonly StoredPrompt[] {
+  const { inbox = EMPTY_INBOX, waits = [] } = head;
+  if (!takesAnswers(head)) return [];
+  const isOverdue = waits.some(({ deadline }) => deadline < now);
+  return inbox.prompts.filter(({ deadline = Infinity }) => !isOverdue || deadline >= now);
+}
+
+export function takesAnswers(head: Head): boolean {
+  return isOpen(head) && !head.isDone;
+}
+
+/** The answers that are on their way from a prompt to its role. */
+export function pendingAnswers({ inbox = EMPTY_INBOX }: Head): readonly StoredAnswer[] {
+  return inbox.answers.filter(({ call, notice }) => call !== undefined && notice === undefined);
+}
+
+/** When `onPrompt` or the report of an unused answer is next due. */
+export function noticeTime(head: Head): number {
+  const items = [...openPrompts(head), ...(head.inbox?.answers ?? [])];
+  return Math.min(...items.map(({ notice }) => notice?.at ?? Infinity));
+}
+
+/** The prompt that a reply answers, or the slot at which it waits for one. */
+export function targetOf(
+  head: Head,
+  { slots, ticket, key, promptId }: Reply,
+  now: number,
+): StoredPrompt | Slot | Objection | "repeat" {
+  const { tickets, answers } = head.inbox ?? EMPTY_INBOX;
+  if (tickets.includes(ticket)) return "repeat";
+  if (!takesAnswers(head)) return "ended";
+  const open = openPrompts(head, now).filter((prompt) => slots.some(isAt(prompt)));
+  const [first] = open;
+  if (promptId !== undefined) return open.find(({ id }) => id === promptId) ?? "closed";
+  if (key !== undefined)
+    return first ?? (answers.length < MAX_EARLY_ANSWERS ? (slots[0] ?? "closed") : "full");
+  return open.length > 1 || first?.isRepeated === true ? "unnamed" : (first ?? "closed");
+}
+
+export function withAnswer(inbox: Inbox, answer: StoredAnswer): Inbox {
+  return {
+    ...withoutPrompts(inbox, ({ call }) => call === answer.call),
+    answers: [...inbox.answers, answer],
+    tickets: [...inbox.tickets, answer.ticket].slice(-MAX_TICKETS),
+  };
+}
+
+export function withoutAnswer(inbox: Inbox, ticket: string): Inbox {
+  return { ...inbox, answers: inbox.answers.filter((answer) => answer.ticket !== ticket) };
+}
+
+/**
+ * The oldest early answer takes the prompt, which then never opens.
+ *
+ * @param fields of the context, as snapshots
+ */
+export function withPrompt(
+  inbox: Inbox,
+  prompt: Omit<StoredPrompt, "context" | "isRepeated">,
+  fields: readonly (readonly [name: string, snapshot: string])[],
+): Inbox {
+  const { party, role, step, call } = prompt;
+  const isRepeated = inbox.asked.some(isAt(prompt));
+  const asked = isRepeated ? inbox.asked : [...inbox.asked, { party, role, step }];
+  const early = inbox.answers.find(
+    (answer) => (answer.call ?? answer.notice) === undefined && isAt(prompt)(answer),
+  );
+  if (early !== undefined) {
+    const answers = inbox.answers.map((each) => (each === early ? { ...each, call } : each));
+    return { ...inbox, asked, answers };
+  }
+  const values = [...new Set([...inbox.values, ...fields.map(([, snapshot]) => snapshot)])];
+  const context = fields.map(([name, snapshot]) => [name, values.indexOf(snapshot)] as const);
+  return {
+    ...inbox,
+    asked,
+    values,
+    prompts: [...inbox.prompts, { ...prompt, isRepeated, context }],
+  };
+}
+
+/** The values that only these prompts have go with them. */
+export function withoutPrompts(inbox: Inbox, isClosed: (prompt: StoredPrompt) => boolean): Inbox {
+  const kept = inbox.prompts.filter((prompt) => !isClosed(prompt));
+  const used = [...new Set(kept.flatMap(({ context }) => context.map(([, at]) => at)))];
+  return {
+    ...inbox,
+    values: used.flatMap((at) => inbox.values[at] ?? []),
+    prompts: kept.map((prompt) => ({
+      ...prompt,
+      context: prompt.context.map(([name, at]) => [name, used.indexOf(at)] as const),
+    })),
+  };
+}
+
+/** These answers are to be reported, because no role will take them. */
+export function withUnused(inbox: Inbox, isUnused: (answer: StoredAnswer) => boolean): Inbox {
+  const answers = inbox.answers.map((answer) =>
+    isUnused(answer) ? { ...answer, notice: answer.notice ?? { at: 0, failures: 0 } } : answer,
+  );
+  return { ...inbox, answers };
+}
+
+/** For a session whose roles have ended, or will never begin. */
+export function withClosedInbox(head: Head): Head {
+  const { inbox } = head;
+  if (inbox === undefined) return head;
+  return { ...head, inbox: { ...withUnused(inbox, () => true), prompts: [], values: [] } };
+}
+
+/** A change by the lease's holder, on top of `draft`. It is not repeated after a write that only seemed to fail. */
+export function holderChange(draft: Head, change: (inbox: Inbox) => Inbox): (head: Head) => Head {
+  const serial = (draft.inbox?.serial ?? 0) + 1;
+  return (head) => {
+    const { inbox = EMPTY_INBOX } = head;
+    return inbox.serial >= serial ? head : { ...head, inbox: { ...change(inbox), serial } };
+  };
+}
+
+function isAt({ party, role, step }: Slot): (slot: Slot) => boolean {
+  return (slot) => slot.party === party && slot.role === role && slot.step === step;
+}

@@ -1,0 +1,46 @@
+/** The lists in which a session and its prompts are found. An index key is a list's name, followed by a place that sorts by age. */
+import { nowOf } from "../../../runtime/time/time-source.ts";
+import type { TimeSource } from "../../../runtime/time/time-source.ts";
+import { assigneeAt, isOpen } from "./head.ts";
+import type { Head } from "./head.ts";
+import { openPrompts } from "./inbox.ts";
+
+/** Returns the time in microseconds, and never the same twice. */
+export function orderClock(time: TimeSource): () => number {
+  let last = 0;
+  return () => (last = Math.max(last + 1, Math.floor(nowOf(time) * 1e6)));
+}
+
+/** @param name tells items of the same moment apart */
+export function placeAt(order: number, name: string): string {
+  return `${order.toString(16).padStart(14, "0")}-${name.slice(-12)}`;
+}
+
+export function sessionPlace(id: string, { since, order = since * 1e6 }: Head): string {
+  return placeAt(order, id);
+}
+
+export function sessionList(isEnded: boolean, owner = ""): string {
+  return `${isEnded ? "ended" : "open"} ${owner.slice(0, 24)}:`;
+}
+
+export function promptList(owner: string | undefined, role = ""): string {
+  return owner === undefined ? `role ${role}:` : `inbox ${owner.slice(0, 24)}:`;
+}
+
+export function ownersOf({ start, seats }: Head): readonly string[] {
+  return [...new Set([...(start?.users ?? []), ...seats].flatMap(({ owner }) => owner ?? []))];
+}
+
+export function indexKeys(id: string, head: Head): readonly string[] {
+  const place = sessionPlace(id, head);
+  const sessions = ["", ...ownersOf(head)].map(
+    (owner) => sessionList(!isOpen(head), owner) + place,
+  );
+  const prompts = openPrompts(head).flatMap((prompt) => {
+    const { owner } = assigneeAt(head, prompt) ?? {};
+    const lists = [promptList(undefined), promptList(undefined, prompt.role), promptList(owner)];
+    return [...new Set(lists)].map((list) => list + prompt.id);
+  });
+  return [...sessions, ...prompts];
+}

@@ -1,0 +1,66 @@
+/** How a session has ended, as any process can tell from its head. */
+import { ProtocolError } from "../../../dsl/errors.ts";
+import { present } from "../../../dsl/present.ts";
+import { concealed } from "../../../runtime/session/actions/own-error.ts";
+import { restore } from "../../../runtime/value/snapshot.ts";
+import { startAgain } from "../../../runtime/wait/aborts.ts";
+import { isOpen } from "./head.ts";
+import type { Ending, Head, StoredError } from "./head.ts";
+import { isStalled } from "./stall.ts";
+
+/** Neither, if the session has completed and the server has no result. */
+export interface SessionOutcome {
+  readonly result?: unknown;
+  readonly error?: ProtocolError;
+}
+
+const UNRECORDED: Ending = {
+  reason: "Failed",
+  why: "a party has aborted it, as its receipt shows",
+};
+
+/** A history shows it to all of the session's users, so it has nothing of what an action threw. */
+export function storedError(error: ProtocolError): StoredError {
+  const shown = concealed(error);
+  const { code, reason, detail, what, blamed, missing } = shown;
+  const { step, role } = error.where;
+  const todo = shown === error ? error.todo : "See the server's onError for the cause";
+  return { code, reason, detail, what, todo, blamed, missing, step, role };
+}
+
+/** @param end of the server's roles, which are done, on the ledger */
+export function withOutcome(head: Head, end: "completed" | ProtocolError | undefined): Head {
+  if (end === "completed") return { ...head, isCompleted: true, error: undefined };
+  const { ending, error } = head;
+  const isEnded = ending !== undefined && ending.reason === (error?.reason ?? ending.reason);
+  const cause = isEnded ? endingError(ending) : (error ?? (end && storedError(end)));
+  return { ...head, result: undefined, error: cause ?? endingError(UNRECORDED) };
+}
+
+function endingError({ code = "Aborted", reason, why }: Ending): StoredError {
+  const what = `the session has ended: ${why}`;
+  const detail = reason === "Cancelled" ? why : undefined;
+  return { code, reason, detail, what, todo: startAgain, blamed: [], missing: [] };
+}
+
+/** A cancellation can come too late for a role that runs in another process. */
+export function isDecided(head: Head): boolean {
+  return !isOpen(head) && (head.isDone || head.isOpened !== true || isStalled(head));
+}
+
+/** For a session that is not open. */
+export function outcomeOf(head: Head, protocol: string): SessionOutcome {
+  const { isCompleted, result } = head;
+  const failure = isCompleted === true ? undefined : (head.error ?? unrecordedError(head));
+  if (failure === undefined) return result === undefined ? {} : { result: restore(result) };
+  const { step, role, ...rest } = failure;
+  return { error: new ProtocolError({ ...rest, where: { protocol, ...present({ step, role }) } }) };
+}
+
+/** Of a session that no role of this release has ended. */
+function unrecordedError(head: Head): StoredError | undefined {
+  const { ending, isAborted, isDone, isOpened, seats } = head;
+  if (isAborted === true) return endingError(ending ?? UNRECORDED);
+  const isThrough = isDone && isOpened === true && seats.every((seat) => seat.isDone === true);
+  return ending === undefined || isThrough ? undefined : endingError(ending);
+}

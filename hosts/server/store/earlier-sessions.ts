@@ -1,0 +1,33 @@
+/** Adds the sessions of releases without an index to the lists. It changes no session, and can be repeated or interrupted. */
+import { indexKeys } from "../state/lists.ts";
+import type { HeadRow } from "./session-row.ts";
+import type { SessionTables, StoredHead } from "./session-tables.ts";
+
+const PAGE = 500;
+
+/** @param reader stands for the keys under which `open` can read a row */
+export async function indexEarlierSessions(
+  tables: SessionTables,
+  reader: string,
+  open: (row: StoredHead) => HeadRow | undefined,
+): Promise<void> {
+  const mark = `indexed ${tables.service} ${reader}`;
+  if ((await tables.setting(mark)) !== undefined) return;
+  for await (const rows of pagesOf(tables.all)) {
+    const earlier = rows
+      .flatMap((row) => open(row) ?? [])
+      .filter(({ head }) => head.order === undefined);
+    await tables.addKeys(
+      earlier.flatMap(({ id, head }) => indexKeys(id, head).map((key) => ({ id, key }))),
+    );
+  }
+  await tables.setting(mark, "1");
+}
+
+export async function* pagesOf(page: SessionTables["list"]): AsyncIterable<readonly StoredHead[]> {
+  for (let last: string | undefined = ""; last !== undefined;) {
+    const rows = await page(last, PAGE);
+    yield rows;
+    last = rows[PAGE - 1]?.id;
+  }
+}

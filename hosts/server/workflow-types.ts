@@ -1,0 +1,132 @@
+/** The types of a service whose sessions the application starts, answers and lists. */
+import type { ProtocolError } from "../../dsl/errors.ts";
+import type { Prompt, PromptsIn } from "../../dsl/prompt.ts";
+
+/** A prompt of a role on the server, as plain data. */
+export interface ServedPrompt<
+  Step extends string = string,
+  Context = unknown,
+  Role extends string = string,
+  User = unknown,
+> {
+  /** The session's id, for `service.answer`. */
+  readonly id: string;
+  /** Names this prompt. A form that passes it to `service.answer` can answer no other. */
+  readonly promptId: string;
+  readonly role: Role;
+  /** The step's label. Inside a call it follows the call's label, as in `"Pay.Bill"`. */
+  readonly step: Step;
+  /** The params, and the values that the role knows at this step, by label. */
+  readonly context: Context;
+  /** When the first peer may stop waiting, in milliseconds like `Date.now()`. */
+  readonly deadline: number | undefined;
+  /** The role's user, if `service.start` has named one. */
+  readonly user?: User;
+}
+
+/** A {@link ServedPrompt} for each action in the option `actions`: a union that narrows on `step`. */
+export type ServedPromptsIn<Actions, User> = unknown extends Actions
+  ? ServedPrompt<string, unknown, string, User>
+  : Served<PromptsIn<Actions>, User>;
+
+type Served<Asked, User> =
+  Asked extends Prompt<infer Step, infer Context, never, infer Role>
+    ? ServedPrompt<Step, Omit<Context, Unstored>, Role, User>
+    : never;
+
+type Unstored = "device" | "entropy" | "signal" | "account" | "epoch" | "cast";
+
+type StepsIn<Actions> = PromptsIn<Actions> extends { readonly step: infer Step } ? Step : never;
+
+type AnswerAt<Asked, Step> = Asked extends { step: Step; answer: (value: infer Value) => unknown }
+  ? Value
+  : never;
+
+/** By role, a user, or a list of users for a family. */
+export type UsersByRole<Who, User> = {
+  readonly [Role in keyof Who]?: Who[Role] extends string ? User : Members<Who[Role], User>;
+};
+
+type Members<Players, User> = string extends Players ? User | readonly User[] : readonly User[];
+
+/** The argument of `service.start`. */
+export type StartOptions<Params, Who, User> = {
+  /** Your own name for the session, of at most 256 characters. It is the same session until `retention` after its end. */
+  readonly id: string;
+  /** Who may answer for each role, or connect to play it. Each is a string or has an `id`, and is stored. */
+  readonly users?: UsersByRole<Who, User>;
+} & (object extends Params ? { readonly params?: Params } : { readonly params: Params });
+
+export interface AnswerOptions {
+  /** Who answers. Leave the field out for a role that has no user. */
+  readonly user?: unknown;
+  /** Names this answer, as a webhook's event id does. A repeat does nothing, and an early answer is kept for the step's next prompt. */
+  readonly key?: string | undefined;
+  /** The prompt that is meant. A step that has been asked before needs this or `key`. */
+  readonly promptId?: string | undefined;
+}
+
+interface Filter {
+  /** Only of this session. */
+  readonly id?: string;
+  /** Only of this user. */
+  readonly user?: unknown;
+  /** The size of a page. By default, there is one page. */
+  readonly limit?: number | undefined;
+}
+
+export interface PromptFilter<Role = string> extends Filter {
+  readonly role?: Role | undefined;
+  /** The last `promptId` of the previous page. */
+  readonly after?: string | undefined;
+}
+
+export interface SessionFilter extends Filter {
+  /** Lists the sessions that have ended, the newest first, in place of the open ones. */
+  readonly ended?: boolean | undefined;
+  /** The last `id` of the previous page. */
+  readonly after?: string | undefined;
+}
+
+/** What `service.list` adds to each session if it gets a filter. */
+export interface SessionDetails<Params, Who, Result, User> {
+  /** Also `undefined` until a session that a client begins has its params. */
+  readonly params: Params;
+  /** Those of `service.start`. */
+  readonly users: UsersByRole<Who, User>;
+  readonly endedAt?: Date;
+  readonly result?: Result;
+  readonly error?: ProtocolError;
+}
+
+/** The methods by which an application drives the roles on its server. */
+export interface Workflows<Given, Who, Result, Actions, User> {
+  /**
+   * Begins a session, and resolves once it is stored. A repeat does nothing.
+   *
+   * @throws ProtocolError `InvalidInput` if the id has a session with other params or users
+   */
+  start(options: StartOptions<Given, Who, User>): Promise<void>;
+  /** The open prompts, the oldest first. */
+  prompts(
+    filter?: PromptFilter<keyof Who & string>,
+  ): Promise<readonly ServedPromptsIn<Actions, User>[]>;
+  /**
+   * Answers a prompt, and resolves once the answer is stored. `step` can be any `string`, and `value` can be `unknown`.
+   *
+   * @throws ProtocolError `NotAdmitted` for another user than the role's; `InvalidInput` with `issues` for an invalid
+   *   value; `InvalidState` if the step is not open
+   */
+  answer<Step extends string, Value>(
+    id: string,
+    step: string extends Step ? Step : Step extends StepsIn<Actions> ? Step : StepsIn<Actions>,
+    value: unknown extends Value | Actions
+      ? Value
+      : string extends Step
+        ? Value
+        : AnswerAt<PromptsIn<Actions>, Step>,
+    options?: AnswerOptions,
+  ): Promise<void>;
+  /** The session's result, now or when it ends. Rejects with its error. `signal` ends only this wait. */
+  result(id: string, options?: { readonly signal?: AbortSignal | undefined }): Promise<Result>;
+}
