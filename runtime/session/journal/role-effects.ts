@@ -205,7 +205,7 @@ export class RoleEffects implements TrackedRole {
   /** The role continues with the journalled answer, in the first of these sessions. */
   used(key: string, usedBy: readonly string[]): void {
     const effect = this.#effects.get(key);
-    this.device.hasNewAnswer = true;
+    this.device.hasNewAnswer ||= this.options.journal.recovered(key) === undefined;
     if (effect !== undefined) this.#effects.set(key, { ...effect, usedBy, isJournalled: true });
     this.review();
   }
