@@ -30,10 +30,11 @@ const [MIN_PAGE, MAX_PAGE] = [32, 500];
 const COMMON = ["id", "user", "limit", "after"];
 
 export async function listPrompts(
-  { served, time }: ServiceContext,
+  context: ServiceContext,
   sessions: ServedSessions,
   given: unknown,
 ): Promise<readonly ServedPrompt[]> {
+  const { served, time } = context;
   const fields = fieldsOf("prompts", given, [...COMMON, "role"]);
   const [filter, role] = [filterOf(fields), optionalText("role", fields["role"])];
   const { id, owner, limit, after = "" } = filter;
@@ -53,7 +54,7 @@ export async function listPrompts(
       .filter((prompt) => prompt.role === (role ?? prompt.role))
       .filter((prompt) => owner === undefined || assigneeAt(head, prompt)?.owner === owner)
       .toSorted((one, other) => (one.id < other.id ? -1 : 1))
-      .map((prompt) => shownPrompt(rowId, head, prompt));
+      .map((prompt) => shownPrompt(context, rowId, head, prompt));
   if (id === undefined) return collect(sessions, promptList(owner, role), filter, promptsOf);
   const row = await find(sessions, id);
   return row === undefined ? [] : promptsOf(row).slice(0, limit);

@@ -82,7 +82,7 @@ export class InboxNotices {
 
   #tellOpen(prompt: StoredPrompt): unknown {
     const { id, log, context } = this.#options;
-    const shown = shownPrompt(id, log.head, prompt);
+    const shown = shownPrompt(context, id, log.head, prompt);
     return context.settings.onPrompt?.(loggable(shown, ["user", "context"]));
   }
 

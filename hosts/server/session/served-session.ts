@@ -119,16 +119,25 @@ function outerWaits(head: Head, waits: readonly Wait[]): readonly Wait[] {
   return [...new Map(outer.map((wait) => [wait.step, wait])).values()];
 }
 
-export function shownPrompt(id: string, head: Head, prompt: StoredPrompt): ServedPrompt {
+export function shownPrompt(
+  { served }: ServiceContext,
+  id: string,
+  head: Head,
+  prompt: StoredPrompt,
+): ServedPrompt {
   const { role, step, deadline } = prompt;
   const valueAt = (at: number): unknown => restore(head.inbox?.values[at] ?? "null");
   const assignee = assigneeAt(head, prompt);
+  const context = Object.fromEntries(prompt.context.map(([name, at]) => [name, valueAt(at)]));
+  const { params } = context;
+  // The prompt may be older than the current version's defaults. A callee has params of its own.
+  const versions = head.digest !== served.digest && !step.includes(".") && served.versions;
   return {
     id: head.start?.id ?? id,
     promptId: prompt.id,
     role,
     step,
-    context: Object.fromEntries(prompt.context.map(([name, at]) => [name, valueAt(at)])),
+    context: versions ? { ...context, params: versions.paramsFor(params, params) } : context,
     deadline: deadline && Math.round(deadline * 1000),
     ...(assignee && { user: restore(assignee.user) }),
   };

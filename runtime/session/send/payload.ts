@@ -48,13 +48,18 @@ export function* encodePayload(
   return wire;
 }
 
-/** As {@link encodePayload}, outside a role. */
+/** The most that an event takes beside its payload, with 64 parents. */
+const ENVELOPE_BYTES = 5 * 1024;
+
+/** As {@link encodePayload}, outside a role. A payload that passes is certain to fit its event. */
 export function* encodeAlone(
   { event, isSealed }: { readonly event: AnyEvent; readonly isSealed: boolean },
   payload: unknown,
   place: ErrorPlace,
 ): Task<unknown> {
-  return wireOf(yield* outgoingTask(payload, sendingOf(event, isSealed)), event, place);
+  const sending = sendingOf(event, isSealed);
+  const maxBytes = Math.min(sending.maxBytes, EVENT_LIMITS.maxBytes - ENVELOPE_BYTES);
+  return wireOf(yield* outgoingTask(payload, { ...sending, maxBytes }), event, place);
 }
 
 /** The wire form of a session record, such as an abort. Records are written synchronously. */
