@@ -9,7 +9,7 @@ import { setImmediate as nextTurn } from "node:timers/promises";
 import { afterAll, beforeAll, onTestFinished, test, vi } from "vitest";
 import { connect } from "../../../hosts/client/index.ts";
 import { serve } from "../../../hosts/server/index.ts";
-import type { ServeOptions, SessionService } from "../../../hosts/server/index.ts";
+import type { ServeOptions, WorkflowService } from "../../../hosts/server/index.ts";
 import * as tables from "../../../hosts/server/store/open-tables.ts";
 import type { Protocol } from "../../../dsl/protocol.ts";
 import type { Participants } from "../../../dsl/role.ts";
@@ -52,7 +52,7 @@ async function freshStore(name: StoreName): Promise<string | undefined> {
 interface ServerProcess {
   readonly server: Server;
   readonly machine: Machine;
-  readonly service: SessionService;
+  readonly service: WorkflowService;
   /** The balancer sends it no more connections. */
   readonly leave: () => void;
   readonly kill: () => void;

@@ -1,0 +1,52 @@
+/** Contracts of several days, for roles on a server. */
+import { z } from "zod";
+import { choreography, many, one, type } from "../../../dsl/index.ts";
+
+export const expense = choreography("expense", {
+  roles: { manager: one, finance: one, provider: one },
+  session: "Approve . Payout . Settled . Done",
+  params: z.object({ cents: z.int(), currency: z.string().default("EUR") }),
+  within: "7d",
+})
+  .send("Approve", {
+    by: "manager",
+    to: "finance",
+    schema: z.object({ note: z.string().min(1, "say why") }),
+  })
+  .send("Payout", { by: "finance", to: "provider", schema: z.int(), once: true })
+  .send("Settled", { by: "provider", to: "finance", schema: z.string() })
+  .broadcast("Done", { by: "finance", schema: z.string() })
+  .returns("Done");
+
+export const hiring = choreography("hiring", {
+  roles: { lead: one, reviewer: many },
+  session: "Book . Score* . Veto? . Offer",
+  within: "1d",
+})
+  .local("Book", { at: "reviewer", result: type<string>() })
+  .collect("Score", { by: "reviewer", schema: z.int(), atLeast: 2 })
+  .broadcast("Veto", { by: "lead", schema: z.string(), within: "1h", onTimeout: "absent" })
+  .broadcast("Offer", { by: "lead", schema: z.string() })
+  .returns("Offer");
+
+export const standup = choreography("standup", {
+  roles: { member: many },
+  session: "News*",
+  within: "1d",
+})
+  .collect("News", { by: "member", schema: z.string(), atLeast: "all" })
+  .returns("News");
+
+export const tracking = choreography("tracking", {
+  roles: { carrier: one, shop: one },
+  session: "rec Next { Scan . Note . Ack . Next }",
+  within: "7d",
+})
+  .rec("Next", { until: "cancelled" }, (loop) =>
+    loop
+      .send("Scan", { by: "carrier", to: "shop", schema: z.int() })
+      .local("Note", { at: "shop", result: type<number>(), once: true })
+      .send("Ack", { by: "shop", to: "carrier" })
+      .again("Next"),
+  )
+  .returns("nothing");

@@ -1,0 +1,140 @@
+/** Stored prompts and answers through crashes, outages and deployments. */
+import { describe, expect } from "vitest";
+import { ask } from "../../../../hosts/server/index.ts";
+import { expense } from "../../../contracts/office/generated/expense.protocol.ts";
+import { order, shop } from "../../../contracts/versions/served.ts";
+import { order as v1 } from "../../../contracts/versions/v1/generated/order.protocol.ts";
+import { order as v2 } from "../../../contracts/versions/v2/generated/order.protocol.ts";
+import { STORES, usePostgres } from "../cluster.ts";
+import { watched } from "../shop.ts";
+import { DAY, FINE, expenseActions, expenses, mia, officeOf, refused, taxi } from "./office.ts";
+
+usePostgres();
+
+describe.each(STORES)("a session on %s", (store, test) => {
+  test("takes one encrypted write for each wake-up and side effect, and leaves memory", async () => {
+    let wakes = 0;
+    const actions = () => ((wakes += 1), expenseActions());
+    const { service, cluster } = await expenses(store, { actions, onReceipt: undefined });
+    const { writes } = cluster.first.machine;
+    const costs = [];
+    for (const call of [
+      () => service.start(taxi),
+      () => Promise.all([service.start(taxi), service.prompts(), service.list({})]),
+      () => service.answer("taxi", "Approve", FINE, { user: mia }),
+      () => service.answer("taxi", "Settled", "tx1"),
+    ]) {
+      await call();
+      await cluster.pass(30);
+      costs.push(`${wakes} ${writes.length}`);
+    }
+    expect(costs).toEqual(["1 1", "1 1", "2 3", "3 4"]);
+    const stored = JSON.stringify(writes, (_, value) =>
+      value instanceof Uint8Array ? Buffer.from(value).toString() : value,
+    );
+    expect(stored).not.toMatch(/taxi|fine|cents|Approve/);
+  });
+
+  test.for(
+    [1, 2, 3, 4, 5, 6, 7].flatMap((write) =>
+      [true, false].map((isStored) => ({ write, isStored })),
+    ),
+  )("survives a crash at %o", async (killAt) => {
+    const [keys, told] = [new Set<string>(), new Set<string>()];
+    const { cluster } = await expenses(store, {
+      actions: expenseActions(
+        ({ idempotencyKey }: { idempotencyKey: string }) => keys.add(idempotencyKey).size,
+      ),
+      onPrompt: ({ promptId }) => told.add(promptId),
+    });
+    const [first, second] = [cluster.first, await cluster.start()];
+    first.machine.killAt = killAt;
+    for (const call of [
+      ({ service }: typeof first) => service.start(taxi),
+      ({ service }: typeof first) =>
+        service.answer("taxi", "Approve", FINE, { user: mia, key: "a" }),
+      ({ service }: typeof first) => service.answer("taxi", "Settled", "tx1", { key: "b" }),
+    ]) {
+      const sent = watched(call(first));
+      await cluster.pass();
+      if (!sent.isOver) await call(second);
+      // Two services on one SQLite folder do not look for each other's sessions.
+      if (store === "SQLite") await cluster.start();
+      await cluster.pass(20);
+    }
+    expect([first.machine.isDead, await second.service.result("taxi")]).toEqual([true, "fine tx1"]);
+    expect([keys.size, told.size, cluster.orphans, cluster.errors]).toEqual([1, 2, [], []]);
+  });
+
+  test("counts an answer that was stored in time, although its role runs after the deadline", async () => {
+    const office = await expenses(store);
+    await office.service.start(taxi);
+    await office.restart({ actions: () => Promise.reject(new Error("a bad deployment")) });
+    await office.service.answer("taxi", "Approve", FINE, { user: mia });
+    expect(await office.service.list()).toMatchObject([{ stalled: { attempts: 1 } }]);
+    await office.restart({}, expense, 8 * DAY);
+    await office.cluster.pass(5);
+    expect(await office.steps()).toEqual(["Settled"]);
+  });
+});
+
+describe.each(STORES)("a call on %s", (store, test) => {
+  test("succeeds if its write only seemed to fail", async () => {
+    const { service, cluster, steps } = await expenses(store);
+    for (const call of [
+      () => service.start(taxi),
+      () => service.answer("taxi", "Approve", FINE, { user: mia }),
+    ]) {
+      cluster.first.machine.database = "mute";
+      const sent = watched(call());
+      await cluster.pass(15);
+      expect(sent).toEqual({ isOver: true });
+    }
+    expect(await steps()).toEqual(["Settled"]);
+  });
+
+  test("says that it may count, if the database fails before its write", async () => {
+    let onWake = (): unknown => undefined;
+    const { service, cluster } = await expenses(store, {
+      actions: () => (onWake(), expenseActions()),
+    });
+    const { machine } = cluster.first;
+    await service.start(taxi);
+    await service.answer("taxi", "Settled", "tx1", { key: "k" });
+    const result = service.result("taxi");
+    onWake = () => (machine.database = "down");
+    const sent = watched(service.answer("taxi", "Approve", FINE, { user: mia }));
+    await cluster.pass(25);
+    expect(sent.error).toMatchObject({ code: "Storage", reason: "OutcomeUnknown" });
+    machine.database = "up";
+    await cluster.pass(2);
+    expect(await result).toBe("fine tx1");
+  });
+
+  test("reaches a session of an earlier version, in a process that has it", async () => {
+    const customer = { Coupon: ask, Address: ask };
+    const office = await officeOf(store, v1, {
+      actions: { customer, shop: { Quote: () => 450, Ship: ask } },
+    });
+    const old = { id: "old", params: { item: "a long name" } };
+    await office.service.start(old);
+    await office.restart({ actions: { customer: { Address: ask }, shop } }, v2);
+    await refused(office.service.answer("old", "Coupon", "none"), "Outdated");
+    await office.restart({ actions: { customer, shop } }, order, 1);
+    const { service } = office;
+    await service.start(old);
+    await service.start({ id: "new", params: { item: "tea" } });
+    await refused(service.answer("new", "Coupon", "none"), "InvalidState");
+    const params = { ...old.params, copies: 1 };
+    expect(await service.prompts({ id: "old" })).toMatchObject([
+      { step: "Coupon", context: { params } },
+    ]);
+    await service.answer("old", "Coupon", "none");
+    for (const id of ["old", "new"]) await service.answer(id, "Address", "Elm Street");
+    await office.cluster.pass();
+    expect(await service.list({ ended: true })).toMatchObject([
+      { result: "1 tea for 450 in paper from depot" },
+      { params, result: "1 a long name for 450 in nothing from main store" },
+    ]);
+  });
+});
