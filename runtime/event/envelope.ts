@@ -168,6 +168,11 @@ export function isSignedBy(event: SignedEvent, publicKey: Uint8Array): boolean {
   return isOfKey ? verdict.isValid : verdictOn(event, publicKey).isValid;
 }
 
+/** For an event that this host has verified or signed, and then read from storage that it authenticates. */
+export function assumeSigned(event: SignedEvent, signer: Uint8Array | undefined): void {
+  made.set(event.bytes, { event, signer });
+}
+
 function verdictOn(event: SignedEvent, publicKey: Uint8Array): Verdict {
   const message = messageOf(unsignedBytes(event));
   return {

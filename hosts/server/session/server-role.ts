@@ -33,6 +33,7 @@ import { waitUntil } from "../../../runtime/time/wait-until.ts";
 import { sameValue } from "../../../runtime/value/canonical.ts";
 import { loggable } from "../../../runtime/value/loggable.ts";
 import type { Backlog } from "../../../runtime/wait/backlog.ts";
+import { fire } from "../../../runtime/wait/fire.ts";
 import { Reporter } from "../reporter.ts";
 import { SERVER } from "../../wire/roles.ts";
 import type { SessionContext } from "./context.ts";
@@ -216,8 +217,8 @@ export class ServerRole {
 
   /** Stops without a record, so that a process can resume the role from the store. */
   pause(): void {
-    this.#off.abort();
-    this.#abandoning.abort();
+    fire(this.#off);
+    fire(this.#abandoning);
   }
 
   /**

@@ -1,6 +1,7 @@
 /** A served session's ledger in this process. It admits the clients' events, and follows the log. */
 import { fromHex } from "../../../runtime/crypto/hash.ts";
 import type { Device } from "../../../runtime/event/device.ts";
+import { assumeSigned } from "../../../runtime/event/envelope.ts";
 import type { SignedEvent } from "../../../runtime/event/envelope.ts";
 import { abortedStep, recordStep } from "../../../runtime/event/record.ts";
 import { getOrMake } from "../../../runtime/get-or-make.ts";
@@ -37,7 +38,7 @@ interface SessionLedgerOptions {
 
 export class SessionLedger {
   readonly #options: SessionLedgerOptions;
-  /** Made on first use, because it verifies every event. */
+  /** Made on first use, because it admits every event. */
   #party: PartyLedger | undefined;
   /** How many of the log's events the ledger has. */
   #position = { count: 0, replacedAt: 0 };
@@ -98,11 +99,11 @@ export class SessionLedger {
       left[author] = (left[author] ?? 0) - count;
     let isHeld = false;
     for (const event of log.events) {
-      const { author, bytes } = event;
+      const { author } = event;
       left[author] = (left[author] ?? 0) - 1;
-      const wasKnown = isOwn(log.head, author) || left[author] >= 0;
+      const wasKnown = isOwnParty(log.head, author) || left[author] >= 0;
       isHeld ||= !wasKnown && isRecord("aborted", event, log.draft);
-      if (wasKnown || !isHeld) party.restore(bytes);
+      if (wasKnown || !isHeld) restoreStored(party, event);
     }
     [this.#party, this.#followed] = [party, 0];
     return party.ledger;
@@ -193,7 +194,7 @@ export class SessionLedger {
       if (!isKnown && this.#mustWait(() => [event])) break;
       this.#followed += 1;
       if (isKnown) continue;
-      if (!isRead()) party.restore(event.bytes);
+      if (!isRead()) restoreStored(party, event);
       else if (party.receive([event])) onForwarded();
     }
     return party;
@@ -206,7 +207,7 @@ export class SessionLedger {
       event.author === SERVER && isRecord("completed", event, log.draft);
     const party = new PartyLedger(partiesOf(head, serverKey), SERVER, (added) => {
       log.append(added);
-      if (log.draft.crashes !== undefined && added.some(({ author }) => isOwn(head, author)))
+      if (log.draft.crashes !== undefined && added.some(({ author }) => isOwnParty(head, author)))
         log.update((now) => ({ ...now, crashes: undefined }));
       if (log.draft.saved !== undefined && added.some(isCompletion))
         log.update((now) => ({ ...now, saved: undefined, isSaved: true }));
@@ -257,7 +258,13 @@ export class SessionLedger {
   }
 }
 
-function isOwn(head: Head, party: string): boolean {
+/** The log has only admitted events, under the server's own encryption, so their signatures are not verified again. */
+function restoreStored(party: PartyLedger, event: SignedEvent): void {
+  assumeSigned(event, party.ledger.state.member(event.author)?.signingKey);
+  party.restore(event.bytes);
+}
+
+function isOwnParty(head: Head, party: string): boolean {
   return ownParties(head).some(({ id }) => id === party);
 }
 

@@ -4,6 +4,7 @@ import type { Prompt } from "../../../dsl/prompt.ts";
 import { drive } from "../../task.ts";
 import type { Task } from "../../task.ts";
 import { mutableCopy } from "../../value/plain.ts";
+import { fire } from "../../wait/fire.ts";
 import { waitFor } from "../../wait/watch.ts";
 import type { Progress } from "../observe/progress.ts";
 import { placeOf } from "../role/role-env.ts";
@@ -125,7 +126,7 @@ class OpenPrompt {
   /** @param kept the answer that is stored */
   close(kept?: ValidAnswer): void {
     this.#kept ??= kept;
-    this.#closing.abort();
+    fire(this.#closing);
   }
 
   async #answer(given: unknown): Promise<void> {

@@ -2,6 +2,7 @@
 import { ProtocolError } from "../../../dsl/errors.ts";
 import { abortedStep } from "../../event/record.ts";
 import type { Aborts, SessionWait } from "../../wait/aborts.ts";
+import { fire } from "../../wait/fire.ts";
 import { concealed } from "../actions/own-error.ts";
 import type { Notices } from "../observe/notices.ts";
 import { nodesOf } from "../role/computed.ts";
@@ -101,7 +102,7 @@ export class RoleAbort {
 
   /** Wakes the role's waits without writing a record, so that the role can resume after a restart. */
   interrupt(): void {
-    this.#hooks.stopped.abort();
+    fire(this.#hooks.stopped);
   }
 
   /** An error of a step, with its location. Errors after an abort are only its consequences. */

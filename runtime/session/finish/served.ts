@@ -32,6 +32,11 @@ export function isServer({ device, hosting }: Pick<RoleEnv, "device" | "hosting"
   return device.id === hosting.rule.server;
 }
 
+/** Whether the server plays every role, so that no other party waits for a record. */
+export function isServerAlone({ session, hosting }: Served): boolean {
+  return Object.values(session.participants).every((player) => player === hosting.rule.server);
+}
+
 export function serverState({ hosting: { rule } }: Served): "stopped" | "unknown" | undefined {
   return rule.decider === "server" ? rule.serverState?.() : undefined;
 }

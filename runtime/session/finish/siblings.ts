@@ -5,7 +5,7 @@ import { Notifier } from "../../time/notifier.ts";
 import { abortWatch } from "../../wait/aborts.ts";
 import { waitFor } from "../../wait/watch.ts";
 import type { RoleAbort } from "./abort.ts";
-import { isServer } from "./served.ts";
+import { isServer, isServerAlone } from "./served.ts";
 import type { Role } from "./standing.ts";
 import { abortOf, requiredRoles, standingOf } from "./standing.ts";
 
@@ -91,7 +91,7 @@ export function* awaitSiblings(
       (states.every(Boolean) || undefined)
     );
   };
-  if (check() === undefined) confirm();
+  if (!isServerAlone(env) && check() === undefined) confirm();
   const end = yield* waitFor({
     ...abortWatch(abort.waitAt(label)),
     check,

@@ -15,6 +15,7 @@ import { COMPARE_WITHIN } from "../finish/result-check.ts";
 import {
   endsWithSteps,
   isServer,
+  isServerAlone,
   serverEnd,
   serverFailure,
   serverRoles,
@@ -45,7 +46,7 @@ export function holdOf(role: Finishing): Hold | undefined {
   const { env } = role;
   const { effects, hosting, script } = env;
   const hasServer = serverRoles(env).length > 0;
-  if (hasServer && isServer(env)) return serverHold(role);
+  if (hasServer && isServer(env)) return isServerAlone(env) ? undefined : serverHold(role);
   if (!hasServer && effects.hasUndo)
     return {
       needsRecord: true,
