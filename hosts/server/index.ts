@@ -170,7 +170,7 @@ class ProtocolService implements WorkflowService {
   list(filter: unknown): Promise<readonly ListedSession[]>;
   list(): Promise<readonly OpenSession[]>;
   list(filter?: unknown): Promise<readonly OpenSession[]> {
-    if (filter === undefined) return this.#sessions.list();
+    if (filter === undefined) return this.#sessions.reader.list();
     return listSessions(this.#context, this.#sessions, filter);
   }
 

@@ -79,13 +79,13 @@ export async function listSessions(
     const last = after === undefined ? undefined : await find(sessions, after);
     if (after !== undefined && last === undefined) throw unknownSession(after);
     const range = { limit, after: last && sessionPlace(last.id, last.head), isReversed: ended };
-    await sessions.indexEarlier();
+    await sessions.reader.indexEarlier();
     rows = await collect(sessions, sessionList(ended === true, owner), range, matching);
   } else rows = after === undefined ? matching(await find(sessions, id)) : [];
   const list: ListedSession[] = [];
   for (const row of rows) {
-    const details = await detailsOf(context, row.head, () => sessions.eventsOf(row.id));
-    list.push({ ...sessions.listed(row), ...details });
+    const details = await detailsOf(context, row.head, () => sessions.reader.eventsOf(row.id));
+    list.push({ ...sessions.reader.listed(row), ...details });
   }
   return list;
 }
@@ -104,7 +104,7 @@ function filterOf(fields: Readonly<Record<string, unknown>>): Filter {
 }
 
 function find(sessions: ServedSessions, id: string): Promise<HeadRow | undefined> {
-  return sessions.lookUp(id, (rowId) => sessions.read(rowId));
+  return sessions.lookUp(id, (rowId) => sessions.reader.read(rowId));
 }
 
 /** The head decides what is listed. The index only finds it. */
@@ -119,7 +119,7 @@ async function collect<Item>(
   let last = range.after ?? (isReversed ? "~" : "");
   for (let size = Math.min(limit, MAX_PAGE); ; size = Math.max(size, MIN_PAGE)) {
     const [above, below] = isReversed ? [list, list + last] : [list + last, `${list}~`];
-    const page = await sessions.indexed({ above, below, isReversed, limit: size });
+    const page = await sessions.reader.indexed({ above, below, isReversed, limit: size });
     for (const { key, row } of page) {
       const place = key.slice(list.length);
       if (row !== undefined && place !== last) items.push(...itemsOf(row, place));

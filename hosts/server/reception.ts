@@ -218,7 +218,7 @@ export class Reception {
   /** A page that is reloaded after the end of a started session must not begin it again, with params of its own. */
   async #isReserved({ room }: Admitted): Promise<boolean> {
     if (this.#context.settings.invitedOnly === true) return true;
-    return room !== undefined && (await this.#sessions.read(startedId(room))) !== undefined;
+    return room !== undefined && (await this.#sessions.reader.read(startedId(room))) !== undefined;
   }
 
   #attach(session: ServerSession, socket: WebSocket, { seat, user }: Admitted): "seated" {

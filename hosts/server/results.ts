@@ -52,15 +52,16 @@ async function lastHead(
   const stop = sessions.watchers.add(id, hear);
   try {
     for (; seen.last === undefined; seen.isStale = false) {
-      const row = await sessions.read(id).catch((error: unknown) => {
+      const row = await sessions.reader.read(id).catch((error: unknown) => {
         const isOutage = error instanceof ProtocolError && error.code === "Storage";
         if (seen.version === 0 || !isOutage) throw error;
         sessions.reportSeldom(error);
         return "failed" as const;
       });
       if (row === undefined) break;
+      if (row !== "failed" && isDecided(row.head)) return row.head;
       if (row !== "failed") hear(row.version, row.head);
-      if (sessions.watchers.isClosed && !seen.last) throw new ProtocolError(CLOSED);
+      if (sessions.watchers.isClosed) throw new ProtocolError(CLOSED);
       const epoch = row === "failed" ? secondAfter(time, RETRY_SECONDS) : Infinity;
       const hasNews = (): boolean => seen.isStale || seen.last !== undefined;
       const isWoken = await waitUntil(hasNews, {

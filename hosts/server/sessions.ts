@@ -3,29 +3,23 @@ import { ProtocolError } from "../../dsl/errors.ts";
 import { toHex } from "../../runtime/crypto/hash.ts";
 import { sealingKeyOf } from "../../runtime/crypto/hpke.ts";
 import { systemEntropy as random } from "../../runtime/crypto/system-entropy.ts";
-import type { SignedEvent } from "../../runtime/event/envelope.ts";
-import { getOrMake } from "../../runtime/get-or-make.ts";
 import type { AnyProtocol } from "../../runtime/session/parties/requirements.ts";
 import { isSealed } from "../../runtime/session/sealing/offers.ts";
-import { versionFor, versionsOf } from "../../runtime/session/open/versions.ts";
+import { versionsOf } from "../../runtime/session/open/versions.ts";
 import { Notifier } from "../../runtime/time/notifier.ts";
-import { MemoryIndex, keysIn } from "./memory-index.ts";
+import { MemoryIndex } from "./memory-index.ts";
 import * as refusals from "./refusals.ts";
 import type { Refusal } from "./refusals.ts";
-import type { OpenSession } from "./serve-options.ts";
+import { OTHER_KEY, SessionReader } from "./session-reader.ts";
 import type { ServiceContext } from "./session/context.ts";
 import { countedOwner, isOpen } from "./state/head.ts";
 import type { Head } from "./state/head.ts";
-import { listed } from "./session/served-session.ts";
 import { ServerSession } from "./session/server-session.ts";
-import { sessionPlace } from "./state/lists.ts";
-import { needsVersion } from "./state/stall.ts";
-import { indexEarlierSessions, pagesOf } from "./store/earlier-sessions.ts";
 import type { ServerKey } from "./store/server-keys.ts";
 import type { ServerStore } from "./store/server-store.ts";
-import type { KeyRange, SessionTables, StoredHead } from "./store/session-tables.ts";
+import type { SessionTables } from "./store/session-tables.ts";
 import { SessionRow, kindOf, roomHash, startedId } from "./store/session-row.ts";
-import type { HeadRow, Revision } from "./store/session-row.ts";
+import type { Revision } from "./store/session-row.ts";
 import { Sweeper } from "./store/sweeper.ts";
 import { Turns } from "./turns.ts";
 import { SessionWatchers } from "./watchers.ts";
@@ -38,22 +32,12 @@ interface NewSession<Result> {
   readonly store: (session: ServerSession, sealingSecret?: Uint8Array) => Result | Promise<Result>;
 }
 
-type OpenedRow = HeadRow & Pick<StoredHead, "kind">;
-
 export const CLOSED = {
   code: "InvalidState",
   reason: "Closed",
   what: "the service is closed",
   todo: "Call serve again",
 } as const;
-const OTHER_KEY = {
-  code: "Storage",
-  reason: "Failed",
-  what: "the store has a session that was encrypted under another key",
-  todo: "Pass the secretKey that it began with, or restore the folder's server.key",
-} as const;
-/** The highest version that the tables can hold. */
-const NO_ENTRIES = 2 ** 31 - 1;
 /** A session of a missing version that is this overdue has no other process either. */
 const STRANDED_SECONDS = 60;
 const NAMED_SESSIONS = 5;
@@ -65,6 +49,7 @@ export class ServedSessions {
   readonly resident = new Map<string, ServerSession>();
   readonly changes = new Notifier();
   readonly watchers = new SessionWatchers();
+  readonly reader: SessionReader;
   readonly #context: ServiceContext;
   readonly #store: ServerStore | undefined;
   readonly #keys: readonly ServerKey[];
@@ -76,7 +61,6 @@ export class ServedSessions {
   readonly #stranded = new Set<string>();
   /** New sessions, until their first write. */
   readonly #unstored = new Set<ServerSession>();
-  #indexing: Promise<void> | undefined;
   #count = 0;
   #countedAt = -Infinity;
   #isClosing = false;
@@ -84,6 +68,14 @@ export class ServedSessions {
   constructor(context: ServiceContext, keeping: ServerStore | ServerKey) {
     this.#context = context;
     this.#index = new MemoryIndex(context.limits.sessions);
+    this.reader = new SessionReader({
+      served: context.served,
+      store: "keys" in keeping ? keeping : undefined,
+      tables: () => this.tables(),
+      resident: this.resident,
+      ended: () => this.#ended(),
+      onError: (error) => this.reportSeldom(error),
+    });
     if (!("keys" in keeping)) {
       this.#keys = [keeping];
       return;
@@ -137,7 +129,7 @@ export class ServedSessions {
     const tables = await this.tables();
     if (tables !== undefined) return tables.find(by, by === "room" ? roomHash(value) : value);
     if (by !== "session") return this.#index[by].get(value);
-    return this.#inMemory(true).find(({ head }) => head.session === value)?.id;
+    return this.reader.inMemory(true).find(({ head }) => head.session === value)?.id;
   }
 
   endingOf(token: string): Refusal | undefined {
@@ -192,7 +184,7 @@ export class ServedSessions {
     const { key } = this;
     if (key === undefined) throw new TypeError("an open store has no key");
     const [own, rival] = [making.head(key), this.resident.get(id)];
-    if (own === undefined || rival !== undefined) return void (await rival?.refreshed());
+    if (own === undefined || rival !== undefined) return rival?.refreshed().then(() => undefined);
     if (this.#ended().has(id) || this.#index.room.has(own.room?.name ?? "")) return undefined;
     if (isFull()) return "full";
     if (tables !== undefined || own.start !== undefined) this.#requireRunning();
@@ -201,68 +193,6 @@ export class ServedSessions {
     const session = this.#add(id, head, key, tables);
     this.#unstored.add(session);
     return session.use(() => making.store(session, secret), true);
-  }
-
-  /** A session's head, for which it need not enter memory. */
-  async read(id: string): Promise<HeadRow | undefined> {
-    const tables = await this.tables();
-    if (tables !== undefined) {
-      const row = await tables.read(id, NO_ENTRIES);
-      return row && { ...row, head: this.#rowOf(tables, row).headOf(row) };
-    }
-    const revision = this.resident.get(id)?.revision ?? this.#ended().get(id);
-    return revision && revision.version > 0 ? { ...revision, id } : undefined;
-  }
-
-  async eventsOf(id: string): Promise<readonly SignedEvent[]> {
-    const tables = await this.tables();
-    const row = await tables?.read(id, 0);
-    if (tables && row) return this.#rowOf(tables, row).revisionOf(row).events;
-    return (this.resident.get(id)?.revision ?? this.#ended().get(id))?.events ?? [];
-  }
-
-  /** As `SessionTables.indexed`. A session that this process cannot read has no row. */
-  async indexed(range: KeyRange): Promise<readonly { key: string; row: HeadRow | undefined }[]> {
-    const tables = await this.tables();
-    if (tables === undefined) return keysIn(this.#inMemory(range.isReversed), range);
-    const opened = new Map<string, HeadRow | undefined>();
-    return (await tables.indexed(range)).map(({ key, row }) => ({
-      key,
-      row: row && getOrMake(opened, row.id, () => this.#opened(tables, row)),
-    }));
-  }
-
-  /** Resolves once the lists have the sessions of earlier releases too. */
-  async indexEarlier(): Promise<void> {
-    const tables = await this.tables();
-    if (tables === undefined) return;
-    const reader = this.#keys.map(({ publicKey }) => publicKey).join();
-    this.#indexing ??= indexEarlierSessions(tables, reader, (row) => this.#opened(tables, row));
-    await this.#indexing.catch((error: unknown) => {
-      this.#indexing = undefined;
-      throw error;
-    });
-  }
-
-  /** The open and the stalled sessions. */
-  async list(): Promise<readonly OpenSession[]> {
-    const tables = await this.tables();
-    // A session may end between the two queries.
-    const rows =
-      tables === undefined
-        ? this.#inMemory(false).filter(({ head }) => isOpen(head))
-        : [...(await this.#shown(tables, "list")), ...(await this.#shown(tables, "unsettled"))];
-    return [...new Map(rows.map((row) => [sessionPlace(row.id, row.head), row]))]
-      .toSorted(([one], [other]) => (one < other ? -1 : 1))
-      .map(([, row]) => this.listed(row));
-  }
-
-  listed({ id, head }: HeadRow): OpenSession {
-    const session = this.resident.get(id);
-    const { waits = [] } = (this.#store === undefined ? session : undefined) ?? head;
-    const { users = new Map<string, unknown>() } = session?.context ?? this.#ended().get(id) ?? {};
-    const running = session?.running ?? head.running;
-    return listed(id, { ...head, stall: this.#stallOf(head), running }, waits, users);
   }
 
   reportSeldom(error: unknown): void {
@@ -326,7 +256,7 @@ export class ServedSessions {
     const { name } = this.#context.served;
     const counts = new Map(await this.#recount(tables));
     if (dueBy === Infinity)
-      for (const { kind } of await this.#shown(tables, "unsettled"))
+      for (const { kind } of await this.reader.shown(tables, "unsettled"))
         counts.set(kind, (counts.get(kind) ?? 0) + 1);
     for (const [kind, count] of counts) {
       if (this.#kinds().includes(kind) || this.#stranded.has(kind)) continue;
@@ -347,49 +277,6 @@ export class ServedSessions {
 
   #ended(): ReturnType<MemoryIndex["ended"]> {
     return this.#index.ended(this.#context.time.epoch());
-  }
-
-  #inMemory(withEnded: boolean): readonly HeadRow[] {
-    const all = new Map<string, Revision>(withEnded ? this.#ended() : []);
-    for (const [id, { revision }] of this.resident) all.set(id, revision);
-    return Array.from(all, ([id, { version, head }]) => ({ id, version, head }));
-  }
-
-  /** Leaves out the sessions that this process cannot read, and those that have ended and are not stalled. */
-  async #shown(tables: SessionTables, which: "list" | "unsettled"): Promise<readonly OpenedRow[]> {
-    const rows: OpenedRow[] = [];
-    for await (const page of pagesOf(tables[which]))
-      rows.push(...page.flatMap((row) => this.#opened(tables, row) ?? []));
-    return rows.filter(({ head }) => isOpen(head) || this.#stallOf(head) !== undefined);
-  }
-
-  #stallOf(head: Head): Head["stall"] {
-    const { served } = this.#context;
-    const isStranded =
-      versionFor(served, head.digest) === undefined && (isOpen(head) || needsVersion(head));
-    const cause = `this process does not serve version ${head.digest} of ${served.name}`;
-    return isStranded ? { cause, attempts: 0 } : head.stall;
-  }
-
-  /** Nothing for a session that this process cannot read. */
-  #opened(tables: SessionTables, row: StoredHead): OpenedRow | undefined {
-    if (this.#store?.keyOf(row.kind) === undefined) return undefined;
-    try {
-      return { ...row, head: this.#rowOf(tables, row).headOf(row) };
-    } catch (error) {
-      this.reportSeldom(error);
-      return undefined;
-    }
-  }
-
-  #keyOf({ kind }: StoredHead): ServerKey {
-    const key = this.#store?.keyOf(kind);
-    if (key === undefined) throw new ProtocolError(OTHER_KEY);
-    return key;
-  }
-
-  #rowOf(tables: SessionTables, row: StoredHead): SessionRow {
-    return new SessionRow(tables, row.id, this.#keyOf(row));
   }
 
   async #attend(id: string): Promise<void> {
@@ -415,8 +302,8 @@ export class ServedSessions {
       const row = await tables.read(id, 0);
       if (this.resident.has(id) || row === undefined) return this.resident.get(id);
       this.#requireRunning();
-      const revision = this.#rowOf(tables, row).revisionOf(row);
-      const session = this.#add(id, revision, this.#keyOf(row), tables);
+      const stored = this.reader.rowOf(tables, row);
+      const session = this.#add(id, stored.revisionOf(row), stored.key, tables);
       session.hear(latest);
       return session;
     } finally {
@@ -434,7 +321,7 @@ export class ServedSessions {
         key,
         opening: tables?.opening,
         isShared: tables?.isShared === true,
-        users: this.#ended().get(id)?.users ?? new Map(),
+        users: this.#ended().get(id)?.users ?? new Map<string, unknown>(),
       },
       stored: tables && new SessionRow(tables, id, key),
       onWritten: (head, before) => this.#written(session, head, before),

@@ -60,7 +60,7 @@ async function attempt(
   isRepeated: boolean,
 ): Promise<boolean> {
   const id = startedId(request.id);
-  const earlier = (await sessions.read(id))?.head.start;
+  const earlier = (await sessions.reader.read(id))?.head.start;
   if (earlier !== undefined) return requireSame(context, earlier, request).then(() => true);
   const start = { ...request, params: await encoded(context, request.params) };
   const room = await roomOf(context, start);
@@ -165,7 +165,6 @@ async function requireSame(context: ServiceContext, start: Start, request: Reque
   if (hasSameParams && sameValue(cast(start), cast(request))) return;
   throw new ProtocolError({
     code: "InvalidInput",
-    reason: "Conflict",
     what: `session ${quoted(start.id)} was started with other ${hasSameParams ? "users" : "params"}`,
     todo: "Pass another id for a new session",
   });
@@ -174,7 +173,6 @@ async function requireSame(context: ServiceContext, start: Start, request: Reque
 function roomTaken(id: string): ProtocolError {
   return new ProtocolError({
     code: "InvalidState",
-    reason: "Conflict",
     what: `a client has already opened a room named ${quoted(id)}`,
     todo: "Cancel that session or pass another id. With invitedOnly: true, clients cannot open rooms",
   });

@@ -1,4 +1,9 @@
+import { join } from "node:path";
 import { expect, it, onTestFinished } from "vitest";
+import { serve } from "../../hosts/server/index.ts";
+import { virtualClock } from "../../runtime/index.ts";
+import { bank, shop } from "../contracts/shop/actions.ts";
+import { sale } from "../contracts/shop/generated/sale.protocol.ts";
 import { temporaryFolder } from "../hosts/relay/harness.ts";
 import { unpack } from "./tools/archive.ts";
 import { webSession } from "./web-session.ts";
@@ -22,4 +27,21 @@ it("gives that session only to its user, if the client has a credential", async 
   onTestFinished(ann.close);
   await ann.run.result;
   expect([bob.users, ann.users]).toEqual([[], ["ann"]]);
+});
+
+it("lists that session for its user, before any client has woken it", async () => {
+  const folder = temporaryFolder();
+  unpack(new URL("fixtures/web-1.json.br", import.meta.url), folder);
+  const service = serve(sale, {
+    time: virtualClock(),
+    role: ["shop", "bank"],
+    store: join(folder, "server"),
+    invitedOnly: true,
+    actions: { shop, bank },
+  });
+  onTestFinished(() => service.close());
+  expect(await service.list({ user: "ann" })).toMatchObject([
+    { room: "tea", params: { item: "tea" } },
+  ]);
+  expect(await service.list({ user: "bob" })).toEqual([]);
 });

@@ -9,7 +9,6 @@ import { isLocal } from "../../../runtime/task.ts";
 import type { Attempt, WakeCondition } from "../../../runtime/task.ts";
 import { Notifier } from "../../../runtime/time/notifier.ts";
 import { nowOf } from "../../../runtime/time/time-source.ts";
-import { secretsIn } from "../../../runtime/value/secret.ts";
 import { snapshotOf } from "../../../runtime/value/snapshot.ts";
 import type { Backlog } from "../../../runtime/wait/backlog.ts";
 import { secondAfter } from "../../wire/seconds.ts";
@@ -304,7 +303,7 @@ export class RoleHost {
   #keep(value: unknown): void {
     const { log, context } = this.#options;
     const scripts = Object.values(context.protocol?.scripts ?? {});
-    const isKept = isWorkflow(log.draft) || !(isSealed(scripts) || secretsIn(value).size > 0);
+    const isKept = isWorkflow(log.draft) || !isSealed(scripts);
     const result = isKept && snapshotOf(value);
     if (typeof result === "string") log.update((head) => ({ ...head, result }));
   }

@@ -131,14 +131,15 @@ export function shownPrompt(
   const context = Object.fromEntries(prompt.context.map(([name, at]) => [name, valueAt(at)]));
   const { params } = context;
   // The prompt may be older than the current version's defaults. A callee has params of its own.
-  const versions = head.digest !== served.digest && !step.includes(".") && served.versions;
+  const versions =
+    head.digest !== served.digest && !step.includes(".") ? served.versions : undefined;
   return {
     id: head.start?.id ?? id,
     promptId: prompt.id,
     role,
     step,
     context: versions ? { ...context, params: versions.paramsFor(params, params) } : context,
-    deadline: deadline && Math.round(deadline * 1000),
+    deadline: deadline === undefined ? undefined : Math.round(deadline * 1000),
     ...(assignee && { user: restore(assignee.user) }),
   };
 }

@@ -60,10 +60,10 @@ export function startedId(name: string): string {
 export class SessionRow {
   readonly tables: SessionTables;
   readonly id: string;
-  readonly #key: ServerKey;
+  readonly key: ServerKey;
 
   constructor(tables: SessionTables, id: string, key: ServerKey) {
-    [this.tables, this.id, this.#key] = [tables, id, key];
+    [this.tables, this.id, this.key] = [tables, id, key];
   }
 
   /** Returns false if another write has taken the version, or another session the room. */
@@ -72,13 +72,13 @@ export class SessionRow {
     const seats = this.#seatsOf(head);
     const isSame = before && JSON.stringify(seats) === JSON.stringify(this.#seatsOf(before));
     const seal = (part: Part, bytes: Uint8Array): Uint8Array =>
-      sealAtRest(bytes, this.#key.vault, this.#place(part, version), random);
+      sealAtRest(bytes, this.key.vault, this.#place(part, version), random);
     const list = (part: Part, items: readonly unknown[]): Uint8Array | undefined =>
       items.length === 0 ? undefined : seal(part, encode(items));
     return this.tables.write({
       id: this.id,
       version,
-      kind: kindOf(head.digest, this.#key),
+      kind: kindOf(head.digest, this.key),
       room: head.room && roomHash(head.room.name),
       session: head.session,
       isOpen: isOpen(head),
@@ -123,7 +123,7 @@ export class SessionRow {
 
   #open(part: Part, version: number, sealed: Uint8Array): Uint8Array {
     try {
-      return openAtRest(sealed, this.#key.vault, this.#place(part, version));
+      return openAtRest(sealed, this.key.vault, this.#place(part, version));
     } catch (cause) {
       throw new ProtocolError({
         code: "Storage",

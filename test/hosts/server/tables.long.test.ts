@@ -65,6 +65,21 @@ const stores = [
   ["PostgreSQL", testWith(postgresBin)],
 ] as const;
 
+describe.each(stores)("index keys on %s", (name, it) => {
+  it("are added once, only to sessions that exist, and only for their service", async () => {
+    const store = await fresh(name);
+    const [tables, other] = [await open(store), await open(store, "bank")];
+    await Promise.all([tables.put("a", 1), other.put("a", 1)]);
+    const keys = Array.from({ length: 250 }, (_, at) => ({ id: "a", key: `list:${100 + at}` }));
+    await tables.addKeys(keys.slice(0, 2));
+    await tables.addKeys([...keys, { id: "gone", key: "list:5" }]);
+    const range = { above: "list:", below: "list:~", isReversed: true, limit: 500 };
+    const found = await tables.indexed(range);
+    expect(found.map(({ key, row }) => ({ id: row?.id, key }))).toEqual(keys.toReversed());
+    expect(await other.indexed(range)).toEqual([]);
+  });
+});
+
 describe.each(stores)("writes on %s", (name, it) => {
   it("replace the head and add to the log, and outlast the connection", async () => {
     const store = await fresh(name);

@@ -29,13 +29,13 @@ describe.each(STORES)("a session on %s", (store, test) => {
       costs.push(`${wakes} ${writes.length}`);
     }
     expect(costs).toEqual(["1 1", "1 1", "2 3", "3 4"]);
-    const stored = JSON.stringify(writes, (_, value) =>
+    const stored = JSON.stringify(writes, (_, value: unknown) =>
       value instanceof Uint8Array ? Buffer.from(value).toString() : value,
     );
     expect(stored).not.toMatch(/taxi|fine|cents|Approve/);
   });
 
-  test.for(
+  test.each(
     [1, 2, 3, 4, 5, 6, 7].flatMap((write) =>
       [true, false].map((isStored) => ({ write, isStored })),
     ),

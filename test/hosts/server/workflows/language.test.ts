@@ -142,7 +142,7 @@ describe.each(ALL_STORES)("a family on %s", (store, test) => {
     );
   });
 
-  test.for(["completes", "is cancelled"])("goes on at its quorum, and %s", async (end) => {
+  test.each(["completes", "is cancelled"])("goes on at its quorum, and %s", async (end) => {
     const undone: string[] = [];
     const office = await begin(
       store,
@@ -193,7 +193,7 @@ describe.each(ALL_STORES)("a family on %s", (store, test) => {
       Array.from({ length: 64 }, (_, at) => at),
     ])
       await refused(
-        office.service.start({ id: "t", users: member ? { member } : {} }),
+        office.service.start({ id: "t", users: member === undefined ? {} : { member } }),
         "InvalidInput",
       );
   });

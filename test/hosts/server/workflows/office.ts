@@ -31,9 +31,9 @@ export async function officeOf(store: StoreName, protocol: AnyProtocol, options:
       await cluster.pass(downtime);
       if (store !== "memory") current = await cluster.start(changes, next);
     },
-    async steps(filter = {}) {
+    steps: async () => {
       await cluster.pass();
-      return (await current.service.prompts(filter)).map(({ step }) => step);
+      return (await current.service.prompts()).map(({ step }) => step);
     },
   };
 }

@@ -34,7 +34,8 @@ describe.each(ALL_STORES)("a started session on %s", (store, test) => {
     await office.restart({}, expense, 2 * DAY);
     await office.service.answer("taxi", "Approve", FINE, { user: mia });
     await office.cluster.pass();
-    const [{ context }] = await office.service.prompts({ role: "provider" });
+    const [prompt] = await office.service.prompts({ role: "provider" });
+    const context = prompt?.context as { session: string };
     expect(Object.keys(context).toSorted().join()).toBe(
       "Payout,idempotencyKey,params,participants,self,session",
     );
@@ -60,9 +61,7 @@ describe.each(ALL_STORES)("a started session on %s", (store, test) => {
       [taxi, taxi, { ...taxi, users: { manager: "mia" } }].map((each) => service.start(each)),
     );
     await service.start({ ...taxi, params: { currency: "EUR", cents: 30 } });
-    await refused(service.start({ ...taxi, params: { cents: 31 } }), "InvalidInput", {
-      reason: "Conflict",
-    });
+    await refused(service.start({ ...taxi, params: { cents: 31 } }), "InvalidInput");
     await refused(service.start({ ...taxi, users: { manager: max } }), "InvalidInput");
     const [first, ...others] = await service.list();
     expect([await service.cancel("taxi", "withdrawn"), others]).toEqual([true, []]);
