@@ -167,7 +167,12 @@ export class RoleHost {
   }
 
   #updatePrompts(): void {
+    const { log } = this.#options;
     this.#prompts?.update(() => this.#isResting());
+    // The result does not wait for members whom the lead has done without.
+    const isOpen = log.draft.result !== undefined && log.draft.isCompleted !== true;
+    if (isOpen && this.#isResting() && this.#role?.lead.end === "completed")
+      log.update((head) => withOutcome(head, "completed"));
     if ([...this.#held].every((deadline) => this.#prompts?.holds(deadline) === true)) return;
     this.#held.clear();
     this.#released.notify();

@@ -127,7 +127,7 @@ export class SessionPrompts {
       role,
       step,
       form: forms.findIndex(({ writes }) => writes?.event === event),
-      deadline: deadline && deadline / 1000,
+      deadline: deadline === undefined ? undefined : deadline / 1000,
       notice: settings.onPrompt && { at: 0, failures: 0 },
     };
     const fields = this.#fieldsOf(prompt);

@@ -28,7 +28,7 @@ export function storedError(error: ProtocolError): StoredError {
   return { code, reason, detail, what, todo, blamed, missing, step, role };
 }
 
-/** @param end of the server's roles, which are done, on the ledger */
+/** @param end of the server's roles on the ledger */
 export function withOutcome(head: Head, end: "completed" | ProtocolError | undefined): Head {
   if (end === "completed") return { ...head, isCompleted: true, error: undefined };
   const { ending, error } = head;
@@ -45,10 +45,11 @@ function endingError({ code = "Aborted", reason, why }: Ending): StoredError {
 
 /** A cancellation can come too late for a role that runs in another process. */
 export function isDecided(head: Head): boolean {
+  if (head.isCompleted === true && !head.isDone) return true;
   return !isOpen(head) && (head.isDone || head.isOpened !== true || isStalled(head));
 }
 
-/** For a session that is not open. */
+/** For a session that is decided, or not open. */
 export function outcomeOf(head: Head, protocol: string): SessionOutcome {
   const { isCompleted, result } = head;
   const failure = isCompleted === true ? undefined : (head.error ?? unrecordedError(head));

@@ -290,10 +290,17 @@ export class Actions {
     }
     const readsLost = this.#lacksLocal && open === undefined && step.isAgreed !== true;
     if (!readsLost && !isStepOver(this.#env, step, state, hasQuorum)) return true;
-    if (open !== undefined) waits.hurry(open);
-    else if (isCallOver(this.#env)) throw callOver(placeOf(this.#env, label));
-    else this.#lacksLocal = true;
+    const error = this.#skip(step);
+    if (error !== undefined) throw error;
     return false;
+  }
+
+  /** For a step that is over. Returns the error if its whole call is. */
+  #skip({ label, open }: Compute): ProtocolError | undefined {
+    if (open !== undefined) this.#hooks.waits.hurry(open);
+    else if (isCallOver(this.#env)) return callOver(placeOf(this.#env, label));
+    else this.#lacksLocal = true;
+    return undefined;
   }
 
   /** Inline code without `once` still runs in a late role: it may keep state on `device`, as the built-in protocols do. */
@@ -313,12 +320,11 @@ export class Actions {
     const { waits } = this.#hooks;
     const { label, open } = step;
     const watch = waits.answerWatch(label, open, isWritten);
-    if (open === undefined || state === undefined || !this.#isSkippable(step)) return watch;
-    const over = (): "over" | undefined => {
-      if (!isStepOver(this.#env, step, state)) return undefined;
-      waits.hurry(open);
-      return "over";
-    };
+    // A `local` action that has begun is awaited, but a person may never answer.
+    const mayEnd = (open !== undefined || isAsk(step.action)) && this.#isSkippable(step);
+    if (state === undefined || !mayEnd) return watch;
+    const over = (): ProtocolError | "over" | undefined =>
+      isStepOver(this.#env, step, state) ? (this.#skip(step) ?? "over") : undefined;
     return { ...watch, check: () => watch.check() ?? over() };
   }
 

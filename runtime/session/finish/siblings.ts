@@ -91,7 +91,9 @@ export function* awaitSiblings(
       (states.every(Boolean) || undefined)
     );
   };
-  if (!isServerAlone(env) && check() === undefined) confirm();
+  // A role with an optional message learns from the record that nobody waits for it.
+  const isRead = !isServerAlone(env) || others.some((name) => confirmation.isOptional(name));
+  if (isRead && check() === undefined) confirm();
   const end = yield* waitFor({
     ...abortWatch(abort.waitAt(label)),
     check,

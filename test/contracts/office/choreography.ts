@@ -29,6 +29,15 @@ export const hiring = choreography("hiring", {
   .broadcast("Offer", { by: "lead", schema: z.string() })
   .returns("Offer");
 
+export const memo = choreography("memo", {
+  roles: { lead: one, member: many },
+  session: "Memo . Read",
+  within: "1d",
+})
+  .broadcast("Memo", { by: "lead", schema: z.string() })
+  .local("Read", { at: "member", result: type<boolean>() })
+  .returns("Memo");
+
 export const standup = choreography("standup", {
   roles: { member: many },
   session: "News*",

@@ -97,7 +97,7 @@ describe.each(ALL_STORES)("a client's own session on %s", (store, test) => {
       await cluster.pass(30);
       const other = store === "memory" ? service : (await cluster.start()).service;
       if ("room" in place) await refused(other.start(taxi), "InvalidState");
-      const [{ id = "" } = {}] = await other.prompts({ role: "provider" });
+      const id = (await other.prompts({ role: "provider" }))[0]?.id ?? "";
       await other.answer(id, "Settled", "tx1");
       await cluster.pass(1);
       expect([run.value, await other.result(id)]).toEqual(["fine tx1", "fine tx1"]);

@@ -4,6 +4,7 @@ import { ask } from "../../../../hosts/server/index.ts";
 import { checkReceipt } from "../../../../runtime/index.ts";
 import { council } from "../../../contracts/council/generated/council.protocol.ts";
 import { hiring } from "../../../contracts/office/generated/hiring.protocol.ts";
+import { memo } from "../../../contracts/office/generated/memo.protocol.ts";
 import { standup } from "../../../contracts/office/generated/standup.protocol.ts";
 import { tracking } from "../../../contracts/office/generated/tracking.protocol.ts";
 import { form } from "../../../contracts/people/generated/form.protocol.ts";
@@ -171,6 +172,25 @@ describe.each(ALL_STORES)("a family on %s", (store, test) => {
     expect([listed, result, undone.toSorted()]).toEqual(
       end === "completes" ? [users, "hired", []] : [users, undefined, users.reviewer],
     );
+  });
+
+  test("ends without a member who has not answered the local step before its message", async () => {
+    const actions = { lead: asks("Veto", "Offer"), reviewer: { Book: ask, Score: () => 5 } };
+    const office = await begin(store, hiring, actions, { users });
+    for (const user of ["cy", "ann"]) await office.reply("Book", "read", { user });
+    await office.reply("Veto", "none");
+    await office.reply("Offer", "hired");
+    expect([await office.steps(), await office.service.result("s")]).toEqual([[], "hired"]);
+  });
+
+  test("gives the result while a member still has a last local step", async () => {
+    const actions = { lead: asks("Memo"), member: asks("Read") };
+    const office = await begin(store, memo, actions, { users: { member: ["ann"] } });
+    await office.reply("Memo", "hello");
+    expect([await office.steps(), await office.service.result("s")]).toEqual([["Read"], "hello"]);
+    await office.reply("Read", true, { user: "ann" });
+    await office.cluster.pass();
+    expect(await office.service.list({ ended: true })).toMatchObject([{ result: "hello" }]);
   });
 
   test("needs no single role beside it, but needs its users", async () => {
