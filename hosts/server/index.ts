@@ -1,6 +1,7 @@
 /** Plays roles on a server, for clients that call `connect` and for the application's own routes. Each session has a private ledger. */
 import { ProtocolError } from "../../dsl/errors.ts";
 import type { OfRoles } from "../../dsl/passing.ts";
+import type { PromptsIn } from "../../dsl/prompt.ts";
 import type { GivenParams, OnlyFor, Protocol } from "../../dsl/protocol.ts";
 import type { Participants } from "../../dsl/role.ts";
 import { systemEntropy as random } from "../../runtime/crypto/system-entropy.ts";
@@ -81,6 +82,7 @@ export function serve<
   Role extends Own = Own,
   Written = unknown,
   Input = unknown,
+  Http = undefined,
 >(
   protocol: Protocol<Params, Who, Inputs, Result, Input, Actions> & OnlyFor<Own>,
   options: RoleSettings<
@@ -92,10 +94,17 @@ export function serve<
     NoInfer<OfRoles<Actions, Role>> | KeepDurations<Written>,
     IfListed<OfRoles<NoInfer<Actions>, NoInfer<Role>>, Written>
   > &
-    MaybeClients<NoInfer<Who>, User> &
+    MaybeClients<NoInfer<Who>, User, Http> &
     PromptSettings<OfRoles<NoInfer<Actions>, NoInfer<Role>>, NoInfer<User>> &
     Playing<Role>,
-): WorkflowService<Params, Who, Result, OfRoles<Actions, Role>, User, GivenParams<Params, Input>>;
+): WorkflowService<
+  Params,
+  Who,
+  Result,
+  PromptsIn<OfRoles<Actions, Role>>,
+  User,
+  GivenParams<Params, Input>
+>;
 export function serve(protocol: AnyProtocol, settings: Settings): SessionService {
   return new ProtocolService(contextOf(protocol, settings));
 }

@@ -3,6 +3,7 @@ import type { IncomingMessage } from "node:http";
 import type { Awaitable } from "../../dsl/action.ts";
 import type { TypeWitness } from "../../dsl/global-type.ts";
 import type { Duration } from "../../dsl/duration.ts";
+import type { Prompt } from "../../dsl/prompt.ts";
 import type { Participants } from "../../dsl/role.ts";
 import type { Receipt } from "../../runtime/receipt/receipt.ts";
 import type { Orphan } from "../../runtime/session/journal/orphan.ts";
@@ -132,9 +133,10 @@ export interface PromptSettings<Actions, User> {
   readonly onPrompt?: (prompt: ServedPromptsIn<Actions, User>) => unknown;
 }
 
-/** Both options, or neither. */
-export type MaybeClients<Who, User> = Partial<ClientSettings<Who, User>> &
-  ({ readonly server?: never } | { readonly authenticate: {} });
+/** `server` needs `authenticate`. `Http` is inferred from `server`, since a union would lengthen every message. */
+export type MaybeClients<Who, User, Http> = Partial<ClientSettings<Who, User>> & {
+  readonly server?: Http | HttpServer;
+} & ([Http] extends [undefined] ? unknown : { readonly authenticate: {} });
 
 interface ServerSettings<Params, Who, Result, User> {
   /** The role or roles that the server plays, or `[]` for none. A client plays the rest, or shares them in a room. */
@@ -311,11 +313,11 @@ export interface WorkflowService<
   Params = unknown,
   Who = Participants,
   Result = unknown,
-  Actions = unknown,
+  Asked = Prompt,
   User = unknown,
   Given = Params,
 >
-  extends SessionService, Workflows<Given, Who, Result, Actions, User> {
+  extends SessionService, Workflows<Given, Who, Result, Asked, User> {
   /** The open sessions, the oldest first, or the ended ones. With `id`, that session in either state. */
   list(filter: SessionFilter): Promise<readonly ListedSession<Params, Who, Result, User>[]>;
   /** The open and the stalled sessions, of all processes on the store, the oldest first. */

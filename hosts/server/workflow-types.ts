@@ -25,22 +25,40 @@ export interface ServedPrompt<
 }
 
 /** A {@link ServedPrompt} for each action in the option `actions`: a union that narrows on `step`. */
-export type ServedPromptsIn<Actions, User> = unknown extends Actions
-  ? ServedPrompt<string, unknown, string, User>
-  : Served<PromptsIn<Actions>, User>;
+export type ServedPromptsIn<Actions, User> = Served<PromptsIn<Actions>, User>;
 
-type Served<Asked, User> =
-  Asked extends Prompt<infer Step, infer Context, never, infer Role>
-    ? ServedPrompt<Step, Omit<Context, Unstored>, Role, User>
+/** `Only` are the roles whose prompts are wanted. */
+type Served<Asked, User, Only = string> =
+  Asked extends Prompt<infer Step, infer Context, infer _Answer, infer Role>
+    ? [string extends Role ? Role : Role & Only] extends [never]
+      ? never
+      : ServedPrompt<Step, unknown extends Context ? unknown : Omit<Context, Unstored>, Role, User>
     : never;
 
 type Unstored = "device" | "entropy" | "signal" | "account" | "epoch" | "cast";
 
-type StepsIn<Actions> = PromptsIn<Actions> extends { readonly step: infer Step } ? Step : never;
+type StepsOf<Asked> = Asked extends { readonly step: infer Step } ? Step : never;
 
-type AnswerAt<Asked, Step> = Asked extends { step: Step; answer: (value: infer Value) => unknown }
+/** A literal step must be one of the service's. The compiler's message then lists those. */
+type KnownStep<Asked, Step> = string extends Step
+  ? Step
+  : Step extends StepsOf<Asked>
+    ? Step
+    : StepsOf<Asked>;
+
+/** The compiler checks a value only if it knows both its type and its step. The schema checks all. */
+type CheckedValue<Asked, Step, Value> = unknown extends Value
   ? Value
-  : never;
+  : string extends Step | StepsOf<Asked>
+    ? Value
+    : AnswerAt<Asked, Step>;
+
+/** With a union of steps, it must fit each. */
+type AnswerAt<Asked, Step> =
+  TakerAt<Asked, Step> extends (value: infer Value) => void ? Value : never;
+
+type TakerAt<Asked, Step> =
+  Asked extends Prompt<Step & string, unknown, infer Value> ? (value: Value) => void : never;
 
 /** By role, a user, or a list of users for a family. */
 export type UsersByRole<Who, User> = {
@@ -99,8 +117,8 @@ export interface SessionDetails<Params, Who, Result, User> {
   readonly error?: ProtocolError;
 }
 
-/** The methods by which an application drives the roles on its server. */
-export interface Workflows<Given, Who, Result, Actions, User> {
+/** The methods by which an application drives the roles on its server. `Asked` is the union of their prompts. */
+export interface Workflows<Given, Who, Result, Asked, User> {
   /**
    * Begins a session, and resolves once it is stored. A repeat does nothing.
    *
@@ -108,9 +126,9 @@ export interface Workflows<Given, Who, Result, Actions, User> {
    */
   start(options: StartOptions<Given, Who, User>): Promise<void>;
   /** The open prompts, the oldest first. */
-  prompts(
-    filter?: PromptFilter<keyof Who & string>,
-  ): Promise<readonly ServedPromptsIn<Actions, User>[]>;
+  prompts<Role extends keyof Who & string = keyof Who & string>(
+    filter?: PromptFilter<Role>,
+  ): Promise<readonly Served<Asked, User, Role>[]>;
   /**
    * Answers a prompt, and resolves once the answer is stored. `step` can be any `string`, and `value` can be `unknown`.
    *
@@ -119,12 +137,8 @@ export interface Workflows<Given, Who, Result, Actions, User> {
    */
   answer<Step extends string, Value>(
     id: string,
-    step: string extends Step ? Step : Step extends StepsIn<Actions> ? Step : StepsIn<Actions>,
-    value: unknown extends Value | Actions
-      ? Value
-      : string extends Step
-        ? Value
-        : AnswerAt<PromptsIn<Actions>, Step>,
+    step: KnownStep<Asked, Step>,
+    value: CheckedValue<Asked, Step, Value>,
     options?: AnswerOptions,
   ): Promise<void>;
   /** The session's result, now or when it ends. Rejects with its error. `signal` ends only this wait. */

@@ -97,6 +97,18 @@ export const generic = <Who extends Participants, Actions>(
 ) => agent.start(protocol, {} as never);
 `;
 
+/** So are those of services. */
+const services = `
+import { ask, serve } from "aura-choreography/server";
+import type { RoleActions } from "aura-choreography/dsl";
+import { checkout } from "./02-checkout/generated/checkout.protocol.ts";
+
+declare const shop: RoleActions<typeof checkout, "shop">;
+export const service = serve(checkout, { role: ["shop", "customer"], actions: { shop, customer: { Order: ask } } });
+export const inbox = () => service.prompts();
+export const history = () => service.list({ ended: true });
+`;
+
 const options = {
   target: "es2022",
   lib: ["es2023"],
@@ -119,6 +131,7 @@ describe("a project that uses the package", () => {
     writeFileSync(join(sources, "unfinished.ts"), unfinished);
     copyExample(join(root, "examples/02-checkout"), sources, ["choreography.ts", "generated"]);
     writeFileSync(join(sources, "runs.ts"), runs);
+    writeFileSync(join(sources, "services.ts"), services);
     generation = generate(folder, join("sources", caller, "choreography.ts"));
   });
 
