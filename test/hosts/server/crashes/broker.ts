@@ -7,9 +7,9 @@ import { ProtocolError } from "../../../../dsl/errors.ts";
 import { brokerage } from "../../../fixtures/protocols/brokerage/generated/brokerage.protocol.ts";
 import { localServer } from "../http.ts";
 import type { Call } from "./evidence.ts";
+import { report, retryOrReport } from "./report.ts";
 
 const [name = "", store = "", file = ""] = process.argv.slice(2);
-const report = (news: object): void => void process.send?.(news);
 let [shouldPause, wasPaused] = [false, false];
 
 async function act(call: Pick<Call, "session" | "step" | "key" | "basis">): Promise<string> {
@@ -34,7 +34,8 @@ const service = serve(brokerage, {
   lease: "10s",
   authenticate: ({ credential }) => credential,
   // The paused process reports that it has lost leases and database connections, and its action as interrupted.
-  onError: (error) => (wasPaused && isFromPause(error)) || retryOrReport(String(error)),
+  onError: (error): unknown =>
+    (wasPaused && isFromPause(error)) || retryOrReport(service, String(error)),
   onOrphan: ({ resumes, step }) => void (resumes || report({ error: `${step} is an orphan` })),
   actions: ({ session }) => ({
     broker: {
@@ -56,13 +57,6 @@ process.on("message", (order: "pause" | readonly string[]) => {
   else void audit(order).then(report);
 });
 report({ port });
-
-/** With a kill every second or two, three can hit one session, which then stalls for minutes. An operator would retry it. */
-function retryOrReport(text: string): void {
-  const id = /processes in a row have stopped.*service\.retry\("(\w+)"\)/.exec(text)?.[1];
-  if (id === undefined) report({ error: text });
-  else service.retry(id).catch((failure: unknown) => report({ error: String(failure) }));
-}
 
 function isFromPause(error: unknown): boolean {
   return (

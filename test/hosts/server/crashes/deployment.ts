@@ -1,7 +1,5 @@
 /** Server processes on one store behind a balancer, and their clients. It needs a build. */
-import { fork } from "node:child_process";
 import type { ChildProcess } from "node:child_process";
-import { once } from "node:events";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -11,31 +9,31 @@ import { brokerage } from "../../../fixtures/protocols/brokerage/generated/broke
 import { temporaryFolder } from "../../relay/harness.ts";
 import { Balancer } from "./balancer.ts";
 import type { Call, Deal, Evidence } from "./evidence.ts";
+import { Processes, newsOf } from "./processes.ts";
 
 interface News {
   readonly port?: number;
-  readonly error?: string;
   readonly stored?: readonly string[];
   readonly open?: number;
 }
 
 export class Deployment {
   /** The running processes, oldest first. */
-  readonly processes = new Map<string, ChildProcess>();
+  readonly processes: ReadonlyMap<string, ChildProcess>;
   /** What the servers' `onError` got, and the failures of clients. */
-  readonly errors: string[] = [];
-  readonly #store: string;
+  readonly errors: string[];
+  readonly #servers: Processes;
   readonly #file = join(temporaryFolder(), "calls");
   readonly #balancer = new Balancer();
   readonly #url = this.#balancer.listen();
-  readonly #kills = new Map<string, number>();
   readonly #deals: Promise<Deal>[] = [];
   readonly #end = new AbortController();
-  #launched = 0;
   #clients = 0;
 
   constructor(store: string) {
-    this.#store = store;
+    this.#servers = new Processes("broker", [store, this.#file]);
+    this.processes = this.#servers.running;
+    this.errors = this.#servers.errors;
     writeFileSync(this.#file, "");
     onTestFinished(async () => {
       this.#end.abort();
@@ -50,20 +48,13 @@ export class Deployment {
   }
 
   async launch(): Promise<void> {
-    const name = `server ${(this.#launched += 1)}`;
-    const program = "dist/test/hosts/server/crashes/broker.js";
-    const child = fork(program, [name, this.#store, this.#file], { execArgv: [] });
-    this.processes.set(name, child);
-    child.on("message", ({ error }: News) => error !== undefined && this.errors.push(error));
-    this.#balancer.backends.set(name, (await newsOf(child, "port")).port ?? 0);
+    const { name, child } = this.#servers.launch();
+    this.#balancer.backends.set(name, (await newsOf<News>(child, "port")).port ?? 0);
   }
 
   async kill(name: string): Promise<void> {
-    const child = this.processes.get(name);
-    this.processes.delete(name);
     this.#balancer.backends.delete(name);
-    if (child?.kill("SIGKILL") === true) await once(child, "exit");
-    this.#kills.set(name, Date.now());
+    await this.#servers.kill(name);
   }
 
   /** Every third deal is a room of two clients. */
@@ -86,13 +77,13 @@ export class Deployment {
   /** Waits for the clients, kills every server, and asks a new one what is stored. */
   async finish(): Promise<Evidence & { readonly open: number | undefined }> {
     const deals = await Promise.all(this.#deals);
-    const [calls, kills] = [this.calls(), new Map(this.#kills)];
+    const [calls, kills] = [this.calls(), new Map(this.#servers.kills)];
     await Promise.all([...this.processes.keys()].map((name) => this.kill(name)));
     await this.launch();
     const { sent, acknowledged, resumptions } = this.#balancer;
     const [auditor] = this.processes.values();
     auditor?.send([...new Set(acknowledged.map(({ session }) => session))]);
-    const { stored, open } = auditor === undefined ? {} : await newsOf(auditor, "stored");
+    const { stored, open } = auditor === undefined ? {} : await newsOf<News>(auditor, "stored");
     return { deals, calls, kills, sent, acknowledged, resumptions, stored: new Set(stored), open };
   }
 
@@ -115,11 +106,4 @@ export class Deployment {
       return String(error);
     });
   }
-}
-
-function newsOf(child: ChildProcess, field: keyof News): Promise<News> {
-  return new Promise((resolve, reject) => {
-    child.on("message", (news: News) => field in news && resolve(news));
-    child.once("exit", () => reject(new Error("the server has ended")));
-  });
 }

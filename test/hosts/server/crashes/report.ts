@@ -1,0 +1,11 @@
+/** How a server process of a crash test talks to the test. */
+import type { SessionService } from "../../../../hosts/server/index.ts";
+
+export const report = (news: object): void => void process.send?.(news);
+
+/** With a kill every second or two, three can hit one session, which then stalls for minutes. An operator would retry it. */
+export function retryOrReport(service: Pick<SessionService, "retry">, text: string): void {
+  const id = /processes in a row have stopped.*service\.retry\("([^"]+)"\)/.exec(text)?.[1];
+  if (id === undefined) report({ error: text });
+  else service.retry(id).catch((failure: unknown) => report({ error: String(failure) }));
+}
