@@ -13,6 +13,8 @@ export function differences(
 ): readonly string[] {
   // A stalled server still forwards messages, which a stopped one does not, and one without a store has no deployments.
   if (isServerLate(story) && rule === "server") return [];
+  // A simulated server without a role has no run to cancel.
+  if (story.fault?.kind === "cancels" && rolesOf(story, story.fault.device).length === 0) return [];
   if (story.hasRaces || racesOnOneDevice(story)) return [];
   const first = outcomeOf(story, one);
   const second = outcomeOf(story, other);

@@ -37,6 +37,12 @@ export function lackingActions(roles: readonly string[]): object {
   return Object.fromEntries(roles.map((role) => [role, { Renamed: () => ({}) }]));
 }
 
+/** The side effects that an error is about. */
+export function reportsIn(error: unknown): readonly Orphan[] {
+  const { orphan } = error as { orphan?: Orphan };
+  return orphan === undefined ? (doubtOf(error)?.steps ?? []) : [orphan];
+}
+
 export class Application {
   readonly story: Story;
   readonly history = new History();
@@ -99,14 +105,18 @@ export class Process {
   }
 
   /** As a handler or an `actions` function gives them. */
-  actions(roles: readonly string[], defect?: Defect): object {
+  actions(
+    roles: readonly string[],
+    defect?: Defect,
+    processOf = (_self: string): Process => this,
+  ): object {
     const { story, history } = this.#app;
     const isBlip =
       story.failsToResume === true && history.has("resumed", this.#device) && this.#resumes++ === 0;
     if (defect === "throws" || isBlip) throw DOWN;
     return defect === "lacks an action"
       ? lackingActions(roles)
-      : this.#app.actions(roles, () => this);
+      : this.#app.actions(roles, processOf);
   }
 
   readonly save = (value: unknown): void => this.record({ kind: "saved", value });
@@ -118,8 +128,7 @@ export class Process {
   /** @returns whether the error is about side effects */
   readonly onError = (error: unknown): boolean => {
     if (!(error instanceof ProtocolError)) return false;
-    const { orphan } = error as { orphan?: Orphan };
-    const steps = orphan === undefined ? (doubtOf(error)?.steps ?? []) : [orphan];
+    const steps = reportsIn(error);
     const kind = error.reason === "CompletedElsewhere" ? "kept elsewhere" : "in doubt";
     for (const step of steps) this.#report(kind, step);
     return steps.length > 0 || kind === "kept elsewhere";
@@ -134,7 +143,7 @@ export class Process {
     this.record({ kind: "joined" });
     void run.result.then((value) => this.record({ kind: "completed", value }), this.onFailure);
     void this.#observe(run);
-    for await (const prompt of run.prompts()) this.#show(prompt);
+    for await (const prompt of run.prompts()) this.show(prompt);
   }
 
   async #observe(run: Run): Promise<void> {
@@ -209,7 +218,7 @@ export class Process {
     }
   }
 
-  #show(prompt: Prompt): void {
+  show(prompt: Prompt): void {
     const step = this.#step(prompt.step);
     this.record({ kind: "started", step, key: (prompt.context as Context).idempotencyKey });
     const answer = (): void =>

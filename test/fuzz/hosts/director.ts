@@ -8,7 +8,7 @@ import type { Deal } from "./compile.ts";
 import { WITHIN } from "./contract.ts";
 import type { History } from "./history.ts";
 import type { Host, Stage } from "./stages/stage.ts";
-import { RETRY_DELAY, SERVER, devicesOf, incidentsOf, isServerLate } from "./story.ts";
+import { RETRY_DELAY, SERVER, clientsOf, devicesOf, incidentsOf, isServerLate } from "./story.ts";
 import type { Incident, Story } from "./story.ts";
 
 /** Seconds: for everyone to reconnect, for the waits that follow a role's end, and for all deadlines of a contract. */
@@ -58,7 +58,8 @@ class Director {
     const { story, history } = this.#app;
     await this.#answerCalls(GRACE, () => this.#waiting().length === 0);
     if (story.isImpatient && history.has("answered", undefined, story.contract.steps.at(-1)))
-      for (const device of this.#waiting()) if (device !== SERVER) await this.#cancel(device);
+      for (const device of this.#waiting())
+        if (clientsOf(story).includes(device)) await this.#cancel(device);
     await this.#answerCalls(ALL_DEADLINES, () => this.#waiting().length === 0);
     await this.#answerCalls(GRACE);
   }

@@ -6,14 +6,16 @@ import type { Deal } from "./compile.ts";
 import { play } from "./director.ts";
 import type { History } from "./history.ts";
 import { violations } from "./model.ts";
+import { onServer } from "./on-server.ts";
 import { simulated } from "./stages/fleet.ts";
 import { homes } from "./stages/homes.ts";
 import { served } from "./stages/served.ts";
 import type { Host } from "./stages/stage.ts";
+import { started } from "./stages/started.ts";
 import { randomStory, storyText } from "./story.ts";
 import type { Story } from "./story.ts";
 
-/** The others are compared with the first of their rule. */
+/** The others are compared with the first of their rule and their version of the story. */
 export const HOSTS: readonly Host[] = [
   simulated("fleet"),
   homes("account"),
@@ -21,6 +23,13 @@ export const HOSTS: readonly Host[] = [
   simulated("fleet with a server"),
   served("serve with a store"),
   served("serve"),
+  {
+    ...simulated("fleet with a server"),
+    name: "fleet with people on the server",
+    retell: onServer,
+  },
+  started("start with a store"),
+  started("start"),
 ];
 /** Stories whose contracts share a call of the generator. */
 const BATCH = 100;
@@ -39,7 +48,12 @@ export async function* verdicts(seeds: readonly number[], hosts = HOSTS): AsyncI
     const protocols = await compile(stories.map(({ contract }) => contract));
     for (const [seed, protocol] of protocols)
       for (const story of stories.filter(({ contract }) => contract.seed === seed))
-        yield await judge(story, protocol, hosts);
+        for (const retell of new Set(hosts.map((host) => host.retell)))
+          yield await judge(
+            retell?.(story) ?? story,
+            protocol,
+            hosts.filter((host) => host.retell === retell),
+          );
   }
 }
 

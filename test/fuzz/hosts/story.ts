@@ -41,6 +41,8 @@ export interface Story {
   readonly contract: Contract;
   /** The devices of each role. */
   readonly cast: Readonly<Record<string, readonly string[]>>;
+  /** Family members that are parties inside the server, where a host can do that. */
+  readonly membersOnServer?: readonly string[];
   /** The steps that have an `undo`, that are prompts, and that pass their signal to a short real wait. */
   readonly undone: readonly Step[];
   readonly asked: readonly Step[];
@@ -170,6 +172,12 @@ export function devicesOf(setting: Setting): readonly string[] {
   return DEVICES.filter((device) => rolesOf(setting, device).length > 0);
 }
 
+/** The devices that connect to a server. */
+export function clientsOf(story: Story): readonly string[] {
+  const inside = [SERVER, ...(story.membersOnServer ?? [])];
+  return devicesOf(story).filter((device) => !inside.includes(device));
+}
+
 /** @param named how a host names a device */
 export function participantsOf(story: Story, named = (device: string) => device) {
   return Object.fromEntries(
@@ -209,6 +217,7 @@ export function storyText(story: Story): string {
   if (story.isImpatient) plot.push("waiting clients cancel at the end");
   if (story.defect !== undefined) plot.push(`an absent device ${story.defect}`);
   if (story.failsToResume === true) plot.push("each first resume fails");
+  for (const member of story.membersOnServer ?? []) plot.push(`${member} is on the server`);
   if (story.hasRaces) plot.push("with races");
   return [
     contractText(story.contract),

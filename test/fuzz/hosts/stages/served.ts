@@ -7,12 +7,13 @@ import { ProtocolError } from "../../../../dsl/errors.ts";
 import { connect } from "../../../../hosts/client/index.ts";
 import type { ConnectedRun } from "../../../../hosts/client/index.ts";
 import { Cluster } from "../../../hosts/server/cluster.ts";
+import type { AnyProtocol } from "../../../hosts/server/cluster.ts";
 import { edited } from "../../../runtime/scripts.ts";
 import { Process, lackingActions } from "../application.ts";
 import type { Application } from "../application.ts";
 import type { Deal } from "../compile.ts";
 import { FAMILY } from "../contract.ts";
-import { SERVER, devicesOf, playersOf, rolesOf } from "../story.ts";
+import { SERVER, clientsOf, playersOf, rolesOf } from "../story.ts";
 import type { Defect } from "../story.ts";
 import type { Host, Stage } from "./stage.ts";
 
@@ -20,7 +21,8 @@ import type { Host, Stage } from "./stage.ts";
 const FOLDERS = existsSync("/dev/shm") ? "/dev/shm" : tmpdir();
 
 /** Without a store, a session ends 150 seconds after its client was last heard, which is shortly before it stops. */
-const MAX_ABSENCE = 140;
+export const MAX_ABSENCE = 140;
+export const ROOM = "room";
 
 export function served(name: "serve" | "serve with a store"): Host {
   const start: Host["start"] = (protocol, app) =>
@@ -28,21 +30,23 @@ export function served(name: "serve" | "serve with a store"): Host {
   return { name, rule: "server", start, ...(name === "serve" && { maxAbsence: MAX_ABSENCE }) };
 }
 
-class ServedStage implements Stage {
+export class ServedStage implements Stage {
+  protected readonly app: Application;
+  protected readonly cluster: Cluster;
+  protected readonly room: string | undefined;
   readonly #protocol: Deal;
-  readonly #app: Application;
   readonly #clients: readonly string[];
   readonly #folder = mkdtempSync(join(FOLDERS, "aura-story-"));
-  readonly #cluster: Cluster;
   readonly #processes = new Map<string, Process>();
   readonly #runs = new Map<string, ConnectedRun<unknown>>();
 
   constructor(protocol: Deal, app: Application, hasStore: boolean) {
     const store = hasStore ? join(this.#folder, SERVER) : undefined;
     this.#protocol = protocol;
-    this.#app = app;
-    this.#clients = devicesOf(app.story).filter((device) => device !== SERVER);
-    this.#cluster = new Cluster(store, protocol, {});
+    this.app = app;
+    this.#clients = clientsOf(app.story);
+    this.room = this.#clients.length > 1 ? ROOM : undefined;
+    this.cluster = new Cluster(store, protocol, {});
   }
 
   async start(): Promise<this> {
@@ -51,33 +55,33 @@ class ServedStage implements Stage {
   }
 
   now(): number {
-    return this.#cluster.time.epoch();
+    return this.cluster.time.epoch();
   }
 
   pass(seconds: number, until: () => boolean): Promise<void> {
-    return this.#cluster.pass(seconds, until);
+    return this.cluster.pass(seconds, until);
   }
 
   /** A client that has its outcome would start a new session by connecting again. */
   canStop(device: string): boolean {
     return device === SERVER
-      ? this.#cluster.store !== undefined
-      : !this.#app.history.hasEnded(device);
+      ? this.cluster.store !== undefined
+      : !this.app.history.hasEnded(device);
   }
 
   async stop(device: string): Promise<void> {
     this.#processes.get(device)?.kill();
     if (device !== SERVER) return void this.#runs.get(device)?.close();
-    for (const { kill, machine } of this.#cluster.processes) {
+    for (const { kill, machine } of this.cluster.processes) {
       kill();
       await machine.closeTables();
     }
   }
 
   async resume(device: string): Promise<void> {
-    const process = new Process(this.#app, device);
+    const process = new Process(this.app, device);
     this.#processes.set(device, process);
-    if (device === SERVER) await this.#serve(process);
+    if (device === SERVER) await this.serve(process);
     else this.#visit(device, process);
   }
 
@@ -94,9 +98,9 @@ class ServedStage implements Stage {
 
   /** A client has no function for its actions, and one that alone lacks the version aborts. So it always lacks an action. */
   async misdeploy(device: string, defect: Defect): Promise<void> {
-    const process = new Process(this.#app, device);
+    const process = new Process(this.app, device);
     this.#processes.set(device, process);
-    if (device === SERVER) await this.#serve(process, defect);
+    if (device === SERVER) await this.serve(process, defect);
     else
       await rejects(this.#connect(device, process, true).result, {
         code: "InvalidInput",
@@ -105,19 +109,19 @@ class ServedStage implements Stage {
 
   cancel(device: string): void {
     if (device !== SERVER) return this.#runs.get(device)?.cancel();
-    for (const { service } of this.#cluster.processes)
+    for (const { service } of this.cluster.processes)
       void service.list().then((open) => Promise.all(open.map(({ id }) => service.cancel(id))));
   }
 
   async close(): Promise<void> {
     for (const device of this.#processes.keys()) await this.stop(device);
-    await this.#cluster.pass();
-    await this.#cluster.close();
+    await this.cluster.pass();
+    await this.cluster.close();
     rmSync(this.#folder, { recursive: true });
   }
 
-  async #serve(process: Process, defect?: Defect): Promise<void> {
-    const { story } = this.#app;
+  protected async serve(process: Process, defect?: Defect): Promise<void> {
+    const { story } = this.app;
     const role = rolesOf(story, SERVER);
     const members = playersOf(story, FAMILY).length;
     const save = (value: unknown): void => {
@@ -126,7 +130,7 @@ class ServedStage implements Stage {
     };
     const isFunction = story.defect !== undefined || story.failsToResume === true;
     if (defect === undefined) process.record({ kind: "joined" });
-    await this.#cluster.start(
+    await this.cluster.start(
       {
         role,
         ...(members > 0 && { families: { [FAMILY]: members } }),
@@ -138,21 +142,25 @@ class ServedStage implements Stage {
         onError: (error) =>
           void (isStall(error) || process.onError(error) || process.onFailure(error)),
       },
-      defect === "lacks the version" ? edited(this.#protocol) : this.#protocol,
+      this.version(defect),
     );
   }
 
+  protected version(defect?: Defect): AnyProtocol {
+    return defect === "lacks the version" ? edited(this.#protocol) : this.#protocol;
+  }
+
   #connect(device: string, process: Process, isLacking = false): ConnectedRun<unknown> {
-    const { network, time } = this.#cluster;
-    const role = rolesOf(this.#app.story, device);
+    const { network, time } = this.cluster;
+    const role = rolesOf(this.app.story, device);
     const run = connect(this.#protocol, {
       url: network.url,
       time,
       role,
       credential: device,
-      room: this.#clients.length > 1 ? "room" : undefined,
+      room: this.room,
       folder: join(this.#folder, device),
-      actions: isLacking ? lackingActions(role) : this.#app.actions(role, () => process),
+      actions: isLacking ? lackingActions(role) : this.app.actions(role, () => process),
       onOrphan: process.onOrphan,
       onError: process.onError,
     });

@@ -1,7 +1,7 @@
 /** What a host must offer to have stories played on it. */
 import type { Application } from "../application.ts";
 import type { Deal } from "../compile.ts";
-import type { Defect } from "../story.ts";
+import type { Defect, Story } from "../story.ts";
 
 /** Whose records decide whether a session's effects are kept. */
 export type Rule = "peers" | "server";
@@ -14,6 +14,8 @@ export interface Host {
   readonly rule: Rule;
   /** Seconds after which it gives up on an absent device. From then on, it may differ from the other hosts. */
   readonly maxAbsence?: number;
+  /** It plays this version of each story, and is compared with hosts that play the same. */
+  readonly retell?: (story: Story) => Story;
   /** Starts the story's session on all its devices. */
   readonly start: (protocol: Deal, app: Application) => Promise<Stage>;
 }
