@@ -7,6 +7,8 @@ export interface DatabaseOwner {
   readonly program: string;
   /** As in "cannot use its database". */
   readonly store: string;
+  /** How an error begins, if it is not that program's own. */
+  readonly subject?: string;
   /** What to call PostgreSQL's server, so that it is not taken for the program. */
   readonly postgres: string;
   /** Another way to make space on a full disk, as in "or delete the messages". */
@@ -34,13 +36,13 @@ export const RELAY: DatabaseOwner = {
 };
 
 export function unusable(
-  { program, store }: DatabaseOwner,
+  { program, store, subject = `the ${program} cannot use its ${store}` }: DatabaseOwner,
   database: string,
   { what, todo }: Fault,
 ): ProtocolError {
   return new ProtocolError({
     code: "Storage",
-    what: `the ${program} cannot use its ${store} ${database}: ${what}`,
+    what: `${subject} ${database}: ${what}`,
     todo,
   });
 }

@@ -59,6 +59,11 @@ export function isBusy(error: unknown): boolean {
   return resultCode(error) === BUSY;
 }
 
+/** A connection that may not write the log's index must wait for the writer to set it up. */
+export function isTransientForReader(error: unknown): boolean {
+  return [BUSY, READONLY].includes(resultCode(error));
+}
+
 /** SQLite reports an exceeded quota, and no space for its index file, as I/O errors. */
 export function mayLackSpace(error: unknown): boolean {
   return (

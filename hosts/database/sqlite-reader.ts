@@ -1,0 +1,75 @@
+/** Reads a SQLite file beside the process that serves it, and creates or changes no file. */
+import { accessSync, constants, existsSync, statSync } from "node:fs";
+import { pathToFileURL } from "node:url";
+import Sqlite from "libsql";
+import type { TimeSource } from "../../runtime/time/time-source.ts";
+import { DEADLINE_MS, pause } from "./connection.ts";
+import type { DatabaseConnection } from "./connection.ts";
+import { unusable } from "./owner.ts";
+import type { DatabaseOwner } from "./owner.ts";
+import { isTransientForReader, sqliteError } from "./sqlite-errors.ts";
+import { targetOf } from "./sqlite-file.ts";
+
+const RETRY_MS = 20;
+
+/** Plain `mode=ro` would create a missing log and index, which the server's user may then be unable to write. See https://www.sqlite.org/uri.html */
+const MODES = {
+  shared: "readonly_shm=1",
+  withoutLog: "immutable=1",
+  withoutIndex: "vfs=unix-none",
+} as const;
+
+interface FileState {
+  readonly mode: keyof typeof MODES;
+  /** Changes when a connection may no longer be used. */
+  readonly stamp: string;
+}
+
+export function sqliteReader(
+  file: string,
+  clock: TimeSource,
+  owner: DatabaseOwner,
+): DatabaseConnection {
+  const path = targetOf(file);
+  let open: { readonly sqlite: Sqlite.Database; readonly stamp: string } | undefined;
+  const close = (): void => {
+    open?.sqlite.close();
+    open = undefined;
+  };
+  const query: DatabaseConnection["query"] = async (sql, parameters = []) => {
+    for (const deadline = clock.epoch() + DEADLINE_MS; clock.epoch() < deadline;) {
+      const { mode, stamp } = stateOf(path);
+      try {
+        open ??= { sqlite: connect(path, mode), stamp };
+        const rows = open.sqlite.prepare(sql.replaceAll("$", "?")).all([...parameters]);
+        if (stateOf(path).stamp === open.stamp) return rows;
+      } catch (error) {
+        const isCurrent = stateOf(path).stamp === (open?.stamp ?? stamp);
+        if (isCurrent && !isTransientForReader(error)) throw sqliteError(owner, path, error);
+      }
+      close();
+      await pause(clock, RETRY_MS);
+    }
+    throw unusable(owner, path, { what: "another program keeps it busy", todo: "Try again" });
+  };
+  return { isShared: true, query, close: async () => close() };
+}
+
+function connect(path: string, mode: FileState["mode"]): Sqlite.Database {
+  for (const each of [path, `${path}-wal`, `${path}-shm`].filter(existsSync))
+    accessSync(each, constants.R_OK);
+  const sqlite = new Sqlite(`${pathToFileURL(path).href}?mode=ro&${MODES[mode]}`, { timeout: 0 });
+  // This keeps the index in memory. That VFS takes no locks.
+  if (mode === "withoutIndex") sqlite.exec("PRAGMA locking_mode = EXCLUSIVE");
+  return sqlite;
+}
+
+/** Without the index no server runs, but one may start during a read. */
+function stateOf(path: string): FileState {
+  const [main, log, index] = ["", "-wal", "-shm"].map((end) =>
+    statSync(path + end, { throwIfNoEntry: false }),
+  );
+  if (log !== undefined && index !== undefined) return { mode: "shared", stamp: `${index.ino}` };
+  const mode = (log?.size ?? 0) === 0 ? "withoutLog" : "withoutIndex";
+  return { mode, stamp: `${main?.mtimeMs} ${log?.mtimeMs}` };
+}

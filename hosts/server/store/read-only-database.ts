@@ -1,0 +1,60 @@
+/** Opens a session store for an operator. Unlike a server, it sets nothing up. Each driver is loaded on demand. */
+import { statSync } from "node:fs";
+import { join } from "node:path";
+import { ProtocolError } from "../../../dsl/errors.ts";
+import { fileError } from "../../../dsl/file-error.ts";
+import { wallClock } from "../../../runtime/time/wall-clock.ts";
+import { isPostgresUrl } from "../../database/connection.ts";
+import type { DatabaseConnection } from "../../database/connection.ts";
+import { SERVER } from "./session-database.ts";
+import { sessionQueries } from "./session-queries.ts";
+import type { SessionTables } from "./session-tables.ts";
+
+const OWNER = { ...SERVER, subject: "this command cannot read the session store" };
+
+/** @param store a folder, or a PostgreSQL URL */
+export async function openReadOnly(store: string): Promise<DatabaseConnection> {
+  const clock = wallClock({ epochMs: 1 });
+  if (isPostgresUrl(store))
+    return (await import("./postgres-reader.ts")).postgresReader(store, clock, OWNER);
+  const path = databaseIn(store);
+  return (await import("../../database/sqlite-reader.ts")).sqliteReader(path, clock, OWNER);
+}
+
+function databaseIn(folder: string): string {
+  const [path, lenient] = [join(folder, "sessions.db"), { throwIfNoEntry: false } as const];
+  try {
+    if (
+      statSync(folder, lenient)?.isDirectory() === true &&
+      statSync(path, lenient)?.isFile() === true
+    )
+      return path;
+  } catch (error) {
+    throw fileError("Storage", `${OWNER.subject} ${folder}`, error);
+  }
+  throw new ProtocolError({
+    code: "InvalidInput",
+    what: `there is no session store in ${folder}`,
+    todo: "Pass the store option of serve: the folder that holds sessions.db, or a postgres:// URL",
+  });
+}
+
+/** @param service as the tables have it */
+export function readOnlyTables(
+  { query, close }: DatabaseConnection,
+  service: string,
+): SessionTables {
+  const writes = { write: refuseWrite, truncate: refuseWrite, expire: refuseWrite };
+  return {
+    ...sessionQueries(query, service),
+    ...writes,
+    service,
+    isShared: true,
+    opening: "",
+    close,
+  };
+}
+
+function refuseWrite(): never {
+  throw new TypeError("the session store is open for reading only");
+}

@@ -1,0 +1,165 @@
+/** Reads the sessions of all services in a store, beside the servers that run them. */
+import * as v from "valibot";
+import { ProtocolError } from "../../../dsl/errors.ts";
+import { readRecord } from "../../../runtime/event/record.ts";
+import { makeReceipt } from "../../../runtime/receipt/make.ts";
+import type { Receipt } from "../../../runtime/receipt/receipt.ts";
+import { isPostgresUrl } from "../../database/connection.ts";
+import type { DatabaseConnection } from "../../database/connection.ts";
+import { PartyLedger } from "../../wire/ledger.ts";
+import { SERVER } from "../../wire/roles.ts";
+import { partiesOf } from "../state/gathering.ts";
+import type { Head } from "../state/head.ts";
+import { openReadOnly, readOnlyTables } from "./read-only-database.ts";
+import { folderKey, serverKey, sharedKey } from "./server-keys.ts";
+import type { ServerKey } from "./server-keys.ts";
+import { SELECT_VERSION, refuseNewerSchema } from "./session-database.ts";
+import { SessionRow, kindOf, roomHash, startedId } from "./session-row.ts";
+import type { HeadRow, Revision } from "./session-row.ts";
+import type { SessionTables, StoredHead } from "./session-tables.ts";
+
+/** Each query is short, so that it holds up no checkpoint or vacuum. */
+const PAGE = 200;
+const HEADS = "SELECT id, version, kind, head FROM aura_sessions WHERE service = $1";
+const ALL = `${HEADS} AND id > $2 ORDER BY id LIMIT $3`;
+const NEXT_SERVICE =
+  "SELECT service FROM aura_sessions WHERE service > $1 ORDER BY service LIMIT 1";
+const MIN_PREFIX = 8;
+
+const services = v.array(v.object({ service: v.string() }));
+const bytes = v.pipe(
+  v.union([v.instance(ArrayBuffer), v.instance(Uint8Array)]),
+  v.transform((value): Uint8Array => new Uint8Array(value)),
+);
+const heads = v.array(
+  v.object({ id: v.string(), version: v.number(), kind: v.string(), head: bytes }),
+);
+
+export interface StoredSession {
+  readonly head: Head;
+  /** Absent until the session has begun. */
+  readonly receipt: Receipt | undefined;
+}
+
+/**
+ * @param store a folder, or a PostgreSQL URL
+ * @param secretKeys beside the key that the store may hold
+ * @throws ProtocolError `InvalidInput` or `Storage` without a readable store; `Outdated` for a newer one
+ */
+export async function readStore<T>(
+  store: string,
+  secretKeys: readonly Uint8Array[],
+  read: (services: readonly ServiceReader[]) => Promise<T>,
+): Promise<T> {
+  const database = await openReadOnly(store);
+  try {
+    refuseNewerSchema((await database.query(SELECT_VERSION))[0]);
+    const kept = isPostgresUrl(store)
+      ? await sharedKey(readOnlyTables(database, ""), false)
+      : folderKey(store, false);
+    const keys = [...secretKeys.map(serverKey), kept].filter((key) => key !== undefined);
+    const names = await servicesAfter(database, "");
+    return await read(names.map((name) => new ServiceReader(database, name, keys)));
+  } finally {
+    await database.close();
+  }
+}
+
+async function servicesAfter(database: DatabaseConnection, last: string): Promise<string[]> {
+  const [next] = v.parse(services, await database.query(NEXT_SERVICE, [last]));
+  return next === undefined ? [] : [next.service, ...(await servicesAfter(database, next.service))];
+}
+
+export class ServiceReader {
+  readonly #database: DatabaseConnection;
+  readonly #tables: SessionTables;
+  readonly #keys: readonly ServerKey[];
+
+  constructor(database: DatabaseConnection, service: string, keys: readonly ServerKey[]) {
+    [this.#database, this.#tables, this.#keys] = [
+      database,
+      readOnlyTables(database, service),
+      keys,
+    ];
+  }
+
+  /**
+   * Each session, or why it cannot be read.
+   *
+   * @param scope `active` leaves out those that have ended and need no process
+   */
+  async *sessions(scope: "all" | "active"): AsyncGenerator<HeadRow | ProtocolError> {
+    const all: SessionTables["list"] = (after, limit) => this.#heads(ALL, after, limit);
+    for (const list of scope === "all" ? [all] : [this.#tables.unsettled, this.#tables.list])
+      for (let after: string | undefined = ""; after !== undefined;) {
+        const page = await list(after, PAGE);
+        for (const row of page) yield this.#decrypted(row);
+        after = page[PAGE - 1]?.id;
+      }
+  }
+
+  /** The tables have only a hash of the name, so it is unknown until some session has begun. */
+  async protocol(): Promise<string | undefined> {
+    for await (const row of this.sessions("all")) {
+      if (row instanceof ProtocolError || row.head.isOpened !== true) continue;
+      // Another session may be undamaged.
+      const [first] = (await this.#revision(row.id).catch(() => undefined))?.events ?? [];
+      const record = first && readRecord(first);
+      if (record?.kind === "opened") return record.session.protocol;
+    }
+    return undefined;
+  }
+
+  /** The rows with this id of the application, this open room, or this beginning of a row's or a ledger's id. */
+  async find(name: string): Promise<readonly string[]> {
+    const [started] = await this.#heads(`${HEADS} AND id = $2`, startedId(name));
+    const exact = started?.id ?? (await this.#tables.find("room", roomHash(name)));
+    if (exact !== undefined) return [exact];
+    if (name.length < MIN_PREFIX || !/^[\da-f]+$/.test(name)) return [];
+    const by = (column: string): Promise<StoredHead[]> =>
+      this.#heads(`${HEADS} AND ${column} >= $2 AND ${column} < $3 LIMIT 5`, name, `${name}~`);
+    return [...new Set([...(await by("id")), ...(await by("session"))].map(({ id }) => id))];
+  }
+
+  /** @throws ProtocolError without its key, or if it is damaged or of a newer format */
+  async read(id: string): Promise<StoredSession | undefined> {
+    const revision = await this.#revision(id);
+    if (revision === undefined) return undefined;
+    const { head, events, key } = revision;
+    if (head.isOpened !== true || head.session === undefined) return { head, receipt: undefined };
+    const party = new PartyLedger(partiesOf(head, key.signing.publicKey), SERVER);
+    party.ledger.hasGaps = head.dropped !== undefined;
+    for (const event of events) party.restore(event.bytes);
+    return { head, receipt: makeReceipt(party.ledger, head.session) };
+  }
+
+  async #revision(id: string): Promise<(Revision & { readonly key: ServerKey }) | undefined> {
+    const row = await this.#tables.read(id, 0);
+    if (row === undefined) return undefined;
+    const key = this.#keyOf(row);
+    return { ...new SessionRow(this.#tables, id, key).revisionOf(row), key };
+  }
+
+  async #heads(sql: string, ...parameters: readonly (string | number)[]): Promise<StoredHead[]> {
+    return v.parse(heads, await this.#database.query(sql, [this.#tables.service, ...parameters]));
+  }
+
+  #decrypted(row: StoredHead): HeadRow | ProtocolError {
+    try {
+      return { ...row, head: new SessionRow(this.#tables, row.id, this.#keyOf(row)).headOf(row) };
+    } catch (error) {
+      if (error instanceof ProtocolError) return error;
+      throw error;
+    }
+  }
+
+  #keyOf({ kind }: StoredHead): ServerKey {
+    const key = this.#keys.find((each) => kind.endsWith(kindOf("", each)));
+    if (key !== undefined) return key;
+    throw new ProtocolError({
+      code: "InvalidInput",
+      what: "the key that encrypts the session is missing",
+      todo: "Put the secretKey that it began with in AURA_SECRET_KEY, or name a file with --key-file",
+    });
+  }
+}
