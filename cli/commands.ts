@@ -64,6 +64,11 @@ export const commands: readonly AddCommand[] = [
     async () => (await import("./ledger.ts")).addLedger,
   ),
   onDemand(
+    "sessions",
+    "list the sessions in a server's store, or explore one, read-only",
+    async () => (await import("./sessions.ts")).addSessions,
+  ),
+  onDemand(
     "receipt",
     "export or verify the signed record of a session",
     async () => (await import("./receipt.ts")).addReceipt,

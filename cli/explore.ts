@@ -52,7 +52,7 @@ async function write(protocol: string, flags: ExploreFlags, out: string, host: C
 
 /** @returns the exit code */
 async function show(protocol: string, flags: ExploreFlags, host: CommandHost): Promise<0 | 2> {
-  const { openInBrowser, startExplorer } = await import("./explorer/server.ts");
+  const { openInBrowser, pageFor, startExplorer } = await import("./explorer/server.ts");
   const { followLedger } = await import("./explorer/live.ts");
   const { choreographyIn } = await import("./explorer/page.ts");
   const { replay = [], run = [], port, open } = flags;
@@ -61,7 +61,7 @@ async function show(protocol: string, flags: ExploreFlags, host: CommandHost): P
     ...run.flatMap((from) => ["--run", from]),
     ...trialArguments(flags),
   ];
-  const server = await startExplorer([protocol, ...runs], port, systemEntropy);
+  const server = await startExplorer(() => pageFor([protocol, ...runs]), port, systemEntropy);
   try {
     // While watching, a mistake is shown on the page until it is mended.
     const failure = flags.watch === true && run.length === 0 ? undefined : await server.failure();

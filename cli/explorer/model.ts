@@ -83,6 +83,8 @@ interface ShownPart {
 /** What happened, moment by moment. */
 export interface ShownRun {
   readonly title: string;
+  /** The present state of a stored session, without a full stop. Such a run opens at its end. */
+  readonly status?: string;
   readonly lanes: readonly Lane[];
   readonly moments: readonly Moment[];
   readonly arrows: readonly Arrow[];
@@ -158,6 +160,8 @@ export interface ShownWait {
   readonly need: number;
   /** Its deadline. Missing if it has none, or if the wait was not observed, but inferred from what was written. */
   readonly until?: number | undefined;
+  /** The lane's own step is an open prompt. */
+  readonly isPrompt?: boolean;
 }
 
 export function nameOf(lane: Lane | undefined): string {

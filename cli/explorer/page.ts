@@ -75,12 +75,14 @@ export async function explorerPage(
     if (!(error instanceof ProtocolError)) throw error;
     doubts.push(error.message);
   }
-  const data = { explored: { ...shown, runs: [...given, ...played], doubts }, simulator };
-  const page = pageOf("explorer/browser/main", [
-    `Object.assign(globalThis, ${JSON.stringify(data)})`,
-  ]);
+  const page = pageWith({ ...shown, runs: [...given, ...played], doubts }, simulator);
   const empty = signed.filter(({ moments }) => moments.length === 0);
   return { page, doubts: [...doubts, ...empty.map(({ title }) => title)] };
+}
+
+export function pageWith(shown: Explored, simulator?: string): string {
+  const data = JSON.stringify({ explored: shown, simulator });
+  return pageOf("explorer/browser/main", [`Object.assign(globalThis, ${data})`]);
 }
 
 /** @param name of the choreography, where the file has several */

@@ -23,9 +23,13 @@ export interface ExplorerServer {
   readonly close: () => void;
 }
 
-/** @param args what `aura explore` is given, without where to write */
+interface MadePage {
+  readonly page: string;
+  readonly failure?: string;
+}
+
 export async function startExplorer(
-  args: readonly string[],
+  makePage: () => Promise<MadePage>,
   port: number,
   random: RandomBytes,
 ): Promise<ExplorerServer> {
@@ -36,7 +40,7 @@ export async function startExplorer(
   const listeners = new Set<ServerResponse>();
   const runs = new Map<number, string>();
   // Whoever asks before it is there waits for it.
-  let made = pageFor(args);
+  let made = makePage();
   server.on("request", (request, response) => {
     response.setHeader("cache-control", "no-store");
     if (request.url === `${path}changes`) {
@@ -52,7 +56,7 @@ export async function startExplorer(
   return {
     url: `http://127.0.0.1:${bound}${path}`,
     update: async () => {
-      made = pageFor(args);
+      made = makePage();
       await made;
       for (const each of listeners) each.write("data: changed\n\n");
     },
@@ -84,8 +88,12 @@ async function listen(server: Server, port: number): Promise<number> {
   return typeof address === "object" && address !== null ? address.port : port;
 }
 
-/** The page, made in a process of its own: this one would see modules as they were first. */
-function pageFor(args: readonly string[]): Promise<{ page: string; failure?: string }> {
+/**
+ * The page, made in a process of its own: this one would see modules as they were first.
+ *
+ * @param args what `aura explore` is given, without where to write
+ */
+export function pageFor(args: readonly string[]): Promise<MadePage> {
   const main = fileURLToPath(new URL("../main.js", import.meta.url));
   const folder = mkdtempSync(join(tmpdir(), "aura-explore-"));
   const file = join(folder, "page.html");
@@ -129,7 +137,12 @@ export function openInBrowser(url: string): void {
       : process.platform === "win32"
         ? ["cmd", "/c", "start", url]
         : ["xdg-open", url];
-  const env = { ...process.env, AURA_PASSPHRASE: undefined };
+  const env = {
+    ...process.env,
+    AURA_PASSPHRASE: undefined,
+    AURA_SECRET_KEY: undefined,
+    PGPASSWORD: undefined,
+  };
   spawn(command, args, { stdio: "ignore", detached: true, env })
     .on("error", () => undefined)
     .unref();

@@ -33,8 +33,20 @@ export function withNames(text: string, lanes: readonly Lane[]): string {
   return text.replaceAll(GENERATED_ID, (id) => partyName(id, lanes));
 }
 
+/** The reason of a timeout, with names for the server's parties in these roles. */
+export function withLateNames(
+  reason: string,
+  lanes: readonly Lane[],
+  roles?: readonly string[],
+): string {
+  return reason.replaceAll(/(?<=not heard from: .*)\bserver(?:-\d+)?\b/g, (id) =>
+    partyName(id, lanes, roles),
+  );
+}
+
 /** @param roles narrow down a party that plays several */
 export function partyName(id: string, lanes: readonly Lane[], roles?: readonly string[]): string {
   const own = lanes.filter(({ device, role }) => device === id && (roles?.includes(role) ?? true));
+  if (own.length > 1 && own[0]?.isOnServer === true) return "the server";
   return [...new Set(own.map(({ name = id }) => name))].join(" / ") || id;
 }

@@ -54,10 +54,15 @@ function messageOf(event: ReceiptEvent, scene: SignedScene): Deed | undefined {
 }
 
 function recordOf(
-  { step, says, hash }: ReceiptEvent,
-  { records, start, epochMs }: SignedScene,
+  { step, says, hash, author }: ReceiptEvent,
+  { records, start, epochMs, lanes }: SignedScene,
 ): Deed {
   const [record, voted, kind] = [records.get(hash), votedLabel(step), recordStep(step)?.kind];
+  if (
+    step === openedStep &&
+    lanes.some((lane) => lane.device === author && lane.isOnServer === true)
+  )
+    return { kind: "did", text: "begins", more: "the server has opened the session" };
   if (step === openedStep) return { kind: "did", text: "opens the session" };
   if (isComputedStep(step)) return { kind: "did", text: "commits to its computed values" };
   if (continuingRole(step) !== undefined) return { kind: "did", text: "continues the stream" };

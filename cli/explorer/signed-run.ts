@@ -9,7 +9,7 @@ import { betweenDevices, betweenRoles } from "./conversation.ts";
 import { inferredWaits } from "./inferred-waits.ts";
 import { flatSteps } from "./model.ts";
 import type { Lane, Moment, ShownRun, ShownStep } from "./model.ts";
-import { partyName, signedLanes, withNames } from "./signed-lanes.ts";
+import { partyName, signedLanes, withLateNames, withNames } from "./signed-lanes.ts";
 import type { UserNames } from "./signed-lanes.ts";
 import { laneOf } from "./signed-moment.ts";
 import type { SignedScene } from "./signed-moment.ts";
@@ -25,12 +25,17 @@ export function runOfReceipt(
   const between = isServed(participants) ? betweenRoles : betweenDevices;
   const { moments: said, arrows, places } = between(events, scene);
   const inferred = inferredWaits({ lanes, moments: said }, steps);
+  // Without evidence, a party of several roles is blamed in the one that owes the earliest step.
+  const owed = scene.steps.find(({ label }) =>
+    inferred.some(({ at, to }) => at === label && said[to ?? -1]?.kind === "gave up"),
+  );
+  const named = said.map((moment) =>
+    moment.kind === "gave up"
+      ? { ...moment, more: withLateNames(moment.more, lanes, owed?.from) }
+      : moment,
+  );
   const blamed = faults.map((fault): Moment => {
     const evidence = fault.events.flatMap((number) => places[number - 1] ?? []);
-    // Without evidence, a party of several roles is blamed in the one that owes the earliest step.
-    const owed = scene.steps.find(({ label }) =>
-      inferred.some(({ at, to }) => at === label && said[to ?? -1]?.kind === "gave up"),
-    );
     const proof = said[evidence.at(-1) ?? -1];
     const roles = scene.steps.find(({ label }) => label === proof?.step)?.from ?? owed?.from;
     const place = { epoch: said.at(-1)?.epoch ?? 0, lane: laneOf(fault.device, lanes, roles) };
@@ -44,7 +49,7 @@ export function runOfReceipt(
   const broken = warningsOf(receipt).map(
     (doubt) => `Not fully verified: ${withNames(doubt, lanes)}`,
   );
-  return { title, lanes, moments: [...said, ...blamed], arrows, waits, broken, epochMs };
+  return { title, lanes, moments: [...named, ...blamed], arrows, waits, broken, epochMs };
 }
 
 /** The epoch from which a run's times count. */

@@ -17,7 +17,7 @@ export function Explorer({ shown }: { readonly shown: Explored }): JSX.Element {
   const [isCompared, compare] = useState(given !== undefined);
   const runs = [...(isCompared && first && first !== run ? [first] : []), ...(run ? [run] : [])];
   const last = Math.max(...runs.map(({ moments }) => moments.length), 1) - 1;
-  const { now, go } = useMoment(last, live.isLive);
+  const { now, go } = useMoment(last, live.isLive || first?.status !== undefined);
   const standing = useMemo(() => run && new Whereabouts(run), [run]);
   const moment = run?.moments[Math.min(now, run.moments.length - 1)];
   const choices = useMemo(

@@ -35,13 +35,13 @@ export function useLive(given: readonly ShownRun[]) {
 }
 
 /** The moment that is shown; `#12` in the address begins at the twelfth. Whoever is at the end of a run stays at its end. */
-export function useMoment(last: number, isLive: boolean) {
+export function useMoment(last: number, opensAtEnd: boolean) {
   const [wanted, want] = useState(() =>
     /^#[1-9]\d*$/.test(location.hash) ? Number(location.hash.slice(1)) - 1 : undefined,
   );
   useLayoutEffect(() => {
-    if (isLive) want((at) => at ?? Infinity);
-  }, [isLive]);
+    if (opensAtEnd) want((at) => at ?? Infinity);
+  }, [opensAtEnd]);
   const now = Math.min(wanted ?? 0, last);
   const kept = (at: number): number => (at >= last ? Infinity : Math.max(at, 0));
   useEvent("aura:reload", () => history.replaceState(null, "", `#${now + 1}`));

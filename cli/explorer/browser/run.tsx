@@ -142,6 +142,11 @@ function Summary({ run, go }: Pick<PaneProps, "run" | "go">): JSX.Element {
   return (
     <div class="summary" aria-live="polite">
       <p class="quiet">{run.title}</p>
+      {run.status !== undefined && (
+        <p>
+          <b>{run.status}.</b>
+        </p>
+      )}
       {run.moments[0]?.epoch !== undefined && (
         <p>
           <Link to={run.moments.length - 1} go={go}>

@@ -55,16 +55,16 @@ function lastUntil<T>(
 }
 
 /** Why a device waits, as one goes on after its name. */
-export function whyItWaits({ step, missing, have, need, until }: ShownWait): string {
+export function whyItWaits({ step, missing, have, need, until, isPrompt }: ShownWait): string {
+  const deadline = until === undefined ? "" : `, until ${durationText(until)} after the start`;
+  if (isPrompt === true) return `is asked for ${step}${deadline}`;
   if (step === "") return `waits for ${listed(missing, "and")} to confirm`;
   const left = need - have;
   const what =
     left > 0 && left < missing.length
       ? `${left} more ${step} from ${listed(missing, "or")}`
       : `${step} from ${listed(missing, "and")}`;
-  return until === undefined
-    ? `lacks ${what}`
-    : `waits for ${what}, until ${durationText(until)} after the start`;
+  return until === undefined ? `lacks ${what}` : `waits for ${what}${deadline}`;
 }
 
 /** Who does what in a moment. */

@@ -60,7 +60,7 @@ it.each([
 
 it("names a simulated server by each of its roles", async () => {
   const run = await firstRun(served(trial, ["finance", "provider"]), true);
-  expect(run.lanes.filter(({ isOnServer }) => isOnServer).map(nameOf)).toEqual([
+  expect(run.lanes.filter(({ isOnServer }) => isOnServer === true).map(nameOf)).toEqual([
     "finance",
     "provider",
   ]);

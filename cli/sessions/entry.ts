@@ -1,0 +1,130 @@
+/** A stored session as an operator sees it: without params, payloads or results, and with only the id and name of a user. */
+import type { OpenSession } from "../../hosts/server/serve-options.ts";
+import { listed } from "../../hosts/server/session/served-session.ts";
+import { NEVER, isOpen } from "../../hosts/server/state/head.ts";
+import type { Head } from "../../hosts/server/state/head.ts";
+import { openPrompts } from "../../hosts/server/state/inbox.ts";
+import { outcomeOf } from "../../hosts/server/state/outcome.ts";
+import { fieldOf } from "../../runtime/value/schema-node.ts";
+import { restore } from "../../runtime/value/snapshot.ts";
+
+export type State = "stalled" | "open" | "ended";
+
+export interface Player {
+  readonly role: string;
+  /** Absent until an invited client connects. */
+  readonly party?: string | undefined;
+  readonly user?: string | undefined;
+  readonly name?: string | undefined;
+}
+
+export interface Waiting {
+  readonly kind: "answer" | "message" | "connection" | "timer";
+  readonly step: string | undefined;
+  readonly from: readonly Player[];
+  readonly deadline: Date | undefined;
+}
+
+export interface Entry extends Omit<OpenSession, "clients" | "waiting"> {
+  /** The id of its rows in the tables. */
+  readonly key: string;
+  readonly protocol: string | undefined;
+  readonly state: State;
+  readonly users: readonly Player[];
+  readonly waiting: readonly Waiting[];
+  readonly endedAt?: Date;
+  /** Without its text, which may quote a payload. */
+  readonly error?: {
+    readonly code: string;
+    readonly reason: string | undefined;
+    readonly step: string | undefined;
+  };
+}
+
+const ID_FIELDS = ["id", "sub", "_id", "userId", "user_id", "uid"];
+const NAME_FIELDS = ["name", "username", "email"];
+
+export function stateOf(head: Head): State {
+  if (head.stall !== undefined) return "stalled";
+  return isOpen(head) ? "open" : "ended";
+}
+
+export function entryOf(id: string, head: Head, protocol: string | undefined): Entry {
+  const { clients: _, waiting, stalled, ...rest } = listed(id, head, head.waits ?? [], new Map());
+  const users = playersOf(head);
+  const { error } = isOpen(head) ? {} : outcomeOf(head, protocol ?? "");
+  return {
+    ...rest,
+    key: id,
+    protocol,
+    state: stateOf(head),
+    users,
+    waiting: merged(waiting.map((wait) => waitingOf(wait, head, users))),
+    ...(stalled && { stalled: { ...stalled, cause: withoutPasswords(stalled.cause) } }),
+    ...(head.overAt !== undefined && { endedAt: new Date(head.overAt * 1000) }),
+    ...(error && { error: { code: error.code, reason: error.reason, step: error.where.step } }),
+  };
+}
+
+export function playersOf({ start, seats }: Head): readonly Player[] {
+  const seated = seats.flatMap(({ id, roles, user, owner }) =>
+    roles.map((role) => ({ role, party: id, user, owner })),
+  );
+  const others = (start?.users ?? []).filter(
+    ({ role, owner }) => !seated.some((seat) => seat.role === role && seat.owner === owner),
+  );
+  return [...others, ...seated].map(({ role, party, user }) => {
+    const value = user === undefined ? undefined : restore(user);
+    const first = (fields: readonly string[]): string | undefined =>
+      fields.map((field) => textOf(fieldOf(value, field))).find(Boolean);
+    return { role, party, user: textOf(value) ?? first(ID_FIELDS), name: first(NAME_FIELDS) };
+  });
+}
+
+function textOf(value: unknown): string | undefined {
+  return typeof value === "string" || typeof value === "number" || typeof value === "bigint"
+    ? `${value}`
+    : undefined;
+}
+
+function waitingOf(
+  wait: OpenSession["waiting"][number],
+  head: Head,
+  users: readonly Player[],
+): Waiting {
+  const { step, roles, from: parties } = wait;
+  const from = roles.flatMap((role) => {
+    const awaited = users.filter(
+      ({ role: own, party }) => own === role && (party === undefined || parties.includes(party)),
+    );
+    return awaited.length > 0 ? awaited : { role };
+  });
+  const deadline = wait.deadline.getTime() < NEVER * 1000 ? wait.deadline : undefined;
+  if (step === undefined) return { kind: "connection", step, from, deadline };
+  if (parties.length === 0) return { kind: "timer", step, from, deadline };
+  const isPrompt = openPrompts(head).some(
+    (each) => each.step === step && parties.includes(each.party),
+  );
+  return { kind: isPrompt ? "answer" : "message", step, from, deadline };
+}
+
+/** The members of a family have a prompt each, and several roles may wait for one message. */
+function merged(waits: readonly Waiting[]): readonly Waiting[] {
+  const all = new Map<string, Waiting>();
+  for (const wait of waits) {
+    const key = `${wait.kind} ${wait.step}`;
+    const first = all.get(key) ?? wait;
+    const players = new Map(
+      [...first.from, ...wait.from].map((each) => [JSON.stringify(each), each]),
+    );
+    all.set(key, { ...first, from: [...players.values()] });
+  }
+  return [...all.values()];
+}
+
+/** A stall's cause is the application's error, often about a connection. It may have been cut off before the `@`. */
+function withoutPasswords(text: string): string {
+  return text
+    .replaceAll(/(:\/\/[^\s:/]*:)(?:\S*(?=@)|(?!\d+\b)\S+$)/g, "$1…")
+    .replaceAll(/((?:password|secret|token|key)=)(?:'[^']*'?|[^\s&]+)/gi, "$1…");
+}

@@ -1,0 +1,60 @@
+/** Finds the one session that an operator means. */
+import { ProtocolError } from "../../dsl/errors.ts";
+import type { ServiceReader, StoredSession } from "../../hosts/server/store/store-reader.ts";
+import { printable } from "../../runtime/event/show.ts";
+import { invalid } from "./access.ts";
+import { entryOf } from "./entry.ts";
+import type { Entry } from "./entry.ts";
+
+export interface FoundSession extends StoredSession {
+  readonly entry: Entry;
+}
+
+/** @param id is not repeated in an error, since a key may have been put in its place */
+export async function findSession(
+  services: readonly ServiceReader[],
+  id: string,
+  wanted: string | undefined,
+): Promise<FoundSession> {
+  const found: FoundSession[] = [];
+  let failure: ProtocolError | undefined;
+  for (const service of services)
+    for (const key of await service.find(id))
+      try {
+        const stored = await service.read(key);
+        const protocol = stored?.receipt?.protocol ?? (await service.protocol());
+        if (stored !== undefined)
+          found.push({ ...stored, entry: entryOf(key, stored.head, protocol) });
+      } catch (error) {
+        if (!(error instanceof ProtocolError)) throw error;
+        failure ??= error;
+      }
+  const matches = narrowed(found, wanted);
+  const [session, other] = matches;
+  if (session === undefined)
+    throw (
+      failure ??
+      invalid(
+        "the store has no session with that id",
+        "Leave out the id for a list. An ended session is deleted after the server's retention",
+      )
+    );
+  if (other === undefined) return session;
+  const names = matches.map(
+    ({ entry }) => `${(entry.session ?? entry.key).slice(0, 16)} (${entry.protocol ?? "?"})`,
+  );
+  throw invalid(
+    "several sessions have that id",
+    printable(`Pass --protocol, or one of these ids: ${names.join(", ")}`),
+  );
+}
+
+/** Sessions of an unknown protocol count if none is known to have the wanted one. */
+function narrowed(
+  found: readonly FoundSession[],
+  wanted: string | undefined,
+): readonly FoundSession[] {
+  if (wanted === undefined) return found;
+  const exact = found.filter(({ entry }) => entry.protocol === wanted);
+  return exact.length > 0 ? exact : found.filter(({ entry }) => entry.protocol === undefined);
+}

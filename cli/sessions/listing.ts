@@ -1,0 +1,83 @@
+/** Counts a store's sessions, and keeps only the first of each state in memory. */
+import { ProtocolError } from "../../dsl/errors.ts";
+import type { Head } from "../../hosts/server/state/head.ts";
+import type { ServiceReader } from "../../hosts/server/store/store-reader.ts";
+import { getOrMake } from "../../runtime/get-or-make.ts";
+import { entryOf, playersOf, stateOf } from "./entry.ts";
+import type { Entry, State } from "./entry.ts";
+
+export const STATES: readonly State[] = ["stalled", "open", "ended"];
+
+export interface Filter {
+  readonly state?: State;
+  readonly protocol?: string;
+  readonly user?: string;
+  /** For each state. */
+  readonly limit: number;
+}
+
+export interface Listing {
+  readonly sessions: readonly Entry[];
+  /** Of all that match, by state. */
+  readonly counts: Readonly<Record<string, number>>;
+  /** The first error of each kind. */
+  readonly unreadable: readonly { readonly count: number; readonly error: string }[];
+}
+
+interface Found {
+  readonly id: string;
+  readonly head: Head;
+  readonly protocol: string | undefined;
+}
+
+export async function listingOf(
+  services: readonly ServiceReader[],
+  filter: Filter,
+): Promise<Listing> {
+  const states = filter.state === undefined ? STATES : [filter.state];
+  const groups = new Map<State, { count: number; kept: Found[] }>(
+    states.map((state) => [state, { count: 0, kept: [] }]),
+  );
+  const unreadable = new Map<string, { count: number; error: string }>();
+  const first = (found: readonly Found[]): Found[] =>
+    found.toSorted((a, b) => rankOf(a.head) - rankOf(b.head)).slice(0, filter.limit);
+  for await (const found of matching(services, filter)) {
+    if (found instanceof ProtocolError) {
+      getOrMake(unreadable, found.code, () => ({ count: 0, error: found.message })).count += 1;
+      continue;
+    }
+    const group = groups.get(stateOf(found.head));
+    if (group === undefined) continue;
+    group.count += 1;
+    if (group.kept.push(found) > 2 * filter.limit) group.kept = first(group.kept);
+  }
+  const shown = [...groups.values()].flatMap(({ kept }) => first(kept));
+  return {
+    sessions: shown.map(({ id, head, protocol }) => entryOf(id, head, protocol)),
+    counts: Object.fromEntries([...groups].map(([state, { count }]) => [state, count])),
+    unreadable: [...unreadable.values()],
+  };
+}
+
+async function* matching(
+  services: readonly ServiceReader[],
+  filter: Filter,
+): AsyncGenerator<Found | ProtocolError> {
+  const { state = "ended", user: wanted } = filter;
+  const hasUser = (head: Head): boolean =>
+    wanted === undefined || playersOf(head).some(({ user, name }) => [user, name].includes(wanted));
+  for (const service of services) {
+    const protocol = await service.protocol();
+    // A service whose protocol is unknown may be the one that is meant.
+    if (protocol !== undefined && protocol !== (filter.protocol ?? protocol)) continue;
+    for await (const row of service.sessions(state === "ended" ? "all" : "active"))
+      if (row instanceof ProtocolError) yield row;
+      else if (hasUser(row.head)) yield { ...row, protocol };
+  }
+}
+
+/** The oldest come first, and of those that have ended the latest. */
+function rankOf(head: Head): number {
+  const { since, order = since * 1e6, overAt = since } = head;
+  return stateOf(head) === "ended" ? -overAt : order;
+}

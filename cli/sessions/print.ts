@@ -1,0 +1,38 @@
+/** The output of `aura sessions`. */
+import { aligned } from "../table.ts";
+import type { Entry } from "./entry.ts";
+import type { Listing } from "./listing.ts";
+import { ageText, fewOf, shortened, statusOf, userText } from "./words.ts";
+
+const COLUMNS = ["STATE", "PROTOCOL", "ID", "AGE", "USERS", "STATUS"];
+const MAX_CELL = 64;
+
+export function tableOf({ sessions, counts }: Listing, now: number): readonly string[] {
+  if (sessions.length === 0) return ["No sessions found."];
+  const rows = sessions.map((entry) => [
+    entry.state,
+    shortened(entry.protocol ?? "?", MAX_CELL),
+    idText(entry),
+    ageText(entry.since, now),
+    fewOf([...new Set(entry.users.flatMap((user) => userText(user) ?? []))]) || "-",
+    statusOf(entry, now).join("; "),
+  ]);
+  const totals = Object.entries(counts).map(([state, count]) => `${count} ${state}`);
+  const hidden = Object.values(counts).reduce((sum, count) => sum + count, -sessions.length);
+  const more = hidden > 0 ? ` ${hidden} not shown: raise --limit, or filter.` : "";
+  return [...aligned([COLUMNS, ...rows]), `${totals.join(", ")}.${more}`];
+}
+
+/** It begins with an id that opens the session. */
+export function idText({ id, key, room }: Entry): string {
+  if (id !== key && shortened(id, MAX_CELL) === id) return id;
+  const name = id === key ? room : id;
+  return key.slice(0, 12) + (name === undefined ? "" : ` (${shortened(name, MAX_CELL / 2)})`);
+}
+
+/** `JSON.stringify` leaves C1 controls and direction marks as they are. */
+export function jsonOf(value: unknown): string {
+  return JSON.stringify(value, undefined, 2).replaceAll(/[^\P{C}\n]/gu, (sign) =>
+    sign.replaceAll(/./g, (unit) => `\\u${unit.charCodeAt(0).toString(16).padStart(4, "0")}`),
+  );
+}

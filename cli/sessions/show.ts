@@ -1,0 +1,41 @@
+/** Opens a stored session in the explorer. */
+import type { CommandHost } from "../../codegen/command.ts";
+import { systemEntropy } from "../../runtime/index.ts";
+import { pageWith } from "../explorer/page.ts";
+import { openInBrowser, startExplorer } from "../explorer/server.ts";
+import { untilInterrupted } from "../interrupt.ts";
+import { writeOutput } from "../output.ts";
+import type { FoundSession } from "./find.ts";
+import { idText } from "./print.ts";
+import { sourceOf } from "./source.ts";
+import { storedRun } from "./stored-run.ts";
+
+export interface PageFlags {
+  readonly source?: string;
+  readonly out?: string;
+  readonly force?: boolean;
+  readonly port: number;
+  readonly open: boolean;
+}
+
+export async function showSession(
+  session: FoundSession,
+  now: number,
+  { source = ".", out, force, port, open }: PageFlags,
+  host: CommandHost,
+): Promise<void> {
+  const { entry, head } = session;
+  const shown = sourceOf(entry.protocol, head.digest, source, host.cwd);
+  const page = pageWith({ ...shown, runs: [storedRun(session, shown.steps, now)] });
+  for (const doubt of shown.doubts) host.error(doubt);
+  if (out !== undefined) {
+    writeOutput(out, page, { cwd: host.cwd, force, replaces: /^<!doctype html>/i });
+    return host.out(`written: ${out}`);
+  }
+  const server = await startExplorer(async () => ({ page }), port, systemEntropy);
+  const interrupted = untilInterrupted();
+  host.out(`${idText(entry)} is shown at ${server.url} until you press Ctrl+C`);
+  if (open) openInBrowser(server.url);
+  await interrupted;
+  server.close();
+}

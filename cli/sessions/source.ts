@@ -1,0 +1,54 @@
+/** Finds the choreography of a stored session, which the store knows only by name and digest. It runs none of its code. */
+import { resolve } from "node:path";
+import { compile, openProject } from "../../codegen/compile.ts";
+import { digestOf } from "../../codegen/digest/digest.ts";
+import { searchChoreographies } from "../../codegen/generate.ts";
+import { errorOf } from "../../codegen/problem.ts";
+import type { SourceProblem } from "../../codegen/problem.ts";
+import { ownModules } from "../../codegen/read/reach.ts";
+import { lookUp, readSource } from "../../codegen/text-file.ts";
+import { printable } from "../../runtime/event/show.ts";
+import { explored } from "../explorer/choreography.ts";
+import { commentAtHead } from "../explorer/comments.ts";
+import type { Explored } from "../explorer/model.ts";
+import { invalid } from "./access.ts";
+
+type Shown = Omit<Explored, "runs">;
+
+const OTHER_VERSION =
+  "The session began under another version of this choreography, so its steps may differ. Name that version with --source.";
+
+/** @param place a file, or a folder to search */
+export function sourceOf(
+  name: string | undefined,
+  digest: string,
+  place: string,
+  cwd: string,
+): Shown {
+  const project = openProject();
+  let problem: SourceProblem | undefined;
+  let other: Shown | undefined;
+  for (const path of filesIn(place, cwd).filter((each) => readSource(each).includes(name ?? ""))) {
+    const source = project.addSourceFileAtPath(path);
+    ownModules(source);
+    const compiled = compile(source);
+    problem ??= compiled.problems[0];
+    for (const each of compiled.choreographies) {
+      const shown = explored(each, compiled, commentAtHead(source));
+      if (digestOf(each).digest === digest) return { ...shown, doubts: [] };
+      if (shown.name === name) other ??= { ...shown, doubts: [OTHER_VERSION] };
+    }
+  }
+  if (other !== undefined) return other;
+  if (problem !== undefined) throw errorOf(problem);
+  throw invalid(
+    `the choreography ${printable(name ?? "of the session")} is not in ${resolve(cwd, place)}`,
+    "Name its file or folder with --source, or pass --json for the session's state alone",
+  );
+}
+
+function filesIn(place: string, cwd: string): readonly string[] {
+  const [kind, path] = [lookUp(place, cwd), resolve(cwd, place)];
+  if (kind === undefined) return [];
+  return kind === "file" ? [path] : searchChoreographies([path]);
+}

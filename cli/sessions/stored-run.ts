@@ -1,0 +1,56 @@
+/** A stored session as a run of the explorer: its receipt, with the users and the waits that only the store knows. */
+import { NEVER } from "../../hosts/server/state/head.ts";
+import type { ShownRun, ShownStep, ShownWait } from "../explorer/model.ts";
+import { runOfReceipt, startOf } from "../explorer/signed-run.ts";
+import type { FoundSession } from "./find.ts";
+import { idText } from "./print.ts";
+import { statusOf, userText } from "./words.ts";
+
+/** @param now in milliseconds */
+export function storedRun(
+  session: FoundSession,
+  steps: readonly ShownStep[],
+  now: number,
+): ShownRun {
+  const { entry, receipt } = session;
+  const status = `As of ${new Date(now).toISOString().slice(0, 19).replace("T", " ")} UTC: ${statusOf(entry, now).join("; ")}`;
+  if (receipt === undefined) {
+    const title = `session ${idText(entry)} has not begun`;
+    return { title, status, lanes: [], moments: [], arrows: [], waits: [], broken: [] };
+  }
+  const run = runOfReceipt(receipt, steps, (party, role) => {
+    const player = entry.users.find((each) => each.party === party && each.role === role);
+    return player && userText(player);
+  });
+  const waits = currentWaits(run, session, startOf(receipt));
+  return { ...run, title: `stored as ${idText(entry)}; ${run.title}`, status, waits };
+}
+
+/** The inferred waits get their deadlines, and each open prompt is a wait of its own. */
+function currentWaits(
+  { lanes, moments, waits }: ShownRun,
+  { entry: { waiting, state }, head }: FoundSession,
+  start: number,
+): readonly ShownWait[] {
+  const last = moments.length - 1;
+  if (state === "ended") return waits.map((wait) => ({ to: last, ...wait }));
+  const untilOf = (step: string): number | undefined => {
+    const deadline = waiting.find((wait) => wait.step === step)?.deadline;
+    const inner = head.waits?.find((wait) => wait.step === step)?.deadline ?? NEVER;
+    const second = deadline === undefined ? inner : deadline.getTime() / 1000;
+    return second < NEVER ? Math.floor(second) - start : undefined;
+  };
+  const prompts = waiting.flatMap(({ kind, step = "", from }) =>
+    lanes.flatMap(({ device, role }, lane): ShownWait[] => {
+      const isAsked = from.some((each) => each.role === role && (each.party ?? device) === device);
+      const wait = { lane, from: last, step, at: step.split(".")[0] ?? step, until: untilOf(step) };
+      return kind === "answer" && isAsked
+        ? [{ ...wait, missing: [], have: 0, need: 1, isPrompt: true }]
+        : [];
+    }),
+  );
+  return [
+    ...waits.map((wait) => (wait.to === undefined ? { ...wait, until: untilOf(wait.step) } : wait)),
+    ...prompts,
+  ];
+}

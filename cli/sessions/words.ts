@@ -1,0 +1,71 @@
+/** A session's state in words, for the terminal and the explorer. `now` is in milliseconds. */
+import { printable } from "../../runtime/event/show.ts";
+import { durationText } from "../duration.ts";
+import type { Entry, Player, Waiting } from "./entry.ts";
+
+const [MAX_PLAYERS, MAX_NAME] = [3, 40];
+
+/** One clause for each thing that it does or waits for. */
+export function statusOf(entry: Entry, now: number): readonly string[] {
+  const { state, stalled, waiting, running = [], endedAt } = entry;
+  const retry = (at: Date | undefined): string =>
+    at === undefined ? "" : ` (next attempt ${dueText(at, now)})`;
+  if (state === "ended") return [endText(entry, now)];
+  const clauses = [
+    ...(stalled === undefined ? [] : [`cannot run: ${stalled.cause}${retry(stalled.retryAt)}`]),
+    ...(endedAt === undefined ? [] : [endText(entry, now)]),
+    ...running.map(({ step, attempt, retryAt }) =>
+      retryAt === undefined
+        ? `runs ${step}, attempt ${attempt}`
+        : `attempt ${attempt - 1} at ${step} failed${retry(retryAt)}`,
+    ),
+    ...waiting.map(
+      (wait) => waitText(wait) + (wait.deadline ? ` (${dueText(wait.deadline, now)})` : ""),
+    ),
+  ];
+  return clauses.length === 0 ? ["waits for the server"] : clauses.map(printable);
+}
+
+export function ageText(then: Date, now: number): string {
+  return durationText(Math.round(Math.abs(now - then.getTime()) / 1000), 2);
+}
+
+export function userText({ user, name = user }: Player): string | undefined {
+  return name === undefined ? undefined : shortened(name, MAX_NAME);
+}
+
+export function shortened(text: string, most: number): string {
+  return printable(text.length > most ? `${text.slice(0, most - 1)}…` : text);
+}
+
+export function fewOf(names: readonly string[]): string {
+  const more = names.length - MAX_PLAYERS;
+  return names.slice(0, MAX_PLAYERS).join(", ") + (more > 0 ? ` and ${more} more` : "");
+}
+
+function endText({ error, endedAt }: Entry, now: number): string {
+  const when = endedAt === undefined ? "" : ` ${ageText(endedAt, now)} ago`;
+  if (error === undefined) return `completed${when}`;
+  return printable(
+    `aborted${when}: ${error.reason ?? error.code}${error.step === undefined ? "" : ` at ${error.step}`}`,
+  );
+}
+
+function waitText({ kind, step, from }: Waiting): string {
+  const who = [...new Set(from.map(({ role }) => role))]
+    .map((role) => {
+      const names = from.flatMap((each) => (each.role === role ? (userText(each) ?? []) : []));
+      return names.length === 0 ? role : `${fewOf(names)} as ${role}`;
+    })
+    .join(" and ");
+  return {
+    answer: `waits for ${who} to answer ${step}`,
+    message: `waits for ${step} from ${who}`,
+    connection: `waits for ${who || "its clients"} to connect`,
+    timer: `pauses at ${step}`,
+  }[kind];
+}
+
+function dueText(at: Date, now: number): string {
+  return `${at.getTime() < now ? "overdue by" : "due in"} ${ageText(at, now)}`;
+}
