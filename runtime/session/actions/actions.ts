@@ -24,6 +24,7 @@ import { restore, snapshotOf } from "../../value/snapshot.ts";
 import { mayVary } from "../../value/varying.ts";
 import { answerOf } from "../../wait/user-function.ts";
 import type { Watch } from "../../wait/watch.ts";
+import { SKIPPED } from "../journal/answers.ts";
 import { replayOf } from "../journal/replay.ts";
 import type { Replay } from "../journal/replay.ts";
 import type { ActionCall, Site } from "../journal/undo.ts";
@@ -216,9 +217,13 @@ export class Actions {
       return earlier;
     }
     const wanted = { step, call, state: earlier ? undefined : at, isWritten: state === "written" };
-    const answer = yield* retry === undefined || earlier !== undefined
-      ? this.#attempt(wanted)
-      : this.#retried(wanted, new Attempts(this.#env, { key, label, retry }));
+    const answer = yield* this.#unlessSkipped(
+      step,
+      key,
+      retry === undefined || earlier !== undefined
+        ? this.#attempt(wanted)
+        : this.#retried(wanted, new Attempts(this.#env, { key, label, retry })),
+    );
     if (earlier !== undefined || answer === undefined) return earlier;
     if (!isJournalled(step)) return answer;
     if (writes === undefined)
@@ -228,6 +233,25 @@ export class Actions {
     const wire = yield* encodePayload({ ...writes, label: step.label }, answer.value, this.#env);
     yield* this.#record(step, key, wire);
     return { value: new EncodedPayload(wire) };
+  }
+
+  /** A side effect whose step has ended without it does not begin again in a replay, although the ledger may not show that end. */
+  *#unlessSkipped(
+    { once, open }: Compute,
+    key: string,
+    calling: Task<Answer | undefined>,
+  ): Task<Answer | undefined> {
+    const { journal } = this.#env.secret;
+    if (once !== true || open === undefined) return yield* calling;
+    if (journal.recovered(SKIPPED + key) !== undefined) {
+      this.#hooks.waits.hurry(open);
+      return undefined;
+    }
+    const answer = yield* calling;
+    if (answer !== undefined) return answer;
+    journal.record(SKIPPED + key, "");
+    yield* journal.flush();
+    return undefined;
   }
 
   *#retried(wanted: OpenCall, attempts: Attempts): Task<Answer | undefined> {

@@ -6,6 +6,7 @@ import type { Task } from "../../task.ts";
 import { mutableCopy } from "../../value/plain.ts";
 import { fire } from "../../wait/fire.ts";
 import { waitFor } from "../../wait/watch.ts";
+import { SKIPPED } from "../journal/answers.ts";
 import type { Progress } from "../observe/progress.ts";
 import { placeOf } from "../role/role-env.ts";
 import type { Question } from "./asking.ts";
@@ -45,7 +46,7 @@ function* askPerson(question: Question): Task<{ readonly value: unknown } | unde
     });
   }
   const { journal } = env.secret;
-  const skipped = `skipped ${key}`;
+  const skipped = SKIPPED + key;
   if (journal.recovered(skipped) !== undefined) return undefined;
   const open = new OpenPrompt(question);
   let isShown = false;

@@ -6,6 +6,8 @@ import type { Journal } from "./journal.ts";
 
 /** Starts the key of an answer. The name is that of earlier releases, which kept one only for `undo`. */
 export const ANSWER = "undo answer ";
+/** Marks a call whose step has ended without its answer. */
+export const SKIPPED = "skipped ";
 /** Of an answer that is not plain data, such as a database row, the fields that are. */
 const FIELDS = "answer fields ";
 const ERROR = "error ";

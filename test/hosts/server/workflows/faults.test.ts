@@ -1,7 +1,9 @@
 /** Stored prompts and answers through crashes, outages and deployments. */
+import { once } from "node:events";
 import { describe, expect } from "vitest";
 import { ask } from "../../../../hosts/server/index.ts";
 import { expense } from "../../../contracts/office/generated/expense.protocol.ts";
+import { hiring } from "../../../contracts/office/generated/hiring.protocol.ts";
 import { order, shop } from "../../../contracts/versions/served.ts";
 import { order as v1 } from "../../../contracts/versions/v1/generated/order.protocol.ts";
 import { order as v2 } from "../../../contracts/versions/v2/generated/order.protocol.ts";
@@ -75,6 +77,25 @@ describe.each(STORES)("a session on %s", (store, test) => {
     await office.restart({}, expense, 8 * DAY);
     await office.cluster.pass(5);
     expect(await office.steps()).toEqual(["Settled"]);
+  });
+});
+
+describe.each(STORES)("a wake-up on %s", (store, test) => {
+  test("does not repeat a side effect that came too late for its step", async () => {
+    const calls: string[] = [];
+    const run = ({ signal }: { signal: AbortSignal }) => (
+      calls.push("run"),
+      once(signal, "abort").then(() => "late")
+    );
+    const lead = { Veto: { run, undo: () => calls.push("undo") }, Offer: ask };
+    const actions = { lead, reviewer: { Book: () => "", Score: () => 5 } };
+    const { service, cluster } = await officeOf(store, hiring, { actions, lease: "2h" });
+    await service.start({ id: "s", users: { reviewer: ["ann", "ben"] } });
+    await cluster.pass();
+    cluster.time.advanceTo(3601);
+    await cluster.pass(5);
+    await service.answer("s", "Offer", "hired");
+    expect([await service.result("s"), calls]).toEqual(["hired", ["run", "undo"]]);
   });
 });
 
