@@ -28,7 +28,7 @@ import type { SessionContext } from "./context.ts";
 import { isAway, isWorkflow, NEVER, ownParties, withEnding } from "../state/head.ts";
 import type { Ending, Head, Stall, Wait } from "../state/head.ts";
 import { withClosedInbox } from "../state/inbox.ts";
-import { storedError, withOutcome } from "../state/outcome.ts";
+import { storedError, withOutcome, withPromptNamed } from "../state/outcome.ts";
 import { memberKey } from "../store/server-keys.ts";
 import type { SessionLease } from "./lease.ts";
 import { ResumeFailure } from "./resume-failure.ts";
@@ -293,7 +293,8 @@ export class RoleHost {
           ),
         beginSave: () => this.#beginSave(),
         onResult: (result) => this.#keep(result),
-        onFailure: (failure) => log.update((now) => ({ ...now, error: storedError(failure) })),
+        onFailure: (failure) =>
+          log.update((now) => ({ ...now, error: storedError(withPromptNamed(failure, now)) })),
         onChange,
       },
       members,

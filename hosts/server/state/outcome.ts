@@ -4,8 +4,9 @@ import { present } from "../../../dsl/present.ts";
 import { concealed } from "../../../runtime/session/actions/own-error.ts";
 import { restore } from "../../../runtime/value/snapshot.ts";
 import { startAgain } from "../../../runtime/wait/aborts.ts";
-import { isOpen } from "./head.ts";
+import { NEVER, isOpen } from "./head.ts";
 import type { Ending, Head, StoredError } from "./head.ts";
+import { openPrompts } from "./inbox.ts";
 import { isStalled } from "./stall.ts";
 
 /** Neither, if the session has completed and the server has no result. */
@@ -26,6 +27,18 @@ export function storedError(error: ProtocolError): StoredError {
   const { step, role } = error.where;
   const todo = shown === error ? error.todo : "See the server's onError for the cause";
   return { code, reason, detail, what, todo, blamed, missing, step, role };
+}
+
+/** A role's timeout names devices and epochs. That of a prompt names who did not answer. */
+export function withPromptNamed(error: ProtocolError, head: Head): ProtocolError {
+  const { code, reason, where, missing } = error;
+  const open = openPrompts(head).filter(({ party }) => missing.includes(party));
+  const [prompt] = open.toSorted(
+    ({ deadline: one = NEVER }, { deadline: other = NEVER }) => one - other,
+  );
+  if (code !== "Timeout" || prompt === undefined) return error;
+  const what = `the deadline passed while ${prompt.role} had not answered '${prompt.step}'`;
+  return new ProtocolError({ code: "Timeout", reason, what, todo: startAgain, where, missing });
 }
 
 /** @param end of the server's roles on the ledger */

@@ -98,7 +98,11 @@ describe.each(ALL_STORES)("a started session on %s", (store, test) => {
         where: { step: "Payout" },
         message: expect.not.stringContaining("IBAN"),
       },
-      { code: "Timeout", where: { step: "Approve" } },
+      {
+        code: "Timeout",
+        where: { step: "Approve" },
+        what: "the deadline passed while manager had not answered 'Approve'",
+      },
     ]);
   });
 });
