@@ -10,23 +10,22 @@ const STAYING = [[], [], [], ["ann"], ["bob", "cy"]];
 export function onServer(story: Story): Story {
   const chance = new Chance(story.seed, "on the server");
   const staying = pick<readonly string[]>(chance, STAYING);
-  const moved = devicesOf(story).filter((each) => each !== SERVER && !staying.includes(each));
+  const moved = new Set(
+    devicesOf(story).filter((each) => each !== SERVER && !staying.includes(each)),
+  );
   const { contract, fault, flaky, fetching } = story;
   const players = (role: string) =>
-    playersOf(story, role).map((device) =>
-      moved.includes(device) ? partyOf(device, role) : device,
-    );
+    playersOf(story, role).map((device) => (moved.has(device) ? partyOf(device, role) : device));
   const retold = (incident: Incident) =>
-    moved.includes(incident.device) ? withoutDevice(story, incident) : incident;
-  const coded = [...fetching, flaky?.step, fault?.kind === "throws" && fault.at];
+    moved.has(incident.device) ? withoutDevice(story, incident) : incident;
+  const coded = new Set([...fetching, flaky?.step, fault?.kind === "throws" && fault.at]);
   const asked = contract.steps.filter(
-    (step) =>
-      playersOf(story, step.by).some((each) => moved.includes(each)) && !coded.includes(step),
+    (step) => playersOf(story, step.by).some((each) => moved.has(each)) && !coded.has(step),
   );
   return {
     ...story,
     cast: Object.fromEntries(contract.roles.map((role) => [role, players(role)])),
-    membersOnServer: playersOf(story, FAMILY).filter((each) => moved.includes(each)),
+    membersOnServer: playersOf(story, FAMILY).filter((each) => moved.has(each)),
     asked: [...new Set([...story.asked, ...asked])],
     restarts: story.restarts.map(retold),
     fault: fault && retold(fault),

@@ -174,8 +174,8 @@ export function devicesOf(setting: Setting): readonly string[] {
 
 /** The devices that connect to a server. */
 export function clientsOf(story: Story): readonly string[] {
-  const inside = [SERVER, ...(story.membersOnServer ?? [])];
-  return devicesOf(story).filter((device) => !inside.includes(device));
+  const inside = new Set([SERVER, ...(story.membersOnServer ?? [])]);
+  return devicesOf(story).filter((device) => !inside.has(device));
 }
 
 /** @param named how a host names a device */

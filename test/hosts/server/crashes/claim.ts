@@ -1,5 +1,5 @@
 /** The people and the payment provider of one claim. They send everything twice, and people act only on a mail. */
-import { expect } from "vitest";
+import { deepEqual, equal, ok } from "node:assert/strict";
 import { checkReceipt } from "../../../../runtime/index.ts";
 import type { Mail, Office } from "./claims-office.ts";
 
@@ -22,8 +22,11 @@ export function usersOf(id: string): Readonly<Record<string, string | undefined>
 export function expectPrivate(prompt: Mail): void {
   const { id, role, user } = prompt;
   const values = new Set(JSON.stringify(prompt).match(/<\w+ of [\w-]+>/g));
-  expect([...values]).toEqual(KNOWN[role]?.map((step) => `<${step} of ${id}>`));
-  expect(user).toBe(usersOf(id)[role]);
+  deepEqual(
+    [...values],
+    KNOWN[role]?.map((step) => `<${step} of ${id}>`),
+  );
+  equal(user, usersOf(id)[role]);
 }
 
 export class Claim {
@@ -46,8 +49,8 @@ export class Claim {
     if (isEarly) for (const part of [1, 2]) await twice(() => this.#webhook(part));
     const approvals = await this.#fillIn("Approve");
     const [result] = await Promise.all([office.get("result", id), isEarly || this.#settle()]);
-    expect(accounts).toContain(result.account);
-    expect(approvals).toContain(result.approval);
+    const kept = JSON.stringify({ result, accounts, approvals });
+    ok(accounts.includes(result.account) && approvals.includes(result.approval), kept);
     this.#expectOnePayout(result.payout);
     this.#result = result;
   }
@@ -55,13 +58,17 @@ export class Claim {
   /** After the end, a start changes nothing, and the receipt has each answer once. */
   async audit(): Promise<void> {
     await this.#start();
-    expect(await this.#office.get("result", this.id)).toEqual(this.#result);
+    deepEqual(await this.#office.get("result", this.id), this.#result);
     const receipt = checkReceipt(JSON.stringify(await this.#office.get("receipt", this.id)));
-    expect(receipt).toMatchObject({ outcome: { status: "completed" }, faults: [], doubts: [] });
+    deepEqual([receipt.outcome.status, receipt.faults, receipt.doubts], ["completed", [], []]);
     const at = (step: string) => receipt.events.filter((event) => event.step === step);
-    expect(["Account", "Approve", "Payout"].map((step) => at(step).length)).toEqual([1, 1, 1]);
-    expect(at("Settled").map((event) => JSON.stringify(event))).toEqual(
-      [1, 2].map((part) => expect.stringContaining(this.#instalment(part).transfer)),
+    deepEqual(
+      ["Account", "Approve", "Payout"].map((step) => at(step).length),
+      [1, 1, 1],
+    );
+    deepEqual(
+      at("Settled").map(({ says }) => /part \d for claim-\d+/.exec(says)?.[0]),
+      [1, 2].map((part) => this.#instalment(part).transfer),
     );
   }
 
@@ -73,15 +80,20 @@ export class Claim {
   /** @returns the values of which one must count */
   async #fillIn(step: string): Promise<readonly unknown[]> {
     const [id, office] = [this.id, this.#office];
-    const { user, promptId } = await this.#mail(step);
+    const mail = await this.#mail(step);
+    const { user } = mail;
     const inbox = await office.get("prompts", { user, limit: 1000 });
     inbox.forEach(expectPrivate);
-    expect(inbox.filter((prompt) => prompt.user !== user)).toEqual([]);
-    expect(inbox.filter((prompt) => prompt.id === id)).toMatchObject([{ step, promptId }]);
+    deepEqual(
+      inbox.filter((prompt) => prompt.user !== user),
+      [],
+    );
+    deepEqual(
+      inbox.filter((prompt) => prompt.id === id),
+      [mail],
+    );
     const other = Object.values(usersOf(id)).find((each) => each !== user);
-    expect(await office.send("answer", id, step, "not mine", { user: other })).toMatchObject({
-      code: "NotAdmitted",
-    });
+    equal((await office.send("answer", id, step, "not mine", { user: other })).code, "NotAdmitted");
     const value = `<${step} of ${id}>`;
     if (this.#n % 2 === 0) return this.#compete(step, (copy) => `${value} ${copy}`, { user });
     await twice(() => office.get("answer", id, step, value, { user, key: step }));
@@ -98,7 +110,7 @@ export class Claim {
     const refused = replies.filter(({ code }) => code === "InvalidState");
     const possible = taken.length > 0 ? taken : refused.filter(({ wasCutOff }) => wasCutOff);
     const isRight = taken.length <= 1 && taken.length + refused.length === 2 && possible.length > 0;
-    expect(isRight, JSON.stringify(replies)).toBe(true);
+    ok(isRight, JSON.stringify(replies));
     return possible.map(({ sent }) => sent);
   }
 
@@ -134,10 +146,13 @@ export class Claim {
   #expectOnePayout(used: string): void {
     const { payouts, servers } = this.#office;
     const calls = payouts.filter(({ id }) => id === this.id);
-    expect(new Set(calls.map(({ key }) => key)).size).toBe(1);
-    expect(calls.at(-1)?.answer).toBe(used);
-    expect(calls.slice(0, -1).filter(({ process }) => !servers.kills.has(process))).toEqual([]);
-    expect(new Set(calls.map(({ process }) => process)).size).toBe(calls.length);
+    equal(new Set(calls.map(({ key }) => key)).size, 1);
+    equal(calls.at(-1)?.answer, used);
+    deepEqual(
+      calls.slice(0, -1).filter(({ process }) => !servers.kills.has(process)),
+      [],
+    );
+    equal(new Set(calls.map(({ process }) => process)).size, calls.length);
   }
 }
 
