@@ -25,6 +25,7 @@ import { checkTypeBudgets } from "./type-budgets.ts";
 import { benchTypes } from "./types.ts";
 import { benchServe } from "./serve.ts";
 import { benchCommits, benchStores } from "./serve-stores.ts";
+import { benchWorkflow } from "./workflow/index.ts";
 
 const benches: Readonly<Record<string, (print: (line: string) => void) => void | Promise<void>>> = {
   ageing: benchAgeing,
@@ -49,6 +50,7 @@ const benches: Readonly<Record<string, (print: (line: string) => void) => void |
   strategies: benchStrategies,
   stream: benchStream,
   types: benchTypes,
+  workflow: benchWorkflow,
 };
 
 const flags = new Set(["--budgets", "--update"]);

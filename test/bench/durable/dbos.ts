@@ -1,32 +1,6 @@
-/** The same work on DBOS, which is installed into a temporary folder and is no dependency of this package. */
-import { execFileSync } from "node:child_process";
-import { mkdirSync } from "node:fs";
-import { createRequire } from "node:module";
-import { join } from "node:path";
+/** The same work on DBOS. */
+import { installDbos } from "../dbos.ts";
 import type { Contender } from "./contender.ts";
-
-const PACKAGE = "@dbos-inc/dbos-sdk";
-export const DBOS_VERSION = "5.3.0";
-
-type Workflow<Args extends unknown[]> = (...args: Args) => Promise<void>;
-
-/** The part of its API that is used here. */
-interface Dbos {
-  readonly workflowID: string;
-  setConfig(config: { name: string; systemDatabaseUrl: string; logLevel: string }): void;
-  launch(): Promise<void>;
-  shutdown(): Promise<void>;
-  registerWorkflow<Args extends unknown[]>(
-    run: Workflow<Args>,
-    config: { name: string },
-  ): Workflow<Args>;
-  startWorkflow<Args extends unknown[]>(
-    workflow: Workflow<Args>,
-  ): (...args: Args) => Promise<{ workflowID: string; getResult(): Promise<void> }>;
-  runStep<Result>(step: () => Promise<Result>, config: { name: string }): Promise<Result>;
-  send(workflow: string, message: unknown): Promise<void>;
-  recv<Message>(): Promise<Message | null>;
-}
 
 interface Stroke {
   readonly stroke: number;
@@ -34,7 +8,7 @@ interface Stroke {
 }
 
 export async function startDbos(folder: string, systemDatabaseUrl: string): Promise<Contender> {
-  const dbos = install(folder);
+  const dbos = installDbos(folder);
   const receive = async (stroke: number): Promise<Stroke> => {
     const message = await dbos.recv<Stroke>();
     if (message?.stroke !== stroke) throw new Error(`stroke ${stroke} did not arrive`);
@@ -69,19 +43,4 @@ export async function startDbos(folder: string, systemDatabaseUrl: string): Prom
     steps: (count) => steps(count),
     close: () => dbos.shutdown(),
   };
-}
-
-function install(folder: string): Dbos {
-  mkdirSync(folder);
-  const flags = [
-    "--prefix",
-    folder,
-    "--prefer-offline",
-    "--ignore-scripts",
-    "--no-audit",
-    "--no-fund",
-  ];
-  execFileSync("npm", ["install", ...flags, `${PACKAGE}@${DBOS_VERSION}`]);
-  const loaded: { readonly DBOS: Dbos } = createRequire(join(folder, "package.json"))(PACKAGE);
-  return loaded.DBOS;
 }

@@ -8,9 +8,10 @@ import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { freePort } from "../../hosts/server/http.ts";
 import { Postgres, postgresBin } from "../../hosts/relay/postgres.ts";
+import { DBOS_VERSION } from "../dbos.ts";
 import { median, medianMs } from "../timing.ts";
 import type { Contender } from "./contender.ts";
-import { DBOS_VERSION, startDbos } from "./dbos.ts";
+import { startDbos } from "./dbos.ts";
 import { startHomes } from "./homes.ts";
 
 const [WARM_ROUNDS, ROUNDS] = [3, 7];
