@@ -41,7 +41,7 @@ import { Attempts } from "./attempts.ts";
 import { rethrowOwn } from "./own-error.ts";
 import { watchReads } from "./reads.ts";
 import { rerunAction } from "./rerun.ts";
-import { callOver, isCallOver, isStepOver } from "./step-over.ts";
+import { callOver, isCallOver, isStepOver, needsTallies } from "./step-over.ts";
 
 type Compute = Extract<Instruction, { readonly kind: "Compute" }>;
 
@@ -67,6 +67,7 @@ interface ActionsHooks {
   readonly onAgreed: (call: string, label: string, value: unknown) => void;
   /** A `once` action without `undo` has given a payload. */
   readonly onPayload: (key: string, site: Pick<Site, "call" | "to">) => void;
+  readonly requestTallies: () => void;
   readonly audience: Audience;
 }
 
@@ -364,6 +365,7 @@ export class Actions {
     const key = this.#keyOf(call);
     if (once === true) env.secret.requireJournal();
     if (!(yield* this.#mayStart(step, state))) return undefined;
+    if (needsTallies(env, step)) this.#hooks.requestTallies();
     return yield* step.action.asks({
       ...this.#hooks.audience,
       env,

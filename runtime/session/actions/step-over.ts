@@ -12,6 +12,7 @@ import { startAgain } from "../../wait/aborts.ts";
 import { receiversOf } from "../role/receivers.ts";
 import type { Receiver } from "../role/receivers.ts";
 import type { RoleEnv } from "../role/role-env.ts";
+import { isRequested, tallyStep } from "../send/tally.ts";
 import { isAsk } from "./asking.ts";
 
 type Compute = Extract<Instruction, { readonly kind: "Compute" }>;
@@ -40,7 +41,19 @@ export function isStepOver(
   const family = node?.instruction === "WriteToLedger" ? node.toEach : undefined;
   // A role writes to the members in order, and can only leave out all that remain.
   const to = family === undefined ? undefined : addresseesAt(family, state).slice(state.sent);
-  return hasGoneOn(env, label, open.iteration, to);
+  return hasGoneOn(env, label, open.iteration, to, isAsk(step.action));
+}
+
+/**
+ * Whether a prompt needs its receivers' tallies to close at a quorum, of which their next events may tell only days later.
+ * Among peers, a member that has asked for them would be awaited at the end.
+ */
+export function needsTallies(env: RoleEnv, { label, open }: Compute): boolean {
+  const { hosting, session, script } = env;
+  const isMember = typeof session.participants[script.role] !== "string";
+  if (hosting.rule.decider !== "server" || !isMember || open === undefined || open.wait)
+    return false;
+  return typeof receiversOf(env, label) === "object" && !isRequested(env);
 }
 
 /** Whether all other players have aborted an optional call. A family's aborts alone end no session. */
@@ -61,6 +74,7 @@ function hasGoneOn(
   label: string,
   iteration: number,
   to?: readonly string[],
+  readsTallies = false,
 ): boolean {
   const { ledger, session, script, device, monitor } = env;
   const receivers = receiversOf(env, label);
@@ -72,6 +86,7 @@ function hasGoneOn(
   const hasPassed = (each: Receiver): boolean =>
     hasRecord(env, each, completedStep) ||
     hasRecord(env, each, confirmedStep) ||
+    (readsTallies && hasRecord(env, each, (role) => tallyStep(role, label), iteration)) ||
     monitor.hasWaited(each, { label, iteration }, heads);
   // A vote has one outcome for all.
   const isAwaited =
@@ -119,6 +134,10 @@ function hasRecord(
   { ledger, session }: RoleEnv,
   { role, device }: Receiver,
   stepOf: (role: string) => string,
+  iteration = 0,
 ): boolean {
-  return ledger.events({ session: session.id, step: stepOf(role), authors: [device] }).length > 0;
+  return (
+    ledger.events({ session: session.id, step: stepOf(role), iteration, authors: [device] })
+      .length > 0
+  );
 }

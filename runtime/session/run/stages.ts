@@ -28,6 +28,7 @@ import { choicesFor } from "../role/choices.ts";
 import { ComputedValues } from "../role/computed.ts";
 import { clockFrom, lastEpoch } from "../role/written.ts";
 import { EventWriter } from "../send/write.ts";
+import { requestTallies } from "../undo/counted.ts";
 import { holdOf } from "../undo/hold.ts";
 import { followMessage } from "../undo/uncounted.ts";
 import { obeySignals } from "./cancel.ts";
@@ -89,6 +90,7 @@ export function openStages(options: DriverOptions, secret: RoleSecret, caller?: 
       failure: () => abort.failure,
       onAgreed: (call, label, value) => results.note(call, label, value),
       onPayload: (key, site) => followMessage(stages, key, site),
+      requestTallies: () => requestTallies(stages),
       audience: {
         progress: options.progress,
         epochMs: options.time.epochMs,
