@@ -11,6 +11,7 @@ import { mutableCopy } from "../../runtime/value/plain.ts";
 import {
   afterWrite,
   fieldsOf,
+  invalidArgument,
   optionalText,
   quoted,
   requireText,
@@ -70,14 +71,21 @@ export async function answerPrompt(
   given: { readonly id: unknown; readonly step: unknown; readonly value: unknown },
   options: unknown,
 ): Promise<void> {
-  const fields = fieldsOf("answer", options, ["user", "key", "promptId"]);
+  const fields = fieldsOf("answer", options, ["user", "key", "promptId", "turn"]);
   const [id, step] = [requireText("session's id", given.id), requireText("step", given.step)];
-  const [key, promptId] = ["key", "promptId"].map((name) => optionalText(name, fields[name]));
+  const { key: name, turn } = fields;
+  const key = optionalText("key", Number.isSafeInteger(name) ? String(name) : name);
+  const promptId = optionalText("promptId", fields["promptId"]);
+  if (turn !== undefined && (typeof turn !== "number" || !Number.isSafeInteger(turn) || turn < 0))
+    throw invalidArgument(
+      "the option turn is invalid",
+      "Pass the number in an action's context.turn",
+    );
   const owner = "user" in fields ? (ownershipOf(fields["user"]).owner ?? "") : undefined;
   const hash =
     key === undefined ? random(12) : labelled("aura/web/answer/v1", owner ?? "", step, key);
   const ticket = toHex(hash.subarray(0, 12));
-  const request = { step, value: mutableCopy(given.value), owner, ticket, key, promptId };
+  const request = { step, value: mutableCopy(given.value), owner, ticket, key, promptId, turn };
   for (let isFirst = true; ; isFirst = false) {
     const attempt = await sessions
       .lookUp(id, (rowId) => sessions.use(rowId, (session) => offer(session, request)))
@@ -90,7 +98,7 @@ export async function answerPrompt(
 /** It returns before the write, so that the session can leave memory with that write. */
 async function offer(session: ServerSession, request: Request): Promise<Attempt | undefined> {
   const { protocol, served, time } = session.context;
-  const { ticket, key } = request;
+  const { ticket, key, turn } = request;
   if (session.head.inbox?.tickets.includes(ticket) === true)
     return { stored: Promise.resolve(true) };
   const where = { protocol: served.name, step: request.step };
@@ -117,7 +125,7 @@ async function offer(session: ServerSession, request: Request): Promise<Attempt 
     if (typeof found === "string") return head;
     const { party, role, step } = found;
     const call = "call" in found ? found.call : undefined;
-    const answer = { party, role, step, ticket, key, call, value, at };
+    const answer = { party, role, step, turn, ticket, key, call, value, at };
     return { ...head, inbox: withAnswer(head.inbox ?? EMPTY_INBOX, answer) };
   });
   const judged = stored.then((isStored) => {
@@ -166,7 +174,7 @@ function neverAsked(served: AnyProtocol, step: string, asked: readonly Slot[]): 
     todo:
       steps.length === 0
         ? "Pass ask as the step's action"
-        : `Pass a prompt's step: ${steps.join(", ")}`,
+        : `Pass the step of an open prompt. The server's roles have ${steps.join(", ")}`,
     where: { protocol: served.name },
   };
   return scripts.some((script) => askedSteps(script).has(step))

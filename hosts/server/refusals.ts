@@ -158,7 +158,7 @@ export const NO_CLIENTS: Refusal = {
 export const NOT_INVITED: Refusal = {
   ...UNKNOWN_USER,
   what: "this room has no seat for this user and role",
-  todo: "Pass as room the id of a session that the server has started with this user, and that has not ended",
+  todo: "Pass as room the id of a session that the server has started with this user, that has not ended, and in which the server does not play this role",
 };
 
 export const NO_SIZES: Refusal = {
@@ -184,7 +184,7 @@ export const ROOM_BEGUN: Refusal = {
   code: "NotAdmitted",
   reason: "Declined",
   what: "all roles in this room are taken: its session has begun",
-  todo: "Use another room. To come back to a session after a reload, pass folder from the start",
+  todo: "Use another room. To come back to a session, pass folder from the start, and use the browser that took the seat",
 };
 
 export const SEAT_LOST: Refusal = {

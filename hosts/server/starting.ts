@@ -1,10 +1,13 @@
 /** `service.start`: makes a session under the application's id, unless there is one. */
 import { ProtocolError } from "../../dsl/errors.ts";
-import { labelled, toHex } from "../../runtime/crypto/hash.ts";
+import { fromHex, labelled, toHex } from "../../runtime/crypto/hash.ts";
+import { parsedParams } from "../../runtime/origin/params.ts";
 import { issuesOf } from "../../runtime/session/actions/check-answer.ts";
 import { fieldOf } from "../../runtime/session/host/passed-actions.ts";
+import { requireRunnable } from "../../runtime/session/run/preconditions.ts";
 import { canonicalText, sameValue } from "../../runtime/value/canonical.ts";
-import { encodeParams } from "../wire/opening.ts";
+import { fromWire } from "../../runtime/value/wire.ts";
+import { castOf, decodeParams, encodeParams, headOf } from "../wire/opening.ts";
 import { SERVER } from "../wire/roles.ts";
 import { secondAfter } from "../wire/seconds.ts";
 import {
@@ -64,10 +67,11 @@ async function attempt(
   if (earlier !== undefined) return requireSame(context, earlier, request).then(() => true);
   const start = { ...request, params: await encoded(context, request.params) };
   const room = await roomOf(context, start);
+  requireFeasible(context, start, room);
   if (room !== undefined && isRepeated && ((await sessions.find("room", room.name)) ?? id) !== id)
     throw roomTaken(room.name);
   const outcome = await sessions.create(id, context.served, {
-    head: (key) => ({ ...castOf(context, start, key), seats: [], room }),
+    head: (key) => ({ ...ownRoles(context, start, key), seats: [], room }),
     // It returns before the write, so that the session can leave memory with that write.
     store: (session, secret) => ({ stored: session.start(secret) }),
   });
@@ -100,7 +104,7 @@ function assigneesOf({ served, roles }: ServiceContext, given: unknown): readonl
 }
 
 /** A server without a single role is its first member. */
-function castOf(
+function ownRoles(
   { served, roles }: ServiceContext,
   start: Start,
   key: ServerKey,
@@ -141,6 +145,31 @@ async function roomOf(
     );
   const deadline = secondAfter(time, roomTimeout === undefined ? ROOM_SECONDS : seconds.room);
   return rest.length === 0 ? undefined : { name, sizes, params, deadline };
+}
+
+/** A quorum can be larger than its family, and the users cannot change later. */
+function requireFeasible({ served }: ServiceContext, start: Start, room: Room | undefined): void {
+  const { name: protocol, digest, roles, scripts } = served;
+  const parties = Object.keys(roles).flatMap((role) => {
+    const named = start.users.filter((user) => user.role === role).length;
+    const length = room?.sizes.find((size) => size.role === role)?.max ?? Math.max(named, 1);
+    return Array.from({ length }, (_, at) => ({ id: `${role}-${at}`, roles: [role] }));
+  });
+  const params = parsedParams(headOf(served), fromWire(decodeParams(fromHex(start.params))));
+  const participants = castOf(served, parties);
+  try {
+    requireRunnable(Object.values(scripts), { protocol, digest, params, participants });
+  } catch (cause) {
+    if (!(cause instanceof ProtocolError)) throw cause;
+    const { what, where } = cause;
+    throw new ProtocolError({
+      code: "InvalidInput",
+      what,
+      todo: "Pass more users, or other params",
+      where,
+      cause,
+    });
+  }
 }
 
 async function encoded({ served }: ServiceContext, params: unknown): Promise<string> {

@@ -79,8 +79,10 @@ export interface AnswerOptions {
   /** Who answers. Leave the field out for a role that has no user. */
   readonly user?: unknown;
   /** Names this answer, as a webhook's event id does. A repeat does nothing, and an early answer is kept for the step's next prompt. */
-  readonly key?: string | undefined;
-  /** The prompt that is meant. A step that has been asked before needs this or `key`. */
+  readonly key?: string | number | undefined;
+  /** In a loop, the only iteration that this answer is for: the `turn` of the action that has asked for it. */
+  readonly turn?: number | undefined;
+  /** The prompt that is meant. A step that has been asked before needs this, `turn` or `key`. */
   readonly promptId?: string | undefined;
 }
 

@@ -166,9 +166,16 @@ export class RoleHost {
     return this.#conditions().every((each) => !isLocal(each) || each.isExternal === true);
   }
 
+  #isSending(): boolean {
+    return this.#role?.pauses.some(({ wake, calls = [] }) => !wake && calls.length === 0) === true;
+  }
+
   #updatePrompts(): void {
     const { log } = this.#options;
-    this.#prompts?.update(() => this.#isResting());
+    this.#prompts?.update(
+      () => this.#isResting(),
+      () => this.#isSending(),
+    );
     // The result does not wait for members whom the lead has done without.
     const isOpen = log.draft.result !== undefined && log.draft.isCompleted !== true;
     if (isOpen && this.#isResting() && this.#role?.lead.end === "completed")
@@ -215,7 +222,7 @@ export class RoleHost {
       session: log.draft.session ?? id,
       attempts: stall.attempts,
       why: stall.cause,
-      todo: `Correct the cause. It is tried again by itself, or at once with service.retry("${id}"), and service.cancel ends it`,
+      todo: `Correct the cause. It is tried again by itself, or at once with service.retry(${JSON.stringify(log.draft.start?.id ?? id)}), and service.cancel ends it`,
       cause,
     });
     context.reporter.error(error, clientOf(context, log.draft, events.ledger));
@@ -293,8 +300,11 @@ export class RoleHost {
           ),
         beginSave: () => this.#beginSave(),
         onResult: (result) => this.#keep(result),
-        onFailure: (failure) =>
-          log.update((now) => ({ ...now, error: storedError(withPromptNamed(failure, now)) })),
+        onFailure: (failure) => {
+          const error = withPromptNamed(failure, log.draft);
+          log.update((now) => ({ ...now, error: storedError(error) }));
+          return error;
+        },
         onChange,
       },
       members,

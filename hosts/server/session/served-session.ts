@@ -13,7 +13,6 @@ import { restore } from "../../../runtime/value/snapshot.ts";
 import { fromWire } from "../../../runtime/value/wire.ts";
 import { vacancies } from "../state/gathering.ts";
 import { decodeParams, headOf } from "../../wire/opening.ts";
-import { SERVER } from "../../wire/roles.ts";
 import type { OpenSession, ServedSession } from "../serve-options.ts";
 import type { ServiceContext, SessionContext } from "./context.ts";
 import {
@@ -67,9 +66,9 @@ export function clientOf(
 
 /** @param waits those of the server's role */
 export function listed(id: string, head: Head, waits: readonly Wait[], known: Users): OpenSession {
-  const { room, session, seats, serverRoles, since, stall, running = [] } = head;
+  const { room, session, seats, since, stall, running = [] } = head;
   const rolesOf = (party: string): readonly string[] =>
-    party === SERVER ? serverRoles : (seats.find((seat) => seat.id === party)?.roles ?? []);
+    [...ownParties(head), ...seats].find((each) => each.id === party)?.roles ?? [];
   const shown = ({ step, from, deadline }: Wait): OpenSession["waiting"][number] => ({
     step,
     roles: [...new Set(from.flatMap(rolesOf))],
@@ -108,7 +107,7 @@ export function listed(id: string, head: Head, waits: readonly Wait[], known: Us
   };
 }
 
-/** In a workflow, the prompts stand for the waits of the server's parties for each other. */
+/** In a workflow, the prompts stand for the waits of the server's parties for each other. If nothing else is left, the first to time out is shown. */
 function outerWaits(head: Head, waits: readonly Wait[]): readonly Wait[] {
   if (!isWorkflow(head)) return waits;
   const own = new Set(ownParties(head).map(({ id }) => id));
@@ -116,6 +115,8 @@ function outerWaits(head: Head, waits: readonly Wait[]): readonly Wait[] {
   const outer = waits.filter(({ step, from }) =>
     from.length === 0 ? !asked.has(step) : from.some((party) => !own.has(party)),
   );
+  if (outer.length + asked.size + (head.running?.length ?? 0) === 0 && head.wake !== 0)
+    return waits.toSorted((one, other) => one.deadline - other.deadline).slice(0, 1);
   return [...new Map(outer.map((wait) => [wait.step, wait])).values()];
 }
 

@@ -72,7 +72,8 @@ export interface ServerRoleOptions extends Required<Pick<ServerRule, "isOffline"
   readonly onJoin: () => void;
   /** Called before the lead saves and completes. */
   readonly onResult: (result: unknown) => void;
-  readonly onFailure: (error: ProtocolError) => void;
+  /** The lead has failed. Returns the error to report. */
+  readonly onFailure: (error: ProtocolError) => ProtocolError;
   /** Resolves when `save` may begin, or with the ending that came first. */
   readonly beginSave: () => Promise<Ending | undefined>;
   /** The roles have moved on, or a callback has returned. */
@@ -82,6 +83,8 @@ export interface ServerRoleOptions extends Required<Pick<ServerRule, "isOffline"
 type Invited = Invitation<unknown, Participants, unknown, unknown>;
 
 const CLIENT_FAULTS: ReadonlySet<string> = new Set(["Aborted", "Timeout", "Rejected"]);
+/** The codes of a member's errors that the lead has too. */
+const SHARED: ReadonlySet<string> = new Set(["Aborted", "Infeasible"]);
 const OWN_FAULTS: ReadonlySet<unknown> = new Set(["ActionFailed", "OutcomeUnknown"]);
 
 const GIVEN_UP: Ending = { reason: "Cancelled", why: "it was stalled, and has been cancelled" };
@@ -427,10 +430,11 @@ export class ServerRole {
       CLIENT_FAULTS.has(failure.code) &&
       !OWN_FAULTS.has(failure.reason);
     const isLead = this.#lead === this;
-    const isShared = isRoutine || (failure instanceof ProtocolError && failure.code === "Aborted");
+    const isShared = isRoutine || (failure instanceof ProtocolError && SHARED.has(failure.code));
+    const isOutcome = isLead && isKnown && failure instanceof ProtocolError;
+    const error = isOutcome ? onFailure(failure) : thrownBy(failure);
     if (!(failure instanceof Reported) && (isLead || !isShared))
-      this.#reporter.error(thrownBy(failure), client, isRoutine);
-    if (isLead && isKnown && failure instanceof ProtocolError) onFailure(failure);
+      this.#reporter.error(error, client, isRoutine);
     const ending: Ending =
       this.#save === "unused"
         ? { reason: "ActionFailed", why: "it could not start its role" }

@@ -45,6 +45,7 @@ export class SessionPrompts {
   /** From the earliest answer that was taken since the roles last rested, to the moment at which the last was. */
   #held: { readonly from: number; readonly to: number } | undefined;
   #holdEnd = Infinity;
+  #lastStep: string | undefined;
   #isStopped = false;
 
   constructor(options: SessionPromptsOptions) {
@@ -69,8 +70,11 @@ export class SessionPrompts {
     return isPending || (from <= deadline && deadline <= to);
   }
 
-  /** @param rests whether every role has replayed its journal, and waits */
-  update(rests: () => boolean): void {
+  /**
+   * @param rests whether every role has replayed its journal, and waits
+   * @param isSending whether a role is busy with a message, as with sealing it
+   */
+  update(rests: () => boolean, isSending: () => boolean): void {
     const { log } = this.#options;
     const live = this.#live();
     if (!takesAnswers(log.draft) || (live.size === 0 && log.draft.inbox === undefined)) return;
@@ -85,7 +89,10 @@ export class SessionPrompts {
     for (const [call, prompt] of live)
       if (!items.some((item) => item.call === call)) this.#open(call, prompt);
     this.#seen = new Set(live.keys());
-    for (const answer of pendingAnswers(log.draft)) this.#deliver(answer, live);
+    // One answer may fill a quorum. The next then finds its prompt closed, and is reported.
+    const pending = pendingAnswers(log.draft).toReversed();
+    for (const answer of new Map(pending.map((each) => [each.step, each])).values())
+      if (this.#lastStep !== answer.step || !isSending()) this.#deliver(answer, live);
     this.#limitHold(isResting);
   }
 
@@ -120,12 +127,14 @@ export class SessionPrompts {
     const script = protocol?.scripts[role];
     const forms = (script && askedSteps(script).get(step)) ?? [];
     const event = questionOf(prompt)?.step.writes?.event;
+    const turn = fieldOf(prompt.context, "turn");
     const stored = {
       id: placeAt(nextOrder(), call),
       call,
       party: String(fieldOf(prompt.context, "self")),
       role,
       step,
+      turn: typeof turn === "number" ? turn : undefined,
       form: forms.findIndex(({ writes }) => writes?.event === event),
       deadline: deadline === undefined ? undefined : deadline / 1000,
       notice: settings.onPrompt && { at: 0, failures: 0 },
@@ -154,7 +163,7 @@ export class SessionPrompts {
 
   /** The answer leaves the head with the write that adds it to the journal. */
   #deliver(
-    { ticket, call = "", value, at }: StoredAnswer,
+    { ticket, call = "", step, value, at }: StoredAnswer,
     live: ReadonlyMap<string, Prompt>,
   ): void {
     const { log, context, onChange } = this.#options;
@@ -169,6 +178,7 @@ export class SessionPrompts {
       onChange();
     };
     this.#delivering.add(ticket);
+    this.#lastStep = step;
     prompt.answer(restore(value)).then(
       () => end((inbox) => withoutAnswer(inbox, ticket)),
       () => end((inbox) => withUnused(inbox, (answer) => answer.ticket === ticket)),

@@ -103,7 +103,7 @@ export interface Inbox {
   readonly answers: readonly StoredAnswer[];
   /** Of the latest answers, also of those that are taken. */
   readonly tickets: readonly string[];
-  /** Where there has been a prompt. */
+  /** Where there has been a prompt, with the latest turn. */
   readonly asked: readonly Slot[];
 }
 
@@ -111,6 +111,8 @@ export interface Slot {
   readonly party: string;
   readonly role: string;
   readonly step: string;
+  /** The iteration of its loop. An answer has one if it is meant for no other. */
+  readonly turn?: number | undefined;
 }
 
 export interface StoredPrompt extends Slot {

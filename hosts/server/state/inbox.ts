@@ -11,6 +11,7 @@ export interface Reply {
   readonly ticket: string;
   readonly key: string | undefined;
   readonly promptId: string | undefined;
+  readonly turn: number | undefined;
 }
 
 /** Why a reply is not taken. An `unnamed` one could be meant for another prompt of its step. */
@@ -55,18 +56,26 @@ export function noticeTime(head: Head): number {
 /** The prompt that a reply answers, or the slot at which it waits for one. */
 export function targetOf(
   head: Head,
-  { slots, ticket, key, promptId }: Reply,
+  { slots, ticket, key, promptId, turn }: Reply,
   now: number,
 ): StoredPrompt | Slot | Objection | "repeat" {
-  const { tickets, answers } = head.inbox ?? EMPTY_INBOX;
+  const { tickets, answers, asked } = head.inbox ?? EMPTY_INBOX;
   if (tickets.includes(ticket)) return "repeat";
   if (!takesAnswers(head)) return "ended";
-  const open = openPrompts(head, now).filter((prompt) => slots.some(isAt(prompt)));
+  const open = openPrompts(head, now).filter(
+    (prompt) => slots.some(isAt(prompt)) && fitsTurn(prompt, turn),
+  );
   const [first] = open;
   if (promptId !== undefined) return open.find(({ id }) => id === promptId) ?? "closed";
+  const isPast = asked.some(
+    (last) => slots.some(isAt(last)) && (last.turn ?? 0) >= (turn ?? Infinity),
+  );
+  if (first === undefined && isPast) return "closed";
   if (key !== undefined)
     return first ?? (answers.length < MAX_EARLY_ANSWERS ? (slots[0] ?? "closed") : "full");
-  return open.length > 1 || first?.isRepeated === true ? "unnamed" : (first ?? "closed");
+  return open.length > 1 || (first?.isRepeated === true && turn === undefined)
+    ? "unnamed"
+    : (first ?? "closed");
 }
 
 export function withAnswer(inbox: Inbox, answer: StoredAnswer): Inbox {
@@ -91,11 +100,14 @@ export function withPrompt(
   prompt: Omit<StoredPrompt, "context" | "isRepeated">,
   fields: readonly (readonly [name: string, snapshot: string])[],
 ): Inbox {
-  const { party, role, step, call } = prompt;
+  const { party, role, step, turn, call } = prompt;
   const isRepeated = inbox.asked.some(isAt(prompt));
-  const asked = isRepeated ? inbox.asked : [...inbox.asked, { party, role, step }];
+  const asked = [...inbox.asked.filter((slot) => !isAt(prompt)(slot)), { party, role, step, turn }];
   const early = inbox.answers.find(
-    (answer) => (answer.call ?? answer.notice) === undefined && isAt(prompt)(answer),
+    (answer) =>
+      (answer.call ?? answer.notice) === undefined &&
+      isAt(prompt)(answer) &&
+      fitsTurn(prompt, answer.turn),
   );
   if (early !== undefined) {
     const answers = inbox.answers.map((each) => (each === early ? { ...each, call } : each));
@@ -147,6 +159,10 @@ export function holderChange(draft: Head, change: (inbox: Inbox) => Inbox): (hea
     const { inbox = EMPTY_INBOX } = head;
     return inbox.serial >= serial ? head : { ...head, inbox: { ...change(inbox), serial } };
   };
+}
+
+function fitsTurn({ turn: own = 0 }: Slot, turn = own): boolean {
+  return own === turn;
 }
 
 function isAt({ party, role, step }: Slot): (slot: Slot) => boolean {

@@ -4,7 +4,7 @@ import { present } from "../../../dsl/present.ts";
 import { concealed } from "../../../runtime/session/actions/own-error.ts";
 import { restore } from "../../../runtime/value/snapshot.ts";
 import { startAgain } from "../../../runtime/wait/aborts.ts";
-import { NEVER, isOpen } from "./head.ts";
+import { NEVER, isOpen, isWorkflow, ownParties } from "./head.ts";
 import type { Ending, Head, StoredError } from "./head.ts";
 import { openPrompts } from "./inbox.ts";
 import { isStalled } from "./stall.ts";
@@ -22,7 +22,8 @@ const UNRECORDED: Ending = {
 
 /** A history shows it to all of the session's users, so it has nothing of what an action threw. */
 export function storedError(error: ProtocolError): StoredError {
-  const shown = concealed(error);
+  const isLimit = error.code === "Infeasible" && error.reason === undefined;
+  const shown = isLimit ? error : concealed(error);
   const { code, reason, detail, what, blamed, missing } = shown;
   const { step, role } = error.where;
   const todo = shown === error ? error.todo : "See the server's onError for the cause";
@@ -31,14 +32,27 @@ export function storedError(error: ProtocolError): StoredError {
 
 /** A role's timeout names devices and epochs. That of a prompt names who did not answer. */
 export function withPromptNamed(error: ProtocolError, head: Head): ProtocolError {
-  const { code, reason, where, missing } = error;
+  const { code, reason, where, missing, blamed, cause } = error;
   const open = openPrompts(head).filter(({ party }) => missing.includes(party));
   const [prompt] = open.toSorted(
     ({ deadline: one = NEVER }, { deadline: other = NEVER }) => one - other,
   );
-  if (code !== "Timeout" || prompt === undefined) return error;
-  const what = `the deadline passed while ${prompt.role} had not answered '${prompt.step}'`;
-  return new ProtocolError({ code: "Timeout", reason, what, todo: startAgain, where, missing });
+  const isOwn = ownParties(head).some(({ id }) => missing.includes(id));
+  if (code !== "Timeout" || reason !== "Timeout" || !isOwn || !isWorkflow(head)) return error;
+  const what =
+    prompt === undefined
+      ? "the deadline passed without the messages that this step needs"
+      : `the deadline passed while ${prompt.role} had not answered '${prompt.step}'`;
+  return new ProtocolError({
+    code: "Timeout",
+    reason,
+    what,
+    todo: startAgain,
+    where,
+    missing,
+    blamed,
+    cause,
+  });
 }
 
 /** @param end of the server's roles on the ledger */

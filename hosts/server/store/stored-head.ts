@@ -69,7 +69,12 @@ const start = v.object({
     }),
   ),
 });
-const slot = { party: v.string(), role: v.string(), step: v.string() };
+const slot = {
+  party: v.string(),
+  role: v.string(),
+  step: v.string(),
+  turn: v.optional(v.number()),
+};
 const notice = v.optional(v.object({ at: v.number(), failures: v.number() }));
 const inbox = v.object({
   serial: v.number(),

@@ -6,18 +6,20 @@ import { membersOf } from "../../event/session.ts";
 import type { Session } from "../../event/session.ts";
 import { amountsOf, hasTurns } from "../../interpreter/amount.ts";
 
+type Planned = Omit<Session, "id" | "account" | "origin">;
+
 /**
  * @throws ProtocolError `InvalidInput` for a script of another choreography, or a role without a device; `Infeasible`
  *   for a duration or a count that the params or participants make impossible
  */
-export function requireRunnable(scripts: readonly Script[], session: Session): void {
+export function requireRunnable(scripts: readonly Script[], session: Planned): void {
   requireSameChoreography(scripts, session);
   requirePlayers(scripts, session);
   for (const script of scripts) requireAmounts(script, script.steps, session, 1);
 }
 
 /** Devices with different versions would wait for different events. */
-function requireSameChoreography(scripts: readonly Script[], session: Session): void {
+function requireSameChoreography(scripts: readonly Script[], session: Planned): void {
   const other = scripts.find(
     ({ protocol, digest }) => protocol !== session.protocol || digest !== session.digest,
   );
@@ -31,7 +33,7 @@ function requireSameChoreography(scripts: readonly Script[], session: Session): 
 }
 
 /** A misspelt role in the participants leaves the real one without a device, and its steps would time out. */
-function requirePlayers(scripts: readonly Script[], { participants, protocol }: Session): void {
+function requirePlayers(scripts: readonly Script[], { participants, protocol }: Planned): void {
   const roles = scripts.flatMap(({ role, steps }) => [role, ...allNodes(steps).flatMap(awaitedBy)]);
   const role = roles.find((each) => membersOf(participants, each).length === 0);
   if (role === undefined) return;
@@ -56,7 +58,7 @@ const MAX_CHECKED_ITERATIONS = 1000;
 function requireAmounts(
   script: Script,
   body: ScriptBody,
-  session: Session,
+  session: Planned,
   iterations: number,
 ): void {
   for (const node of body) {
@@ -73,7 +75,7 @@ function requireAmounts(
 function iterationsOf(
   { protocol, role }: Script,
   node: ScriptNode,
-  session: Session,
+  session: Planned,
   iteration: number,
 ) {
   const amounts = amountsOf(node, session, iteration);

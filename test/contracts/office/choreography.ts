@@ -29,6 +29,21 @@ export const hiring = choreography("hiring", {
   .broadcast("Offer", { by: "lead", schema: z.string() })
   .returns("Offer");
 
+export const paper = choreography("paper", {
+  roles: { editor: one, reviewer: many },
+  session: "Note* . Verdict",
+  within: "7d",
+})
+  .distribute("Note", {
+    by: "reviewer",
+    to: "editor",
+    schema: z.string(),
+    atLeast: 2,
+    sealed: true,
+  })
+  .broadcast("Verdict", { by: "editor", schema: z.string() })
+  .returns("Verdict");
+
 export const memo = choreography("memo", {
   roles: { lead: one, member: many },
   session: "Memo . Read",

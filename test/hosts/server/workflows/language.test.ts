@@ -5,6 +5,7 @@ import { checkReceipt } from "../../../../runtime/index.ts";
 import { council } from "../../../contracts/council/generated/council.protocol.ts";
 import { hiring } from "../../../contracts/office/generated/hiring.protocol.ts";
 import { memo } from "../../../contracts/office/generated/memo.protocol.ts";
+import { paper } from "../../../contracts/office/generated/paper.protocol.ts";
 import { standup } from "../../../contracts/office/generated/standup.protocol.ts";
 import { tracking } from "../../../contracts/office/generated/tracking.protocol.ts";
 import { form } from "../../../contracts/people/generated/form.protocol.ts";
@@ -104,15 +105,17 @@ describe.each(ALL_STORES)("prompts on %s", (store, test) => {
     expect(await office.service.result("s")).toBe("bye");
   });
 
-  test("follow a stream across its segments, in the order of the answers", async () => {
+  test("follow a stream across its segments", async () => {
     const noted: number[] = [];
     const Note = ({ Scan }: { Scan: number }) => noted.push(Scan);
     const office = await begin(store, tracking, { carrier: asks("Scan"), shop: { Note } });
     const scans = Array.from({ length: 150 }, (_, at) => at);
-    for (const scan of scans) {
-      if (scan % 50 === 0) await office.cluster.pass(5).then(() => office.restart());
-      const sent = office.service.answer("s", "Scan", scan, { key: `${scan}` });
-      await Promise.all([sent, office.cluster.pass()]);
+    for (let first = 0; first < scans.length; first += 30) {
+      await office.restart();
+      const sent = scans
+        .slice(first, first + 30)
+        .map((turn) => office.service.answer("s", "Scan", turn, { key: turn, turn }));
+      await Promise.all([...sent, office.cluster.pass(5)]);
     }
     expect([await office.steps(), noted, office.cluster.errors]).toEqual([["Scan"], scans, []]);
   });
@@ -216,5 +219,37 @@ describe.each(ALL_STORES)("a family on %s", (store, test) => {
         office.service.start({ id: "t", users: member === undefined ? {} : { member } }),
         "InvalidInput",
       );
+  });
+});
+
+describe.each(ALL_STORES)("an answer that is too late on %s", (store, test) => {
+  const reviewer = ["ann", "ben", "cy", "dee"];
+
+  test("for another role's quorum is refused or reported", async () => {
+    const actions = { editor: asks("Verdict"), reviewer: asks("Note") };
+    const { service, cluster, steps } = await begin(store, paper, actions, { users: { reviewer } });
+    await refused(service.start({ id: "t", users: { reviewer: ["ann"] } }), "InvalidInput");
+    const ends = await Promise.allSettled(
+      reviewer.slice(1).map((user) => service.answer("s", "Note", user, { user })),
+    );
+    await expect.poll(steps).toEqual(["Verdict"]);
+    await refused(service.answer("s", "Note", "late", { user: "ann" }), "InvalidState");
+    expect(await service.prompts()).toMatchObject([{ context: { Note: [{}, {}] } }]);
+    expect(ends.filter(({ status }) => status === "fulfilled")).toHaveLength(
+      2 + cluster.orphans.length,
+    );
+  });
+
+  test("for its turn does not answer the next", async () => {
+    const noted: number[] = [];
+    const Note = ({ Scan }: { Scan: number }) => noted.push(Scan);
+    const { service, steps } = await begin(store, tracking, {
+      carrier: asks("Scan"),
+      shop: { Note },
+    });
+    await service.answer("s", "Scan", 11, { key: 1, turn: 1 });
+    await service.answer("s", "Scan", 10, { key: 2, turn: 0 });
+    await refused(service.answer("s", "Scan", 99, { key: 3, turn: 0 }), "InvalidState");
+    expect([await steps(), noted]).toEqual([["Scan"], [10, 11]]);
   });
 });
