@@ -61,21 +61,21 @@ type TakerAt<Asked, Step> =
   Asked extends Prompt<Step & string, unknown, infer Value> ? (value: Value) => void : never;
 
 /** By role, a user, or a list of users for a family. */
-export type UsersByRole<Who, User> = {
+type UsersByRole<Who, User> = {
   readonly [Role in keyof Who]?: Who[Role] extends string ? User : Members<Who[Role], User>;
 };
 
 type Members<Players, User> = string extends Players ? User | readonly User[] : readonly User[];
 
 /** The argument of `service.start`. */
-export type StartOptions<Params, Who, User> = {
+type StartOptions<Params, Who, User> = {
   /** Your own name for the session, of at most 256 characters. It is the same session until `retention` after its end. */
   readonly id: string;
   /** Who may answer for each role, or connect to play it. Each is a string or has an `id`, and is stored. */
   readonly users?: UsersByRole<Who, User>;
 } & (object extends Params ? { readonly params?: Params } : { readonly params: Params });
 
-export interface AnswerOptions {
+interface AnswerOptions {
   /** Who answers. Leave the field out for a role that has no user. */
   readonly user?: unknown;
   /** Names this answer, as a webhook's event id does. A repeat does nothing, and an early answer is kept for the step's next prompt. */
@@ -95,7 +95,7 @@ interface Filter {
   readonly limit?: number | undefined;
 }
 
-export interface PromptFilter<Role = string> extends Filter {
+interface PromptFilter<Role = string> extends Filter {
   readonly role?: Role | undefined;
   /** The last `promptId` of the previous page. */
   readonly after?: string | undefined;
