@@ -26,6 +26,8 @@ it.for(offsets)(
 );
 
 it.each([
+  [244, "a local prompt before an optional message closes with that message, on every host"],
+  [305, "an action that was reported is not called again when its stored session wakes"],
   [
     582,
     "a simulated device, like a Home, does not resume a session that was aborted in its absence",
