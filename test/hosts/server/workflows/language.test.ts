@@ -14,6 +14,7 @@ import { shop } from "../../../contracts/shop/actions.ts";
 import { sale } from "../../../contracts/shop/generated/sale.protocol.ts";
 import { usePostgres } from "../cluster.ts";
 import type { AnyProtocol, StoreName } from "../cluster.ts";
+import { watched } from "../shop.ts";
 import { ALL_STORES, officeOf, refused } from "./office.ts";
 
 usePostgres();
@@ -115,7 +116,8 @@ describe.each(ALL_STORES)("prompts on %s", (store, test) => {
       const sent = scans
         .slice(first, first + 30)
         .map((turn) => office.service.answer("s", "Scan", turn, { key: turn, turn }));
-      await Promise.all([...sent, office.cluster.pass(5)]);
+      const all = watched(Promise.all(sent));
+      while (!all.error && (!all.isOver || noted.length < first + 30)) await office.cluster.pass();
     }
     expect([await office.steps(), noted, office.cluster.errors]).toEqual([["Scan"], scans, []]);
   });
