@@ -132,7 +132,7 @@ async function startChild<Order extends Serializable, Answer>(
   const next = async (): Promise<Answer> => {
     const [answer] = await Promise.race([once(child, "message"), exit]);
     if ((child.exitCode ?? child.signalCode) !== null) throw new Error(`${program} has ended`);
-    return answer;
+    return answer as Answer;
   };
   await next();
   return {
