@@ -21,6 +21,8 @@ const commands = new Map(
 const lessons = readdirSync(join(root, "examples")).filter((name) =>
   /^\d+-(?!notes|web-escrow)/.test(name),
 );
+/** Expenses is a server, which test/examples runs. */
+const scripts = lessons.filter((name) => name !== "17-expenses");
 
 const outputs: Readonly<Record<string, RegExp>> = {
   "01-bookseller": lines(
@@ -63,7 +65,7 @@ function lines(...patterns: readonly string[]): RegExp {
 
 const project = mkdtempSync(join(tmpdir(), "aura-examples-"));
 beforeAll(() => {
-  install(project, "tsx", "zod");
+  install(project, "tsx", "zod", "hono", "@hono/node-server");
   mkdirSync(join(project, "node_modules/.bin"));
   symlinkSync(join(root, "node_modules/.bin/tsx"), join(project, "node_modules/.bin/tsx"));
   for (const lesson of lessons) {
@@ -99,7 +101,7 @@ it.each(lessons)("%s imports only its own files, and packages that the guide nam
   expect(others).toEqual([]);
 });
 
-it.each(lessons)("a copy of %s prints its point", async (lesson) => {
+it.each(scripts)("a copy of %s prints its point", async (lesson) => {
   expect(await outputOf(lesson, project)).toMatch(outputs[lesson] ?? "an entry in `outputs`");
 });
 

@@ -1,0 +1,31 @@
+/** The server plays every role. Its store is the application's only state. */
+import { type } from "aura-choreography";
+import { serve } from "aura-choreography/server";
+import { finance, manager, provider } from "./actions.ts";
+import type { Bank } from "./bank.ts";
+import { expense } from "./generated/expense.protocol.ts";
+
+export type Claims = ReturnType<typeof serveClaims>;
+export type Overview = Awaited<ReturnType<typeof overviewOf>>;
+
+export function serveClaims(store: string, bank: Bank) {
+  return serve(expense, {
+    store,
+    role: ["employee", "manager", "finance", "provider"],
+    user: type<string>(),
+    actions: { manager, provider, finance: finance(bank) },
+    onPrompt: ({ step, user, context }) => {
+      if (step === "Approve | Reject")
+        console.log(`mail to ${user}: ${context.params.claimant} has a claim for you`);
+    },
+  });
+}
+
+export async function overviewOf(claims: Claims, user: string) {
+  const [inbox, open, ended] = await Promise.all([
+    claims.prompts({ user }),
+    claims.list({ user }),
+    claims.list({ user, ended: true, limit: 20 }),
+  ]);
+  return { user, inbox, open, ended };
+}

@@ -1,0 +1,56 @@
+/** The contract and its actions in virtual time, without HTTP or a database. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { fleet } from "aura-choreography/testing";
+import { finance, manager, provider } from "./actions.ts";
+import type { Payout } from "./bank.ts";
+import { expense } from "./generated/expense.protocol.ts";
+
+/** Starts a claim with a bank whose first attempt fails. */
+async function submit() {
+  const attempts: Payout[] = [];
+  const pay = async (payout: Payout): Promise<string> => {
+    if (attempts.push(payout) === 1) throw new Error("The bank is unavailable");
+    return "order-1";
+  };
+  const devices = fleet("app");
+  const { runs } = await devices.start(expense, {
+    server: "app",
+    params: { claimant: "Ann", purpose: "Taxi", euros: 30 },
+    participants: { employee: "app", manager: "app", finance: "app", provider: "app" },
+    actions: { manager, provider, finance: finance({ pay }) },
+  });
+  return { devices, run: runs.app, attempts };
+}
+
+await test("a claim is paid under one key, across two days, a restart and a failed attempt", async () => {
+  const { devices, run, attempts } = await submit();
+  await devices.skip("2d");
+  await devices.restart("app");
+  for await (const prompt of run.prompts()) {
+    if (prompt.step === "Approve | Reject") await prompt.answer("Approve");
+    if (prompt.step === "Settled") await prompt.answer({ transfer: "TR-1" });
+  }
+  assert.deepEqual(await run.result, { isPaid: true, detail: "TR-1" });
+  assert.deepEqual(attempts, [attempts[0], attempts[0]]);
+});
+
+await test("a rejection needs a reason, and pays nothing", async () => {
+  const { run, attempts } = await submit();
+  for await (const prompt of run.prompts()) {
+    if (prompt.step === "Approve | Reject") await prompt.answer("Reject");
+    if (prompt.step === "Reject") {
+      await assert.rejects(prompt.answer({ reason: " " }), { code: "InvalidInput" });
+      await prompt.answer({ reason: "No receipt" });
+    }
+  }
+  assert.deepEqual(await run.result, { isPaid: false, detail: "No receipt" });
+  assert.deepEqual(attempts, []);
+});
+
+await test("a claim expires after a week without a decision", async () => {
+  const { devices, run, attempts } = await submit();
+  await devices.skip("8d");
+  await assert.rejects(run.result, { code: "Timeout" });
+  assert.deepEqual(attempts, []);
+});

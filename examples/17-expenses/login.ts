@@ -1,0 +1,42 @@
+/** A login with a signed cookie, in place of your own. Everyone has the same password. */
+import { Hono } from "hono";
+import { deleteCookie, getSignedCookie, setSignedCookie } from "hono/cookie";
+import { loginPage } from "./pages.ts";
+
+export interface LoggedIn {
+  readonly Variables: { readonly user: string; readonly manager: string };
+}
+
+const staff = [
+  { name: "Ann", manager: "Mia" },
+  { name: "Mia", manager: "Max" },
+  { name: "Max", manager: "Mia" },
+];
+
+/** Routes that are added after these need a login. */
+export function login(password: string, secret: string): Hono<LoggedIn> {
+  return new Hono<LoggedIn>()
+    .get("/login", (c) => c.html(loginPage()))
+    .post("/login", async (c) => {
+      const form = new URLSearchParams(await c.req.text());
+      const person = staff.find(
+        ({ name }) => name.toLowerCase() === form.get("name")?.toLowerCase(),
+      );
+      if (person === undefined || form.get("password") !== password)
+        return c.html(loginPage("Wrong name or password"), 401);
+      await setSignedCookie(c, "user", person.name, secret, { httpOnly: true, sameSite: "Lax" });
+      return c.redirect("/", 303);
+    })
+    .post("/logout", (c) => {
+      deleteCookie(c, "user");
+      return c.redirect("/login", 303);
+    })
+    .use(async (c, next) => {
+      const user = await getSignedCookie(c, secret, "user");
+      const person = staff.find(({ name }) => name === user);
+      if (person === undefined) return c.redirect("/login", 303);
+      c.set("user", person.name);
+      c.set("manager", person.manager);
+      return next();
+    });
+}

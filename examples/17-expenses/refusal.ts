@@ -1,0 +1,21 @@
+/** The errors of `start` and `answer` that the request caused, in HTTP's terms. */
+import { ProtocolError } from "aura-choreography";
+
+export interface Refusal {
+  readonly status: 403 | 404 | 409 | 422;
+  readonly message: string;
+  readonly issues?: ProtocolError["issues"];
+}
+
+/** Throws any other error again. */
+export function refusalOf(error: unknown): Refusal {
+  if (!(error instanceof ProtocolError) || error.reason === "Closed") throw error;
+  const { code, reason, issues } = error;
+  if (reason === "UnknownSession") return { status: 404, message: "There is no such claim." };
+  if (code === "NotAdmitted") return { status: 403, message: "That is not yours to answer." };
+  if (code === "InvalidState")
+    return { status: 409, message: "That was already answered, or has expired." };
+  if (code === "InvalidInput")
+    return { status: 422, message: "That was not saved. Check it and send it again.", issues };
+  throw error;
+}
