@@ -2,7 +2,7 @@
 import { chargesOf } from "./bank.ts";
 import type { History } from "./history.ts";
 import type { Rule } from "./stages/stage.ts";
-import { devicesOf, isServerLate, rolesOf } from "./story.ts";
+import { clientsOf, devicesOf, isServerLate, rolesOf } from "./story.ts";
 import type { Story } from "./story.ts";
 
 export function differences(
@@ -15,6 +15,7 @@ export function differences(
   if (isServerLate(story) && rule === "server") return [];
   // A simulated server without a role has no run to cancel.
   if (story.fault?.kind === "cancels" && rolesOf(story, story.fault.device).length === 0) return [];
+  if (leavesStartedRoom(story)) return [];
   if (story.hasRaces || racesOnOneDevice(story)) return [];
   const first = outcomeOf(story, one);
   const second = outcomeOf(story, other);
@@ -22,6 +23,16 @@ export function differences(
     const states = [first.get(name) ?? "not run", second.get(name) ?? "not run"];
     return areAlike(states) ? [] : `${name}: ${states.join(" or ")}`;
   });
+}
+
+/** A started session is a room, which outlasts its clients. `fleet` takes a single client to be outside one. */
+function leavesStartedRoom(story: Story): boolean {
+  const { fault, membersOnServer } = story;
+  return (
+    membersOnServer !== undefined &&
+    fault?.kind === "cancels" &&
+    clientsOf(story).join() === fault.device
+  );
 }
 
 /** The director cannot order what two roles of one device do in the same moment. The model still judges these stories. */
