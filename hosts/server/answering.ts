@@ -26,6 +26,7 @@ import type { Slot, StoredPrompt } from "./state/head.ts";
 import {
   EMPTY_INBOX,
   MAX_EARLY_ANSWERS,
+  openPrompts,
   takesAnswers,
   targetOf,
   withAnswer,
@@ -57,7 +58,7 @@ const OBJECTIONS = {
   },
   unnamed: {
     what: "the step is asked more than once, so this answer may be meant for another prompt",
-    todo: "Put the prompt's promptId into the form, and pass it with the answer",
+    todo: "Put the prompt's promptId into the form or the request, and pass it with the answer",
   },
   full: {
     reason: "LimitExceeded",
@@ -148,11 +149,12 @@ function slotsFor(
       context.askedOf(protocol, role).map((each) => ({ party, role, step: each })),
     ),
   );
-  const slots = all.filter((slot) => slot.step === step);
+  // A prompt may be older than a deployment that has given its step a function.
+  const slots = [...all, ...openPrompts(head)].filter((slot) => slot.step === step);
   const [first] = slots;
   if (first === undefined) throw neverAsked(context.served, step, all);
   const own = slots.filter((slot) => assigneeAt(head, slot)?.owner === owner);
-  if (own.length > 0) return own;
+  if (own.length > 0) return own.map(({ party, role }) => ({ party, role, step }));
   const hasUser = assigneeAt(head, first) !== undefined;
   throw new ProtocolError({
     code: "NotAdmitted",

@@ -167,7 +167,7 @@ interface ServerSettings<Params, Who, Result, User> {
   readonly lease?: number | Duration;
   /** The sizes of a room's families, or a function that returns them for each room. With this or `roomTimeout`, clients must pass `room`. */
   readonly families?: FamilySizes<Who> | ((room: string) => Awaitable<FamilySizes<Who>>);
-  /** How long a room waits for its clients, from when the first one enters. Defaults to `"1h"`. */
+  /** How long a room waits for its clients, from when the first one enters. Defaults to `"1h"`, or to `"30d"` from `service.start`. */
   readonly roomTimeout?: number | Duration;
   /** Stores the result before the server records its completion. */
   readonly save?: (result: Result, client: ServedSession<Params, NoInfer<User>>) => unknown;

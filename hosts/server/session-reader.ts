@@ -11,6 +11,7 @@ import { listed } from "./session/served-session.ts";
 import type { ServerSession } from "./session/server-session.ts";
 import { isOpen } from "./state/head.ts";
 import type { Head } from "./state/head.ts";
+import { failedReport } from "./state/inbox.ts";
 import { sessionPlace } from "./state/lists.ts";
 import { needsVersion } from "./state/stall.ts";
 import { indexEarlierSessions, pagesOf } from "./store/earlier-sessions.ts";
@@ -138,7 +139,7 @@ export class SessionReader {
     const isStranded =
       versionFor(served, head.digest) === undefined && (isOpen(head) || needsVersion(head));
     const cause = `this process does not serve version ${head.digest} of ${served.name}`;
-    return isStranded ? { cause, attempts: 0 } : head.stall;
+    return isStranded ? { cause, attempts: 0 } : (head.stall ?? failedReport(head));
   }
 
   /** Nothing for a session that this process cannot read. */

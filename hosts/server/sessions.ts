@@ -155,13 +155,20 @@ export class ServedSessions {
     }
   }
 
-  /** Tries the row of a session that was started under this id, and then those that a listed id or a ledger's id can mean. */
+  /** Makes the attempt on the row that an application's id stands for. */
   async lookUp<Found>(
     id: string,
     attempt: (rowId: string) => Promise<Found | undefined>,
   ): Promise<Found | undefined> {
-    const found = await attempt(startedId(id));
-    if (found !== undefined || !/^[\da-f]{32,64}$/.test(id)) return found;
+    return (await attempt(startedId(id))) ?? this.lookUpMade(id, attempt);
+  }
+
+  /** For an id that the server has made: that of a row, or of a session on its ledger. */
+  async lookUpMade<Found>(
+    id: string,
+    attempt: (rowId: string) => Promise<Found | undefined>,
+  ): Promise<Found | undefined> {
+    if (!/^[\da-f]{32,64}$/.test(id)) return undefined;
     return attempt((await this.find("session", id)) ?? id);
   }
 

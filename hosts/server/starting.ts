@@ -1,5 +1,7 @@
 /** `service.start`: makes a session under the application's id, unless there is one. */
 import { ProtocolError } from "../../dsl/errors.ts";
+import { allNodes } from "../../dsl/projection/script.ts";
+import type { Script } from "../../dsl/projection/script.ts";
 import { fromHex, labelled, toHex } from "../../runtime/crypto/hash.ts";
 import { parsedParams } from "../../runtime/origin/params.ts";
 import { issuesOf } from "../../runtime/session/actions/check-answer.ts";
@@ -41,6 +43,7 @@ export async function startSession(
   options: unknown,
 ): Promise<void> {
   const { id, params = {}, users = {} } = fieldsOf("start", options, ["id", "params", "users"]);
+  refuseVetoes(context);
   const request = {
     id: requireText("session's id", id),
     params,
@@ -65,6 +68,8 @@ async function attempt(
   const id = startedId(request.id);
   const earlier = (await sessions.reader.read(id))?.head.start;
   if (earlier !== undefined) return requireSame(context, earlier, request).then(() => true);
+  if ((await sessions.lookUpMade(request.id, (rowId) => sessions.reader.read(rowId))) !== undefined)
+    throw invalidArgument("the server has given this id to another session", "Pass another id");
   const start = { ...request, params: await encoded(context, request.params) };
   const room = await roomOf(context, start);
   requireFeasible(context, start, room);
@@ -77,6 +82,24 @@ async function attempt(
   });
   if (outcome === "full") throw new ProtocolError(TOO_MANY_SESSIONS);
   return outcome?.stored ?? false;
+}
+
+/** A member vetoes by cancelling its own run, and one on the server has none. */
+function refuseVetoes({ served, roles }: ServiceContext): void {
+  const vetoers = ({ steps }: Script): readonly string[] =>
+    allNodes(steps).flatMap((node) => {
+      if (node.instruction === "RunSubProtocol")
+        return vetoers(node.script).flatMap((role) => node.roles[role] ?? []);
+      return node.instruction === "WaitEpochs" ? (node.vetoedBy ?? []) : [];
+    });
+  const role = Object.values(served.scripts)
+    .flatMap(vetoers)
+    .find((each) => roles.includes(each) && served.roles[each] === "many");
+  if (role !== undefined)
+    throw invalidArgument(
+      `'${role}' may veto a wait, which a family on the server cannot do`,
+      'Let its members connect, or ask them in a collect with onTimeout: "absent"',
+    );
 }
 
 function assigneesOf({ served, roles }: ServiceContext, given: unknown): readonly Assignee[] {

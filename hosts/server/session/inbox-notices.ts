@@ -5,6 +5,7 @@ import { stallPause } from "../../../runtime/session/host/stall.ts";
 import { sessionOn } from "../../../runtime/session/journal/erase.ts";
 import { loggable } from "../../../runtime/value/loggable.ts";
 import { restore } from "../../../runtime/value/snapshot.ts";
+import { Callbacks } from "../../../runtime/wait/callbacks.ts";
 import { secondAfter } from "../../wire/seconds.ts";
 import { assigneeAt } from "../state/head.ts";
 import type { Inbox, Notice, StoredAnswer, StoredPrompt } from "../state/head.ts";
@@ -27,6 +28,7 @@ type Item = StoredPrompt | StoredAnswer;
 const CALLBACK_SECONDS = 60;
 
 export class InboxNotices {
+  readonly callbacks = new Callbacks();
   readonly #options: InboxNoticesOptions;
   /** The attempts that have begun, and that the stored head still shows as due. */
   #begun: ReadonlySet<string> = new Set();
@@ -60,7 +62,7 @@ export class InboxNotices {
   }
 
   async #attempt(item: Item, { failures }: Notice): Promise<void> {
-    const { log, context, onChange } = this.#options;
+    const { id, log, context, onChange } = this.#options;
     const { time, reporter } = context;
     let cancel = (): void => undefined;
     const late = new Promise((_, reject) => {
@@ -69,7 +71,8 @@ export class InboxNotices {
     let next: Notice | undefined;
     this.#running.add(cancel);
     try {
-      await Promise.race([late, "ticket" in item ? this.#tellUnused(item) : this.#tellOpen(item)]);
+      const returned = "ticket" in item ? this.#tellUnused(item) : this.#tellOpen(item);
+      await Promise.race([late, this.callbacks.follow(id, returned)]);
     } catch (error) {
       reporter.error(error, this.#client());
       next = { at: secondAfter(time, stallPause(nameOf(item), failures)), failures: failures + 1 };

@@ -38,7 +38,13 @@ import {
   withSeat,
 } from "../state/head.ts";
 import type { Change, Ending, Head, Seat } from "../state/head.ts";
-import { noticeTime, pendingAnswers, takesAnswers } from "../state/inbox.ts";
+import {
+  failedReport,
+  noticeTime,
+  pendingAnswers,
+  takesAnswers,
+  withReportsDue,
+} from "../state/inbox.ts";
 import { InboxNotices } from "./inbox-notices.ts";
 import { SessionLease } from "./lease.ts";
 import { RoleHost, SEALING_SECRET } from "./role-host.ts";
@@ -161,7 +167,9 @@ export class ServerSession {
   }
 
   get callbacks(): readonly Callbacks[] {
-    return this.#host.role?.settlements.map(({ callbacks }) => callbacks) ?? [];
+    return [this.#notices, ...(this.#host.role?.settlements ?? [])].map(
+      ({ callbacks }) => callbacks,
+    );
   }
 
   /** Whether the head records what the roles do. */
@@ -343,7 +351,8 @@ export class ServerSession {
 
   /** Resolves with whether the session was stalled, or with nothing if it has left memory. */
   async retry(): Promise<boolean | undefined> {
-    const wasStalled = this.#log.draft.stall !== undefined;
+    const wasStalled = (this.#log.draft.stall ?? failedReport(this.#log.draft)) !== undefined;
+    this.#log.update(withReportsDue);
     this.#log.update(retriedBy(this.context.time.epoch() - HOLDER_SECONDS));
     this.#review();
     return (await this.#log.flushed()) ? wasStalled : undefined;

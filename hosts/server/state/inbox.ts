@@ -3,7 +3,7 @@
  * lease's holder opens and closes prompts.
  */
 import { isOpen } from "./head.ts";
-import type { Head, Inbox, Slot, StoredAnswer, StoredPrompt } from "./head.ts";
+import type { Head, Inbox, Slot, Stall, StoredAnswer, StoredPrompt } from "./head.ts";
 
 /** A call of `service.answer`, by a user who may answer at these slots. */
 export interface Reply {
@@ -53,6 +53,22 @@ export function noticeTime(head: Head): number {
   return Math.min(...items.map(({ notice }) => notice?.at ?? Infinity));
 }
 
+/** How `service.list` shows an unused answer whose report keeps failing. */
+export function failedReport({ inbox = EMPTY_INBOX }: Head): Stall | undefined {
+  const { notice } = inbox.answers.find((answer) => (answer.notice?.failures ?? 0) > 0) ?? {};
+  const cause = "onOrphan has failed for an answer that no prompt took";
+  return notice && { cause, attempts: notice.failures, retryAt: notice.at };
+}
+
+export function withReportsDue(head: Head): Head {
+  if (head.inbox === undefined || failedReport(head) === undefined) return head;
+  const answers = head.inbox.answers.map((each) => ({
+    ...each,
+    notice: each.notice && { ...each.notice, at: 0 },
+  }));
+  return { ...head, inbox: { ...head.inbox, answers } };
+}
+
 /** The prompt that a reply answers, or the slot at which it waits for one. */
 export function targetOf(
   head: Head,
@@ -67,15 +83,14 @@ export function targetOf(
   );
   const [first] = open;
   if (promptId !== undefined) return open.find(({ id }) => id === promptId) ?? "closed";
+  if (open.length > 1) return "unnamed";
   const isPast = asked.some(
     (last) => slots.some(isAt(last)) && (last.turn ?? 0) >= (turn ?? Infinity),
   );
   if (first === undefined && isPast) return "closed";
   if (key !== undefined)
     return first ?? (answers.length < MAX_EARLY_ANSWERS ? (slots[0] ?? "closed") : "full");
-  return open.length > 1 || (first?.isRepeated === true && turn === undefined)
-    ? "unnamed"
-    : (first ?? "closed");
+  return first?.isRepeated === true && turn === undefined ? "unnamed" : (first ?? "closed");
 }
 
 export function withAnswer(inbox: Inbox, answer: StoredAnswer): Inbox {

@@ -44,6 +44,16 @@ export const paper = choreography("paper", {
   .broadcast("Verdict", { by: "editor", schema: z.string() })
   .returns("Verdict");
 
+export const notice = choreography("notice", {
+  roles: { lead: one, member: many },
+  session: "Plan . Cool . Done",
+  within: "1d",
+})
+  .broadcast("Plan", { by: "lead" })
+  .wait("Cool", { at: "lead", epochs: "1d", vetoedBy: "member", atLeast: 1 })
+  .broadcast("Done", { by: "lead" })
+  .returns("nothing");
+
 export const memo = choreography("memo", {
   roles: { lead: one, member: many },
   session: "Memo . Read",

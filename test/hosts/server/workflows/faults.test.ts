@@ -1,6 +1,6 @@
 /** Stored prompts and answers through crashes, outages and deployments. */
 import { once } from "node:events";
-import { describe, expect } from "vitest";
+import { describe, expect, vi } from "vitest";
 import { ask } from "../../../../hosts/server/index.ts";
 import { expense } from "../../../contracts/office/generated/expense.protocol.ts";
 import { hiring } from "../../../contracts/office/generated/hiring.protocol.ts";
@@ -81,6 +81,35 @@ describe.each(STORES)("a session on %s", (store, test) => {
 });
 
 describe.each(STORES)("a wake-up on %s", (store, test) => {
+  test("runs the function that has replaced an ask, and stalls until the answer is reported", async () => {
+    const onOrphan = vi.fn<() => unknown>().mockRejectedValueOnce(new Error("down"));
+    const office = await expenses(store, { onOrphan });
+    await office.service.start(taxi);
+    const manager = { Approve: () => FINE };
+    await office.restart({
+      actions: { ...expenseActions(), manager, provider: { Settled: () => "tx1" } },
+    });
+    await office.service.answer("taxi", "Approve", { note: "unused" }, { user: mia });
+    await office.cluster.pass();
+    expect(await office.service.list()).toMatchObject([{ id: "taxi", stalled: { attempts: 1 } }]);
+    expect(await office.service.retry("taxi")).toBe(true);
+    await office.cluster.pass(15);
+    expect([await office.service.list(), onOrphan.mock.calls.length]).toEqual([[], 2]);
+    expect(await office.service.result("taxi")).toBe("fine tx1");
+  });
+
+  test("lets onPrompt await the service's close", async () => {
+    let isClosed = false;
+    const onPrompt = async () => {
+      await service.close();
+      isClosed = true;
+    };
+    const { service, cluster } = await expenses(store, { onPrompt });
+    await service.start(taxi);
+    await cluster.pass(1);
+    expect(isClosed).toBe(true);
+  });
+
   test("does not repeat a side effect that came too late for its step", async () => {
     const calls: string[] = [];
     const run = ({ signal }: { signal: AbortSignal }) => (

@@ -1,10 +1,11 @@
 /** Every construct of a contract can be left to `ask` on a server, which restarts before each answer. */
-import { describe, expect } from "vitest";
+import { describe, expect, it } from "vitest";
 import { ask } from "../../../../hosts/server/index.ts";
 import { checkReceipt } from "../../../../runtime/index.ts";
 import { council } from "../../../contracts/council/generated/council.protocol.ts";
 import { hiring } from "../../../contracts/office/generated/hiring.protocol.ts";
 import { memo } from "../../../contracts/office/generated/memo.protocol.ts";
+import { notice } from "../../../contracts/office/generated/notice.protocol.ts";
 import { paper } from "../../../contracts/office/generated/paper.protocol.ts";
 import { standup } from "../../../contracts/office/generated/standup.protocol.ts";
 import { tracking } from "../../../contracts/office/generated/tracking.protocol.ts";
@@ -254,4 +255,10 @@ describe.each(ALL_STORES)("an answer that is too late on %s", (store, test) => {
     await refused(service.answer("s", "Scan", 99, { key: 3, turn: 0 }), "InvalidState");
     expect([await steps(), noted]).toEqual([["Scan"], [10, 11]]);
   });
+});
+
+it("starts no session whose members could not use their veto", async () => {
+  await expect(begin("memory", notice, {}, { users: { member: ["ann"] } })).rejects.toThrow(
+    "may veto",
+  );
 });

@@ -64,6 +64,7 @@ describe.each(ALL_STORES)("a started session on %s", (store, test) => {
     await refused(service.start({ ...taxi, params: { cents: 31 } }), "InvalidInput");
     await refused(service.start({ ...taxi, users: { manager: max } }), "InvalidInput");
     const [first, ...others] = await service.list();
+    await refused(service.start({ ...taxi, id: first?.session ?? "x" }), "InvalidInput");
     expect([await service.cancel("taxi", "withdrawn"), others]).toEqual([true, []]);
     await service.start(taxi);
     await refused(service.result("taxi"), "Aborted", { reason: "Cancelled", detail: "withdrawn" });
