@@ -31,11 +31,7 @@ export const expense = choreography("expense", {
         b.broadcast("Reject", {
           by: "manager",
           schema: z.object({
-            reason: z
-              .string()
-              .trim()
-              .min(1, "Give a reason")
-              .max(200, "Use at most 200 characters"),
+            reason: z.string().trim().min(1, "Give a reason").max(200, "That is too long"),
           }),
         }),
     },

@@ -13,7 +13,7 @@ export const stepEvents = {
   Reject: stepEvent(
     "Reject",
     z.object({
-      reason: z.string().trim().min(1, "Give a reason").max(200, "Use at most 200 characters"),
+      reason: z.string().trim().min(1, "Give a reason").max(200, "That is too long"),
     }),
     "device",
   ),

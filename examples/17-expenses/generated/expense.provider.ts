@@ -12,7 +12,7 @@ interface ScriptOfToday extends ScriptOf<typeof expense, "provider"> {}
 export const provider = {
   protocol: "expense",
   role: "provider",
-  digest: "5409311dabbe08752c7770ea680e60efc6cb8e546b0b438c3bf9993d952e6a34",
+  digest: "56fc0690602b737165896ca3d379b7579cbb934266d0ac46fcfdfec1b5f29bb9",
   format: 2,
   params: z.object({
     claimant: z.string(),
