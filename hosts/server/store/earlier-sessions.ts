@@ -1,9 +1,8 @@
 /** Adds the sessions of releases without an index to the lists. It changes no session, and can be repeated or interrupted. */
 import { indexKeys } from "../state/lists.ts";
+import { pagesOf } from "./session-queries.ts";
 import type { HeadRow } from "./session-row.ts";
 import type { SessionTables, StoredHead } from "./session-tables.ts";
-
-const PAGE = 500;
 
 /** @param reader stands for the keys under which `open` can read a row */
 export async function indexEarlierSessions(
@@ -22,12 +21,4 @@ export async function indexEarlierSessions(
     );
   }
   await tables.setting(mark, "1");
-}
-
-export async function* pagesOf(page: SessionTables["list"]): AsyncIterable<readonly StoredHead[]> {
-  for (let last: string | undefined = ""; last !== undefined;) {
-    const rows = await page(last, PAGE);
-    yield rows;
-    last = rows[PAGE - 1]?.id;
-  }
 }

@@ -1,8 +1,10 @@
 /** The queries of `SessionTables` that are the same on both databases. */
 import * as v from "valibot";
 import type { SessionDatabase } from "./session-database.ts";
-import type { SessionTables } from "./session-tables.ts";
+import type { SessionTables, StoredHead } from "./session-tables.ts";
 
+/** Each query is short, so that it holds up no checkpoint or vacuum. */
+const PAGE = 500;
 /** The head comes once, before the entries. */
 const READ = `
   SELECT 0 AS place, version, kind, head AS bytes, NULL AS secrets FROM aura_sessions WHERE service = $1 AND id = $2
@@ -91,10 +93,9 @@ export function sessionQueries(query: SessionDatabase["query"], service: string)
     find: async (by, value) => v.parse(ids, await lookUp(FIND[by], value))[0]?.id,
     due: async (kind, { due, id } = { due: -Number.MAX_VALUE, id: "" }, limit) =>
       v.parse(dues, await query(DUE, [service, kind, due, id, limit])),
-    list: async (after, limit) => v.parse(heads, await query(LIST, [service, after, limit])),
-    unsettled: async (after, limit) =>
-      v.parse(heads, await query(UNSETTLED, [service, after, limit])),
-    all: async (after, limit) => v.parse(heads, await query(ALL, [service, after, limit])),
+    list: async (after, limit) => storedHeads(await query(LIST, [service, after, limit])),
+    unsettled: async (after, limit) => storedHeads(await query(UNSETTLED, [service, after, limit])),
+    all: async (after, limit) => storedHeads(await query(ALL, [service, after, limit])),
     indexed: async ({ above, below, isReversed, limit }) => {
       const sql = `${INDEXED} ${isReversed ? "DESC" : "ASC"} LIMIT $4`;
       const rows = await query(sql, [service, service + above, service + below, limit]);
@@ -122,4 +123,16 @@ export function sessionQueries(query: SessionDatabase["query"], service: string)
       return setting(name);
     },
   };
+}
+
+export async function* pagesOf(page: SessionTables["list"]): AsyncIterable<readonly StoredHead[]> {
+  for (let last: string | undefined = ""; last !== undefined;) {
+    const rows = await page(last, PAGE);
+    yield rows;
+    last = rows[PAGE - 1]?.id;
+  }
+}
+
+export function storedHeads(rows: unknown): readonly StoredHead[] {
+  return v.parse(heads, rows);
 }

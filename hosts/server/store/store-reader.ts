@@ -14,26 +14,17 @@ import { openReadOnly, readOnlyTables } from "./read-only-database.ts";
 import { folderKey, serverKey, sharedKey } from "./server-keys.ts";
 import type { ServerKey } from "./server-keys.ts";
 import { SELECT_VERSION, refuseNewerSchema } from "./session-database.ts";
+import { pagesOf, storedHeads } from "./session-queries.ts";
 import { SessionRow, kindOf, roomHash, startedId } from "./session-row.ts";
 import type { HeadRow, Revision } from "./session-row.ts";
 import type { SessionTables, StoredHead } from "./session-tables.ts";
 
-/** Each query is short, so that it holds up no checkpoint or vacuum. */
-const PAGE = 200;
 const HEADS = "SELECT id, version, kind, head FROM aura_sessions WHERE service = $1";
-const ALL = `${HEADS} AND id > $2 ORDER BY id LIMIT $3`;
 const NEXT_SERVICE =
   "SELECT service FROM aura_sessions WHERE service > $1 ORDER BY service LIMIT 1";
 const MIN_PREFIX = 8;
 
 const services = v.array(v.object({ service: v.string() }));
-const bytes = v.pipe(
-  v.union([v.instance(ArrayBuffer), v.instance(Uint8Array)]),
-  v.transform((value): Uint8Array => new Uint8Array(value)),
-);
-const heads = v.array(
-  v.object({ id: v.string(), version: v.number(), kind: v.string(), head: bytes }),
-);
 
 export interface StoredSession {
   readonly head: Head;
@@ -89,13 +80,9 @@ export class ServiceReader {
    * @param scope `active` leaves out those that have ended and need no process
    */
   async *sessions(scope: "all" | "active"): AsyncGenerator<HeadRow | ProtocolError> {
-    const all: SessionTables["list"] = (after, limit) => this.#heads(ALL, after, limit);
-    for (const list of scope === "all" ? [all] : [this.#tables.unsettled, this.#tables.list])
-      for (let after: string | undefined = ""; after !== undefined;) {
-        const page = await list(after, PAGE);
-        for (const row of page) yield this.#decrypted(row);
-        after = page[PAGE - 1]?.id;
-      }
+    const { all, unsettled, list } = this.#tables;
+    for (const query of scope === "all" ? [all] : [unsettled, list])
+      for await (const page of pagesOf(query)) for (const row of page) yield this.#decrypted(row);
   }
 
   /** The tables have only a hash of the name, so it is unknown until some session has begun. */
@@ -116,7 +103,7 @@ export class ServiceReader {
     const exact = started?.id ?? (await this.#tables.find("room", roomHash(name)));
     if (exact !== undefined) return [exact];
     if (name.length < MIN_PREFIX || !/^[\da-f]+$/.test(name)) return [];
-    const by = (column: string): Promise<StoredHead[]> =>
+    const by = (column: string): Promise<readonly StoredHead[]> =>
       this.#heads(`${HEADS} AND ${column} >= $2 AND ${column} < $3 LIMIT 5`, name, `${name}~`);
     return [...new Set([...(await by("id")), ...(await by("session"))].map(({ id }) => id))];
   }
@@ -140,8 +127,11 @@ export class ServiceReader {
     return { ...new SessionRow(this.#tables, id, key).revisionOf(row), key };
   }
 
-  async #heads(sql: string, ...parameters: readonly (string | number)[]): Promise<StoredHead[]> {
-    return v.parse(heads, await this.#database.query(sql, [this.#tables.service, ...parameters]));
+  async #heads(
+    sql: string,
+    ...parameters: readonly (string | number)[]
+  ): Promise<readonly StoredHead[]> {
+    return storedHeads(await this.#database.query(sql, [this.#tables.service, ...parameters]));
   }
 
   #decrypted(row: StoredHead): HeadRow | ProtocolError {
