@@ -62,7 +62,7 @@ const OBJECTIONS = {
   },
   full: {
     reason: "LimitExceeded",
-    what: `the session has ${MAX_EARLY_ANSWERS} answers that wait for their prompts`,
+    what: `${MAX_EARLY_ANSWERS} answers, or 4 MiB of them, already wait for the session's prompts`,
     todo: "Send this one again later",
   },
 } as const satisfies Record<Objection, unknown>;
@@ -100,8 +100,8 @@ export async function answerPrompt(
 async function offer(session: ServerSession, request: Request): Promise<Attempt | undefined> {
   const { protocol, served, time } = session.context;
   const { ticket, key, turn } = request;
-  if (session.head.inbox?.tickets.includes(ticket) === true)
-    return { stored: Promise.resolve(true) };
+  const isTaken = (): boolean => session.head.inbox?.tickets.includes(ticket) === true;
+  if (isTaken()) return { stored: Promise.resolve(true) };
   const where = { protocol: served.name, step: request.step };
   if (protocol === undefined)
     throw takesAnswers(session.head)
@@ -131,7 +131,8 @@ async function offer(session: ServerSession, request: Request): Promise<Attempt 
   });
   const judged = stored.then((isStored) => {
     if (isStored && refused !== undefined) throw objection(refused, where);
-    return isStored;
+    // The call that this one repeats may have been refused after all.
+    return isStored && isTaken();
   });
   // The caller attaches its handler a moment later.
   judged.catch(() => undefined);

@@ -27,6 +27,8 @@ export const EMPTY_INBOX: Inbox = {
 };
 
 export const MAX_EARLY_ANSWERS = 100;
+/** Each write of the session repeats them. */
+const MAX_EARLY_LENGTH = 4 * 1024 * 1024;
 /** A stream has no last answer. */
 const MAX_TICKETS = 1000;
 
@@ -88,8 +90,9 @@ export function targetOf(
     (last) => slots.some(isAt(last)) && (last.turn ?? 0) >= (turn ?? Infinity),
   );
   if (first === undefined && isPast) return "closed";
-  if (key !== undefined)
-    return first ?? (answers.length < MAX_EARLY_ANSWERS ? (slots[0] ?? "closed") : "full");
+  const length = answers.reduce((sum, { value }) => sum + value.length, 0);
+  const hasRoom = answers.length < MAX_EARLY_ANSWERS && length < MAX_EARLY_LENGTH;
+  if (key !== undefined) return first ?? (hasRoom ? (slots[0] ?? "closed") : "full");
   return first?.isRepeated === true && turn === undefined ? "unnamed" : (first ?? "closed");
 }
 

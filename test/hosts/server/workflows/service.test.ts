@@ -279,3 +279,12 @@ it("needs an HTTP server only if a role is left to clients", async () => {
   await service.start(taxi);
   expect(await service.prompts()).toHaveLength(1);
 });
+
+it("bounds the size of early answers, also of the fields that their schema drops", async () => {
+  const { service } = await expenses("memory");
+  await service.start(taxi);
+  const body = { ...FINE, padding: "x".repeat(1_000_000) };
+  const send = (key: number) => service.answer("taxi", "Approve", body, { user: mia, key });
+  for (let key = 0; key < 6; key += 1) await send(key);
+  await refused(send(6), "InvalidState", { reason: "LimitExceeded" });
+});
