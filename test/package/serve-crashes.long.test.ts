@@ -55,7 +55,7 @@ async function expectPromisesKept(deployment: Deployment, kills: number): Promis
     `${deals.length} sessions, ${kills} kills, ${resumed} resumptions, ${repeats} repeated actions`,
   );
   expect(violations(evidence).slice(0, 10)).toEqual([]);
-  expect({ open, errors: deployment.errors }).toEqual({ open: 0, errors: [] });
+  expect({ open, errors: deployment.errors }).toEqual({ open: [], errors: [] });
   // The wire was read, and the kills hit running sessions.
   expect(new Set(sent.map(({ session }) => session)).size).toBe(deals.length);
   expect(acknowledged.length).toBeGreaterThan(4 * deals.length);

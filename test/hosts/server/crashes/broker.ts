@@ -7,7 +7,7 @@ import { ProtocolError } from "../../../../dsl/errors.ts";
 import { brokerage } from "../../../fixtures/protocols/brokerage/generated/brokerage.protocol.ts";
 import { localServer } from "../http.ts";
 import type { Call } from "./evidence.ts";
-import { report, retryOrReport } from "./report.ts";
+import { report, retryOrReport, retryStalled } from "./report.ts";
 
 const [name = "", store = "", file = ""] = process.argv.slice(2);
 let [shouldPause, wasPaused] = [false, false];
@@ -50,6 +50,7 @@ const service = serve(brokerage, {
   }),
 });
 await service.ready;
+await retryStalled(service);
 
 process.on("disconnect", () => process.exit());
 process.on("message", (order: "pause" | readonly string[]) => {
@@ -68,5 +69,5 @@ async function audit(sessions: readonly string[]): Promise<object> {
   const stored: string[] = [];
   for (const session of sessions)
     stored.push(...((await service.receipt(session))?.events.map(({ hash }) => hash) ?? []));
-  return { stored, open: (await service.list()).length };
+  return { stored, open: (await service.list()).map((session) => JSON.stringify(session)) };
 }

@@ -6,7 +6,7 @@ import { ProtocolError } from "../../../../dsl/errors.ts";
 import { ask, serve } from "../../../../hosts/server/index.ts";
 import { refund } from "../../../contracts/refund/generated/refund.protocol.ts";
 import { localServer } from "../http.ts";
-import { report, retryOrReport } from "./report.ts";
+import { report, retryOrReport, retryStalled } from "./report.ts";
 
 const [name = "", store = ""] = process.argv.slice(2);
 
@@ -45,6 +45,7 @@ const service = serve(refund, {
   }),
 });
 await service.ready;
+await retryStalled(service);
 
 export type Claims = typeof service;
 export type Route = "start" | "prompts" | "answer" | "result" | "list" | "receipt";

@@ -14,8 +14,11 @@ import { Processes, newsOf } from "./processes.ts";
 interface News {
   readonly port?: number;
   readonly stored?: readonly string[];
-  readonly open?: number;
+  readonly open?: readonly string[];
 }
+
+/** How long the clients get after the last kill. */
+const FINISH_MS = 180_000;
 
 export class Deployment {
   /** The running processes, oldest first. */
@@ -75,8 +78,9 @@ export class Deployment {
   }
 
   /** Waits for the clients, kills every server, and asks a new one what is stored. */
-  async finish(): Promise<Evidence & { readonly open: number | undefined }> {
-    const deals = await Promise.all(this.#deals);
+  async finish(): Promise<Evidence & { readonly open: News["open"] }> {
+    const timeout = sleep(FINISH_MS, undefined, { ref: false });
+    const deals = await Promise.race([Promise.all(this.#deals), timeout]);
     const [calls, kills] = [this.calls(), new Map(this.#servers.kills)];
     await Promise.all([...this.processes.keys()].map((name) => this.kill(name)));
     await this.launch();
@@ -84,6 +88,7 @@ export class Deployment {
     const [auditor] = this.processes.values();
     auditor?.send([...new Set(acknowledged.map(({ session }) => session))]);
     const { stored, open } = auditor === undefined ? {} : await newsOf<News>(auditor, "stored");
+    if (deals === undefined) throw new Error(`deals have not ended: ${open?.join("\n")}`);
     return { deals, calls, kills, sent, acknowledged, resumptions, stored: new Set(stored), open };
   }
 

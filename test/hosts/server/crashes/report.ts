@@ -1,5 +1,6 @@
 /** How a server process of a crash test talks to the test. */
 import type { SessionService } from "../../../../hosts/server/index.ts";
+import { CULPRIT } from "../../../../runtime/session/host/stall.ts";
 
 export const report = (news: object): void => void process.send?.(news);
 
@@ -8,4 +9,10 @@ export function retryOrReport(service: Pick<SessionService, "retry">, text: stri
   const id = /processes in a row have stopped.*service\.retry\("([^"]+)"\)/.exec(text)?.[1];
   if (id === undefined) report({ error: text });
   else service.retry(id).catch((failure: unknown) => report({ error: String(failure) }));
+}
+
+/** Call at the start. A process that is killed just after it has stalled a session has not stored its retry. */
+export async function retryStalled(service: Pick<SessionService, "list" | "retry">): Promise<void> {
+  for (const { id, stalled } of await service.list())
+    if (stalled?.retryAt !== undefined && stalled.attempts >= CULPRIT) await service.retry(id);
 }
