@@ -49,9 +49,7 @@ export class Span<Leaf> {
   }
 
   plus(other: Span<Leaf>): Span<Leaf> {
-    return new Span(
-      this.#sums.flatMap((a) => other.#sums.map((b) => sumOf([...a.values(), ...b.values()]))),
-    );
+    return new Span(this.#sums.flatMap((a) => other.#sums.map((b) => combined(a, b, 1))));
   }
 
   minus(other: Span<Leaf>): Span<Leaf> {
@@ -127,25 +125,36 @@ export class Span<Leaf> {
 
 function sumOf<Leaf>(terms: readonly Term<Leaf>[]): Sum<Leaf> {
   const sum = new Map<string, Term<Leaf>>();
-  for (const { times, factors } of terms) {
-    const key = JSON.stringify(factors.map((factor) => factor.key).toSorted());
-    const total = times + (sum.get(key)?.times ?? 0);
-    if (total === 0) sum.delete(key);
-    else sum.set(key, { times: total, factors });
-  }
+  for (const term of terms)
+    addTerm(sum, JSON.stringify(term.factors.map((factor) => factor.key).toSorted()), term, 1);
   return sum;
 }
 
+/** It reuses the keys, which cost far more than the arithmetic. */
+function combined<Leaf>(a: Sum<Leaf>, b: Sum<Leaf>, sign: 1 | -1): Sum<Leaf> {
+  const sum = new Map(a);
+  for (const [key, term] of b) addTerm(sum, key, term, sign);
+  return sum;
+}
+
+function addTerm<Leaf>(
+  sum: Map<string, Term<Leaf>>,
+  key: string,
+  term: Term<Leaf>,
+  sign: 1 | -1,
+): void {
+  const times = sign * term.times + (sum.get(key)?.times ?? 0);
+  if (times === 0) sum.delete(key);
+  else sum.set(key, { times, factors: term.factors });
+}
+
 function difference<Leaf>(a: Sum<Leaf>, b: Sum<Leaf>): Sum<Leaf> {
-  return sumOf([
-    ...a.values(),
-    ...[...b.values()].map((each) => ({ ...each, times: -each.times })),
-  ]);
+  return combined(a, b, -1);
 }
 
 /** Term by term, the larger of both. */
 function envelope<Leaf>(a: Sum<Leaf>, b: Sum<Leaf>): Sum<Leaf> {
-  return sumOf([...a.values(), ...[...difference(b, a).values()].filter(({ times }) => times > 0)]);
+  return combined(a, new Map([...difference(b, a)].filter(([, { times }]) => times > 0)), 1);
 }
 
 /** Term by term, except that a longer duration makes up for a shorter one. */
