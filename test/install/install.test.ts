@@ -1,5 +1,5 @@
 /** Installs the committed package with real package managers. Needs the registry: `npm run test:install`. */
-import { spawnSync } from "node:child_process";
+import { execFile } from "node:child_process";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -14,16 +14,21 @@ const sources = {
 };
 
 function run(cwd: string, program: string, ...args: readonly string[]) {
-  const { status, stdout, stderr } = spawnSync(program, args, { cwd, encoding: "utf8" });
-  expect(status, `${program} ${args.join(" ")}\n${stdout}${stderr}`).toBe(0);
-  return stdout;
+  return new Promise<string>((resolve, reject) => {
+    const child = execFile(program, args, { cwd }, (error, stdout) =>
+      error === null ? resolve(stdout) : reject(new Error(`${error.message}\n${stdout}`)),
+    );
+    child.stdin?.end();
+  });
 }
 
 // It packs the existing build. The installations from git show that the package builds itself.
-beforeAll(() => void run(".", "npm", "pack", "--ignore-scripts", "--pack-destination", scratch));
+beforeAll(async () => {
+  await run(".", "npm", "pack", "--ignore-scripts", "--pack-destination", scratch);
+});
 afterAll(() => rmSync(scratch, { recursive: true }));
 
-it.each([
+it.concurrent.each([
   ["npm", "git", "commonjs"],
   ["npm", "tarball", "module"],
   ["pnpm", "git", "module"],
@@ -31,22 +36,25 @@ it.each([
 ] as const)(
   "%s installs from %s into an empty %s project",
   { timeout: 900_000 },
-  (manager, source, type) => {
+  async (manager, source, type) => {
     const project = mkdtempSync(join(scratch, "project-"));
     writeFileSync(join(project, "package.json"), JSON.stringify({ name: "app", type }));
     if (manager === "pnpm" && source === "git") {
-      const allowed = `${manifest.name}@${sources.git}#${run(".", "git", "rev-parse", "HEAD").trim()}`;
+      const commit = await run(".", "git", "rev-parse", "HEAD");
+      const allowed = `${manifest.name}@${sources.git}#${commit.trim()}`;
       writeFileSync(join(project, "pnpm-workspace.yaml"), `onlyBuiltDependencies: ["${allowed}"]`);
     }
     const compiler = `typescript@${manifest.devDependencies.typescript}`;
-    run(project, manager, "add", "--prefer-offline", sources[source], compiler);
+    await run(project, manager, "add", "--prefer-offline", sources[source], compiler);
     const aura = join(project, "node_modules/.bin/aura");
-    expect(run(project, aura, "--version")).toBe(`${manifest.version}\n`);
-    run(project, aura, "new", "ask");
-    run(project, manager, "run", "build");
-    expect(run(project, "node", "ask/main.js")).toBe("phone: 1 said yes\nlaptop: 1 said yes\n");
-    run(project, aura, "simulate", "ask", "--runs", "3");
+    expect(await run(project, aura, "--version")).toBe(`${manifest.version}\n`);
+    await run(project, aura, "new", "ask");
+    await run(project, manager, "run", "build");
+    expect(await run(project, "node", "ask/main.js")).toBe(
+      "phone: 1 said yes\nlaptop: 1 said yes\n",
+    );
+    await run(project, aura, "simulate", "ask", "--runs", "3");
     const required = `typeof require("${manifest.name}").Home.open`;
-    expect(run(project, "node", "--print", required)).toBe("function\n");
+    expect(await run(project, "node", "--print", required)).toBe("function\n");
   },
 );
