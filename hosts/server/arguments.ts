@@ -6,6 +6,9 @@ import { MAX_ROOM_NAME } from "../wire/web-frames.ts";
 import { ownershipOf } from "./state/owner.ts";
 
 const MAX_SHOWN = 80;
+const MAX_REASON_LENGTH = 1000;
+
+export type WritingMethod = "start" | "answer" | "leave";
 
 export function invalidArgument(what: string, todo: string): ProtocolError {
   return new ProtocolError({ code: "InvalidInput", what, todo });
@@ -20,11 +23,7 @@ export function unknownSession(id: string): ProtocolError {
   });
 }
 
-export function unconfirmed(
-  method: "start" | "answer",
-  when: string,
-  cause?: unknown,
-): ProtocolError {
+export function unconfirmed(method: WritingMethod, when: string, cause?: unknown): ProtocolError {
   return new ProtocolError({
     code: "Storage",
     reason: "OutcomeUnknown",
@@ -35,7 +34,7 @@ export function unconfirmed(
 }
 
 /** For an error that follows a write whose outcome is not known. */
-export function afterWrite(method: "start" | "answer", error: unknown): unknown {
+export function afterWrite(method: WritingMethod, error: unknown): unknown {
   if (!(error instanceof ProtocolError)) return error;
   if (error.reason === "Closed") return unconfirmed(method, "before the service closed", error);
   return error.code === "Storage" ? unconfirmed(method, "before it failed", error) : error;
@@ -79,4 +78,11 @@ export function requireOwner(name: string, user: unknown): string {
     `${name} is missing or has no id`,
     "Pass a string, or an object with an id that is unique and never changes",
   );
+}
+
+/** The reason for a cancellation, as an event can hold it. */
+export function reasonText(reason: unknown): string {
+  return String(reason)
+    .slice(0, MAX_REASON_LENGTH)
+    .replace(/\p{Cs}/gu, "\uFFFD");
 }

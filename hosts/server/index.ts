@@ -12,8 +12,10 @@ import { Shutdown } from "../../runtime/wait/callbacks.ts";
 import type { Callbacks } from "../../runtime/wait/callbacks.ts";
 import { secondAfter } from "../wire/seconds.ts";
 import { answerPrompt } from "./answering.ts";
-import { unconfirmed } from "./arguments.ts";
+import { reasonText, unconfirmed } from "./arguments.ts";
+import type { WritingMethod } from "./arguments.ts";
 import { Handshakes } from "./handshakes.ts";
+import { leaveSession } from "./leaving.ts";
 import { listPrompts, listSessions } from "./listings.ts";
 import { resultOf } from "./results.ts";
 import { startSession } from "./starting.ts";
@@ -63,7 +65,6 @@ export type {
 const REPORT_SECONDS = 2;
 /** How long `start` and `answer` wait for a store that fails. */
 const STORE_SECONDS = 20;
-const MAX_REASON_LENGTH = 1000;
 
 /**
  * Plays some or all roles of the protocol. Clients play the others, over WebSockets on an existing HTTP server.
@@ -172,6 +173,10 @@ class ProtocolService implements WorkflowService {
     return this.#inTime("answer", answerPrompt(this.#sessions, { id, step, value }, options));
   }
 
+  leave(id: unknown, options: unknown = {}): Promise<void> {
+    return this.#inTime("leave", leaveSession(this.#sessions, id, options));
+  }
+
   result(id: unknown, options: unknown = {}): Promise<unknown> {
     return resultOf(this.#context, this.#sessions, id, options);
   }
@@ -184,9 +189,7 @@ class ProtocolService implements WorkflowService {
   }
 
   async cancel(id: string, reason: unknown = "it was cancelled"): Promise<boolean> {
-    const why = String(reason)
-      .slice(0, MAX_REASON_LENGTH)
-      .replace(/\p{Cs}/gu, "\uFFFD");
+    const why = reasonText(reason);
     return (await this.#use(id, (session) => session.cancel(why))) ?? false;
   }
 
@@ -226,7 +229,7 @@ class ProtocolService implements WorkflowService {
   }
 
   /** A session keeps trying to write, but a request must get its response. */
-  #inTime(method: "start" | "answer", work: Promise<void>): Promise<void> {
+  #inTime(method: WritingMethod, work: Promise<void>): Promise<void> {
     const { time } = this.#context;
     return new Promise((resolve, reject) => {
       const cancel = time.at(secondAfter(time, STORE_SECONDS), () =>

@@ -84,8 +84,9 @@ async function attempt(
   return outcome?.stored ?? false;
 }
 
-/** A member vetoes by cancelling its own run, and one on the server has none. */
+/** A member vetoes by leaving. Without a single role on the server, its first member decides the outcome, and must stay. */
 function refuseVetoes({ served, roles }: ServiceContext): void {
+  if (roles.some((role) => served.roles[role] === "one")) return;
   const vetoers = ({ steps }: Script): readonly string[] =>
     allNodes(steps).flatMap((node) => {
       if (node.instruction === "RunSubProtocol")
@@ -94,11 +95,11 @@ function refuseVetoes({ served, roles }: ServiceContext): void {
     });
   const role = Object.values(served.scripts)
     .flatMap(vetoers)
-    .find((each) => roles.includes(each) && served.roles[each] === "many");
+    .find((each) => roles.includes(each));
   if (role !== undefined)
     throw invalidArgument(
-      `'${role}' may veto a wait, which a family on the server cannot do`,
-      'Let its members connect, or ask them in a collect with onTimeout: "absent"',
+      `'${role}' may veto a wait, but the server plays no single role beside it`,
+      "Let the server play a single role too, or let the members connect",
     );
 }
 

@@ -143,6 +143,16 @@ export interface Workflows<Given, Who, Result, Asked, User> {
     value: CheckedValue<Asked, Step, Value>,
     options?: AnswerOptions,
   ): Promise<void>;
+  /**
+   * Cancels the part of one member of a family, and resolves once that is stored. It counts as the member's veto of a
+   * `wait` with `vetoedBy`. All parties can read `reason`. A repeat does nothing.
+   *
+   * @throws ProtocolError `NotAdmitted` if the user is no member on the server; `InvalidState` if its part has ended
+   */
+  leave(
+    id: string,
+    options: { readonly user: unknown; readonly reason?: string | undefined },
+  ): Promise<void>;
   /** The session's result, now or when it ends. Rejects with its error. `signal` ends only this wait. */
   result(id: string, options?: { readonly signal?: AbortSignal | undefined }): Promise<Result>;
 }

@@ -180,3 +180,7 @@ export function generic<Params, Who extends Participants, Result, U>(
 ): SessionService {
   return serve(protocol, options);
 }
+
+// Only a user can leave.
+expectType<Promise<void>>(claims.leave(id, { user: mia, reason: "no" }));
+expectError(claims.leave(id, { reason: "no" }));

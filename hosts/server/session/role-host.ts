@@ -26,8 +26,8 @@ import {
 } from "../state/stall.ts";
 import type { SessionContext } from "./context.ts";
 import { isAway, isWorkflow, NEVER, ownParties, withEnding } from "../state/head.ts";
-import type { Ending, Head, Stall, Wait } from "../state/head.ts";
-import { withClosedInbox } from "../state/inbox.ts";
+import type { Departure, Ending, Head, Stall, Wait } from "../state/head.ts";
+import { pendingAnswers, withClosedInbox } from "../state/inbox.ts";
 import { storedError, withOutcome, withPromptNamed } from "../state/outcome.ts";
 import { memberKey } from "../store/server-keys.ts";
 import type { SessionLease } from "./lease.ts";
@@ -112,12 +112,18 @@ export class RoleHost {
   /** When the role next needs a process: 0 while it works, and nothing if only a message can wake it. */
   get wake(): number | undefined {
     const { log, context } = this.#options;
-    const { wake, ending, stall } = log.draft;
+    const { wake, stall } = log.draft;
     if (this.#stage === "absent") return stall?.retryAt ?? wake;
     if (this.isActing) return 0;
     const isRetried = context.opening !== undefined && !log.secrets.isEmpty;
     if (this.#stage === "played") return isRetried ? this.#retryAt : undefined;
-    if (ending !== undefined) return 0;
+    return this.nextStepTime;
+  }
+
+  /** As `wake`, for roles that are playing, and without their `undo` functions and callbacks. */
+  get nextStepTime(): number | undefined {
+    const { log, context } = this.#options;
+    if (log.draft.ending !== undefined || this.#departures().length > 0) return 0;
     if (!this.#isResting() || this.#prompts?.isBehind === true) return 0;
     const first = Math.min(...this.#conditions().map(({ epoch }) => epoch + 1));
     if (first >= NEVER) return undefined;
@@ -143,6 +149,10 @@ export class RoleHost {
     }
     if (this.#role === undefined) return;
     if (this.isPlaying && this.#role.pauses.length > 0) this.#updatePrompts();
+    // An answer that a member gave before it left still counts.
+    for (const departure of this.#departures())
+      if (!pendingAnswers(log.draft).some(({ party }) => party === departure.party))
+        this.#role.leave(departure);
     if (head.ending !== undefined && !this.#isCancelled) this.#obey(this.#role, head.ending);
     if (isReportDue && this.#stage !== "concluding" && log.draft.reportedAt === undefined)
       void this.#conclude(this.#role);
@@ -156,6 +166,12 @@ export class RoleHost {
         ? { signing: key.signing, erasable: secrets.erasable }
         : { signing: memberKey(key, id), erasable: secrets.of(id) };
     return withSealingSecret({ id, random, ...own }, secrets.load(SEALING_SECRET) ?? random(32));
+  }
+
+  /** Those of which the ledger has no record yet. */
+  #departures(): readonly Departure[] {
+    const { departures = [] } = this.#options.log.draft;
+    return departures.filter((each) => this.#role?.isRunning(each) === true);
   }
 
   /** Whether every role waits for a message, a time or an answer. */
@@ -256,7 +272,8 @@ export class RoleHost {
       holds: (deadline) => {
         const isHeld = this.#prompts?.holds(deadline) === true;
         if (isHeld) this.#held.add(deadline);
-        return isHeld;
+        // A veto that was stored in time counts, however late its member runs. Its record wakes the wait.
+        return isHeld || this.#departures().some(({ at }) => at <= deadline);
       },
       watch: (wake) => {
         const stops = [backlog.watch(wake), this.#released.watch(wake)];

@@ -9,7 +9,7 @@ import type { Ledger } from "../../../runtime/ledger/ledger.ts";
 import type { Settlement } from "../../../runtime/session/host/settlement.ts";
 import type { Pause } from "../../../runtime/task.ts";
 import type { Settings } from "../serve-options.ts";
-import type { Ending } from "../state/head.ts";
+import type { Departure, Ending } from "../state/head.ts";
 import { ResumeFailure } from "./resume-failure.ts";
 import { ServerRole } from "./server-role.ts";
 import type { ServerRoleOptions } from "./server-role.ts";
@@ -60,6 +60,15 @@ export class ServerParties {
 
   cancel({ reason, why }: Ending): void {
     for (const party of this.#all) party.cancel(reason, why);
+  }
+
+  leave({ party, why }: Departure): void {
+    this.#all.find(({ id }) => id === party)?.leave(why);
+  }
+
+  /** Whether the member has yet to record its end. */
+  isRunning({ party }: Departure): boolean {
+    return this.#all.some(({ id, isRunning }) => id === party && isRunning);
   }
 
   abandon(why: string): void {

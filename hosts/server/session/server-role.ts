@@ -105,6 +105,8 @@ export class ServerRole {
   #isInDoubt: boolean;
   /** Set once the roles have started with it. */
   #joining: object | undefined;
+  /** Why its user has left. */
+  #departure: string | undefined;
   #hasResult = false;
   #lastError: unknown;
   #save: "unused" | "running" | "over" = "unused";
@@ -159,6 +161,15 @@ export class ServerRole {
     this.#progress.watch(onChange);
   }
 
+  get id(): string {
+    return this.#options.device.id;
+  }
+
+  get isRunning(): boolean {
+    const { client } = this.#options;
+    return client !== undefined && !this.#hasEnded(client);
+  }
+
   get settlement(): Settlement {
     return this.#host.settlement;
   }
@@ -209,6 +220,12 @@ export class ServerRole {
   /** No action starts after this. */
   cancel(reason: ProtocolErrorReason, why: string): void {
     this.#cancelling.abort(new Cancellation(reason, why));
+  }
+
+  /** Cancels once the roles have joined, because the other parties need a record of it. */
+  leave(why: string): void {
+    this.#departure = why;
+    if (this.#joining !== undefined) this.cancel("Cancelled", why);
   }
 
   /** Stops waiting for the actions and the `save` that still run, and reports the orphans. */
@@ -326,6 +343,7 @@ export class ServerRole {
     const run = joinOn(this.#host, invitation, { ...joining, progress: this.#progress });
     this.#joining = joining;
     this.#options.onRun();
+    if (this.#departure !== undefined) this.leave(this.#departure);
     const cancel = (): void => {
       const cause: unknown = signal.reason;
       if (cause instanceof Cancellation) cancelRun(run, cause.reason, cause.detail);

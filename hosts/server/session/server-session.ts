@@ -261,7 +261,10 @@ export class ServerSession {
       if (!takesAnswers(head) || isStalled(head)) return false;
       if (this.#isReviewDue || !isClean || pendingAnswers(head).length > 0) return true;
       const attempts = this.running ?? head.running ?? [];
-      return (isHere ? this.#wake() : head.wake) === 0 && attempts.length === 0;
+      const isDue = isHere
+        ? this.#ledger.isBehind || this.#host.nextStepTime === 0
+        : head.wake === 0;
+      return isDue && attempts.length === 0;
     };
     await waitUntil(() => this.#state === "gone" || !isMoving(), {
       watch: this.#reviews.watch,
@@ -347,6 +350,23 @@ export class ServerSession {
       return isOpen(head) ? this.#needing(withEnding({ reason: "Cancelled", why })(head)) : head;
     });
     return (await this.#log.flushed()) ? isCancelled : undefined;
+  }
+
+  /** Resolves with whether one of these members has left, now or earlier; with nothing if the session has left memory. */
+  async cancelMembers(parties: readonly string[], why: string): Promise<boolean | undefined> {
+    const at = this.context.time.epoch();
+    const hasLeft = ({ departures = [] }: Head): boolean =>
+      departures.some(({ party }) => parties.includes(party));
+    const added = parties.flatMap((party) =>
+      this.#ledger.hasEnded(party) ? [] : { party, why, at },
+    );
+    this.#log.update((head) => {
+      if (hasLeft(head) || added.length === 0 || !takesAnswers(head)) return head;
+      return this.#needing({ ...head, departures: [...(head.departures ?? []), ...added] });
+    });
+    if (!(await this.#log.flushed())) return undefined;
+    await this.rested();
+    return hasLeft(this.head);
   }
 
   /** Resolves with whether the session was stalled, or with nothing if it has left memory. */

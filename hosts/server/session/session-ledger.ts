@@ -120,6 +120,15 @@ export class SessionLedger {
     log.update(this.#active(session, false));
   }
 
+  /** Whether one of the server's parties has completed or aborted its roles. */
+  hasEnded(party: string): boolean {
+    const { draft } = this.#options.log;
+    if (draft.isOpened !== true) return false;
+    const place = { device: party, ledger: this.ledger };
+    const roles = ownParties(draft).find(({ id }) => id === party)?.roles ?? [];
+    return roles.every((role) => hasEnded(place, draft.session ?? "", role));
+  }
+
   /** Whether the role has events yet to see. */
   get isBehind(): boolean {
     const { log, isRead } = this.#options;

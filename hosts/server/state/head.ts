@@ -16,6 +16,7 @@ export interface Head {
   readonly serverRoles: readonly string[];
   readonly start?: Start | undefined;
   readonly inbox?: Inbox | undefined;
+  readonly departures?: readonly Departure[] | undefined;
   /** A snapshot of what the server's roles have returned, if it is kept. */
   readonly result?: string | undefined;
   readonly isCompleted?: boolean | undefined;
@@ -92,6 +93,13 @@ export interface Assignee {
   readonly party?: string | undefined;
   /** Of a party other than `"server"`. */
   readonly key?: string | undefined;
+}
+
+/** A member on the server whose user has called `service.leave`. */
+export interface Departure {
+  readonly party: string;
+  readonly why: string;
+  readonly at: number;
 }
 
 export interface Inbox {

@@ -123,6 +123,7 @@ const head = v.object({
   serverRoles: names,
   start: v.optional(start),
   inbox: v.optional(inbox),
+  departures: v.optional(v.array(v.object({ party: v.string(), why: v.string(), at: v.number() }))),
   result: text,
   isCompleted: flag,
   error: v.optional(error),

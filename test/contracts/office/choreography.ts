@@ -49,10 +49,10 @@ export const notice = choreography("notice", {
   session: "Plan . Cool . Done",
   within: "1d",
 })
-  .broadcast("Plan", { by: "lead" })
-  .wait("Cool", { at: "lead", epochs: "1d", vetoedBy: "member", atLeast: 1 })
-  .broadcast("Done", { by: "lead" })
-  .returns("nothing");
+  .broadcast("Plan", { by: "lead", schema: z.string() })
+  .wait("Cool", { at: "lead", epochs: "1d", vetoedBy: "member", atLeast: 2 })
+  .broadcast("Done", { by: "lead", schema: z.string() })
+  .returns("Done");
 
 export const memo = choreography("memo", {
   roles: { lead: one, member: many },
@@ -83,4 +83,27 @@ export const tracking = choreography("tracking", {
       .send("Ack", { by: "shop", to: "carrier" })
       .again("Next"),
   )
+  .returns("nothing");
+
+export const quote = choreography("quote", {
+  roles: { buyer: one, seller: one },
+  session: "Request",
+  within: "1d",
+})
+  .broadcast("Request", { by: "buyer", schema: z.string() })
+  .returns("Request");
+
+export const tender = choreography("tender", {
+  roles: { buyer: one, seller: many },
+  session: "Quote*",
+  within: "1d",
+})
+  .call("Quote", {
+    choreography: quote,
+    roles: { buyer: "buyer", seller: "seller" },
+    each: "seller",
+    params: () => ({}),
+    atLeast: "all",
+    within: "2d",
+  })
   .returns("nothing");

@@ -10,7 +10,7 @@ interface ScriptOfToday extends ScriptOf<typeof notice, "member"> {}
 export const member = {
   protocol: "notice",
   role: "member",
-  digest: "7f5129cf1d76ba3d0b8aae0ff36c418e7c92de70c4417589a0495b1db48958e6",
+  digest: "4a990f45c26f74181fb8bc620307ea295316f1994d0798b643f666caa216964e",
   format: 2,
   abort: stepEvents.abort,
   steps: [
@@ -31,8 +31,8 @@ export const member = {
       within: "1d",
       delay: "1d",
     },
-    // The end.
-    { instruction: "Return" },
+    // The result is Done.
+    { instruction: "Return", label: "Done" },
   ],
 } as const satisfies ActionsOf<ScriptOfToday>;
 

@@ -4,8 +4,13 @@ import { member } from "./notice.member.ts";
 import type { ProtocolOf } from "../../../../dsl/index.ts";
 import type { notice as NoticeChoreography } from "../choreography.ts";
 
+type NoticeChoreographyType = typeof NoticeChoreography;
+
+/** As an interface, which the compiler does not walk again for each action. @public */
+export interface NoticeChoreographyNamed extends NoticeChoreographyType {}
+
 /** What an application starts, and is invited to: notice. */
-export const notice: ProtocolOf<typeof NoticeChoreography> = {
+export const notice: ProtocolOf<NoticeChoreographyNamed> = {
   name: "notice",
   digest: lead.digest,
   roles: { lead: "one", member: "many" },

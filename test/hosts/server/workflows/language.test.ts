@@ -5,9 +5,9 @@ import { checkReceipt } from "../../../../runtime/index.ts";
 import { council } from "../../../contracts/council/generated/council.protocol.ts";
 import { hiring } from "../../../contracts/office/generated/hiring.protocol.ts";
 import { memo } from "../../../contracts/office/generated/memo.protocol.ts";
-import { notice } from "../../../contracts/office/generated/notice.protocol.ts";
 import { paper } from "../../../contracts/office/generated/paper.protocol.ts";
 import { standup } from "../../../contracts/office/generated/standup.protocol.ts";
+import { tender } from "../../../contracts/office/generated/tender.protocol.ts";
 import { tracking } from "../../../contracts/office/generated/tracking.protocol.ts";
 import { form } from "../../../contracts/people/generated/form.protocol.ts";
 import { trip } from "../../../contracts/people/generated/trip.protocol.ts";
@@ -257,8 +257,18 @@ describe.each(ALL_STORES)("an answer that is too late on %s", (store, test) => {
   });
 });
 
-it("starts no session whose members could not use their veto", async () => {
-  await expect(begin("memory", notice, {}, { users: { member: ["ann"] } })).rejects.toThrow(
-    "may veto",
+it("needs the promptId of a keyed answer while several prompts of its step are open", async () => {
+  const users = { seller: ["ann", "ben"] };
+  const { service } = await begin(
+    "memory",
+    tender,
+    { buyer: { Quote: asks("Request") } },
+    { users },
   );
+  const [first, second] = await service.prompts();
+  await expect(service.answer("s", "Quote.Request", "tea", { key: "k" })).rejects.toThrow(
+    "promptId",
+  );
+  await service.answer("s", "Quote.Request", "tea", { key: "k", promptId: second?.promptId });
+  expect(await service.prompts()).toMatchObject([{ promptId: first?.promptId }]);
 });

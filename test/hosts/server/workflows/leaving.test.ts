@@ -1,0 +1,117 @@
+/** A member on the server leaves its session, and so vetoes a wait. */
+import { describe, expect } from "vitest";
+import { ask } from "../../../../hosts/server/index.ts";
+import { checkReceipt } from "../../../../runtime/index.ts";
+import { hiring } from "../../../contracts/office/generated/hiring.protocol.ts";
+import { notice } from "../../../contracts/office/generated/notice.protocol.ts";
+import { standup } from "../../../contracts/office/generated/standup.protocol.ts";
+import { STORES, usePostgres } from "../cluster.ts";
+import type { StoreName } from "../cluster.ts";
+import { watched } from "../shop.ts";
+import { ALL_STORES, DAY, officeOf, refused } from "./office.ts";
+
+usePostgres();
+
+const members = ["ann", "ben", "cy"];
+const VETOED = { reason: "Vetoed" };
+
+/** Two of three members can veto for a day. Ann has. */
+async function cooling(store: StoreName) {
+  const calls: string[] = [];
+  const Plan = { run: () => "plan", undo: () => calls.push("undo") };
+  const Done = () => (calls.push("done"), "done");
+  const office = await officeOf(store, notice, { actions: { lead: { Plan, Done } } });
+  await office.service.start({ id: "s", users: { lead: "lee", member: members } });
+  await office.restart({}, notice, 3600);
+  await office.service.leave("s", { user: "ann", reason: "too soon" });
+  await office.cluster.pass();
+  return Object.assign(office, { calls });
+}
+
+describe.each(ALL_STORES)("members on %s", (store, test) => {
+  test("veto a wait", async () => {
+    const office = await cooling(store);
+    await office.restart({}, notice, 3600);
+    await office.service.leave("s", { user: "ben" });
+    await refused(office.service.result("s"), "Aborted", VETOED);
+    await office.cluster.pass();
+    const { outcome } = checkReceipt(JSON.stringify(await office.service.receipt("s")));
+    expect([outcome.status, office.calls]).toEqual(["aborted", ["undo"]]);
+    await office.service.leave("s", { user: "ben" });
+  });
+
+  test("count once each, and nobody else counts", async () => {
+    const office = await cooling(store);
+    await office.service.leave("s", { user: "ann" });
+    for (const user of ["lee", "eve", undefined])
+      await refused(office.service.leave("s", { user }), "NotAdmitted");
+    await refused(office.service.leave("t", { user: "ben" }), "InvalidInput");
+    await office.restart({}, notice, DAY);
+    await office.cluster.pass(5);
+    expect([await office.service.result("s"), office.cluster.errors]).toEqual(["done", []]);
+    await refused(office.service.leave("s", { user: "ben" }), "InvalidState");
+    expect(await office.service.list()).toEqual([]);
+  });
+
+  test.each([
+    ["undone", 0],
+    ["reported", DAY / 2],
+  ])(
+    "go on without one who has left, whose step is %s if they take %i s",
+    async (fate, seconds) => {
+      const undone: string[] = [];
+      const Book = {
+        run: ({ self }: { self: string }) => self,
+        undo: (id: string) => undone.push(id),
+      };
+      const actions = {
+        lead: { Veto: () => "", Offer: () => "hired" },
+        reviewer: { Book, Score: ask },
+      };
+      const office = await officeOf(store, hiring, { actions });
+      await office.service.start({ id: "s", users: { reviewer: members } });
+      await office.cluster.pass();
+      await office.service.leave("s", { user: "ann" });
+      expect(await office.service.prompts({ user: "ann" })).toEqual([]);
+      if (seconds > 0) await office.restart({}, hiring, seconds);
+      for (const user of ["ben", "cy"]) await office.service.answer("s", "Score", 5, { user });
+      await office.cluster.pass();
+      const reported = office.cluster.orphans.map((each) => "answer" in each && each.answer);
+      expect({ undone, reported }).toEqual({ undone: [], reported: [], [fate]: ["server-01"] });
+      expect([await office.service.result("s"), office.cluster.errors]).toEqual(["hired", []]);
+    },
+  );
+
+  test("cannot leave or veto without a single role on the server", async () => {
+    const start = { id: "s", users: { member: members } };
+    const office = await officeOf(store, standup, { actions: { member: { News: ask } } });
+    await office.service.start(start);
+    await refused(office.service.leave("s", { user: "ben" }), "InvalidState");
+    const { service } = await office.cluster.start({ role: "member", actions: {} }, notice);
+    await expect(service.start(start)).rejects.toThrow("may veto");
+  });
+});
+
+describe.each(STORES)("a veto on %s", (store, test) => {
+  test("counts if it was stored in time, although its member runs after the wait's end", async () => {
+    const office = await cooling(store);
+    await office.restart({ actions: () => Promise.reject(new Error("a bad deployment")) });
+    await office.service.leave("s", { user: "cy" });
+    await office.restart({}, notice, 2 * DAY);
+    await office.cluster.pass(5);
+    await refused(office.service.result("s"), "Aborted", VETOED);
+    expect(office.calls).toEqual(["undo"]);
+  });
+
+  test.each([1, 2, 3])("outlasts a crash after write %i", async (write) => {
+    const { cluster, calls } = await cooling(store);
+    const { service, machine } = await cluster.start();
+    machine.killAt = { write, isStored: true };
+    watched(service.leave("s", { user: "cy" }));
+    await cluster.pass();
+    const next = await cluster.start();
+    await cluster.pass(30);
+    await refused(next.service.result("s"), "Aborted", VETOED);
+    expect([machine.isDead, [...new Set(calls)]]).toEqual([true, ["undo"]]);
+  });
+});
