@@ -120,14 +120,17 @@ export class StepWaits {
   }
 
   /** @throws ProtocolError `Aborted` if the session is aborted or vetoed meanwhile */
-  *sleep({ label, epochs, veto }: Of<"WaitEpochs">): Task<void> {
+  *sleep({ label, epochs, veto: given }: Of<"WaitEpochs">): Task<void> {
     const { time, session, secret } = this.#env;
     const { waitAt, vetoes, notices } = this.#hooks;
     const count = (this.#sleeps.get(label) ?? 0) + 1;
     this.#sleeps.set(label, count);
     this.#spent += epochs;
     // The end is stored, so that a restart does not begin the sleep again.
-    const deadline = yield* secret.pause(`${session.id} ${label} ${count}`, nowOf(time) + epochs);
+    const name = `${session.id} ${label} ${count}`;
+    const deadline = yield* secret.pause(name, nowOf(time) + epochs);
+    // A replay must not take a member who has left since for a veto.
+    const veto = secret.journal.recovered(`slept ${name}`) === undefined ? given : undefined;
     const wait = { ...waitAt(label), ...(veto && { aborts: () => vetoes(label, veto.by) }) };
     const aborted = abortWatch(wait);
     const error = yield* waitFor({
@@ -140,6 +143,10 @@ export class StepWaits {
       onWaiting: wait.onWaiting,
     });
     if (error !== undefined) throw error;
+    if (veto !== undefined) {
+      secret.journal.record(`slept ${name}`, "");
+      yield* secret.journal.flush();
+    }
     notices.tell(label, { kind: "slept", epochs });
   }
 
