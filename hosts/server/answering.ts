@@ -52,6 +52,7 @@ const OBJECTIONS = {
     what: "the session takes no more answers",
     todo: "See service.result for how it has ended",
   },
+  left: { what: "this member has left the session", todo: SHOW_PROMPTS },
   closed: {
     what: "the prompt is not open: it is answered, over, or still to come",
     todo: `${SHOW_PROMPTS}. For an answer that may come early or twice, pass key without promptId`,

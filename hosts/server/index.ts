@@ -63,7 +63,7 @@ export type {
 
 /** How long `close` waits, after its deadline, for the callbacks and the messages that report what was cut off. */
 const REPORT_SECONDS = 2;
-/** How long `start` and `answer` wait for a store that fails. */
+/** How long `start`, `answer` and `leave` wait for a store that fails. */
 const STORE_SECONDS = 20;
 
 /**

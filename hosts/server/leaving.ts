@@ -1,7 +1,14 @@
 /** `service.leave`: a user cancels the run of its member of a family, which is also how it vetoes a wait. */
 import { ProtocolError } from "../../dsl/errors.ts";
 import { SERVER } from "../wire/roles.ts";
-import { afterWrite, fieldsOf, reasonText, requireText, unknownSession } from "./arguments.ts";
+import {
+  afterWrite,
+  fieldsOf,
+  invalidArgument,
+  reasonText,
+  requireText,
+  unknownSession,
+} from "./arguments.ts";
 import type { ServedSessions } from "./sessions.ts";
 import type { Head } from "./state/head.ts";
 import { ownershipOf } from "./state/owner.ts";
@@ -11,9 +18,12 @@ export async function leaveSession(
   givenId: unknown,
   options: unknown,
 ): Promise<void> {
-  const { user, reason = "its user has left" } = fieldsOf("leave", options, ["user", "reason"]);
+  const { user, reason } = fieldsOf("leave", options, ["user", "reason"]);
   const id = requireText("session's id", givenId);
-  const why = reasonText(reason);
+  const text = reason ?? "its user has left";
+  if (typeof text !== "string")
+    throw invalidArgument("the option reason is invalid", "Pass a string");
+  const why = reasonText(text);
   let mayBeStored = false;
   const hasLeft = await sessions
     .lookUp(id, (rowId) =>

@@ -13,7 +13,7 @@ import type { ListedSession } from "./serve-options.ts";
 import type { ServiceContext } from "./session/context.ts";
 import { detailsOf, shownPrompt } from "./session/served-session.ts";
 import type { ServedSessions } from "./sessions.ts";
-import { assigneeAt, isOpen } from "./state/head.ts";
+import { assigneeAt, hasLeft, isOpen } from "./state/head.ts";
 import { openPrompts } from "./state/inbox.ts";
 import { ownersOf, promptList, sessionList, sessionPlace } from "./state/lists.ts";
 import type { HeadRow } from "./store/session-row.ts";
@@ -51,7 +51,7 @@ export async function listPrompts(
   const promptsOf = ({ id: rowId, head }: HeadRow, place?: string): readonly ServedPrompt[] =>
     openPrompts(head, time.epoch())
       .filter((prompt) => prompt.id === (place ?? prompt.id) && prompt.id > after)
-      .filter((prompt) => prompt.role === (role ?? prompt.role))
+      .filter((prompt) => prompt.role === (role ?? prompt.role) && !hasLeft(head, prompt.party))
       .filter((prompt) => owner === undefined || assigneeAt(head, prompt)?.owner === owner)
       .toSorted((one, other) => (one.id < other.id ? -1 : 1))
       .map((prompt) => shownPrompt(context, rowId, head, prompt));

@@ -144,10 +144,11 @@ export interface Workflows<Given, Who, Result, Asked, User> {
     options?: AnswerOptions,
   ): Promise<void>;
   /**
-   * Cancels the part of one member of a family, and resolves once that is stored. It counts as the member's veto of a
-   * `wait` with `vetoedBy`. All parties can read `reason`. A repeat does nothing.
+   * Cancels a user's part in the server's families, and resolves once that is stored. It is that member's veto of a `wait`
+   * with `vetoedBy`, if the waiting role hears of it in time. All parties can read `reason`. A repeat does nothing.
    *
-   * @throws ProtocolError `NotAdmitted` if the user is no member on the server; `InvalidState` if its part has ended
+   * @throws ProtocolError `NotAdmitted` if the user is no member on the server; `InvalidState` if its part has ended, or
+   *   the server plays no single role
    */
   leave(
     id: string,

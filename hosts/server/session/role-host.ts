@@ -123,7 +123,7 @@ export class RoleHost {
   /** As `wake`, for roles that are playing, and without their `undo` functions and callbacks. */
   get nextStepTime(): number | undefined {
     const { log, context } = this.#options;
-    if (log.draft.ending !== undefined || this.#departures().length > 0) return 0;
+    if (log.draft.ending !== undefined || this.#pendingDepartures().length > 0) return 0;
     if (!this.#isResting() || this.#prompts?.isBehind === true) return 0;
     const first = Math.min(...this.#conditions().map(({ epoch }) => epoch + 1));
     if (first >= NEVER) return undefined;
@@ -150,7 +150,7 @@ export class RoleHost {
     if (this.#role === undefined) return;
     if (this.isPlaying && this.#role.pauses.length > 0) this.#updatePrompts();
     // An answer that a member gave before it left still counts.
-    for (const departure of this.#departures())
+    for (const departure of this.#pendingDepartures())
       if (!pendingAnswers(log.draft).some(({ party }) => party === departure.party))
         this.#role.leave(departure);
     if (head.ending !== undefined && !this.#isCancelled) this.#obey(this.#role, head.ending);
@@ -169,7 +169,7 @@ export class RoleHost {
   }
 
   /** Those of which the ledger has no record yet. */
-  #departures(): readonly Departure[] {
+  #pendingDepartures(): readonly Departure[] {
     const { departures = [] } = this.#options.log.draft;
     return departures.filter((each) => this.#role?.isRunning(each) === true);
   }
@@ -273,7 +273,7 @@ export class RoleHost {
         const isHeld = this.#prompts?.holds(deadline) === true;
         if (isHeld) this.#held.add(deadline);
         // A veto that was stored in time counts, however late its member runs. Its record wakes the wait.
-        return isHeld || this.#departures().some(({ at }) => at <= deadline);
+        return isHeld || this.#pendingDepartures().some(({ at }) => at <= deadline);
       },
       watch: (wake) => {
         const stops = [backlog.watch(wake), this.#released.watch(wake)];

@@ -2,12 +2,14 @@
  * Runs the server's parties in one session. The *lead* plays its single roles, and decides the outcome. Each member of a
  * family is a party of its own, which follows the lead as a client does.
  */
+import { setMaxListeners } from "node:events";
 import type { Prompt } from "../../../dsl/prompt.ts";
 import type { Participants } from "../../../dsl/role.ts";
 import type { Device } from "../../../runtime/event/device.ts";
 import type { Ledger } from "../../../runtime/ledger/ledger.ts";
 import type { Settlement } from "../../../runtime/session/host/settlement.ts";
 import type { Pause } from "../../../runtime/task.ts";
+import { fire } from "../../../runtime/wait/fire.ts";
 import type { Settings } from "../serve-options.ts";
 import type { Departure, Ending } from "../state/head.ts";
 import { ResumeFailure } from "./resume-failure.ts";
@@ -19,6 +21,7 @@ type End = Ending | ResumeFailure | undefined;
 export class ServerParties {
   readonly lead: ServerRole;
   readonly #all: readonly ServerRole[];
+  readonly #leadEnd = new AbortController();
 
   /** @param options of the lead */
   constructor(options: ServerRoleOptions, members: readonly Device[]) {
@@ -28,9 +31,11 @@ export class ServerParties {
       settings: members.length > 0 ? shared(settings) : settings,
     };
     const lead = (this.lead = new ServerRole({ ...options, context }));
+    const leadEnd = this.#leadEnd.signal;
+    setMaxListeners(0, leadEnd);
     this.#all = [
       lead,
-      ...members.map((device) => new ServerRole({ ...options, context, device }, lead)),
+      ...members.map((device) => new ServerRole({ ...options, context, device, leadEnd }, lead)),
     ];
   }
 
@@ -105,6 +110,7 @@ export class ServerParties {
         const end = await run(party);
         if (end instanceof ResumeFailure) resolve(end);
         else if (end !== undefined) this.cancel(end);
+        if (party === this.lead && !(end instanceof ResumeFailure)) fire(this.#leadEnd);
         return end;
       });
       void Promise.all(ends).then((all) => resolve(all.find((end) => end !== undefined)));

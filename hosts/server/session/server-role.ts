@@ -44,6 +44,7 @@ import type { Client } from "./served-session.ts";
 
 export interface ServerRoleOptions extends Required<Pick<ServerRule, "isOffline">> {
   readonly context: SessionContext;
+  readonly leadEnd?: ServerRule["leadEnd"];
   readonly device: Device;
   readonly ledger: Ledger;
   readonly time: TimeSource;
@@ -105,8 +106,7 @@ export class ServerRole {
   #isInDoubt: boolean;
   /** Set once the roles have started with it. */
   #joining: object | undefined;
-  /** Why its user has left. */
-  #departure: string | undefined;
+  #leaveReason: string | undefined;
   #hasResult = false;
   #lastError: unknown;
   #save: "unused" | "running" | "over" = "unused";
@@ -149,6 +149,7 @@ export class ServerRole {
         decider: "server",
         server: SERVER,
         isOffline: options.isOffline,
+        leadEnd: options.leadEnd,
         serverState: () => (this.#lead.#isInDoubt ? "unknown" : undefined),
       },
       settings:
@@ -224,7 +225,7 @@ export class ServerRole {
 
   /** Cancels once the roles have joined, because the other parties need a record of it. */
   leave(why: string): void {
-    this.#departure = why;
+    this.#leaveReason = why;
     if (this.#joining !== undefined) this.cancel("Cancelled", why);
   }
 
@@ -343,7 +344,7 @@ export class ServerRole {
     const run = joinOn(this.#host, invitation, { ...joining, progress: this.#progress });
     this.#joining = joining;
     this.#options.onRun();
-    if (this.#departure !== undefined) this.leave(this.#departure);
+    if (this.#leaveReason !== undefined) this.leave(this.#leaveReason);
     const cancel = (): void => {
       const cause: unknown = signal.reason;
       if (cause instanceof Cancellation) cancelRun(run, cause.reason, cause.detail);

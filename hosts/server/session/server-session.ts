@@ -31,6 +31,7 @@ import type { Revision, SessionRow } from "../store/session-row.ts";
 import type { SessionContext } from "./context.ts";
 import {
   HOLDER_SECONDS,
+  hasLeft,
   isGathering,
   isOpen,
   isWorkflow,
@@ -355,18 +356,17 @@ export class ServerSession {
   /** Resolves with whether one of these members has left, now or earlier; with nothing if the session has left memory. */
   async cancelMembers(parties: readonly string[], why: string): Promise<boolean | undefined> {
     const at = this.context.time.epoch();
-    const hasLeft = ({ departures = [] }: Head): boolean =>
-      departures.some(({ party }) => parties.includes(party));
+    const isOut = (head: Head): boolean => parties.some((party) => hasLeft(head, party));
     const added = parties.flatMap((party) =>
       this.#ledger.hasEnded(party) ? [] : { party, why, at },
     );
     this.#log.update((head) => {
-      if (hasLeft(head) || added.length === 0 || !takesAnswers(head)) return head;
+      if (isOut(head) || added.length === 0 || !takesAnswers(head)) return head;
       return this.#needing({ ...head, departures: [...(head.departures ?? []), ...added] });
     });
     if (!(await this.#log.flushed())) return undefined;
     await this.rested();
-    return hasLeft(this.head);
+    return isOut(this.head);
   }
 
   /** Resolves with whether the session was stalled, or with nothing if it has left memory. */

@@ -285,6 +285,10 @@ export function assigneeAt({ start }: Head, { party, role }: Slot): Assignee | u
   return start?.users.find((user) => user.party === party && user.role === role);
 }
 
+export function hasLeft({ departures = [] }: Head, party: string): boolean {
+  return departures.some((each) => each.party === party);
+}
+
 export function hasFinished({ isDone, ending }: Seat): boolean {
   return isDone === true || ending !== undefined;
 }

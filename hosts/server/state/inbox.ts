@@ -2,7 +2,7 @@
  * A session's open prompts, and the answers that its roles have not taken yet. Any process can add an answer. Only the
  * lease's holder opens and closes prompts.
  */
-import { isOpen } from "./head.ts";
+import { hasLeft, isOpen } from "./head.ts";
 import type { Head, Inbox, Slot, Stall, StoredAnswer, StoredPrompt } from "./head.ts";
 
 /** A call of `service.answer`, by a user who may answer at these slots. */
@@ -15,7 +15,7 @@ export interface Reply {
 }
 
 /** Why a reply is not taken. An `unnamed` one could be meant for another prompt of its step. */
-export type Objection = "ended" | "closed" | "unnamed" | "full";
+export type Objection = "ended" | "left" | "closed" | "unnamed" | "full";
 
 export const EMPTY_INBOX: Inbox = {
   serial: 0,
@@ -80,6 +80,7 @@ export function targetOf(
   const { tickets, answers, asked } = head.inbox ?? EMPTY_INBOX;
   if (tickets.includes(ticket)) return "repeat";
   if (!takesAnswers(head)) return "ended";
+  if (slots.every(({ party }) => hasLeft(head, party))) return "left";
   const open = openPrompts(head, now).filter(
     (prompt) => slots.some(isAt(prompt)) && fitsTurn(prompt, turn),
   );

@@ -13,6 +13,8 @@ export interface ServerRule {
   readonly serverState?: () => "stopped" | "unknown" | undefined;
   /** On the server: whether this client has no connection. */
   readonly isOffline?: (client: string) => boolean;
+  /** For a family's member that the server plays: fires when the server's own roles have stopped. The member stays until then. */
+  readonly leadEnd?: AbortSignal | undefined;
 }
 
 export type OutcomeRule = ServerRule | { readonly decider: "peers"; readonly server?: undefined };

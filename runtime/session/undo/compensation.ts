@@ -212,6 +212,11 @@ export class Compensation implements Undoer {
   /** A host does not keep a session for long after its end, so steps that are still undecided then are reported. */
   *#awaitOnWeb(): Task<boolean> {
     const isOver = (): boolean => !this.isPending || this.#latestDecided() !== undefined;
+    const { rule } = this.#role.env.hosting;
+    if (rule.decider === "server" && rule.leadEnd?.aborted === false) {
+      yield* this.#awaitLead(rule.leadEnd, isOver);
+      return true;
+    }
     if (yield* this.#wait(isOver, this.#after(SERVER_WITHIN))) return true;
     if (this.#verdicts.decideWithoutServer()) return true;
     for (const [key, { orphan }] of this.#queue) {
@@ -226,6 +231,18 @@ export class Compensation implements Undoer {
       }
     }
     return true;
+  }
+
+  /** The lead can take days, in which a stored session leaves memory. */
+  *#awaitLead(end: AbortSignal, isOver: () => boolean): Task<void> {
+    const wake = (): void => this.changed();
+    end.addEventListener("abort", wake);
+    yield* this.#role.env.secret.journal.flush();
+    this.#setBusy(false);
+    // A step that is queued meanwhile makes it busy again.
+    yield* this.#wait(() => end.aborted || this.isBusy || isOver(), Infinity);
+    end.removeEventListener("abort", wake);
+    this.#setBusy(true);
   }
 
   /** Returns false if a simulated role stays in doubt. */

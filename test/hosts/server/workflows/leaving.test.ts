@@ -53,12 +53,26 @@ describe.each(ALL_STORES)("members on %s", (store, test) => {
     expect(await office.service.list()).toEqual([]);
   });
 
+  test("do not veto a wait that is over, although its role has sent nothing since", async () => {
+    const office = await officeOf(store, notice, {
+      actions: { lead: { Plan: () => "", Done: ask } },
+    });
+    await office.service.start({ id: "s", users: { member: members } });
+    await office.restart({}, notice, DAY);
+    await office.cluster.pass(5);
+    for (const user of members) await office.service.leave("s", { user });
+    await office.restart();
+    await office.service.answer("s", "Done", "done");
+    expect(await office.service.result("s")).toBe("done");
+  });
+
   test.each([
-    ["undone", 0],
-    ["reported", DAY / 2],
+    { leaver: "cy", end: "completes", expected: ["server-03"] },
+    { leaver: "ann", end: "completes", expected: [] },
+    { leaver: "ann", end: "is cancelled", expected: ["server-01", "server-02", "server-03"] },
   ])(
-    "go on without one who has left, whose step is %s if they take %i s",
-    async (fate, seconds) => {
+    "undo $expected if $leaver leaves a session that $end hours later",
+    async ({ leaver, end, expected }) => {
       const undone: string[] = [];
       const Book = {
         run: ({ self }: { self: string }) => self,
@@ -69,16 +83,25 @@ describe.each(ALL_STORES)("members on %s", (store, test) => {
         reviewer: { Book, Score: ask },
       };
       const office = await officeOf(store, hiring, { actions });
+      const { cluster } = office;
       await office.service.start({ id: "s", users: { reviewer: members } });
-      await office.cluster.pass();
-      await office.service.leave("s", { user: "ann" });
-      expect(await office.service.prompts({ user: "ann" })).toEqual([]);
-      if (seconds > 0) await office.restart({}, hiring, seconds);
-      for (const user of ["ben", "cy"]) await office.service.answer("s", "Score", 5, { user });
-      await office.cluster.pass();
-      const reported = office.cluster.orphans.map((each) => "answer" in each && each.answer);
-      expect({ undone, reported }).toEqual({ undone: [], reported: [], [fate]: ["server-01"] });
-      expect([await office.service.result("s"), office.cluster.errors]).toEqual(["hired", []]);
+      await office.service.answer("s", "Score", 5, { user: "ann" });
+      await office.service.leave("s", { user: leaver });
+      expect(await office.service.prompts({ user: leaver })).toEqual([]);
+      await refused(
+        office.service.answer("s", "Score", 1, { user: leaver, key: 1 }),
+        "InvalidState",
+      );
+      await cluster.pass();
+      const writes = cluster.first.machine.writes.length;
+      await cluster.pass(60);
+      expect([cluster.first.machine.writes.length, undone]).toEqual([writes, []]);
+      await office.restart({}, hiring, DAY / 2);
+      if (end === "completes") await office.service.answer("s", "Score", 5, { user: "ben" });
+      else await office.service.cancel("s");
+      await cluster.pass();
+      expect([undone.toSorted(), cluster.orphans]).toEqual([expected, []]);
+      expect([await office.service.list(), cluster.outcomes.length]).toEqual([[], 1]);
     },
   );
 
