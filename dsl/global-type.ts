@@ -83,6 +83,7 @@ interface Writers<Ones, Families> {
   readonly sealed: Ones;
   readonly once: Ones;
   readonly undo: Ones;
+  readonly commits: Ones;
   readonly retry: Ones;
   readonly only: Families;
   readonly toOnly: Ones;
@@ -109,6 +110,7 @@ interface Supplied<Defaults> {
   readonly failover: never;
   readonly once: never;
   readonly undo: never;
+  readonly commits: never;
   readonly retry: never;
   readonly pins: "payload";
   readonly sealed: never;

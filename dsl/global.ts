@@ -27,6 +27,8 @@ interface Communication<Code> {
   /** Compensates the step if the session fails. It implies `once`. */
   readonly undo?: Code;
   readonly retry?: Code;
+  /** A commit point: once it is sent, the steps that causally precede it are final. */
+  readonly commits?: true;
 }
 
 /** What one device writes: that of a role, or one of a family. */

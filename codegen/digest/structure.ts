@@ -132,6 +132,7 @@ function marksOf(step: EventStep<SourceCode>, code: CodeForms): readonly Tree[] 
     ...(pins === undefined ? [] : ["pins", pins]),
     ...(step.verb === "send" && step.toOnly ? ["toOnly", code.option(step.toOnly)] : []),
     ...("failover" in step ? ["failover"] : []),
+    ...(step.commits ? ["commits"] : []),
   ];
 }
 

@@ -32,14 +32,14 @@ function drawStep<Code>(step: GlobalStep<Code>, kinds: Kinds): readonly string[]
       return arrows(
         step.by,
         roles,
-        `${step.label}${mark(step.onTimeout)}${pinned(step)}${voted(step)}${selected(step)}${undone(step)}`,
+        `${step.label}${mark(step.onTimeout)}${pinned(step)}${voted(step)}${selected(step)}${undone(step)}${committing(step)}`,
         kinds,
       );
     case "send":
       return arrows(
         step.by,
         [step.to],
-        `${step.label}${mark(step.onTimeout)}${addressed(step)}${sealed(step)}${selected(step)}${undone(step)}`,
+        `${step.label}${mark(step.onTimeout)}${addressed(step)}${sealed(step)}${selected(step)}${undone(step)}${committing(step)}`,
       );
     case "collect":
       return arrows(
@@ -175,6 +175,10 @@ function selected({ only }: { readonly only?: unknown }): string {
 
 function undone({ undo }: { readonly undo?: unknown }): string {
   return undo === undefined ? "" : " (with undo)";
+}
+
+function committing({ commits }: { readonly commits?: true }): string {
+  return commits === undefined ? "" : " (commit point)";
 }
 
 function addressed<Code>({ by, to, toOnly }: Send<Code>): string {

@@ -272,7 +272,8 @@ function readPin(options: Options, reading: Reading) {
 function readWait(options: Options, reading: Reading) {
   const accept = options.has("accept") ? options.code("accept") : undefined;
   const [by, within] = [options.text("by"), readWithin(options, reading)];
-  return { by, ...within, ...present({ onTimeout: options.absent("onTimeout"), accept }) };
+  const [onTimeout, commits] = [options.absent("onTimeout"), readMark(options, "commits")];
+  return { by, ...within, ...present({ onTimeout, accept, commits }) };
 }
 
 function readWithin(options: Options, { defaults: { within } }: Reading) {

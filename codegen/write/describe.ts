@@ -23,7 +23,7 @@ export function stepsByLabel(steps: readonly GlobalStep<SourceCode>[]): StepsByL
 export function describeNode(node: ProjectedNode<SourceCode>, steps: StepsByLabel): string {
   switch (node.instruction) {
     case "WriteToLedger":
-      return `${node.label}: ${turn(node.only)}write to the ledger${pinned(node.pins)}, for ${receiver(node, steps)}${voted(node)}.`;
+      return `${node.label}: ${turn(node.only)}write to the ledger${pinned(node.pins)}, for ${receiver(node, steps)}${voted(node)}${node.commits ? "; a commit point" : ""}.`;
     case "AwaitEvent":
       return `${node.label}: ${node.toOnly ? "if this device is selected, " : ""}wait for ${node.only ? "one of " : ""}${node.from}${pinned(node.pins, " to say")}${orGoOn(node.onTimeout)}${voted(node)}.`;
     case "AwaitThreshold":

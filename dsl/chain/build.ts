@@ -190,6 +190,7 @@ const communication = [
   "once",
   "undo",
   "retry",
+  "commits",
 ];
 
 const single = [...communication, "only"];

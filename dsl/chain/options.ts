@@ -59,6 +59,8 @@ export interface EventOptions<
   readonly retry?: Retry;
   /** Compensates the action if the session fails, with its answer under the step's label. It implies `once`. */
   readonly undo?: Undo<Rest["label"], InputOf<E>, H["own"] & Facts[By] & Beside>;
+  /** Once this message is sent, its step and the steps that causally precede it are final: never undone, and no orphans. */
+  readonly commits?: Commits<By, H["families"], Rest["late"]>;
   /**
    * `"absent"` continues at the deadline instead of aborting. The value is then `undefined`, or for `distribute` the
    * contributions that arrived. The step needs `?` in the session type.
@@ -98,6 +100,8 @@ export interface BroadcastOptions<
   readonly undo?: string extends Pins
     ? Undo<Rest["label"], InputOf<E>, OwnContext<H, Facts, By>>
     : "a pin has no action to undo: leave undo out";
+  /** Once this message is sent, its step and the steps that causally precede it are final: never undone, and no orphans. */
+  readonly commits?: Commits<By, H["families"], Rest["late"]>;
   /**
    * The label of an earlier M-of-N `collect`. The sender's view of it is broadcast, so that everyone counts the same
    * contributions.
@@ -121,6 +125,14 @@ export interface BroadcastOptions<
    */
   readonly accept?: Accept<PayloadOf<E>, OwnContext<H, Facts, Everyone>>;
 }
+
+type FamilyCommits = "a family cannot commit: move commits to a later message of a single role";
+
+type Commits<By, Families, Late> = [By] extends [Families]
+  ? FamilyCommits
+  : [Late] extends ["absent"]
+    ? "an optional message cannot commit: move commits to a later message without '?'"
+    : true;
 
 /** What everyone computes from, who writes a step. */
 type NamingContext<H extends HeadType, Facts extends AnyFacts> = H["common"] &
@@ -200,6 +212,8 @@ export interface CollectOptions<
   readonly retry?: Retry;
   /** Compensates the action if the session fails, with its answer under the step's label. It implies `once`. */
   readonly undo?: Undo<Rest["label"], InputOf<E>, OwnContext<H, Facts, By>>;
+  /** Only a role of one device can send a commit point. */
+  readonly commits?: FamilyCommits;
   /**
    * The number of distinct authors to wait for: a number, `"all"`, the name of a numeric parameter, or a function of
    * the parameters.
@@ -242,6 +256,7 @@ export type EventOption =
   | "onTimeout"
   | "once"
   | "undo"
+  | "commits"
   | "retry";
 
 /**

@@ -46,6 +46,7 @@ interface ProjectedWrite<Code> extends Selecting<Code>, Delayed<Code> {
   readonly once?: true;
   readonly undo?: Code;
   readonly retry?: Code;
+  readonly commits?: true;
   /** The collect of which it names the events that count. */
   readonly pins?: string;
   readonly sealedTo?: string;

@@ -17,6 +17,8 @@ export interface WriteNode<L extends string, E extends AnyEvent, Context> {
   /** Not called again after a restart. */
   readonly once?: true;
   readonly retry?: Retry;
+  /** A commit point: once it is sent, the steps that causally precede it are final. */
+  readonly commits?: true;
 }
 
 /** A wait that judges each event. */

@@ -101,6 +101,7 @@ function projectBroadcast<Code>(step: Broadcast<Code>, env: Env<Code>): Projecte
     event,
     payload,
     ...durable(step),
+    ...present({ commits: step.commits }),
     ...pins,
   } as const;
   // Of a family, those who are not named wait for the one who is.
@@ -136,6 +137,7 @@ function projectSend<Code>(step: Send<Code>, env: Env<Code>): ProjectedBody<Code
       event,
       payload,
       ...durable(step),
+      ...present({ commits: step.commits }),
     } as const;
     const more = { ...(sealed && { sealedTo: to }), ...(each && { toEach: to }) };
     const late = step.only === undefined ? lateness(step) : {};
