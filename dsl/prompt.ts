@@ -42,12 +42,32 @@ export type PromptsIn<Actions> = unknown extends Actions
       [R in keyof Actions & string]: PromptsAmong<NonNullable<Actions[R]>, R, "">;
     }[keyof Actions & string];
 
-/** The entries of other roles' steps are optional. */
+/** The first message of a branch has no prompt of its own if it is empty: the role's choice is the question. */
 type PromptsAmong<Entries, Role extends string, Prefix extends string> = {
   [L in keyof Entries & string]: undefined extends Entries[L]
-    ? never
+    ? L extends BranchesIn<Entries>
+      ? never
+      : OptionalPrompt<Entries[L], Role, `${Prefix}${L}`>
     : PromptAt<Entries[L], Role, `${Prefix}${L}`>;
 }[keyof Entries & string];
+
+type BranchesIn<Entries> = ReturnedBy<Entries[keyof Entries & `${string} | ${string}`]>;
+
+type ReturnedBy<Entry> = Entry extends (context: never) => infer Returned ? Returned : never;
+
+/** An optional entry is an empty message, a call, or a step for which the role passes no action. */
+type OptionalPrompt<Entry, Role extends string, Step extends string> = Entry extends (
+  context: infer Context,
+) => unknown
+  ? Prompt<Step, Context, Ignored, Role>
+  : Entry extends string | undefined
+    ? never
+    : "run" extends keyof Entry
+      ? never
+      : PromptsAmong<Entry, Role, `${Step}.`>;
+
+/** The answer for an empty message. It takes any value, so that it does not restrict the answers of a union of prompts. */
+type Ignored = void | {} | null;
 
 type PromptAt<Entry, Role extends string, Step extends string> = [
   Extract<Entry, CallableFunction>,

@@ -5,6 +5,7 @@
 import type { Awaitable, Verdict } from "./action.ts";
 import type {
   ActionsByRole,
+  BeforeEmpty,
   KnownAtStep,
   OneActionPerStep,
   Undone,
@@ -108,7 +109,11 @@ type Clash<Now, Then> = {
         : L;
 }[keyof (Now | Then) & string];
 
-type AnswerOf<One> = One extends (context: never) => infer Answer ? Awaited<Answer> : never;
+type AnswerOf<One> = One extends (context: never) => infer Answer
+  ? "~empty" extends keyof One
+    ? never
+    : Awaited<Answer>
+  : never;
 
 /** The entries of a role, or of a call. */
 type Nested<One> = One extends string | undefined | Run
@@ -183,33 +188,49 @@ type Entries<All, Given, HasInline> = HasInline extends unknown
   : never;
 
 type Entry<All, Given, HasInline> = [AnswerOf<All>] extends [never]
-  ? [ChecksIn<All>] extends [never]
+  ? [ContextOf<All> | ChecksIn<All>] extends [never]
     ? [Nested<All>] extends [never]
       ? Exclude<All, undefined>
       : Entries<Nested<All>, Omit<Given, "params">, HasInline>
-    : {
-        readonly accept: Check<ChecksIn<All>, Given, HasInline>;
-        readonly run?: never;
-        readonly undo?: never;
-        readonly retry?: never;
-      }
+    : EmptyEntry<All, Given, HasInline> | CheckEntry<All, Given, HasInline>
   : Action<
-      Known<ContextOf<All>, Given>,
+      Known<ContextOf<WithAnswer<All>>, Given>,
       AnswerOf<All>,
-      [ChecksIn<All>] extends [never]
-        ? Extract<AcceptIn<All>, string>
-        : Check<ChecksIn<All>, Given, HasInline>
+      AcceptOf<All, Given, HasInline>
     >;
+
+type WithAnswer<One> = One extends unknown ? ("~empty" extends keyof One ? never : One) : never;
+
+type EmptyEntry<All, Given, HasInline> = [ContextOf<All>] extends [never]
+  ? never
+  :
+      | BeforeEmpty<Known<ContextOf<All>, Given>>
+      | ActionParts<Known<ContextOf<All>, Given>, unknown, AcceptOf<All, Given, HasInline>>;
+
+type CheckEntry<All, Given, HasInline> = [ChecksIn<All>] extends [never]
+  ? never
+  : {
+      readonly accept: Check<ChecksIn<All>, Given, HasInline>;
+      readonly run?: never;
+      readonly undo?: never;
+      readonly retry?: never;
+    };
+
+type AcceptOf<All, Given, HasInline> = [ChecksIn<All>] extends [never]
+  ? Extract<AcceptIn<All>, string>
+  : Check<ChecksIn<All>, Given, HasInline>;
 
 type Action<Context, Answer, Accept> =
   | ((context: Context) => Awaitable<Answer>)
-  | {
-      readonly run: (context: Context) => Awaitable<Answer>;
-      readonly accept?: Accept;
-      readonly undo?: (answer: Answer, call: Undone) => unknown;
-      /** Calls `run` again if it throws. */
-      readonly retry?: Retry;
-    };
+  | ActionParts<Context, Answer, Accept>;
+
+type ActionParts<Context, Answer, Accept> = {
+  readonly run: (context: Context) => Awaitable<Answer>;
+  readonly accept?: Accept;
+  readonly undo?: (answer: Answer, call: Undone) => unknown;
+  /** Calls `run` again if it throws. */
+  readonly retry?: Retry;
+};
 
 type ContextOf<One> = One extends (context: infer Context) => unknown ? Context : never;
 

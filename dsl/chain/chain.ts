@@ -289,11 +289,13 @@ export interface Chain<
     const L = Rest["label"],
   >(
     label: "at" | "action" extends Given
-      ? LabelOfValue<Rest["step"], L, NoInfer<T>>
+      ? [At] extends [Everyone]
+        ? LabelOfValue<Rest["step"], L, NoInfer<T>>
+        : Rest["step"] | (L & null)
       : "at" | "result" extends Given
         ? [At] extends [Everyone]
           ? SharedWithout<"action">
-          : LabelOfValue<Rest["step"], L, NoInfer<T>>
+          : Rest["step"] | (L & null)
         : Lacking<"local">,
     options: OptionsOf<
       "local",

@@ -160,7 +160,7 @@ export type CheckedValue<Declared, Of extends string> = Of extends keyof Declare
     : never;
 
 /**
- * The same of a step that computes a value; where that is nothing, what to do. A value of a type that
+ * The label of a step at `everyone`, which must compute a value; where that is nothing, what to do. A value of a type that
  * is not known, or of none, has its own message or needs none.
  */
 export type LabelOfValue<Expected extends string, L, T> =
@@ -173,7 +173,7 @@ export type LabelOfValue<Expected extends string, L, T> =
 
 /** For a type parameter the key falls back to `string`, so that a generic fragment can compute a value of that type. */
 type ValueLabels<Expected extends string> = Readonly<Record<string, Expected>> & {
-  readonly nothing: `'${Expected}' computes nothing: return from its action what it made`;
+  readonly nothing: `'${Expected}' computes nothing: return a value, or move a side effect from everyone to a role`;
 };
 
 /**

@@ -75,7 +75,20 @@ type PassingRoles<Steps, Found> = Steps extends AnySteps
     >
   : Found;
 
-type OwnerIfOpen<Step, Given> = IsOpen<Given> extends true ? Step["by" & keyof Step] : never;
+type OwnerIfOpen<Step, Given> =
+  IsOpen<Given> extends true
+    ? Step["by" & keyof Step]
+    : IsEmpty<Given> extends true
+      ? MayPass
+      : never;
+
+/** Whether a step is a message without a payload, by the options that it was given. */
+type IsEmpty<Given> = [Given & ("event" | "schema" | "pins" | "at" | "branches")] extends [never]
+  ? true
+  : false;
+
+/** Among the roles that must pass an action, it marks that one may: for an empty message. No role looks like it. */
+type MayPass = "~optional";
 
 type PassingInside<Step, Beside> = Step extends { readonly branches: infer Parts }
   ? OwnerIfOpen<Step, Beside> | PassingInParts<Parts>
@@ -84,7 +97,10 @@ type PassingInside<Step, Beside> = Step extends { readonly branches: infer Parts
     : Step extends { readonly steps: infer Body }
       ? PassingRoles<Body, never>
       : Step extends { readonly roles: infer Players }
-        ? Players[PassingIn<Beside> & keyof Players] | PassingInputs<At<Step, "given">>
+        ?
+            | Players[PassingIn<Beside> & keyof Players]
+            | (PassingIn<Beside> & MayPass)
+            | PassingInputs<At<Step, "given">>
         : never;
 
 type PassingInParts<Parts> =
@@ -313,13 +329,26 @@ interface ActionParts<Context, Answer, S extends AnySite, P extends AnyPasser> {
 
 type OtherEntry<S extends AnySite, P extends AnyPasser> = S["step"]["verb"] extends "call"
   ? CalleeEntry<S, P>
-  : IsReceiver<S["step"], P["role"]> extends true
-    ? OnlyCheck<
-        `${WhyNoAction<S["step"], P["role"]>}, so ${P["role"]} can only pass a private check of the events that it receives there: remove this action, or write { accept: (payload, context) => verdict }`,
-        S,
-        P
-      >
-    : `${WhyNoAction<S["step"], P["role"]>}: remove it from the actions of ${P["role"]}`;
+  : [P["role"], IsEmpty<S["beside"]>] extends [S["step"]["by"], true]
+    ? EmptyEntry<ContextAt<S, P> & AddressedIn<S["step"]>, S, P>
+    : IsReceiver<S["step"], P["role"]> extends true
+      ? OnlyCheck<
+          `${WhyNoAction<S["step"], P["role"]>}, so ${P["role"]} can only pass a private check of the events that it receives there: remove this action, or write { accept: (payload, context) => verdict }`,
+          S,
+          P
+        >
+      : `${WhyNoAction<S["step"], P["role"]>}: remove it from the actions of ${P["role"]}`;
+
+type EmptyEntry<Context, S extends AnySite, P extends AnyPasser> =
+  | BeforeEmpty<Context>
+  | ActionParts<Context, unknown, S, P>
+  | (IsReceiver<S["step"], P["role"]> extends true ? OnlyCheck<"", S, P> : never);
+
+/** The optional action of an empty message, which is sent when the action returns. */
+export interface BeforeEmpty<Context> {
+  (context: Context): unknown;
+  readonly "~empty"?: true;
+}
 
 type WhyNoAction<Step extends AnyStep, Role> = Step["by"] extends Role | Everyone
   ? `'${Step["label"]}' needs no action, for the contract has all its code`
@@ -382,11 +411,22 @@ type PlayedBy<Step, Role> = Step extends { readonly roles: infer Players }
 
 type ContextAt<S extends AnySite, P extends AnyPasser> = KnownAtStep<
   `${P["role"]} does not know this value at '${S["step"]["label"]}': an action reads only the earlier steps that its role sent, received or computed, and turn and last if it sees every iteration`,
-  P["own"] & TurnAt<S["scope"], P> & FactsAt<S, P>
+  P["own"] & TurnAt<S["scope"], P> & InAnyBranch<FactsAt<S, P>>
 >;
 
 /** `T`. The compiler prints the sentence in its place. */
 export type KnownAtStep<_Sentence extends string, T> = { readonly [K in keyof T]: T[K] };
+
+/** A label in several branches has one action. A value that only some of them know is `undefined` in the others. */
+type InAnyBranch<Each, Labels extends PropertyKey = KeysIn<Each>> = Each extends unknown
+  ? [Labels] extends [keyof Each]
+    ? Each
+    : Each & Absent<Exclude<Labels, keyof Each>>
+  : never;
+
+type Absent<Labels extends PropertyKey> = { readonly [L in Labels]?: undefined };
+
+type KeysIn<All> = All extends unknown ? keyof All : never;
 
 type FactsAt<S, P extends AnyPasser> = S extends AnySite
   ? KnownBefore<S["scope"]["part"], P, S["before"] & keyof KnownIn<S["scope"]["part"], P>>

@@ -169,7 +169,7 @@ class ProtocolService implements WorkflowService {
     return listPrompts(this.#context, this.#sessions, filter);
   }
 
-  answer(id: unknown, step: unknown, value: unknown, options: unknown = {}): Promise<void> {
+  answer(id: unknown, step: unknown, value?: unknown, options: unknown = {}): Promise<void> {
     return this.#inTime("answer", answerPrompt(this.#sessions, { id, step, value }, options));
   }
 

@@ -39,6 +39,13 @@ type Unstored = "device" | "entropy" | "signal" | "account" | "epoch" | "cast";
 
 type StepsOf<Asked> = Asked extends { readonly step: infer Step } ? Step : never;
 
+type StepsWithoutValue<Asked> =
+  Asked extends Prompt<infer Step, unknown, infer Value>
+    ? undefined extends Value
+      ? Step
+      : never
+    : never;
+
 /** A literal step must be one of the service's. The compiler's message then lists those. */
 type KnownStep<Asked, Step> = string extends Step
   ? Step
@@ -131,6 +138,8 @@ export interface Workflows<Given, Who, Result, Asked, User> {
   prompts<Role extends keyof Who & string = keyof Who & string>(
     filter?: PromptFilter<Role>,
   ): Promise<readonly Served<Asked, User, Role>[]>;
+  /** Answers a prompt that takes no value, such as that of an empty message. */
+  answer(id: string, step: StepsWithoutValue<Asked>): Promise<void>;
   /**
    * Answers a prompt, and resolves once the answer is stored. `step` can be any `string`, and `value` can be `unknown`.
    *

@@ -106,9 +106,9 @@ once.local("O", {
     return 1;
   },
 });
-// A computation gives what it made.
-expectError(once.local("O", { at: "q", action: () => undefined }));
-expectError(once.local("O", { at: "q", action: () => {} }));
+// A shared computation returns a value.
+expectError(once.local("O", { at: everyone, action: () => undefined }));
+expectError(once.local("O", { at: everyone, action: () => {} }));
 expectError(looked.check("M", { at: "q", of: "Think" }));
 expectError(looked.check("M", { at: "q", of: "O" }));
 expectError(looked.check("M", { at: "guest", of: "A" }));

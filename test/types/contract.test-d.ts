@@ -58,7 +58,7 @@ const { Order: _order, ...withoutOrder } = customer;
 expectError(asCustomer(withoutOrder));
 expectError(asCustomer({ ...customer, Quote: () => ({ cents: 1 }) }));
 expectError(asCustomer({ ...customer, Pack: () => "box" }));
-expectError(asCustomer({ ...customer, Leave: () => ({}) }));
+expectError(asShop({ ...shop, Leave: () => ({}) }));
 expectError(asCustomer({ ...customer, Pay: shop.Pay }));
 expectError(asShop({ ...shop, Pay: {} }));
 expectError(asShop({ ...shop, Thanks: () => "thanks" }));
