@@ -2,9 +2,10 @@
 import { relative } from "node:path";
 import type { CommandHost } from "../codegen/command.ts";
 import type { AnyProtocol } from "../runtime/session/parties/requirements.ts";
+import { takesActions } from "../runtime/session/actions/empty-message.ts";
 import { bindRoles, unattended } from "../runtime/session/host/passed-actions.ts";
 import { loadActions, trialBeside } from "./load.ts";
-import { actionsInAll, actionsOfTrial, openRoles, requirePassed } from "./passed.ts";
+import { actionsInAll, actionsOfTrial, requirePassed } from "./passed.ts";
 import type { ActionsByRole } from "./passed.ts";
 
 interface Sources {
@@ -22,7 +23,8 @@ export async function actionsToPlay(
   host: CommandHost,
 ): Promise<ActionsByRole | undefined> {
   const { scripts } = protocol;
-  if (modules === undefined && openRoles(scripts, roles).length === 0) return undefined;
+  const played = roles.flatMap((role) => scripts[role] ?? []);
+  if (modules === undefined && !takesActions(played)) return undefined;
   const actions =
     modules === undefined
       ? await fromTrial(protocol, roles, file, host)

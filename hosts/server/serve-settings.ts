@@ -14,7 +14,7 @@ import { inSeconds } from "../wire/seconds.ts";
 import { Origins } from "./origins.ts";
 import { Reporter } from "./reporter.ts";
 import { otherRoles } from "../wire/roles.ts";
-import { askedSteps } from "./session/asked-steps.ts";
+import { askedSteps, promptedSteps } from "./session/asked-steps.ts";
 import { orderClock } from "./state/lists.ts";
 import { sizesOf } from "./state/room-sizes.ts";
 import type { Settings } from "./serve-options.ts";
@@ -71,8 +71,9 @@ export function contextOf(served: AnyProtocol, given: Settings): ServiceContext 
         mayHaveEffects({ ...served, scripts: version.scripts }, settings),
       ),
     askedOf: (version, role) => {
-      const script =
-        bound.get(version)?.find((each) => each.role === role) ?? version.scripts[role];
+      const own = bound.get(version)?.find((each) => each.role === role);
+      if (own !== undefined && typeof settings.actions !== "function") return promptedSteps(own);
+      const script = version.scripts[role];
       return script === undefined ? [] : [...askedSteps(script).keys()];
     },
     nextOrder: orderClock(time),

@@ -1,6 +1,7 @@
 /** What the server knows of its own roles before a session begins. */
 import type { Script } from "../../dsl/projection/script.ts";
-import { hasOnceStep, hasPassedSteps } from "../../runtime/monitor/local-types.ts";
+import { hasOnceStep } from "../../runtime/monitor/local-types.ts";
+import { takesActions } from "../../runtime/session/actions/empty-message.ts";
 import { bindRoles, ownActions } from "../../runtime/session/host/passed-actions.ts";
 import type { Versioned } from "../../runtime/session/host/passed-actions.ts";
 import type { Settings } from "./serve-options.ts";
@@ -20,5 +21,6 @@ export function servedScripts(protocol: Versioned, { role, actions }: Settings):
 /** Whether a session may have a side effect. Actions that are not made yet may come with an `undo`, and so be `once`. */
 export function mayHaveEffects(protocol: Versioned, settings: Settings): boolean {
   const scripts = servedScripts(protocol, settings);
-  return settings.save !== undefined || hasOnceStep(scripts) || hasPassedSteps(scripts);
+  const isOpen = typeof settings.actions === "function" && takesActions(scripts);
+  return settings.save !== undefined || hasOnceStep(scripts) || isOpen;
 }

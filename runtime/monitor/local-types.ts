@@ -101,7 +101,8 @@ const hasInnerStream = having((node) =>
     : "script" in node && "streams" in node.script,
 );
 
-function having(test: (node: ScriptNode) => boolean): (script: Script) => boolean {
+/** Whether a script, or one that it calls, has such a node. The answer is cached. */
+export function having(test: (node: ScriptNode) => boolean): (script: Script) => boolean {
   const known = new WeakMap<Script, boolean>();
   return (script) => {
     const has = known.get(script) ?? nodesWithin([script]).some(test);

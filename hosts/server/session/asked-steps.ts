@@ -1,10 +1,11 @@
 /** Finds what a prompt's step takes for an answer, so that any process can check one without running the role. */
 import { isPassed } from "../../../dsl/contract.ts";
 import { allNodes, isEventWrite } from "../../../dsl/projection/script.ts";
-import type { Script } from "../../../dsl/projection/script.ts";
+import type { Script, ScriptNode } from "../../../dsl/projection/script.ts";
 import { getOrMake } from "../../../runtime/get-or-make.ts";
 import { isAsk } from "../../../runtime/session/actions/asking.ts";
 import type { Expected } from "../../../runtime/session/actions/check-answer.ts";
+import { takesOptionalAction } from "../../../runtime/session/actions/empty-message.ts";
 
 /** By the prompt's `step`. A label can stand in several branches, with a schema in each. */
 type AskedSteps = ReadonlyMap<string, readonly Expected[]>;
@@ -15,17 +16,36 @@ const cache = new WeakMap<Script, AskedSteps>();
 export function askedSteps(script: Script): AskedSteps {
   return getOrMake(cache, script, () => {
     const steps = new Map<string, Expected[]>();
-    for (const [step, expected] of stepsIn(script, ""))
+    for (const [step, expected] of stepsIn(script, "", mayAsk))
       getOrMake(steps, step, () => []).push(expected);
     return steps;
   });
 }
 
-function stepsIn({ steps }: Script, prefix: string): readonly (readonly [string, Expected])[] {
-  return allNodes(steps).flatMap((node) => {
+const boundCache = new WeakMap<Script, readonly string[]>();
+
+/** The steps that are left to `ask` in a script that has its actions. */
+export function promptedSteps(bound: Script): readonly string[] {
+  return getOrMake(boundCache, bound, () => [...new Map(stepsIn(bound, "", asks)).keys()]);
+}
+
+function asks(node: ScriptNode): boolean {
+  return Object.values(node).some(isAsk);
+}
+
+function mayAsk(node: ScriptNode, script: Script): boolean {
+  return asks(node) || Object.values(node).some(isPassed) || takesOptionalAction(node, [script]);
+}
+
+function stepsIn(
+  script: Script,
+  prefix: string,
+  isWanted: typeof mayAsk,
+): readonly (readonly [string, Expected])[] {
+  return allNodes(script.steps).flatMap((node) => {
     const step = `${prefix}${node.label}`;
-    if (node.instruction === "RunSubProtocol") return stepsIn(node.script, `${step}.`);
-    if (!Object.values(node).some((code) => isAsk(code) || isPassed(code))) return [];
+    if (node.instruction === "RunSubProtocol") return stepsIn(node.script, `${step}.`, isWanted);
+    if (!isWanted(node, script)) return [];
     if (node.instruction === "Branch") return [[step, { branches: Object.keys(node.branches) }]];
     if (!isEventWrite(node)) return [[step, {}]];
     return [[step, { writes: { event: node.event, isSealed: node.sealedTo !== undefined } }]];

@@ -38,6 +38,7 @@ import { actionContext, commonContext, idempotencyKeyOf } from "./action-context
 import { isAsk } from "./asking.ts";
 import type { Audience, Question } from "./asking.ts";
 import { Attempts } from "./attempts.ts";
+import { isForEmptyMessage } from "./empty-message.ts";
 import { rethrowOwn } from "./own-error.ts";
 import { watchReads } from "./reads.ts";
 import { rerunAction } from "./rerun.ts";
@@ -226,12 +227,13 @@ export class Actions {
         : this.#retried(wanted, new Attempts(this.#env, { key, label, retry })),
     );
     if (earlier !== undefined || answer === undefined) return earlier;
-    if (!isJournalled(step)) return answer;
+    const value = isForEmptyMessage(action) ? {} : answer.value;
+    if (!isJournalled(step)) return { value };
     if (writes === undefined)
-      return yield* this.#record(step, key, answer.value, once === true && isCommon !== true);
+      return yield* this.#record(step, key, value, once === true && isCommon !== true);
     if (once === true) this.#answered(step, call, answer.value);
     // The wire form, which fixes the defaults that the schema chose.
-    const wire = yield* encodePayload({ ...writes, label: step.label }, answer.value, this.#env);
+    const wire = yield* encodePayload({ ...writes, label: step.label }, value, this.#env);
     yield* this.#record(step, key, wire);
     return { value: new EncodedPayload(wire) };
   }
@@ -332,6 +334,7 @@ export class Actions {
   #isSkippable({ once, action, open }: Compute): boolean {
     if (open !== undefined && contributionState(this.#env, open) === "written") return false;
     if (once === true || this.#lacksLocal || isAsk(action)) return true;
+    if (isForEmptyMessage(action)) return open !== undefined;
     const { script, scripts } = this.#env;
     return open !== undefined && (script.rerun === false || hasPassedSteps(Object.values(scripts)));
   }

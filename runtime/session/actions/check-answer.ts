@@ -11,6 +11,7 @@ import { restore, snapshotOf } from "../../value/snapshot.ts";
 import { placeOf } from "../role/role-env.ts";
 import { EncodedPayload, encodeAlone, encodePayload } from "../send/payload.ts";
 import type { Question } from "./asking.ts";
+import { isEmptyEvent } from "./empty-message.ts";
 
 export interface ValidAnswer {
   /** As it was given. */
@@ -35,7 +36,11 @@ export function* checkAnswer({ env, step, state }: Question, answer: unknown): T
   const { label, writes } = step;
   const where = placeOf(env, label);
   if (writes !== undefined) {
-    const encoding = encodePayload({ ...writes, label }, answer, env);
+    const encoding = encodePayload(
+      { ...writes, label },
+      payloadOf(writes.event, answer, where),
+      env,
+    );
     const wire = yield* withIssues(encoding, writes.event, answer, where);
     return { answer, stored: wire, value: new EncodedPayload(wire) };
   }
@@ -58,9 +63,18 @@ export function* answerSnapshot(
       "Store it elsewhere, and answer with its name",
     );
   if (branches !== undefined) requireBranch(branches, answer, where);
-  if (writes !== undefined)
-    yield* withIssues(encodeAlone(writes, answer, where), writes.event, answer, where);
+  if (writes === undefined) return snapshot;
+  const payload = payloadOf(writes.event, answer, where);
+  yield* withIssues(encodeAlone(writes, payload, where), writes.event, answer, where);
   return snapshot;
+}
+
+/** An empty message drops the answer, but `false` must not pass for consent to send it. */
+function payloadOf(event: AnyEvent, answer: unknown, where: ErrorPlace): unknown {
+  if (!isEmptyEvent(event)) return answer;
+  if (answer !== false) return {};
+  const todo = "Leave the prompt unanswered to decline, or give the step a schema";
+  throw refusal(where, "the message is empty, so it cannot say false", todo);
 }
 
 function* withIssues(

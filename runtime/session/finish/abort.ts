@@ -10,7 +10,8 @@ import { placeOf } from "../role/role-env.ts";
 import type { RoleEnv } from "../role/role-env.ts";
 import { isBetweenParties, isSealed } from "../sealing/offers.ts";
 import type { EventWriter } from "../send/write.ts";
-import { hasOnceStep, hasPassedSteps } from "../../monitor/local-types.ts";
+import { hasOnceStep } from "../../monitor/local-types.ts";
+import { takesActions } from "../actions/empty-message.ts";
 import { abortRecord } from "./abort-record.ts";
 import type { Confirmation } from "./confirmation.ts";
 import type { EndRecords } from "./end-records.ts";
@@ -62,7 +63,7 @@ export class RoleAbort {
     )
       return false;
     const scripts = Object.values(this.env.scripts);
-    const mayHaveEffects = hasOnceStep(scripts) || hasPassedSteps(scripts);
+    const mayHaveEffects = hasOnceStep(scripts) || takesActions(scripts);
     return (
       this.caller === undefined &&
       mayHaveEffects &&

@@ -2,7 +2,8 @@
 import type { ProtocolError } from "../../../dsl/errors.ts";
 import type { Script } from "../../../dsl/projection/script.ts";
 import { abortedStep } from "../../event/record.ts";
-import { hasPassedSteps, hasUndoSteps } from "../../monitor/local-types.ts";
+import { hasUndoSteps } from "../../monitor/local-types.ts";
+import { takesActions } from "../actions/empty-message.ts";
 import { concealed } from "../actions/own-error.ts";
 import { hasEnded } from "../journal/secret.ts";
 import { isBetweenParties, isSealed } from "../sealing/offers.ts";
@@ -13,7 +14,7 @@ type Participant = Parameters<typeof writeRecordAlone>[0];
 
 /** Whether the script has an `undo`, or is a contract's, to which its role may pass one. */
 export function mayUndo(script: Script): boolean {
-  return hasUndoSteps(script) || hasPassedSteps([script]);
+  return hasUndoSteps(script) || takesActions([script]);
 }
 
 /** Does nothing if the role's end is recorded. @throws ProtocolError `Storage` if the disk still refuses */

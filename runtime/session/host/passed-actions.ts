@@ -12,6 +12,7 @@ import { hasPassedSteps, nodesWithin } from "../../monitor/local-types.ts";
 import type { ScriptsByRole } from "../../monitor/local-types.ts";
 import { andThen } from "../../task.ts";
 import { isAsk } from "../actions/asking.ts";
+import { forEmptyMessage, takesOptionalAction } from "../actions/empty-message.ts";
 import type { Orphan } from "../journal/orphan.ts";
 import type { Versions } from "../../../dsl/protocol.ts";
 import { retryFault } from "../../../dsl/retry.ts";
@@ -137,7 +138,8 @@ function bind(script: Script, entries: unknown, keys: readonly string[]): Script
       refuse(script, what, "Move this accept into the contract", label);
     }
     const checked = withCheck(node, check);
-    const field = passedField(node);
+    const isEmpty = takesOptionalAction(node, [script]) && take(label, "run") !== undefined;
+    const field = isEmpty ? "payload" : passedField(node);
     if (field === undefined) return checked;
     const run =
       take(label, "run") ??
@@ -151,7 +153,8 @@ function bind(script: Script, entries: unknown, keys: readonly string[]): Script
         `Remove ${name}.retry`,
         label,
       );
-    return withUndo(changed(checked, { [field]: run, ...present({ retry }) }), take(label, "undo"));
+    const own = { [field]: isEmpty ? forEmptyMessage(run) : run, ...present({ retry }) };
+    return withUndo(changed(checked, own), take(label, "undo"));
   };
   const steps = changedBody(script.steps, (body) =>
     body.map((node) => requireRetry(script, bindNode(node))),

@@ -4,6 +4,7 @@ import { allNodes } from "../../../dsl/projection/script.ts";
 import type { Script } from "../../../dsl/projection/script.ts";
 import type { ScriptsByRole } from "../../monitor/local-types.ts";
 import { isAsk } from "../actions/asking.ts";
+import { takesOptionalAction } from "../actions/empty-message.ts";
 import { fieldOf, isWait, passedField, retryOf } from "../host/passed-actions.ts";
 
 const PARTS: ReadonlySet<string> = new Set(["run", "accept", "undo", "retry"]);
@@ -58,7 +59,7 @@ function entriesOf(
       return own === undefined ? inner : Object.assign({}, inner, { inputs: own });
     }
     const partAt = (part: string, code: unknown, owner: unknown): unknown => {
-      if (!takes([script], label, part)) return takes(all, label, part) ? undefined : code;
+      if (!takes([script], label, part, all)) return takes(all, label, part) ? undefined : code;
       return typeof code === "function" ? given(code, owner, part, params) : code;
     };
     if (typeof entry !== "object" || entry === null) return partAt("run", entry, entries);
@@ -85,11 +86,13 @@ function calleesAt(scripts: readonly Script[], label: string): readonly Script[]
   );
 }
 
-function takes(scripts: readonly Script[], label: string, part: string): boolean {
+function takes(scripts: readonly Script[], label: string, part: string, all = scripts): boolean {
   return (
     PARTS.has(part) &&
     nodesAt(scripts, label).some((node) =>
-      part === "accept" ? isWait(node) : passedField(node) !== undefined,
+      part === "accept"
+        ? isWait(node)
+        : passedField(node) !== undefined || takesOptionalAction(node, all),
     )
   );
 }
