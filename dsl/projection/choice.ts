@@ -131,7 +131,7 @@ function mergeBranches<Code>(
   const [head, ...others] = bodies;
   let merged = head?.body ?? [];
   for (const [index, { branch, body }] of others.entries()) {
-    const { body: united, clash } = merge(merged, body, env.same);
+    const { body: united, clash } = merge(merged, body, env);
     if (clash !== undefined) {
       const earlier = bodies.slice(0, index + 1);
       return { conflict: conflictOf(choice, earlier, { branch, body }, clash, env) };
@@ -152,10 +152,11 @@ function conflictOf<Code>(
   earlier: readonly Followed<Code>[],
   late: Followed<Code>,
   clash: Clash<Code>,
-  { role, same }: Env<Code>,
+  env: Env<Code>,
 ): Conflict<Code> {
+  const { role } = env;
   for (const { branch, body } of earlier) {
-    const own = merge(body, late.body, same).clash;
+    const own = merge(body, late.body, env).clash;
     if (own !== undefined) return conflictAt(role, choice, [branch, late.branch], own);
   }
   // Only together do the earlier ones clash with it: the first stands for them.

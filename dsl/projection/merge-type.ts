@@ -46,11 +46,12 @@ type MergeFrom<Branches, Role extends string, Next, Env, Back extends string> =
         MergeFrom<Init, Role, Next, Env, Back>,
         ProjectSteps<Steps, Role, Next, Env>,
         L,
-        Then<LocalAgain<Back>, Done>
+        Then<LocalAgain<Back>, Done>,
+        Env
       >
     : Nowhere;
 
-type MergeNext<Before, Body, L extends string, Jump> = Before extends AnyConflictType
+type MergeNext<Before, Body, L extends string, Jump, Env> = Before extends AnyConflictType
   ? Before
   : Body extends AnyConflictType
     ? Body
@@ -58,15 +59,15 @@ type MergeNext<Before, Body, L extends string, Jump> = Before extends AnyConflic
       ? Before
       : Before extends Nowhere
         ? Body
-        : Merge<Before, Body, L>;
+        : Merge<Before, Body, L, Env>;
 
 /** One body that does what `A` and `B` do; or why there is none. `L` names the branch of `B`. */
-type Merge<A, B, L extends string> = A extends OnlyAwaitsAbort
-  ? BeginsWaiting<B> extends true
+type Merge<A, B, L extends string, Env> = A extends OnlyAwaitsAbort
+  ? WaitsNext<B, Env> extends true
     ? B
     : Unlike<A, B, L>
   : B extends OnlyAwaitsAbort
-    ? BeginsWaiting<A> extends true
+    ? WaitsNext<A, Env> extends true
       ? A
       : Unlike<A, B, L>
     : [A, B] extends [B, A]
@@ -74,14 +75,14 @@ type Merge<A, B, L extends string> = A extends OnlyAwaitsAbort
       : A extends Then<infer NodeA, infer NextA>
         ? B extends Then<infer NodeB, infer NextB>
           ? [NodeA, NodeB] extends [NodeB, NodeA]
-            ? After<NodeA, Merge<NextA, NextB, L>>
+            ? After<NodeA, Merge<NextA, NextB, L, Env>>
             : NodeA extends Deciding
-              ? MergeDecisions<NodeA, NextA, NodeB, NextB, L> extends infer Decided
+              ? MergeDecisions<NodeA, NextA, NodeB, NextB, L, Env> extends infer Decided
                 ? [Decided] extends [never]
-                  ? Unite<A, B, L>
+                  ? Unite<A, B, L, Env>
                   : Decided
                 : never
-              : Unite<A, B, L>
+              : Unite<A, B, L, Env>
           : Unlike<A, B, L>
         : Unlike<A, B, L>;
 
@@ -91,14 +92,15 @@ interface Deciding {
 }
 
 /** One and the same decision in both: what follows it is merged branch by branch. Else `never`. */
-type MergeDecisions<NodeA, NextA, NodeB, NextB, L extends string> =
+type MergeDecisions<NodeA, NextA, NodeB, NextB, L extends string, Env> =
   NodeA extends LocalSelect<infer Choice, infer At, infer BranchesA>
     ? NodeB extends LocalSelect<Choice, At, infer BranchesB>
       ? {
           readonly [K in keyof BranchesA]: Merge<
             Append<BranchesA[K], NextA>,
             Append<BranchesB[K & keyof BranchesB], NextB>,
-            L
+            L,
+            Env
           >;
         } extends infer Merged
         ? [Extract<Merged[keyof Merged], AnyConflictType>] extends [never]
@@ -109,6 +111,16 @@ type MergeDecisions<NodeA, NextA, NodeB, NextB, L extends string> =
     : never;
 
 type OnlyAwaitsAbort = Then<LocalAwaitAbort<string>, Done>;
+
+/** Marks a place in a parallel block after whose end the role only waits. No choice has this label. */
+export type WaitsAfter = "~waits";
+
+/** Whether the role first waits in `Body` or, if that is empty, after it. */
+export type WaitsNext<Body, Env> = Body extends FallThrough
+  ? WaitsAfter extends Env["staying" & keyof Env]
+    ? true
+    : false
+  : BeginsWaiting<Body>;
 
 /** Whether an abort wakes the role before it does anything: a wait that can end without its event does not count. */
 type BeginsWaiting<Body> =
@@ -131,11 +143,11 @@ type BeginsWaiting<Body> =
 type After<Node, Next> = Next extends AnyConflictType ? Next : Then<Node, Next>;
 
 /** External choices of one sender are one choice of all their alternatives. */
-type Unite<A, B, L extends string> =
+type Unite<A, B, L extends string, Env> =
   Heads<A> extends LocalOffer<infer From, infer BranchesA>
     ? Heads<B> extends LocalOffer<infer FromB, infer BranchesB>
       ? [From, FromB] extends [FromB, From]
-        ? United<From, Alternatives<BranchesA, BranchesB, L>>
+        ? United<From, Alternatives<BranchesA, BranchesB, L, Env>>
         : ConflictType<
             true,
             `it waits for ${LabelsOf<BranchesA>} from ${From}, and in the branch '${L}' for ${LabelsOf<BranchesB>} from ${FromB}`
@@ -149,10 +161,10 @@ type United<From extends string, Branches> = [
   ? Then<LocalOffer<From, Branches>, FallThrough>
   : Extract<Branches[keyof Branches], AnyConflictType>;
 
-type Alternatives<A, B, L extends string> = {
+type Alternatives<A, B, L extends string, Env> = {
   readonly [K in keyof A | keyof B]: K extends keyof A
     ? K extends keyof B
-      ? Same<A[K], B[K], L>
+      ? Same<A[K], B[K], L, Env>
       : A[K]
     : K extends keyof B
       ? B[K]
@@ -160,12 +172,12 @@ type Alternatives<A, B, L extends string> = {
 };
 
 /** Both wait for one label: it is the same wait, or a role could not tell which it reads. */
-type Same<A, B, L extends string> =
+type Same<A, B, L extends string, Env> =
   A extends Then<infer NodeA, infer NextA>
     ? B extends Then<infer NodeB, infer NextB>
       ? [NodeA, NodeB] extends [NodeB, NodeA]
         ? NodeA extends LocalAwait<unknown>
-          ? After<NodeA, Merge<NextA, NextB, L>>
+          ? After<NodeA, Merge<NextA, NextB, L, Env>>
           : Collision<NodeA, L>
         : Collision<NodeA, L>
       : never

@@ -8,26 +8,30 @@
  *     p&{ A | B } ⊔ p&{ B | C } =  p&{ A | B ⊔ B | C }    where `p?A . L` stands for p&{ p?A . L }
  *     +{ Lᵢ } ⊔ +{ Mᵢ }        =  +{ Lᵢ ⊔ Mᵢ }            one and the same decision
  *     p?abort ⊔ L              =  L                       L begins with a wait: an abort wakes it
+ *     p?abort ⊔ ε              =  ε                       in a parallel block that a wait follows
  *     L ⊔ M                    =  a clash                 else
  */
 import type { SameCode } from "../code.ts";
 import type { Clash, ConflictReason } from "./conflict.ts";
 import type { ProjectedBody, ProjectedNode, ProjectedOffer } from "./local.ts";
+import type { Env } from "./unfold.ts";
 
 /** Two behaviours as one, or what keeps them apart. */
 type Merged<Code> =
   | { readonly body: ProjectedBody<Code>; readonly clash?: never }
   | { readonly body?: never; readonly clash: Clash<Code> };
 
+type Merging = Pick<Env<unknown>, "same" | "waitsAfter">;
+
 /** The behaviour of a role that may be in `a` or in `b`. */
 export function merge<Code>(
   a: ProjectedBody<Code>,
   b: ProjectedBody<Code>,
-  same: SameCode,
+  merging: Merging,
 ): Merged<Code> {
-  const shared = commonPrefix(a, b, same);
+  const shared = commonPrefix(a, b, merging.same);
   const [left, right] = [a.slice(shared), b.slice(shared)];
-  const merged = mergeRests(left, right, same);
+  const merged = mergeRests(left, right, merging);
   if (merged.clash !== undefined || shared === 0) return merged;
   return { body: [...a.slice(0, shared), ...merged.body] };
 }
@@ -48,7 +52,7 @@ function commonPrefix<Code>(
 function mergeRests<Code>(
   a: ProjectedBody<Code>,
   b: ProjectedBody<Code>,
-  same: SameCode,
+  merging: Merging,
 ): Merged<Code> {
   if (a.length === 0 && b.length === 0) return { body: a };
   for (const [given, other] of [
@@ -56,34 +60,34 @@ function mergeRests<Code>(
     [b, a],
   ] as const) {
     if (!onlyAwaitsAbort(given)) continue;
-    return beginsWaiting(other)
+    return waitsNext(other, merging)
       ? { body: other }
       : { clash: { reason: "abort", nodes: [a[0], b[0]] } };
   }
-  const decided = mergeDecisions(a, b, same);
+  const decided = mergeDecisions(a, b, merging);
   if (decided !== undefined) return decided;
   const [left, right] = [alternativesOf(a), alternativesOf(b)];
   if (left === undefined || right === undefined || left.from !== right.from) {
     return { clash: clashOf(a[0], b[0]) };
   }
-  return unite(left, right, same);
+  return unite(left, right, merging);
 }
 
 /** One and the same decision in both: what follows it is merged branch by branch. */
 function mergeDecisions<Code>(
   [left, ...afterLeft]: ProjectedBody<Code>,
   [right, ...afterRight]: ProjectedBody<Code>,
-  same: SameCode,
+  merging: Merging,
 ): Merged<Code> | undefined {
   if (left?.instruction !== "Branch" || "from" in left) return undefined;
   if (right?.instruction !== "Branch" || "from" in right) return undefined;
   if (left.only !== undefined || right.only !== undefined) return undefined;
-  if (left.label !== right.label || !same(left.decide, right.decide)) return undefined;
-  if (!same(left.retry, right.retry)) return undefined;
+  if (left.label !== right.label || !merging.same(left.decide, right.decide)) return undefined;
+  if (!merging.same(left.retry, right.retry)) return undefined;
   const branches: [string, ProjectedBody<Code>][] = [];
   for (const [label, branch] of Object.entries(left.branches)) {
     const other = right.branches[label] ?? [];
-    const merged = merge(followedBy(branch, afterLeft), followedBy(other, afterRight), same);
+    const merged = merge(followedBy(branch, afterLeft), followedBy(other, afterRight), merging);
     if (merged.clash !== undefined) return merged;
     branches.push([label, merged.body]);
   }
@@ -92,6 +96,11 @@ function mergeDecisions<Code>(
 
 function onlyAwaitsAbort<Code>(body: ProjectedBody<Code>): boolean {
   return body.length === 1 && body[0]?.instruction === "AwaitAbort";
+}
+
+/** Whether the role first waits in `body` or, if that is empty, after it. */
+export function waitsNext<Code>(body: ProjectedBody<Code>, { waitsAfter }: Merging): boolean {
+  return body.length === 0 ? waitsAfter === true : beginsWaiting(body);
 }
 
 /** Whether an abort wakes the role before it does anything: a wait that can end without its event does not count. */
@@ -163,11 +172,11 @@ export function followedBy<Code>(
   }
 }
 
-function unite<Code>(a: Alternatives<Code>, b: Alternatives<Code>, same: SameCode): Merged<Code> {
+function unite<Code>(a: Alternatives<Code>, b: Alternatives<Code>, merging: Merging): Merged<Code> {
   const bodies = new Map(a.bodies);
   for (const [label, body] of b.bodies) {
     const other = bodies.get(label);
-    const merged = other === undefined ? { body } : mergeAlternative(other, body, same);
+    const merged = other === undefined ? { body } : mergeAlternative(other, body, merging);
     if (merged.clash !== undefined) return merged;
     bodies.set(label, merged.body);
   }
@@ -186,15 +195,16 @@ function unite<Code>(a: Alternatives<Code>, b: Alternatives<Code>, same: SameCod
 function mergeAlternative<Code>(
   a: ProjectedBody<Code>,
   b: ProjectedBody<Code>,
-  same: SameCode,
+  merging: Merging,
 ): Merged<Code> {
-  if (sameBody(a, b, same)) return { body: a };
+  if (sameBody(a, b, merging.same)) return { body: a };
   const [left, right] = [a[0], b[0]];
   if (left?.instruction !== "AwaitEvent" || right?.instruction !== "AwaitEvent") {
     return { clash: { reason: "untold", nodes: [left, right] } };
   }
-  if (!sameNode(left, right, same)) return { clash: { reason: "payload", nodes: [left, right] } };
-  return merge(a, b, same);
+  if (!sameNode(left, right, merging.same))
+    return { clash: { reason: "payload", nodes: [left, right] } };
+  return merge(a, b, merging);
 }
 
 function clashOf<Code>(

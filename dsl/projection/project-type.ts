@@ -44,7 +44,7 @@ import type {
   Mentions,
   Then,
 } from "./local-type.ts";
-import type { MergeBranches, Untold } from "./merge-type.ts";
+import type { MergeBranches, Untold, WaitsAfter, WaitsNext } from "./merge-type.ts";
 import type { LocalType } from "./script.ts";
 import type { EnterLoop, FollowUnfolded, GoBack, Truncated } from "./unfold-type.ts";
 import type { Duration } from "../duration.ts";
@@ -99,7 +99,7 @@ type FactsOfParts<Declared, Role extends string> =
 /** Where a step stands: the recursions around it, innermost last, and the choices under way. */
 export interface EnvType<Loops, Staying extends string> {
   readonly loops: Loops;
-  /** Choices that are being merged around an unfolding: there, they are jumps back. */
+  /** Choices that are being merged around an unfolding: there, they are jumps back. It may also have `WaitsAfter`. */
   readonly staying: Staying;
 }
 
@@ -206,7 +206,7 @@ type ProjectComposite<Step, Role extends string, Next, Env> =
       : Step extends AgainStep<infer L>
         ? GoBack<L, Env>
         : Step extends ParallelStep<infer L, infer Blocks>
-          ? ProjectParallel<L, BlockBodies<Blocks, Role, Outside>, Next>
+          ? ProjectParallel<L, BlockBodies<Blocks, Role, Next, Env>, Next>
           : Step extends AbortStep<infer By>
             ? Role extends By
               ? Then<LocalAbort, Done>
@@ -296,14 +296,30 @@ type AsLoop<L extends string, Most, Body> =
   Mentions<Body, L> extends true ? Then<LocalLoop<L, Most, Body>, FallThrough> : Body;
 
 /** The blocks in which the role takes part, by label; or the first conflict in one of them. */
-type BlockBodies<Blocks, Role extends string, Env, Before = unknown> =
+type BlockBodies<Blocks, Role extends string, Next, Env, Before = unknown> =
   Blocks extends Snoc<infer Init, StepsPart<infer L, infer Steps>>
-    ? ProjectSteps<Steps, Role, FallThrough, Env> extends infer Body
+    ? ProjectBlock<Steps, Role, Next, Env> extends infer Body
       ? Body extends AnyConflictType
         ? Body
-        : BlockBodies<Init, Role, Env, Body extends FallThrough ? Before : Before & Known<L, Body>>
+        : BlockBodies<
+            Init,
+            Role,
+            Next,
+            Env,
+            Body extends FallThrough ? Before : Before & Known<L, Body>
+          >
       : never
     : Before;
+
+/** A block by itself. If a branch in it aborts, a role that only waits after the blocks need not be told. */
+type ProjectBlock<Steps, Role extends string, Next, Env> =
+  ProjectSteps<Steps, Role, FallThrough, Outside> extends infer Apart
+    ? Apart extends AnyConflictType
+      ? WaitsNext<Next, Env> extends true
+        ? ProjectSteps<Steps, Role, FallThrough, EnvType<Nil, WaitsAfter>>
+        : Apart
+      : Apart
+    : never;
 
 type ProjectParallel<L extends string, Blocks, Next> = Blocks extends AnyConflictType
   ? Blocks

@@ -36,7 +36,7 @@ import { everyone } from "../role.ts";
 import { projectChoice } from "./choice.ts";
 import { withDelays } from "./delayed.ts";
 import type { ProjectedBody } from "./local.ts";
-import { followedBy } from "./merge.ts";
+import { followedBy, waitsNext } from "./merge.ts";
 import { projectStep } from "./step.ts";
 import { enterLoop, goesBackTo, truncated } from "./unfold.ts";
 import type { Env, Projection } from "./unfold.ts";
@@ -145,7 +145,7 @@ function projectParallel<Code>(
 ): Projection<Code> {
   const parts: [string, ProjectedBody<Code>][] = [];
   for (const block of blocks) {
-    const part = projectSteps(block.steps, [], { ...env, loops: [] });
+    const part = projectBlock(block.steps, next, env);
     if (part.conflict !== undefined) return part;
     if (part.body.length > 0) parts.push([block.label, part.body]);
   }
@@ -153,6 +153,17 @@ function projectParallel<Code>(
   if (only === undefined) return { body: next };
   if (others.length === 0) return { body: followedBy(only[1], next) };
   return { body: [{ instruction: "Fork", label, blocks: Object.fromEntries(parts) }, ...next] };
+}
+
+/** A block by itself. If a branch in it aborts, a role that only waits after the blocks need not be told. */
+function projectBlock<Code>(
+  steps: readonly GlobalStep<Code>[],
+  next: ProjectedBody<Code>,
+  env: Env<Code>,
+): Projection<Code> {
+  const apart = projectSteps(steps, [], { ...env, loops: [], waitsAfter: false });
+  if (apart.conflict === undefined || !waitsNext(next, env)) return apart;
+  return projectSteps(steps, [], { ...env, loops: [], waitsAfter: true });
 }
 
 /**

@@ -15,8 +15,8 @@ import type {
   Mentions,
   Then,
 } from "./local-type.ts";
-import type { MergeBranches } from "./merge-type.ts";
-import type { EnvType, ProjectSteps } from "./project-type.ts";
+import type { MergeBranches, WaitsAfter } from "./merge-type.ts";
+import type { EnvType, Outside, ProjectSteps } from "./project-type.ts";
 
 /** A recursion around a place; `Unfolded` is "no", "under way", or its steps once more. */
 interface AroundLoop<L extends string, Most, Steps, Next, Env, Complete extends boolean, Unfolded> {
@@ -39,9 +39,9 @@ export type EnterLoop<L extends string, Most, Steps, Next, Env> =
 export type Truncated<Env, Next> = Next extends FallThrough
   ? Env
   : Env extends EnvType<infer Loops, infer Staying>
-    ? Loops extends Nil
+    ? Env extends Outside
       ? Env
-      : EnvType<Incomplete<Loops>, Staying>
+      : EnvType<Incomplete<Loops>, Exclude<Staying, WaitsAfter>>
     : never;
 
 type Incomplete<Loops> =

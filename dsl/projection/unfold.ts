@@ -35,6 +35,8 @@ export interface Env<Code> {
   readonly loops: readonly Enclosing<Code>[];
   /** Choices that are under way around an unfolding: there, they are jumps back. */
   readonly staying: readonly Choice<Code>[];
+  /** In a parallel block: whether the role only waits after the end of what is projected. */
+  readonly waitsAfter?: boolean;
   /** The fold over the steps, which the choices call back. */
   readonly projectSteps: (
     steps: readonly GlobalStep<Code>[],
@@ -57,7 +59,11 @@ export function enterLoop<Code>(
 /** Where something is projected without `next`, which follows it: no loop ends at its end. */
 export function truncated<Code>(env: Env<Code>, next: ProjectedBody<Code>): Env<Code> {
   if (next.length === 0) return env;
-  return { ...env, loops: env.loops.map((loop) => ({ ...loop, complete: false })) };
+  return {
+    ...env,
+    waitsAfter: false,
+    loops: env.loops.map((loop) => ({ ...loop, complete: false })),
+  };
 }
 
 /** Whether `body` goes back to `label` anywhere; bodies may be shared, so each is seen once. */

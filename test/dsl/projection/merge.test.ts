@@ -284,15 +284,15 @@ describe("merge", () => {
       event: { text },
       within: 1,
     });
-    expect(merge([of("a")], [of("a")], sameCode).body).toHaveLength(1);
-    expect(merge([of("a")], [of("b")], sameCode).clash?.reason).toBe("payload");
+    expect(merge([of("a")], [of("a")], { same: sameCode }).body).toHaveLength(1);
+    expect(merge([of("a")], [of("b")], { same: sameCode }).clash?.reason).toBe("payload");
     expect(merge([of("a")], [of("b")], () => true).body).toHaveLength(1);
   });
 
   it("unites offers, and merges what follows the same event", () => {
-    const { body } = merge([wait("A"), wait("B")], [wait("A"), wait("C")], sameCode);
+    const { body } = merge([wait("A"), wait("B")], [wait("A"), wait("C")], { same: sameCode });
     expect(body).toMatchObject([{ label: "A" }, { label: "B | C", from: "p" }]);
-    const offer = merge(body?.slice(1) ?? [], [wait("D")], sameCode).body;
+    const offer = merge(body?.slice(1) ?? [], [wait("D")], { same: sameCode }).body;
     expect(offer).toMatchObject([{ label: "B | C | D" }]);
   });
 });
