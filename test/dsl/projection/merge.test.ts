@@ -286,7 +286,7 @@ describe("merge", () => {
     });
     expect(merge([of("a")], [of("a")], { same: sameCode }).body).toHaveLength(1);
     expect(merge([of("a")], [of("b")], { same: sameCode }).clash?.reason).toBe("payload");
-    expect(merge([of("a")], [of("b")], () => true).body).toHaveLength(1);
+    expect(merge([of("a")], [of("b")], { same: () => true }).body).toHaveLength(1);
   });
 
   it("unites offers, and merges what follows the same event", () => {
@@ -335,5 +335,41 @@ describe("large choices", () => {
     const global = between(loop, send("End", "p", "r"));
     expect(projection(global, "r").conflict).toBe(undefined);
     expect(spent(() => projection(global, "r"))).toBeLessThan(1000);
+  });
+});
+
+describe("a branch that aborts in a parallel block", () => {
+  const [room, full] = [send("Room", "q", "p"), send("Full", "q", "p")];
+  const [seat, done] = [send("Seat", "r", "p"), broadcast("Done", "p")];
+  const note = send("Note", "p", "r");
+  const hotel = choice("q", [room], [full, abort("p")]);
+  const retried = rec(
+    "Try",
+    choice("q", [room], [send("Busy", "q", "p"), again("Try")], [full, abort("p")]),
+  );
+  const airline = (...steps: readonly GlobalStep<string>[]): string => {
+    const { body, conflict } = projection(between(...steps), "r");
+    return body === undefined ? conflict.reason : shown(body);
+  };
+
+  it.each([
+    ["alone", hotel],
+    ["in a loop", retried],
+    ["in an inner block", parallel([hotel], [send("Car", "s", "p")])],
+  ])("%s need not be told only to a role that waits next", (_, step) => {
+    const blocks = parallel([seat], [step]);
+    expect(airline(blocks, done)).toBe("!Seat . ?Done . end");
+    const refused = /^(abort|acting)$/;
+    expect(airline(blocks)).toMatch(refused);
+    expect(airline(blocks, send("Ticket", "r", "p"), done)).toMatch(refused);
+    expect(airline(blocks, { ...done, onTimeout: "absent" })).toMatch(refused);
+    expect(airline(parallel([seat], [step, send("Ticket", "r", "p")]), done)).toMatch(
+      /^(abort|untold)$/,
+    );
+  });
+
+  it("may follow a message that both branches have", () => {
+    const noted = choice("q", [room, note], [full, note, abort("p")]);
+    expect(airline(parallel([send("Car", "s", "p")], [noted]), done)).toBe("?Note . ?Done . end");
   });
 });
