@@ -1,7 +1,9 @@
 /** The risks in choreographies that do not stop generation. */
 import { ProtocolError } from "../dsl/errors.ts";
 import { planStreams } from "../dsl/projection/streams.ts";
+import { deadlineRisks } from "./check-deadlines.ts";
 import { durationWarnings } from "./check-durations.ts";
+import { emptyMessageRisks } from "./check-empty.ts";
 import { localTimeWarnings } from "./check-local-time.ts";
 import { lockRisks } from "./check-locks.ts";
 import { schemaWarnings } from "./check-schemas.ts";
@@ -56,7 +58,13 @@ function protectionWarnings(
     todo,
   }));
   return riskWarnings(
-    [...lockRisks(global), ...vetoRisks(global), ...streamRisks],
+    [
+      ...lockRisks(global),
+      ...vetoRisks(global),
+      ...emptyMessageRisks(global),
+      ...deadlineRisks(global),
+      ...streamRisks,
+    ],
     choreography,
     named,
   );

@@ -40,6 +40,8 @@ export interface SourceCode {
   };
   /** Marks a function that the role passes at run time. */
   readonly isPassed?: true;
+  /** Marks the payload of a message without a schema. */
+  readonly isEmpty?: true;
 }
 
 /** Folder, beside a choreography, that holds its local scripts. */

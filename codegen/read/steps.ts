@@ -219,7 +219,9 @@ function readEvent(call: CallExpression, options: Options, reading: Reading) {
   const event = options.has("event") ? options.code("event") : stepEvent(call, options, defaults);
   const place = placeOfNode(argument(call, 0));
   const isEmpty = !options.has("event") && !options.has("schema");
-  const implied = isEmpty ? { text: "() => ({})", names: [], place } : passedCode(place, language);
+  const implied = isEmpty
+    ? { text: "() => ({})", names: [], place, isEmpty }
+    : passedCode(place, language);
   const payload = options.has("payload") ? options.code("payload") : implied;
   const once = readMark(options, "once");
   return {

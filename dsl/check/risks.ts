@@ -1,4 +1,4 @@
-/** Warnings about locks and vetoes that may protect nothing, and streams that may fill the memory. The generator finds them. */
+/** Warnings about locks and vetoes that may protect nothing, misleading steps, and streams that may fill the memory. The generator finds them. */
 
 export const riskRules = /* @__PURE__ */ Object.freeze({
   AURA1430: {
@@ -51,5 +51,24 @@ export const riskRules = /* @__PURE__ */ Object.freeze({
       "message afterwards. An optional message counts only if its receiver then makes a choice " +
       "or reads it in an inline action. A step in a block parallel to the wait runs during it, " +
       "whichever role takes it: move it after the wait.",
+  },
+  AURA1631: {
+    rule: "warning",
+    title: "An empty message that is its sender's decision has an action.",
+    explanation:
+      "A message without a schema needs no action, and is then sent at once: an optional Cancel " +
+      "always cancels. With a schema, the compiler requires an action. The generator cannot see " +
+      "passed actions, so if the role passes ask or a function, or the message only shows that " +
+      "its sender is online, write // @allow AURA1631 in the step's options.",
+  },
+  AURA1632: {
+    rule: "warning",
+    title: "A step's own within outlasts the earlier steps that its receiver does not see.",
+    explanation:
+      "A step's own within counts from when the receiver begins to wait, which can be days " +
+      "before the author can act. Leave it out, since the head's within allows for earlier " +
+      "steps; or raise it; or send the earlier message to this receiver too. Only literal " +
+      "amounts are counted, and steps that all have the same deadline get no warning. If the " +
+      "limit is meant for all of these steps together, write // @allow AURA1632 in the step's options.",
   },
 } as const);

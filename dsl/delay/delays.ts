@@ -11,7 +11,16 @@ import {
   receiversOf,
   rolesAt,
 } from "../global.ts";
-import type { AmountCode, Callee, Choice, GlobalStep, GlobalType, Rec, Steps } from "../global.ts";
+import type {
+  AmountCode,
+  Callee,
+  Choice,
+  EventStep,
+  GlobalStep,
+  GlobalType,
+  Rec,
+  Steps,
+} from "../global.ts";
 import { Drift } from "./drift.ts";
 import { afterEvent, afterFailure } from "./event.ts";
 import type { Timed } from "./event.ts";
@@ -38,6 +47,16 @@ export interface Delays<Code> {
   readonly at: (path: readonly string[], role: string) => Time<Code>;
 }
 
+/** How much later than its receivers the author of a message can reach it. */
+export interface StepLag {
+  readonly step: EventStep<unknown>;
+  readonly path: readonly string[];
+  readonly author: string;
+  readonly isInLoop: boolean;
+  /** By receiver, what the literal amounts come to, in epochs of one second. */
+  readonly behind: ReadonlyMap<string, number>;
+}
+
 /** Where the walk is. */
 interface Frame<Code> {
   readonly scope: Scope<Code>;
@@ -52,17 +71,32 @@ interface Frame<Code> {
   readonly failing?: readonly string[];
   /** Absent while a loop's bound is being sought. */
   readonly found: Map<string, StepDelay<Code>> | undefined;
+  /** Is filled along with `found`. */
+  readonly lags?: StepLag[];
 }
 
 const [FAILED, ABORTED] = ["(failed)", "(aborted)"];
 
 /** The delays of a well-formed choreography. */
 export function delaysIn<Code>(global: Pick<GlobalType<Code>, "roles" | "steps">): Delays<Code> {
+  return new DelayWalk<Code>().run(global, scopeOf(global.steps));
+}
+
+/** The lag at each message of a well-formed choreography and its callees, in the order of the text. */
+export function lagsIn<Code>(
+  global: Pick<GlobalType<Code>, "roles" | "steps">,
+): readonly StepLag[] {
+  const lags: StepLag[] = [];
+  new DelayWalk<Code>().run(global, scopeOf(global.steps), lags);
+  return lags;
+}
+
+function scopeOf<Code>(steps: Steps<Code>): Scope<Code> {
   const own = new Set<unknown>(
-    allSteps(global.steps).flatMap((step) => Object.values<unknown>({ ...step })),
+    allSteps(steps).flatMap((step) => Object.values<unknown>({ ...step })),
   );
   const isOwn = (amount: unknown): amount is AmountCode<Code> => own.has(amount);
-  return new DelayWalk<Code>().run(global, { calls: [], turns: 1, isOwn, ids: new Map() });
+  return { calls: [], turns: 1, isOwn, ids: new Map() };
 }
 
 class DelayWalk<Code> {
@@ -71,19 +105,23 @@ class DelayWalk<Code> {
   readonly #callees = new Map<Calling, Delays<Code>>();
   readonly #inherited = new Map<string, Frame<Code>["inherited"]>();
 
-  run({ roles, steps }: Pick<Callee, "roles" | "steps">, scope: Scope<Code>): Delays<Code> {
+  run(
+    { roles, steps }: Pick<Callee, "roles" | "steps">,
+    scope: Scope<Code>,
+    lags?: StepLag[],
+  ): Delays<Code> {
     const timed = [steps, ...calleesIn(steps).map((callee) => callee.steps)]
       .flatMap((each) => allSteps(each))
       .filter((step) => "isHeadWithin" in step || "onAbort" in step || "each" in step);
     const players = new Map(Object.keys(roles).map((role) => [role, role]));
-    const inherited = (): Time<Code> => Span.of(0);
+    const start = { scope, path: [], players, inherited: (): Time<Code> => Span.of(0) };
     const hasFeedback = timed.some(
       (step) => "onTimeout" in step || "onAbort" in step || "each" in step,
     );
     let isOpen = timed.some((step) => "isHeadWithin" in step);
     for (let round = 0; isOpen; round += 1) {
       const found = new Map(this.#known);
-      const frame = { scope, path: [], players, inherited, exits: new Map(), found };
+      const frame = { ...start, exits: new Map(), found };
       this.#sequence(steps, new Drift(roles), frame);
       const grown = [...found].filter(
         ([key, { span }]) => !span.isAtMost(this.#known.get(key)?.span ?? Span.of(0)),
@@ -94,6 +132,13 @@ class DelayWalk<Code> {
       isOpen = hasFeedback && grown.length > 0 && round <= timed.length;
       this.#known = found;
     }
+    if (lags !== undefined)
+      this.#sequence(steps, new Drift(roles), {
+        ...start,
+        exits: new Map(),
+        found: new Map(),
+        lags,
+      });
     return { all: [...this.#known.values()], at: (path, role) => this.#delayAt(path, role) };
   }
 
@@ -186,6 +231,10 @@ class DelayWalk<Code> {
         role,
         span: needed.max(frame.found.get(key)?.span ?? Span.of(0)),
       });
+    }
+    if (frame.lags !== undefined && frame.found !== undefined && step.verb !== "abort") {
+      const behind = new Map(receivers.map((role) => [role, drift.behind(author, role).literal()]));
+      frame.lags.push({ step, path, author, behind, isInLoop: frame.scope.turns !== 1 });
     }
     const within = spanOf(step.within, frame.scope);
     const patience = (role: string): Time<Code> =>

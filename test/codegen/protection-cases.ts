@@ -47,6 +47,10 @@ export const cooldown = (at = '"chair"') => rest("48", at, 'vetoedBy: "voter"');
 export const work = (at: string, label = "Work") =>
   `.local("${label}", { at: ${at}, action: () => 1 })`;
 
+export const approve = '.send("Approve", { by: "chair", to: "clerk", within: "3d" })';
+
+export const notify = (more: string) => `.send("Notify", { by: "clerk", to: "voter", ${more} })`;
+
 export const protectionCases = [
   {
     code: "AURA1530",
@@ -84,5 +88,17 @@ export const protectionCases = [
     code: "AURA1630",
     text: polling("Rest . Work", [cooldown(), work('"clerk"')]),
     says: "warning: poll.ts:8:8: step Work: 'clerk' can act while another role still waits for vetoes in 'Rest'. Make that wait at: everyone, or let the role that waits send 'clerk' a message after it. (AURA1630)",
+  },
+  {
+    code: "AURA1631",
+    text: polling("Cancel?", [
+      '.send("Cancel", { by: "chair", to: "clerk", onTimeout: "absent" })',
+    ]),
+    says: "warning: poll.ts:7:7: step Cancel: the message is empty, so without an action 'chair' always sends it at once, although it is optional. Give it a schema, which makes the action required. Or pass ask or a function for 'Cancel', and write // @allow AURA1631 in its options. (AURA1631)",
+  },
+  {
+    code: "AURA1632",
+    text: polling("Approve . Notify", [approve, notify('within: "6s"')]),
+    says: "warning: poll.ts:8:7: step Notify: 'voter' waits only 6s for 'Notify', but 'clerk' may get there 3d later, so the wait can end while 'Approve' is still in time. Use the head's within for 'Notify', which allows for earlier steps, or give it more than 3d. (AURA1632)",
   },
 ] as const;

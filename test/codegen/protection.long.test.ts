@@ -2,7 +2,18 @@
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { generate } from "../../codegen/index.ts";
 import { root } from "../tidy/source.ts";
-import { acquire, call, cooldown, door, polling, release, rest, work } from "./protection-cases.ts";
+import {
+  acquire,
+  approve,
+  notify,
+  call,
+  cooldown,
+  door,
+  polling,
+  release,
+  rest,
+  work,
+} from "./protection-cases.ts";
 import { aura, workbench } from "./workbench.ts";
 import type { Workbench } from "./workbench.ts";
 
@@ -241,6 +252,48 @@ describe("a wait for vetoes", () => {
     ["Sub . Work", [call("Sub", "cool"), work('"chair"')], []],
   ])("in %s, case %#", (session, steps, early) => {
     expect(warned(session, steps, more)).toEqual(early.map((step) => `${step} AURA1630`));
+  });
+});
+
+describe("an optional empty message", () => {
+  const optional = (comment = "") => tell("chair", "clerk", `${comment} onTimeout: "absent"`);
+  it.each([
+    ["Tell?", [optional("/* @allow AURA1631 */")], []],
+    ["Work . Tell?", [work('"chair"'), optional()], []],
+    ["Work . Tell?", [work('"clerk"'), optional()], ["Tell AURA1631"]],
+    ["{ Yes . Tell? | No }", [choice(optional(), "")], ["Tell AURA1631"]],
+  ])("in %s, case %#", (session, steps, expected) => {
+    expect(warned(session, steps)).toEqual(expected);
+  });
+});
+
+describe("a step's own within", () => {
+  const short = notify('within: "1m"');
+  const back = (within: string) =>
+    tell("clerk", "chair", `within: "${within}"`).replace("Tell", "Back");
+  const twice = [approve, back("3d"), tell("chair", "clerk", 'within: "3d"')];
+  const loop = `.rec("Next", { until: "cancelled" }, (l) => l${short}${back("1m")}${approve}.again("Next"))`;
+  const more = callee("brief", "Tell", tell("chair", "voter", "within: 5"));
+  it.each([
+    ["Approve . Notify", [approve, notify("")], []],
+    ["Approve . Notify", [approve, notify('within: "73h"')], []],
+    ["Approve . Notify", [approve, notify("/* @allow AURA1632 */ within: 5")], []],
+    ["Approve . Tell . Notify", [approve, tell("clerk", "voter"), short], []],
+    ["Approve . Back", [approve, back("1m")], []],
+    [
+      "( Approve || Notify )",
+      [`.parallel("Approve || Notify", { Approve: (b) => b${approve}, Notify: (b) => b${short} })`],
+      [],
+    ],
+    ["Approve . Back . Tell . Notify", [...twice, notify('within: "3d"')], []],
+    ["Approve . Back . Tell . Notify", [...twice, notify('within: "4d"')], ["Notify"]],
+    ["Tell . Notify", [tell("chair", "clerk"), notify("within: 5")], ["Notify"]],
+    ["Approve . Rest . Notify", [approve, rest('"1d"', '"voter"'), short], ["Notify"]],
+    ["{ Yes . Approve | No } . Notify", [choice(approve, ""), short], ["Notify"]],
+    ["rec Next { Notify . Back . Approve . Next }", [loop], ["Notify"]],
+    ["Approve . Sub", [approve, call("Sub", "brief")], ["Sub"]],
+  ])("in %s, case %#", (session, steps, cut) => {
+    expect(warned(session, steps, more)).toEqual(cut.map((step) => `${step} AURA1632`));
   });
 });
 
