@@ -155,7 +155,8 @@ export const accepted: Verdict = Object.freeze({ accepted: true });
 export const uncounted: Verdict = Object.freeze({ accepted: false });
 
 /**
- * The verdict that an event is invalid, which blames its author. From a policy, it is a refusal and blames nobody.
+ * The verdict that an event is one that no honest party would send, which blames its author. For a business refusal, use a
+ * `choice` or `uncounted`. From a policy, it is a refusal and blames nobody.
  *
  * @param reason one word, such as `BadProof`; other devices can read it
  * @param detail a sentence for a person
