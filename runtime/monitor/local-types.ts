@@ -90,6 +90,9 @@ const hasPassedStep = having((node) => Object.values(node).some(isPassed));
 /** Whether a step of the script, or of one that it calls, has an `undo`. */
 export const hasUndoSteps: (script: Script) => boolean = having((node) => "undo" in node);
 
+/** Whether the script, or one that it calls, sends a commit point. */
+export const hasCommitPoint: (script: Script) => boolean = having((node) => "commits" in node);
+
 /** Whether the script, or one that it calls, takes part in a loop that runs until it is cancelled. */
 export function hasStream(script: Script): boolean {
   return script.streams !== undefined || hasInnerStream(script);
@@ -113,4 +116,9 @@ export function having(test: (node: ScriptNode) => boolean): (script: Script) =>
 
 export function hasOnceStep(scripts: readonly Script[]): boolean {
   return nodesWithin(scripts).some((node) => "once" in node && node.once);
+}
+
+/** A simulator has the actions of all roles, but a server cannot see an `undo` that a client passes. */
+export function isOnceInContract(node: ScriptNode): boolean {
+  return "once" in node && !("isPrivatelyOnce" in node);
 }

@@ -25,13 +25,17 @@ export function neededTime(head: Head, context: SessionContext): number {
 }
 
 /** When a session with a stream ends because a client that it requires is gone, or all its clients are. */
-export function desertedTime(head: Head, { seconds }: SessionContext): number {
+export function desertedTime(head: Head, { seconds, opening }: SessionContext): number {
   const { stream, seats, activeAt } = head;
   if (stream === undefined || !isOpen(head) || head.saved !== undefined) return Infinity;
   if (seats.length === 0) return Infinity;
   const patience = Math.max(stream.patience, RESUME_SECONDS);
-  const goneAt = ({ ending, isDurable, awayAt = activeAt }: Seat): number => {
+  const isRunning = opening !== undefined && !head.isDone;
+  const goneAt = ({ id, ending, isDurable, awayAt = activeAt }: Seat): number => {
     if (ending !== undefined) return Math.min(awayAt, activeAt) + RESUME_SECONDS;
+    // A step that needs the client has its own deadline. Only back-pressure has none, and then nothing wakes the role.
+    const mayCatchUp = isDurable && stream.required.includes(id) && head.wake !== undefined;
+    if (isRunning && (stream.isScheduled === true || mayCatchUp)) return Infinity;
     return awayAt + (isDurable ? Math.max(patience, seconds.retention) : patience);
   };
   const awaited = seats.filter(({ isDone }) => isDone !== true);

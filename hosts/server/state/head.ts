@@ -179,6 +179,8 @@ export interface StreamTerms {
   readonly required: readonly string[];
   /** The protocol's longest bounded wait, for which a client may be away. */
   readonly patience: number;
+  /** The server runs it on a schedule, so a store keeps it going without any client. */
+  readonly isScheduled?: boolean | undefined;
 }
 
 export interface Seat {

@@ -7,6 +7,8 @@ import { hasStream } from "../../../runtime/monitor/local-types.ts";
 import { parsedParams } from "../../../runtime/origin/params.ts";
 import type { AnyProtocol } from "../../../runtime/session/parties/requirements.ts";
 import { sessionDuration } from "../../../runtime/session/role/duration.ts";
+import { isScheduled } from "../../../runtime/session/role/scheduled.ts";
+import { SERVER } from "../../wire/roles.ts";
 import type { StreamTerms } from "./head.ts";
 
 /** Nothing for a protocol without a stream. */
@@ -20,7 +22,8 @@ export function streamTerms(protocol: AnyProtocol, opened: ScriptSession): Strea
       spansOf(script, { ...opened, params: parsedParams(script, opened.params) }),
     );
     const longest = Math.max(0, ...spans.filter((span) => span < UNTIL_CANCELLED - 1));
-    return { required, patience: Math.ceil(longest) };
+    const served = scripts.filter(({ role }) => opened.participants[role] === SERVER);
+    return { required, patience: Math.ceil(longest), isScheduled: isScheduled(served) };
   } catch {
     // The roles report params that make a deadline impossible.
     return { required, patience: 0 };

@@ -148,7 +148,9 @@ const head = v.object({
   isBusy: flag,
   hasActed: flag,
   waits: v.optional(v.array(wait)),
-  stream: v.optional(v.object({ required: names, patience: v.number() })),
+  stream: v.optional(
+    v.object({ required: names, patience: v.number(), isScheduled: v.optional(v.boolean()) }),
+  ),
   running: v.optional(
     v.array(
       v.object({ step: v.string(), attempt: v.number(), retryAt: v.exactOptional(v.number()) }),

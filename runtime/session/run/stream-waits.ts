@@ -11,8 +11,10 @@ import type { Task } from "../../task.ts";
 import { nowOf } from "../../time/time-source.ts";
 import { abortWatch, startAgain } from "../../wait/aborts.ts";
 import { waitFor } from "../../wait/watch.ts";
+import { serverRoles } from "../finish/served.ts";
 import { awaitReply } from "../receive/reply.ts";
 import type { RoleEnv } from "../role/role-env.ts";
+import { isScheduled } from "../role/scheduled.ts";
 import type { Stages } from "./stages.ts";
 import { segmentOf } from "./segment.ts";
 
@@ -102,7 +104,7 @@ export function* awaitPeers(
     const step = id === session.id ? continuedStep(role, stream.loop) : completedStep(role);
     return ledger.events({ session: id, step, authors: [device] });
   };
-  const peers = stream.roles.flatMap((role) => {
+  const peers = pacingRoles(base.env, stream).flatMap((role) => {
     const isRequired =
       typeof session.participants[role] === "string" && stream.optional?.includes(role) !== true;
     return membersOf(session.participants, role)
@@ -142,6 +144,12 @@ export function* awaitPeers(
   yield* wait(true, since + (base.env.hosting.settings.maxDoubt ?? Infinity));
   if (missing(false).length === 0) return;
   yield* wait(false, keepDeadline("peers", since + PATIENCE * (session.pace ?? 1)));
+}
+
+/** A server's schedule waits for no client. The segments that a required one has not read stay until it returns. */
+function pacingRoles(env: RoleEnv, { roles }: Stream): readonly string[] {
+  const served = serverRoles(env).filter((role) => roles.includes(role));
+  return isScheduled(served.flatMap((role) => env.scripts[role] ?? [])) ? served : roles;
 }
 
 function timeout(missing: readonly string[], where: ErrorPlace): ProtocolError {

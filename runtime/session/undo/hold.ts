@@ -1,10 +1,9 @@
 /** Keeps a role with side effects from completing while a later step of another role can still fail. */
 import { ProtocolError } from "../../../dsl/errors.ts";
 import { allNodes } from "../../../dsl/projection/script.ts";
-import type { ScriptNode } from "../../../dsl/projection/script.ts";
 import { abortedStep } from "../../event/record.ts";
 import { membersOf } from "../../event/session.ts";
-import { hasOnceStep, nodesWithin } from "../../monitor/local-types.ts";
+import { hasOnceStep, isOnceInContract, nodesWithin } from "../../monitor/local-types.ts";
 import type { Task } from "../../task.ts";
 import { abortedError, abortWatch, startAgain } from "../../wait/aborts.ts";
 import { waitFor } from "../../wait/watch.ts";
@@ -112,11 +111,6 @@ function serverHold(role: Finishing): Hold | undefined {
       return error === "late" ? timeout(role, label) : error;
     },
   };
-}
-
-/** A simulator has the actions of all roles, but a server cannot see an `undo` that a client passes. */
-function isOnceInContract(node: ScriptNode): boolean {
-  return "once" in node && !("isPrivatelyOnce" in node);
 }
 
 /** A client's side effects are in a result only once the server has completed, and the other clients have sent their messages. */
