@@ -102,7 +102,12 @@ export class Actions {
     this.#hooks = hooks;
   }
 
-  *run(given: Compute, state?: InterpreterState): Task<InstructionResult> {
+  /** @param onEffect called with the journal key of a `once` action whose answer the role continues with */
+  *run(
+    given: Compute,
+    state?: InterpreterState,
+    onEffect?: (key: string) => void,
+  ): Task<InstructionResult> {
     const { notices, onAgreed } = this.#hooks;
     const { label, firsts, isAgreed } = given;
     const call = this.#nameCall(given);
@@ -122,7 +127,10 @@ export class Actions {
       return step.open === undefined
         ? { kind: "Computed", value: undefined }
         : { kind: "Overtaken" };
-    if (step.once === true) this.#env.effects.used(this.#keyOf(call), this.#hooks.sessions);
+    if (step.once === true) {
+      onEffect?.(this.#keyOf(call));
+      this.#env.effects.used(this.#keyOf(call), this.#hooks.sessions);
+    }
     const { value, diverged }: Answer = answer;
     if (isAgreed === true) onAgreed(call, label, value);
     // An observer may rely on an answer that it has heard of.

@@ -23,6 +23,7 @@ interface AbortHooks {
   readonly confirmation: Confirmation;
   /** Fired to stop the role's waits and its running `accept` functions. */
   readonly stopped: AbortController;
+  readonly beforeRecord: () => void;
 }
 
 export class RoleAbort {
@@ -55,7 +56,7 @@ export class RoleAbort {
    */
   #asksForEnds({ code }: ProtocolError): boolean {
     const { effects, hosting, session, device, script } = this.env;
-    if (effects.hasUndo) return true;
+    if (effects.hasUndo || effects.finality !== undefined) return true;
     if (
       code !== "Timeout" ||
       hosting.rule.decider !== "peers" ||
@@ -92,6 +93,7 @@ export class RoleAbort {
         : error;
     try {
       const record = abortRecord(shown, notices.blamed(), this.#asksForEnds(error));
+      this.#hooks.beforeRecord();
       writer.writeRecord(abortedStep(role), event, record);
     } catch (failure) {
       // A ledger that refuses this device's events refuses this one too. The caller needs the first error.

@@ -12,6 +12,7 @@ import type { Effects, TrackedRole } from "../journal/effects.ts";
 import type { Eraser } from "../journal/erase.ts";
 import { eraseLeftOver, eraseRole, hasStoredUndo, isOverFor } from "../journal/erase.ts";
 import type { Participant } from "../send/write.ts";
+import { recoverCommits } from "../undo/commits.ts";
 import { countsOn } from "../undo/uncounted.ts";
 import { acknowledgeAbort } from "./acknowledge.ts";
 
@@ -25,6 +26,7 @@ export class Settlement {
   readonly #effects: Effects;
   readonly #running: (session: string) => Promise<unknown> | undefined;
   readonly #undoListeners = new Set<(session: EndedSession) => void>();
+  readonly #finalityOf: Eraser["finalityOf"] = (role) => recoverCommits(this.#owner, role);
 
   /** @param running the result of the host's run of a session, if it has one */
   constructor(
@@ -68,9 +70,9 @@ export class Settlement {
     return this.#some(({ hasUndo }) => hasUndo);
   }
 
-  /** Whether a peer's records must still show if an optional message was counted. */
+  /** Whether a peer's records must still show if an optional message was counted, or a commit point sent. */
   get awaitsRecords(): boolean {
-    return this.#some(({ counts }) => counts !== undefined && counts.open.size > 0);
+    return this.#some(({ awaitsRecords }) => awaitsRecords);
   }
 
   /** Whether a journal is kept for the next start. */
@@ -114,7 +116,7 @@ export class Settlement {
 
   /** Settles all sessions that are over, including those of roles that crashed just after their last record. */
   settleEnded(): Task<void> {
-    return eraseLeftOver({ ...this.#owner, effects: this.#effects });
+    return eraseLeftOver({ ...this.#owner, effects: this.#effects, finalityOf: this.#finalityOf });
   }
 
   /** No abort may ever arrive for a session that has expired. */
@@ -190,6 +192,7 @@ export class Settlement {
       device,
       ledger,
       effects: this.#effects,
+      finalityOf: this.#finalityOf,
       ...(off?.aborted === false && { off }),
     };
     if (off?.aborted === true) {

@@ -2,7 +2,7 @@
 import type { Session } from "../../event/session.ts";
 import { Notifier } from "../../time/notifier.ts";
 import { Callbacks } from "../../wait/callbacks.ts";
-import type { Counts, FollowCount } from "./counting.ts";
+import type { FollowCount } from "./counting.ts";
 import type { Hosting } from "./hosting.ts";
 import { deviceHosting } from "./hosting.ts";
 import type { OrphanHandlers } from "./orphan.ts";
@@ -15,7 +15,7 @@ export interface TrackedRole {
   readonly isUnhandled: boolean;
   readonly hasUndo: boolean;
   readonly undoer?: { readonly isPending: boolean; readonly isUnfinished: boolean } | undefined;
-  readonly counts?: Pick<Counts, "open">;
+  readonly awaitsRecords?: boolean;
   abandon(): void;
   review?(): void;
 }

@@ -12,6 +12,7 @@ import type { Task } from "../../task.ts";
 import { waitUntil } from "../../time/wait-until.ts";
 import { Effects } from "./effects.ts";
 import type { TrackedRole } from "./effects.ts";
+import type { Finality } from "./finality.ts";
 import { Journal, isStored } from "./journal.ts";
 import { RoleEffects } from "./role-effects.ts";
 import { crashCountName, hasEnded, roleSecretName } from "./secret.ts";
@@ -21,6 +22,8 @@ export interface Eraser {
   readonly ledger: Ledger;
   readonly effects?: Effects;
   readonly off?: AbortSignal;
+  /** Follows the commit points of a role that ran before a restart. */
+  readonly finalityOf?: ((role: RoleEffects) => Finality | undefined) | undefined;
 }
 
 /** If the role, one of its `once` actions or `onOrphan` is still running, this happens later, in the background. */
@@ -95,7 +98,7 @@ function* isReadable(journal: Journal): Task<boolean> {
 
 /** Reports the orphans of a role that ran before a restart. */
 function reportJournal(
-  { device, ledger, effects, off }: Eraser & { readonly effects: Effects },
+  { device, ledger, effects, off, finalityOf }: Eraser & { readonly effects: Effects },
   id: string,
   role: string,
   journal: Journal,
@@ -106,8 +109,11 @@ function reportJournal(
   const completion = { session: id, step: completedStep(role), authors: [device.id] };
   const isCompleted = ledger.events(completion).length > 0;
   if (isCompleted) left.assumeUsed();
+  left.finality = finalityOf?.(left);
+  left.dropCommitted();
   if (effects.onLeftToUndo === undefined || !left.isLeftToUndo)
     return left.end(isCompleted ? "completed" : "aborted", true);
+  left.finality?.close();
   const waiting: TrackedRole = {
     options: left.options,
     isBusy: false,

@@ -10,6 +10,7 @@ import type { Task } from "../../task.ts";
 import { keepAnswer, keptAnswer, keptError } from "./answers.ts";
 import { Counts, LATER_STEPS } from "./counting.ts";
 import type { Effects, TrackedRole } from "./effects.ts";
+import type { Finality } from "./finality.ts";
 import type { Journal } from "./journal.ts";
 import { reportOrphan } from "./orphan.ts";
 import type { ActionEnd, Orphan, OrphanHandlers } from "./orphan.ts";
@@ -61,10 +62,16 @@ export class RoleEffects implements TrackedRole {
   /** The role's end is on the ledger, so it never resumes. */
   isFinal = false;
   undoer: Undoer | undefined;
+  /** Set if the protocol has commit points. */
+  finality: Finality | undefined;
   readonly counts: Counts;
   readonly #effects = new Map<string, Effect>();
   /** Actions with an `undo` that are journalled as begun, but did not start. */
   readonly #void = new Set<string>();
+  /** Orphans, unless a commit point that is still awaited makes them final. */
+  readonly #held = new Map<ActionCall, Orphan>();
+  #mayHold = true;
+  #hasFailedLater = false;
   #hasHandlerFailed = false;
   #end: RoleEnd | undefined;
   /** Reports and writes in progress. */
@@ -143,12 +150,18 @@ export class RoleEffects implements TrackedRole {
 
   get isBusy(): boolean {
     const isOpen = [...this.#effects.values()].some(({ isJournalled }) => !isJournalled);
+    if (this.#held.size > 0 && this.finality?.isBusy === true) return true;
     return isOpen || this.#tasks > 0 || this.#save === "running" || this.undoer?.isBusy === true;
+  }
+
+  /** Whether a peer's records must still show if a step is an orphan. */
+  get awaitsRecords(): boolean {
+    return this.counts.open.size > 0 || this.#held.size > 0;
   }
 
   /** The role has stopped, and nothing is left to report. */
   get isDone(): boolean {
-    const isPending = this.undoer?.isPending === true || this.counts.open.size > 0;
+    const isPending = this.undoer?.isPending === true || this.awaitsRecords;
     return this.hasStopped && !this.isBusy && !isPending;
   }
 
@@ -289,7 +302,49 @@ export class RoleEffects implements TrackedRole {
       this.#report(effect.call, { status: "unknown" }, true, "running");
     }
     this.undoer?.abandon();
+    this.#mayHold &&= this.device.keepsJournals;
     this.review();
+  }
+
+  isCommitted(key: string): boolean {
+    return this.finality?.isFinal(key) === true;
+  }
+
+  /** Reports the steps that still wait for a commit point. */
+  endHolding(): void {
+    this.#mayHold = false;
+    this.review();
+  }
+
+  /** Forgets the final steps. An optional message or call must count first. */
+  dropCommitted(): void {
+    for (const [key, { isDiscarded, wasDiscarded }] of this.#effects) {
+      if (!this.isCommitted(key) || (isDiscarded ?? wasDiscarded) === true) continue;
+      if (!this.counts.open.has(key) && !this.#isUnsettled(key)) this.drop(key);
+    }
+  }
+
+  #isUnsettled(key: string): boolean {
+    return (
+      this.undoer?.isUnsettled(key) ??
+      (this.options.journal.recovered(UNSETTLED + key) ?? "") !== ""
+    );
+  }
+
+  #reviewHeld(finality: Finality): void {
+    for (const [call, orphan] of this.#held) {
+      if (this.#mayHold && !this.device.isLedgerFinal && finality.missing(call.key).length > 0)
+        continue;
+      this.#held.delete(call);
+      if (this.isCommitted(call.key)) this.#write(() => this.drop(call.key));
+      else this.tell(call, orphan);
+    }
+    if (this.#held.size === 0) return;
+    const { session, role } = this.options;
+    finality.hold(() => {
+      const missing = new Set([...this.#held.keys()].flatMap(({ key }) => finality.missing(key)));
+      return { session, role, steps: [...this.#held.values()], missing: [...missing] };
+    });
   }
 
   /** The step is undone, or kept for good. */
@@ -311,6 +366,7 @@ export class RoleEffects implements TrackedRole {
     // Each report asks for a review, which would nest as deep as there are effects.
     if (this.#isReviewing) return;
     if (this.counts.open.size > 0) this.#reviewCounts();
+    if (this.finality !== undefined) this.dropCommitted();
     if (this.#end !== undefined && this.#save !== "running") {
       this.#isReviewing = true;
       const isPaused = this.#end === "interrupted" && this.#resumes;
@@ -323,9 +379,12 @@ export class RoleEffects implements TrackedRole {
         const isKept = isPaused ? isJournalled === true : this.hasResult && isUsed;
         const isUnused = isDiscarded ?? (wasDiscarded === true || this.#end === "completed");
         if (!isKept || isDiscarded) this.#report(call, end, true, isUnused ? "unused" : undefined);
+        else if (this.#hasFailedLater) this.#report(call, end, true);
       }
+      if (this.finality !== undefined) this.#reviewHeld(this.finality);
       this.#isReviewing = false;
     }
+    if (this.finality !== undefined && this.isDone) this.finality.close();
     if (this.isDone && !this.isFinal) this.device.roles.delete(this);
     this.undoer?.changed();
     this.device.changes.notify();
@@ -338,9 +397,13 @@ export class RoleEffects implements TrackedRole {
     for (const [key, count] of this.counts.open) {
       if (key === LATER_STEPS) continue;
       const { call, end, usedBy, isDiscarded } = this.#effects.get(key) ?? {};
-      const isUsed = usedBy !== undefined && isDiscarded !== true;
-      const isLeft =
-        this.hasStopped && this.#save !== "running" && !(isUsed && this.hasResult && this.isFinal);
+      const isCommitted = this.isCommitted(key);
+      const isUsed =
+        (isCommitted || (usedBy !== undefined && !this.#hasFailedLater)) && !isDiscarded;
+      const stands = isUsed && (this.hasResult || isCommitted) && this.isFinal;
+      const isLeft = this.hasStopped && this.#save !== "running" && !stands;
+      // A later run must still find the message, in case it does not count.
+      if (isLeft && isCommitted && this.#resumes) this.#effects.delete(key);
       const isCounted = isUsed && !isLeft ? count.isCounted() : undefined;
       if (call === undefined || isLeft || isCounted !== undefined || this.device.isLedgerFinal)
         this.counts.close(key);
@@ -353,7 +416,7 @@ export class RoleEffects implements TrackedRole {
     const count = this.counts.open.get(LATER_STEPS);
     if (count === undefined || !this.hasStopped) return;
     const isKept = this.#end !== "completed" || count.isCounted();
-    if (isKept === false) for (const effect of this.#effects.values()) effect.isDiscarded = true;
+    this.#hasFailedLater = isKept === false;
     if (isKept !== undefined || this.device.isLedgerFinal) this.counts.close(LATER_STEPS);
   }
 
@@ -370,8 +433,10 @@ export class RoleEffects implements TrackedRole {
     const isUnused = state === "unused";
     // A `save` that was cut off may still succeed, and a role that resumes may still use its answer.
     const isUndone = !(this.#wasSaveCutOff || resumes || isRunning || end.status === "threw");
-    if (!isUndone || this.undoer?.take({ call, orphan, isUnused }) !== true)
-      this.tell(call, orphan, isRunning);
+    if (isUndone && this.undoer?.take({ call, orphan, isUnused }) === true) return;
+    const mayBeFinal = isUndone && !isUnused && (this.finality?.missing(call.key).length ?? 0) > 0;
+    if (mayBeFinal) this.#held.set(call, orphan);
+    else this.tell(call, orphan, isRunning);
   }
 
   /** For what a user's function has returned, if `close` waits for it. */

@@ -6,6 +6,11 @@ import type { Orphan } from "./orphan.ts";
 /** Starts the journal key of a step that may have to be undone although its session succeeds. Empty once it is kept. */
 export const UNSETTLED = "undo unsettled ";
 
+/** The key of the action that a journal entry is about. */
+export function actionOf(key: string): string {
+  return key.slice(key.indexOf("action "));
+}
+
 /** One call of an action. */
 export interface ActionCall {
   /** The journal key of its answer. */
@@ -45,6 +50,8 @@ export interface Undoer {
   isUnsettled(key: string): boolean;
   /** Returns false if it cannot undo the step. */
   take(undoable: Undoable): boolean;
+  /** Frees the settled steps of old segments. Returns which journal entries the others need. */
+  prune(isOld: (key: string) => boolean): (key: string) => boolean;
   /** The role's effects have changed. */
   changed(): void;
   abandon(): void;

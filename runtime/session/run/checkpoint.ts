@@ -6,8 +6,10 @@ import { stored } from "../../task.ts";
 import type { Task } from "../../task.ts";
 import { restore, snapshotOf } from "../../value/snapshot.ts";
 import { ANSWER } from "../journal/answers.ts";
+import { actionOf } from "../journal/undo.ts";
 import { placeOf } from "../role/role-env.ts";
 import type { RoleEnv } from "../role/role-env.ts";
+import type { ThreadPast } from "../undo/commit-thread.ts";
 import { segmentAround, segmentOf } from "./segment.ts";
 
 export interface Checkpoint {
@@ -20,6 +22,8 @@ export interface Checkpoint {
   readonly agreed: readonly string[];
   /** The steps whose values can differ between honest devices: those of `Views`, and two sets of `ComputedValues`. */
   readonly labels: readonly (readonly string[])[];
+  /** The side effects before the segment, if the protocol has commit points. */
+  readonly past?: ThreadPast | undefined;
 }
 
 /** A value that is not plain data has `null` for its snapshot. */
@@ -63,7 +67,7 @@ export function* writeCheckpoint(env: RoleEnv, stream: Stream, checkpoint: Check
 
 /**
  * Call it on entering a segment. The peers have left all segments before the previous one, so the steps of those are
- * final, and only an `undo` still needs their entries.
+ * final, and only an `undo` still needs their entries, until a commit point follows it.
  *
  * @param sessions the session of `env` and its callers
  */
@@ -95,12 +99,13 @@ export function* forgetBefore(
     effect.usedBy ??= sessions;
     if (at < index - 1 && undo === undefined) effects.drop(key);
   }
-  yield* secret.journal.compact((key, has) => {
-    const isUndone =
-      (key.startsWith("undo ") && !key.startsWith(ANSWER)) ||
-      has(`undo at ${key.slice(key.indexOf("action "))}`);
-    return isUndone || (segmentAt(key) ?? index) >= index - 1;
-  });
+  const isOld = (key: string): boolean => (segmentAt(key) ?? index) < index - 1;
+  const isNeeded = (effects.finality && effects.undoer?.prune(isOld)) ?? isForUndo;
+  yield* secret.journal.compact((key, has) => isNeeded(key, has) || !isOld(key));
+}
+
+function isForUndo(key: string, has: (key: string) => boolean): boolean {
+  return (key.startsWith("undo ") && !key.startsWith(ANSWER)) || has(`undo at ${actionOf(key)}`);
 }
 
 function keyOf({ session }: RoleEnv, { loop }: Stream): string {

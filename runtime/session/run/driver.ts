@@ -26,6 +26,7 @@ import type { RoleSecret } from "../journal/secret.ts";
 import { isSealed } from "../sealing/offers.ts";
 import { eraseKeys, missingSealingKey } from "../sealing/one-time-keys.ts";
 import { announce } from "../send/write.ts";
+import { Thread } from "../undo/commit-thread.ts";
 import { nameSteps } from "../undo/steps.ts";
 import { withUndo } from "../undo/undoing.ts";
 import { runWithOptions } from "./call-options.ts";
@@ -99,11 +100,15 @@ function* playUndoable(options: DriverOptions, secret: RoleSecret): Task<unknown
 }
 
 /** @param error ends the role before its first step */
-function* play(stages: Stages, error?: ProtocolError): Task<Outcome> {
+function* play(
+  stages: Stages,
+  error?: ProtocolError,
+  thread = stages.commits && new Thread(stages.commits, stages.env),
+): Task<Outcome> {
   try {
     if (error !== undefined) throw stages.abort.abort(error);
     yield* prepare(stages);
-    return yield* runToEnd(stages);
+    return yield* runToEnd(stages, thread);
   } finally {
     closeStages(stages);
   }
@@ -124,10 +129,10 @@ function* prepare({ options, env, abort, caller, stops }: Stages): Task<void> {
   if (options.renewKey !== undefined) yield* options.renewKey(options, session);
 }
 
-function* runToEnd(stages: Stages): Task<Outcome> {
+function* runToEnd(stages: Stages, thread?: Thread): Task<Outcome> {
   const { script, session, device } = stages.env;
   const first = start(script, { ...session, self: device.id });
-  const { state, instruction } = yield* runSteps(stages, first);
+  const { state, instruction } = yield* runSteps(stages, first, thread);
   if (instruction.kind === "Abort") throw stages.abort.abort(instruction.error);
   if (instruction.kind === "EndOfBlock") throw new TypeError("a script ended with EndOfBlock");
   yield* performReturn(stages, instruction.result, instruction.label);
@@ -135,8 +140,12 @@ function* runToEnd(stages: Stages): Task<Outcome> {
 }
 
 /** The driver's loop, for a whole script or for one parallel block. */
-function* runSteps(base: Stages, first: Step): Task<Step & { readonly instruction: Ending }> {
-  const stream = hasStream(base.env.script) ? new StreamRun(base) : undefined;
+function* runSteps(
+  base: Stages,
+  first: Step,
+  thread?: Thread,
+): Task<Step & { readonly instruction: Ending }> {
+  const stream = hasStream(base.env.script) ? new StreamRun(base, thread) : undefined;
   const isOutermost = (base.env.session.segment ? base.caller : base)?.caller === undefined;
   const { journal } = base.env.secret;
   for (let next = first; ;) {
@@ -149,7 +158,7 @@ function* runSteps(base: Stages, first: Step): Task<Step & { readonly instructio
     const result =
       "result" in guarded
         ? guarded.result
-        : yield* syncAtPause(journal, runRequest(stages, guarded.request, state));
+        : yield* syncAtPause(journal, runRequest(stages, guarded.request, state, thread));
     stages.views.record(step);
     const { progress } = stages.options;
     const fact = isOutermost ? learnt(step, result) : undefined;
@@ -163,17 +172,23 @@ function runRequest(
   stages: Stages,
   request: Request,
   state: InterpreterState,
+  thread?: Thread,
 ): Task<InstructionResult> {
-  if (request.kind === "RunSubProtocol") return runCall(stages, request, state);
-  if (request.kind === "Fork") return runBlocks(stages, request.blocks);
-  return perform(stages, request, state);
+  if (request.kind === "RunSubProtocol") return runCall(stages, request, state, thread);
+  if (request.kind === "Fork") return runBlocks(stages, request.blocks, thread);
+  return perform(stages, request, state, thread);
 }
 
 /** Runs parallel blocks. The first that fails aborts the role, which wakes the others. */
-function* runBlocks(stages: Stages, blocks: readonly Step[]): Task<InstructionResult> {
+function* runBlocks(
+  stages: Stages,
+  blocks: readonly Step[],
+  thread?: Thread,
+): Task<InstructionResult> {
   let failure: ProtocolError | undefined;
-  const runBlock = function* (first: Step): Task<InterpreterState> {
-    const { state, instruction } = yield* runSteps(stages, first);
+  const threads = thread ? blocks.map((_, at) => thread.fork(`block ${at}`)) : [];
+  const runBlock = function* (first: Step, at: number): Task<InterpreterState> {
+    const { state, instruction } = yield* runSteps(stages, first, threads[at]);
     if (instruction.kind === "Abort") {
       failure ??= instruction.error;
       stages.abort.abort(instruction.error);
@@ -182,6 +197,7 @@ function* runBlocks(stages: Stages, blocks: readonly Step[]): Task<InstructionRe
   };
   const ends = yield* sideBySide(blocks.map(runBlock));
   if (failure !== undefined) return { kind: "Failed", error: failure };
+  for (const { past } of threads) thread?.join(past);
   return { kind: "Joined", blocks: ends };
 }
 
@@ -189,9 +205,17 @@ function* runCall(
   stages: Stages,
   call: CallPlan,
   state: InterpreterState,
+  thread?: Thread,
 ): Task<InstructionResult> {
   const node = nodeOf(state.frames);
-  const run = (plan: CallPlan) => runCallee(stages, plan);
+  const before = thread?.fork(call.label);
+  const run = function* (plan: CallPlan): Task<InstructionResult> {
+    // An optional call precedes the next step only if it succeeds.
+    const own = plan.onAbort ? before?.fork(plan.member?.id ?? "") : thread;
+    const result = yield* runCallee(stages, plan, own);
+    if (own !== undefined && result !== ABSENT) thread?.join(own.past);
+    return result;
+  };
   if (node?.instruction !== "RunSubProtocol" || (node.each ?? node.inputs) === undefined)
     return yield* run(call);
   return yield* runWithOptions({ stages, node, state }, call, run);
@@ -200,7 +224,7 @@ function* runCall(
 const ABSENT = { kind: "SubProtocol", result: undefined, isAbsent: true } as const;
 
 /** Runs a nested choreography in a session of its own. */
-function* runCallee(stages: Stages, call: CallPlan): Task<InstructionResult> {
+function* runCallee(stages: Stages, call: CallPlan, thread?: Thread): Task<InstructionResult> {
   const { env, calls } = stages;
   const { script, onAbort, member, inputs } = call;
   const { journal } = env.secret;
@@ -233,7 +257,7 @@ function* runCallee(stages: Stages, call: CallPlan): Task<InstructionResult> {
     id = session.id;
     stages.onCall?.(own, call);
     call.onOpen?.(own.abort);
-    const { result } = yield* play(own, own.abort.failure);
+    const { result } = yield* play(own, own.abort.failure, thread);
     calls.locks.record(session, result);
     return { kind: "SubProtocol", result };
   } catch (thrown) {

@@ -13,6 +13,7 @@ import { complete, finalAbort } from "../finish/complete.ts";
 import type { Contributions } from "../receive/quorum.ts";
 import { send } from "../send/send.ts";
 import { isRequested, tallyStep, writeNote } from "../send/tally.ts";
+import type { Thread } from "../undo/commit-thread.ts";
 import { awaitMajority } from "./failover.ts";
 import { untilSessionEnd } from "./session-end.ts";
 import type { Stages } from "./stages.ts";
@@ -28,6 +29,7 @@ export function* perform(
   stages: Stages,
   instruction: Performable,
   state?: InterpreterState,
+  thread?: Thread,
 ): Task<InstructionResult> {
   const { abort } = stages;
   // After one parallel block has failed, the others stop here.
@@ -38,7 +40,10 @@ export function* perform(
     const error = stages.step === openedStep ? finalAbort(stages, label) : undefined;
     if (error !== undefined) throw error;
     stages.step = label;
-    return yield* untilSessionEnd(stages, label, dispatch(stages, instruction, state), false);
+    const task = dispatch(stages, instruction, state, thread);
+    const result = yield* untilSessionEnd(stages, label, task, false);
+    thread?.received(stages, result, instruction.kind === "AwaitEvent");
+    return result;
   } catch (error) {
     return { kind: "Failed", error: abort.errorAt(label, error) };
   }
@@ -70,12 +75,13 @@ function* dispatch(
   stages: Stages,
   instruction: Performable,
   state?: InterpreterState,
+  thread?: Thread,
 ): Task<InstructionResult> {
-  const { env, actions, writer, receiver, waits, abort, notices, options } = stages;
+  const { env, actions, receiver, waits, abort, notices, options } = stages;
   const { ledger, session, device, time } = env;
   switch (instruction.kind) {
     case "Compute": {
-      const result = yield* actions.run(instruction, state);
+      const result = yield* actions.run(instruction, state, thread?.acted);
       const node = env.choices && state && nodeOf(state.frames);
       if (
         node?.instruction === "Branch" &&
@@ -89,6 +95,7 @@ function* dispatch(
     case "WriteToLedger": {
       const { label, event } = instruction;
       const wait = abort.waitAt(label);
+      const writer = thread?.sending(stages, label, state) ?? stages.writer;
       const payload = yield* send(instruction, env, { writer, group: options.group, wait });
       notices.tell(label, { kind: "wrote", event: event.name });
       return { kind: "Written", payload };

@@ -28,6 +28,9 @@ import { choicesFor } from "../role/choices.ts";
 import { ComputedValues } from "../role/computed.ts";
 import { clockFrom, lastEpoch } from "../role/written.ts";
 import { EventWriter } from "../send/write.ts";
+import { recordFinal } from "../undo/commit-thread.ts";
+import { openCommits } from "../undo/commits.ts";
+import type { Commits } from "../undo/commits.ts";
 import { requestTallies } from "../undo/counted.ts";
 import { holdOf } from "../undo/hold.ts";
 import { followMessage } from "../undo/uncounted.ts";
@@ -42,6 +45,8 @@ export interface Stages extends Finishing {
   readonly waits: StepWaits;
   readonly receiver: Receiver;
   readonly calls: Calls;
+  /** Set if the outermost protocol has commit points. */
+  readonly commits: Commits | undefined;
   readonly caller: Stages | undefined;
   readonly callees: Stages[];
   /** The label of the step that the role reached last. */
@@ -69,7 +74,14 @@ export function openStages(options: DriverOptions, secret: RoleSecret, caller?: 
   });
   const abort = new RoleAbort(
     env,
-    { records, writer, notices, confirmation, stopped },
+    {
+      records,
+      writer,
+      notices,
+      confirmation,
+      stopped,
+      beforeRecord: () => stages.commits && recordFinal(stages, stages.commits),
+    },
     caller?.abort,
   );
   const waits = new StepWaits(env, {
@@ -110,6 +122,7 @@ export function openStages(options: DriverOptions, secret: RoleSecret, caller?: 
     notices,
     caller,
     callees: [],
+    commits: caller ? caller.commits : (env.effects.finality = openCommits(env)),
     hold: () => holdOf(stages),
     step: openedStep,
     stops: [],

@@ -17,6 +17,7 @@ import type { Notice } from "../observe/notices.ts";
 import { placeOf } from "../role/role-env.ts";
 import type { RoleEnv } from "../role/role-env.ts";
 import { announce } from "../send/write.ts";
+import type { Thread } from "../undo/commit-thread.ts";
 import { sessionEnd } from "./session-end.ts";
 import { closeStages, openStages } from "./stages.ts";
 import type { Stages } from "./stages.ts";
@@ -35,12 +36,14 @@ export class StreamRun {
   stages: Stages;
   /** Of the session in which the stream begins. */
   readonly #base: Stages;
+  readonly #thread: Thread | undefined;
   #streams: readonly Stream[];
   /** The segment before the current one. It stays open, because peers may still show that they differ there. */
   #previous: Stages | undefined;
   #count = 0;
 
-  constructor(base: Stages) {
+  constructor(base: Stages, thread: Thread | undefined) {
+    this.#thread = thread;
     const { session, script } = base.env;
     this.stages = this.#base = base;
     // A parallel block inside a segment ends in it.
@@ -152,6 +155,7 @@ export class StreamRun {
       last: Object.fromEntries(last.map((label) => [label, values[label]])),
       agreed: stages === base ? base.results.take(stream.steps).toSorted() : [],
       labels: [stages.views.labels, computed.labels, computed.derived].map((set) => [...set]),
+      past: this.#thread?.past,
     };
     yield* writeCheckpoint(base.env, stream, checkpoint);
     return yield* this.#enter(state, stream, checkpoint);
@@ -194,6 +198,8 @@ export class StreamRun {
     const { computed } = stages.env;
     for (const [at, set] of [stages.views.labels, computed.labels, computed.derived].entries())
       for (const label of labels[at] ?? []) set.add(label);
+    if (checkpoint.past !== undefined) this.#thread?.join(checkpoint.past);
+    base.commits?.prune();
     yield* forgetBefore(env, stream, index, base.abort.sessions);
     const outside = <Value>(values: Readonly<Record<string, Value>>): Record<string, Value> =>
       Object.fromEntries(

@@ -37,7 +37,7 @@ export function* commitBeforeStep(
   slot: Slot,
   payload: { readonly value: unknown; readonly wire: unknown } | undefined,
   env: RoleEnv,
-  writer: EventWriter,
+  writer: Pick<EventWriter, "writeStep">,
 ): Task<void> {
   const { computed, script, scripts, session, call } = env;
   const known = computed.writing.get(slot.label);
@@ -87,7 +87,7 @@ export function* writeComputed(
   hashes: ComputedPayload["hashes"],
   secrets: ReadonlyMap<string, ComputedPayload["hashes"]>,
   env: RoleEnv,
-  writer: EventWriter,
+  writer: Pick<EventWriter, "writeStep">,
 ): Task<void> {
   const { ledger, session } = env;
   const players = Object.values(session.participants).flat();

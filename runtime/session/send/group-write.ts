@@ -14,7 +14,7 @@ import type { Group, PollingGroup } from "./group.ts";
 import type { EventWriter, StepContent } from "./write.ts";
 
 export interface Outlet {
-  readonly writer: EventWriter;
+  readonly writer: Pick<EventWriter, "writeStep">;
   readonly group: Group | undefined;
   /** For the waits for the receiver's sealing key and the group's signature. */
   readonly wait: SessionWait;

@@ -17,17 +17,26 @@ import { keepAnswer } from "../journal/answers.ts";
 import type { Doubt } from "../journal/doubt.ts";
 import { tellError } from "../journal/orphan.ts";
 import type { Orphan } from "../journal/orphan.ts";
+import { actionOf } from "../journal/undo.ts";
 import type { Site, Undoable, Undoer } from "../journal/undo.ts";
 import { Conditions } from "./conditions.ts";
 import { Verdicts } from "./verdicts.ts";
-import { completedElsewhere, inDoubt, undecided, undoFailed, unsettled } from "./reports.ts";
+import {
+  ANSWER_WITHIN,
+  SERVER_WITHIN,
+  completedElsewhere,
+  inDoubt,
+  undecided,
+  undoFailed,
+  unsettled,
+} from "./reports.ts";
 import { Sites } from "./sites.ts";
 import type { UndoableStep } from "./steps.ts";
 
-/** Seconds: for peers to answer an abort, for a running action to answer, and the longest pause between attempts. */
-const [ANSWER_WITHIN, ACTION_WITHIN, MAX_PAUSE] = [2, 30, 3600];
-/** Seconds: for the decision to reach a web client, for an `undo` or a repeated action to answer, and for a server that shuts down to undo. */
-const [SERVER_WITHIN, UNDO_WITHIN, SHUTDOWN_WITHIN] = [10, 600, 1];
+/** Seconds: for a running action to answer, and the longest pause between attempts. */
+const [ACTION_WITHIN, MAX_PAUSE] = [30, 3600];
+/** Seconds: for an `undo` or a repeated action to answer, and for a server that shuts down to undo. */
+const [UNDO_WITHIN, SHUTDOWN_WITHIN] = [600, 1];
 
 export class Compensation implements Undoer {
   isBusy = false;
@@ -103,6 +112,13 @@ export class Compensation implements Undoer {
     this.#sorted = undefined;
     this.#setBusy(true);
     return true;
+  }
+
+  prune(isOld: (key: string) => boolean): (key: string) => boolean {
+    const { all } = this.#role.env.effects;
+    const values = this.#sites.prune((key) => !all.has(key) && !this.#queue.has(key) && isOld(key));
+    const calls = this.#conditions.prune(isOld);
+    return (key) => values.has(key) || calls.has(key) || this.#sites.has(actionOf(key));
   }
 
   changed(): void {
@@ -188,7 +204,8 @@ export class Compensation implements Undoer {
     yield* stored(effects.device.stored());
     if (decision === "undo") {
       if (!(yield* this.#undo(undoable))) return !this.#giveUp(key);
-    } else if (!effects.hasResult) this.#tell((this.remark = completedElsewhere(orphan, session)));
+    } else if (!effects.hasResult && !effects.isCommitted(key))
+      this.#tell((this.remark = completedElsewhere(orphan, session)));
     else if (isNews) this.#tellKept(key, orphan);
     if (this.#queue.has(key)) yield* effects.forget(key);
     this.#queue.delete(key);
@@ -219,8 +236,9 @@ export class Compensation implements Undoer {
     }
     if (yield* this.#wait(isOver, this.#after(SERVER_WITHIN))) return true;
     if (this.#verdicts.decideWithoutServer()) return true;
-    for (const [key, { orphan }] of this.#queue) {
-      if (this.#verdicts.isSessionOpen) {
+    for (const [key, step] of this.#queue) {
+      const { orphan } = step;
+      if (this.#verdicts.doubtAbout([step]) !== "count") {
         this.remark = undecided(orphan);
         this.#pass(key);
       } else {
@@ -253,19 +271,18 @@ export class Compensation implements Undoer {
     this.#setBusy(false);
     yield* env.secret.journal.flush();
     if (yield* this.#wait(isOver, this.#after(ANSWER_WITHIN))) return true;
-    const [steps, { isSessionOpen }] = [[...this.#queue.values()], this.#verdicts];
+    const steps = [...this.#queue.values()];
     const doubt: Doubt = {
       session: env.session,
       role: env.script.role,
       steps: steps.map(({ orphan }) => orphan),
       missing: [...new Set(steps.flatMap((each) => this.#verdicts.on(each).missing))],
       settle: (given) => {
-        if (!["keep", "undo"].includes(given)) throw new TypeError('settle takes "keep" or "undo"');
         this.#verdicts.choose(steps, given);
         this.changed();
       },
     };
-    const error = inDoubt(doubt, isSessionOpen);
+    const error = inDoubt(doubt, this.#verdicts.doubtAbout(steps));
     this.#tell(error);
     if (yield* this.#wait(isOver, env.time.epoch() + maxDoubt)) return true;
     this.remark = error;

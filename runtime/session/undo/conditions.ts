@@ -135,6 +135,19 @@ export class Conditions {
       if (!hasAborted(call) && ownRecord(call, completedStep) === undefined) writeAbort(call);
   }
 
+  /** Call after the sites are pruned. Returns the journal keys of the sessions that their steps need. */
+  prune(isOld: (key: string) => boolean): ReadonlySet<string> {
+    for (const all of [this.#conditions, this.#settled, this.#open])
+      for (const key of all.keys()) if (!this.#sites.has(key)) all.delete(key);
+    const needed = this.#scopes.prune(this.#sites.sessions, isOld);
+    for (const [scope, stop] of this.#stops) {
+      if (this.#scopes.has(scope)) continue;
+      stop();
+      for (const all of [this.#stops, this.#verdicts]) all.delete(scope);
+    }
+    return needed;
+  }
+
   close(): void {
     for (const stop of this.#stops.values()) stop();
   }

@@ -5,22 +5,31 @@ import { loggable } from "../../value/loggable.ts";
 import type { Doubt } from "../journal/doubt.ts";
 import type { Orphan } from "../journal/orphan.ts";
 
-/** @param hasFailed whether the doubt is about the whole session, and not about an optional call or message */
-export function inDoubt(doubt: Doubt, hasFailed: boolean): ProtocolError {
+/** Seconds before a report: for peers to answer an abort, and for the decision to reach a web client. */
+export const [ANSWER_WITHIN, SERVER_WITHIN] = [2, 10];
+
+/** @param subject what is unknown: the session's end, a commit point, or whether an optional call or message counts */
+export function inDoubt(doubt: Doubt, subject: "session" | "commit" | "count"): ProtocolError {
   const { session, role, steps, missing } = doubt;
+  const settle: Doubt["settle"] = (given) => {
+    if (!["keep", "undo"].includes(given)) throw new TypeError('settle takes "keep" or "undo"');
+    doubt.settle(given);
+  };
   const error = new ProtocolError({
     code: "Aborted",
     reason: "InDoubt",
-    what: hasFailed
-      ? `session ${session.id} failed here, but ${missing.join(", ")} may have completed it, so ${labelsOf(steps)} cannot be undone yet`
-      : `no record of ${missing.join(", ")} shows yet whether session ${session.id} counts ${labelsOf(steps)}, which must otherwise be undone`,
+    what: {
+      session: `session ${session.id} failed here, but ${missing.join(", ")} may have completed it, so ${labelsOf(steps)} cannot be undone yet`,
+      commit: `session ${session.id} has failed, but ${missing.join(", ")} may have sent a commit point that makes ${labelsOf(steps)} final`,
+      count: `no record of ${missing.join(", ")} shows yet whether session ${session.id} counts ${labelsOf(steps)}, which must otherwise be undone`,
+    }[subject],
     todo: "Keep this device open until they are back online; if one is gone for good, call doubtOf(error).settle",
     where: { protocol: session.protocol, role },
     missing,
   });
   // Its steps hold answers, which loggers must not print.
   return Object.defineProperty(error, "doubt", {
-    value: loggable({ ...doubt, steps: steps.map((step) => loggable(step)) }),
+    value: loggable({ ...doubt, settle, steps: steps.map((step) => loggable(step)) }),
   });
 }
 

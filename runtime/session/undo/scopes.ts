@@ -71,6 +71,21 @@ export class Scopes {
     return this.#scopes.get(id) ?? (entry === undefined ? entry : this.#open(id, readCall(entry)));
   }
 
+  /** Frees the old sessions, except these and their callers. Returns the journal keys of those. */
+  prune(kept: readonly string[], isOld: (key: string) => boolean): ReadonlySet<string> {
+    const needed = new Set<string>();
+    for (const id of kept)
+      for (let scope = this.get(id); scope; scope = scope.caller)
+        needed.add(CALL + scope.env.session.id);
+    for (const id of this.#scopes.keys())
+      if (!needed.has(CALL + id) && isOld(id)) this.#scopes.delete(id);
+    return needed;
+  }
+
+  has({ env }: Scope): boolean {
+    return this.#scopes.has(env.session.id);
+  }
+
   #open(id: string, call: StoredCall): Scope | undefined {
     const { label, role, participants, isOptional, collectors } = call;
     const caller = this.get(call.caller);

@@ -44,11 +44,14 @@ export class Sites {
   readonly #sites = new Map<string, KnownSite>();
   /** Each value is journalled once, however many steps know it. */
   readonly #keys = new Map<unknown, string>();
+  /** Those that this run has journalled. */
+  readonly #stored = new Map<string, StoredSite>();
+  #count = 0;
 
   constructor(env: RoleEnv) {
     this.#env = env;
     for (const name of env.secret.journal.keys)
-      if (name.startsWith(SITE)) this.#ranks.set(name.slice(SITE.length), this.#ranks.size);
+      if (name.startsWith(SITE)) this.#ranks.set(name.slice(SITE.length), (this.#count += 1));
   }
 
   has(key: string): boolean {
@@ -64,7 +67,7 @@ export class Sites {
   add(key: string, site: Site): void {
     const { ledger, device, session: outermost, secret } = this.#env;
     const nonce = ledger.nextNonce(device.id, site.session.id);
-    if (!this.has(key)) this.#ranks.set(key, this.#ranks.size);
+    if (!this.has(key)) this.#ranks.set(key, (this.#count += 1));
     this.#sites.set(key, { ...site, nonce, lost: [] });
     if (secret.journal.recovered(SITE + key) !== undefined) return;
     const { session, role, call, to, facts, turns } = site;
@@ -94,6 +97,25 @@ export class Sites {
       })),
     };
     secret.journal.record(SITE + key, JSON.stringify(stored));
+    this.#stored.set(key, stored);
+  }
+
+  /** The ids of the sessions that have a step. */
+  get sessions(): readonly string[] {
+    return [...this.#ranks.keys()].map((key) => this.#storedAt(key).id);
+  }
+
+  /** Returns the journal keys of the values that the remaining steps know. */
+  prune(isDone: (key: string) => boolean): ReadonlySet<string> {
+    for (const key of this.#ranks.keys())
+      if (isDone(key)) for (const map of [this.#ranks, this.#sites, this.#stored]) map.delete(key);
+    const needed = new Set([...this.#ranks.keys()].flatMap((key) => valuesOf(this.#storedAt(key))));
+    for (const [value, key] of this.#keys) if (!needed.has(key)) this.#keys.delete(value);
+    return needed;
+  }
+
+  #storedAt(key: string): StoredSite {
+    return this.#stored.get(key) ?? readSite(this.#env.secret.journal.recovered(SITE + key) ?? "");
   }
 
   /** Whether this device has sent a message in the session since the action began. Steps of its calls count as sent. */
@@ -132,7 +154,7 @@ export class Sites {
 
   #recover(key: string): KnownSite {
     const { journal } = this.#env.secret;
-    const stored = readSite(journal.recovered(SITE + key) ?? "");
+    const stored = this.#storedAt(key);
     const lost: string[] = [];
     const read = (keys: References, as?: string): Facts =>
       Object.fromEntries(
@@ -151,6 +173,12 @@ export class Sites {
     const session = { ...this.#env.session, ...read(stored.session), id };
     return { session, role, call, to, nonce, turns, facts: read(stored.facts), lost };
   }
+}
+
+function valuesOf({ session, facts, turns }: StoredSite): readonly string[] {
+  return [session, facts, ...turns.map(({ last }) => last ?? {})].flatMap((keys) =>
+    Object.values(keys),
+  );
 }
 
 function readSite(entry: string): StoredSite;

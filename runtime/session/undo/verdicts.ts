@@ -45,17 +45,32 @@ export class Verdicts {
   }
 
   /** For a role that has stopped: whether its session's decision is still unknown. */
-  get isSessionOpen(): boolean {
+  get #isSessionOpen(): boolean {
     return this.#onSession().decision === undefined;
+  }
+
+  /** What these undecided steps wait for. */
+  doubtAbout(steps: readonly Undoable[]): "session" | "commit" | "count" {
+    const open = steps.filter(({ call }) => !this.#role.env.effects.isCommitted(call.key));
+    if (open.length === 0) return "count";
+    if (this.#isSessionOpen) return "session";
+    return this.#decision === "undo" && !this.#role.env.effects.hasResult ? "commit" : "count";
+  }
+
+  #committers(key: string): readonly string[] {
+    return this.#role.env.effects.finality?.missing(key) ?? [];
   }
 
   /** A decision of the session is durable after the journal's next flush. */
   on({ isUnused, call: { key } }: Undoable): Verdict {
     if (isUnused) return UNDO;
+    const { effects, session } = this.#role.env;
+    if (effects.isCommitted(key)) return this.#conditions.verdictAt(key);
     const verdict = this.#onSession();
+    const missing = verdict.decision === "undo" ? this.#committers(key) : [];
+    if (missing.length > 0) return { decision: undefined, missing };
     if (verdict.decision !== "keep") return verdict;
     // A role that the session went on without undoes what no peer has heard of.
-    const { effects, session } = this.#role.env;
     const isLeftBehind = !effects.hasResult && !isRequired(this.#role);
     if (isLeftBehind && !this.#sites.isPublished(key, session.id)) return UNDO;
     return this.#conditions.verdictAt(key);
@@ -82,14 +97,16 @@ export class Verdicts {
 
   /** The application's choice, for those of the steps that the ledger has not decided. */
   choose(steps: readonly Undoable[], decision: Decision): void {
-    if (this.isSessionOpen) return this.#decide(decision);
+    const subject = this.doubtAbout(steps);
+    if (subject === "session") this.#decide(decision);
+    if (subject !== "count") return this.#role.env.effects.finality?.choose(decision);
     for (const step of steps)
       if (this.on(step).decision === undefined) this.#conditions.settle(step.call.key, decision);
   }
 
   /** For a client that has lost its server: undoes if its own records show that the session cannot have completed. */
   decideWithoutServer(): boolean {
-    const hasFailed = this.isSessionOpen && failsWithoutServer(this.#role);
+    const hasFailed = this.#isSessionOpen && failsWithoutServer(this.#role);
     if (hasFailed) this.#decide("undo");
     return hasFailed;
   }

@@ -1,0 +1,46 @@
+/**
+ * Vector clocks over side effects. The ledger's causal order cannot serve for commit points: it stops at a call, and it also holds
+ * events that an author had received without waiting for them, such as those of a parallel block or of the next iteration.
+ */
+import { lengthPrefixed, sha256Hex } from "../../crypto/hash.ts";
+import { isComputedPayload } from "../../event/computed.ts";
+import type { SignedEvent } from "../../event/envelope.ts";
+
+/** By thread, the stamp of its latest side effect. A role's later stamps sort after its earlier ones. */
+export type Clock = Readonly<Record<string, string>>;
+
+const COUNT_DIGITS = 12;
+/** So that a Byzantine sender cannot make an honest role's next record too large. */
+const MAX_THREADS = 1024;
+
+export function shortHash(...parts: readonly string[]): string {
+  return sha256Hex(lengthPrefixed("aura/commit/v1", ...parts)).slice(0, 20);
+}
+
+/** The count and a MAC of it, so that no peer can commit a side effect of which it has not been told. */
+export function stampOf(secret: string, thread: string, count: number): string {
+  const digits = count.toString(16).padStart(COUNT_DIGITS, "0");
+  return digits + shortHash(secret, thread, digits);
+}
+
+/** The entries that were stamped with this secret. */
+export function ownPart(secret: string, clock: Clock): Clock {
+  const isOwn = ([thread, stamp]: readonly [string, string]): boolean =>
+    stamp === stampOf(secret, thread, Number.parseInt(stamp.slice(0, COUNT_DIGITS), 16));
+  return Object.fromEntries(Object.entries(clock).filter(isOwn));
+}
+
+export function covers(clock: Clock, other: Clock): boolean {
+  return Object.entries(other).every(([thread, stamp]) => (clock[thread] ?? "") >= stamp);
+}
+
+export function merged(clock: Clock, other: Clock): Clock {
+  const later = Object.entries(other).filter(([thread, stamp]) => stamp > (clock[thread] ?? ""));
+  return later.length === 0 ? clock : { ...clock, ...Object.fromEntries(later) };
+}
+
+export function clockIn(record: SignedEvent | undefined): Clock {
+  const entries = Object.entries(isComputedPayload(record?.payload) ? record.payload.hashes : {});
+  const valid = entries.filter((entry) => /^[0-9a-f]{20},[0-9a-f]{32}$/.test(entry.join()));
+  return Object.fromEntries(valid.slice(0, MAX_THREADS));
+}

@@ -1,0 +1,148 @@
+/** Decides from the ledger which commit points count, and whether another may follow. `docs/side-effects.md` states the rule. */
+import { allNodes, bodiesIn } from "../../../dsl/projection/script.ts";
+import type { ScriptBody } from "../../../dsl/projection/script.ts";
+import { CONTINUED } from "../../event/continued.ts";
+import type { SignedEvent } from "../../event/envelope.ts";
+import {
+  abortedStep,
+  completedStep,
+  confirmedStep,
+  openedStep,
+  recordStep,
+} from "../../event/record.ts";
+import { membersOf } from "../../event/session.ts";
+import { isServer, serverEnd, serverRoles } from "../finish/served.ts";
+import type { RoleEnv } from "../role/role-env.ts";
+
+/** A message with `commits`, as one role sees it. It is journalled, because a restart may not have the scripts. */
+export interface CommitPoint {
+  readonly label: string;
+  /** Its sender in the outermost session. */
+  readonly role: string;
+  readonly device: string;
+  /** It is a single event: outside loops and calls, and not one for each member of a family. */
+  readonly isSingle: boolean;
+  /** It may be in a call, or in a segment of a stream. */
+  readonly isNested: boolean;
+  /** Messages of the seeing role without which it cannot be sent. */
+  readonly needs: readonly string[];
+}
+
+export type Witness = Pick<RoleEnv, "ledger" | "session" | "hosting" | "device" | "past">;
+
+/** Epochs by which a device's clock may be behind the opener's. */
+const MAX_SKEW = 3600;
+
+export function commitPointsOf({ scripts, session, script: own }: RoleEnv): readonly CommitPoint[] {
+  return Object.values(scripts).flatMap(({ role, steps, streams }) =>
+    steps.flatMap((node, at) =>
+      pointsIn([node], true, streams !== undefined).map(({ label, isSingle, isNested }) => ({
+        label,
+        role,
+        device: membersOf(session.participants, role).join(),
+        isSingle,
+        isNested,
+        needs: awaitedFrom(own.role, steps.slice(0, at)),
+      })),
+    ),
+  );
+}
+
+function pointsIn(
+  body: ScriptBody,
+  isSingle: boolean,
+  isNested: boolean,
+): readonly Pick<CommitPoint, "label" | "isSingle" | "isNested">[] {
+  return body.flatMap((node) => {
+    if (node.instruction === "RunSubProtocol") return pointsIn(node.script.steps, false, true);
+    if (node.instruction === "WriteToLedger" && node.commits)
+      return { label: node.label, isSingle: isSingle && node.toEach === undefined, isNested };
+    return bodiesIn(node).flatMap((inner) =>
+      pointsIn(inner, isSingle && node.instruction !== "Loop", isNested),
+    );
+  });
+}
+
+/** Stops at the first loop, after which a stream's messages are in another session. */
+function awaitedFrom(role: string, body: ScriptBody): readonly string[] {
+  const end = body.findIndex((node) =>
+    allNodes([node]).some((each) => each.instruction === "Loop"),
+  );
+  return body
+    .slice(0, end < 0 ? undefined : end)
+    .flatMap((node) =>
+      node.instruction === "AwaitEvent" &&
+      node.from === role &&
+      (node.onTimeout ?? node.only) === undefined
+        ? node.label
+        : [],
+    );
+}
+
+/** Whether a commit point counts, while no final record of a server is known. A client's counts once the server has it. */
+export function isBinding(env: Witness, commit: SignedEvent): boolean {
+  const { ledger, hosting, past } = env;
+  const { server = "" } = hosting.rule;
+  if (isServer(env) || commit.author === server || serverEnd(env) === "completed") return true;
+  if (ledger.hasExpired?.(commit.session) === true) return true;
+  const reply = ledger
+    .events({ session: commit.session, authors: [server] })
+    .findLast((event) => recordStep(event.step)?.kind !== "aborted" && past.isComplete(event));
+  return reply !== undefined && past.isBefore(commit.hash, reply.hash);
+}
+
+export function serverAbort(env: Witness): SignedEvent | undefined {
+  return recordsOf(env, env.hosting.rule.server ?? "", serverRoles(env).map(abortedStep))[0];
+}
+
+/** For a role that has stopped: the devices without whose records it may not know of every commit point that counts. */
+export function awaitedCommitters(
+  env: Witness,
+  role: string,
+  points: readonly CommitPoint[],
+): readonly string[] {
+  const { server = "" } = env.hosting.rule;
+  const open = points.filter((point) => !isSettled(env, point));
+  if (open.length === 0) return [];
+  if (serverEnd(env) !== "completed") return isServer(env) || serverAbort(env) ? [] : [server];
+  const awaited = open.filter((point) => point.role !== role && !hasSenderEnded(env, point));
+  return [...new Set(awaited.map(({ device }) => device))];
+}
+
+/** Whether it has been sent, or cannot be. */
+function isSettled(env: Witness, { label, device, isSingle, needs }: CommitPoint): boolean {
+  if (needs.some((step) => recordsOf(env, env.device.id, [step]).length === 0)) return true;
+  return isSingle && recordsOf(env, device, [label]).some((commit) => isBinding(env, commit));
+}
+
+function hasSenderEnded(env: Witness, { role, device, isNested }: CommitPoint): boolean {
+  const [end] = recordsOf(env, device, [
+    confirmedStep(role),
+    completedStep(role),
+    abortedStep(role),
+  ]);
+  return end !== undefined && (!isNested || hasEarlierEvents(env, end));
+}
+
+/** An end record can overtake its author's events in nested sessions. Old segments of a stream may be gone for good. */
+function hasEarlierEvents({ ledger, session, past }: Witness, end: SignedEvent): boolean {
+  const [{ epoch: start } = end] = ledger.events({ session: session.id, step: openedStep });
+  let event = end;
+  while (event.previous !== undefined && event.epoch >= start - MAX_SKEW) {
+    if (event.type === CONTINUED) return past.isComplete(event);
+    const before = ledger.get(event.previous);
+    if (before === undefined) return ledger.lacks?.(event.previous) !== true;
+    event = before;
+  }
+  return true;
+}
+
+function recordsOf(
+  { ledger, session, past }: Witness,
+  author: string,
+  steps: readonly string[],
+): readonly SignedEvent[] {
+  return steps
+    .flatMap((step) => ledger.events({ session: session.id, step, authors: [author] }))
+    .filter((event) => past.isComplete(event));
+}

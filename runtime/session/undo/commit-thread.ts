@@ -1,0 +1,171 @@
+/** One sequence of a role's steps, with the side effects that causally precede its next step. Each parallel block has its own. */
+import { ProtocolError } from "../../../dsl/errors.ts";
+import type { ErrorPlace } from "../../../dsl/errors.ts";
+import { allNodes, isEventWait, isEventWrite } from "../../../dsl/projection/script.ts";
+import { labelOf } from "../../event/addressed.ts";
+import { FINAL_STEP, clockStep } from "../../event/commit.ts";
+import { SessionComputed } from "../../event/computed.ts";
+import type { SignedEvent } from "../../event/envelope.ts";
+import { membersOf } from "../../event/session.ts";
+import { nodeOf } from "../../interpreter/frames.ts";
+import type { InstructionResult, InterpreterState } from "../../interpreter/instruction.ts";
+import { isPartial } from "../../interpreter/wait-rule.ts";
+import { startAgain } from "../../wait/aborts.ts";
+import type { Finishing } from "../finish/complete.ts";
+import { isServer, isServerAlone } from "../finish/served.ts";
+import { hasEnded } from "../journal/secret.ts";
+import type { RoleEnv } from "../role/role-env.ts";
+import type { Outlet } from "../send/group-write.ts";
+import { writeNote } from "../send/tally.ts";
+import { clockIn, merged, shortHash } from "./commit-clock.ts";
+import type { Clock } from "./commit-clock.ts";
+import { serverAbort } from "./commit-rule.ts";
+import type { Commits } from "./commits.ts";
+
+export interface ThreadPast {
+  /** Kept apart from what peers say, so that they cannot replace it. */
+  readonly own: Clock;
+  readonly heard: Clock;
+  /** By role: the own side effects before the last message that it had to wait for. */
+  readonly told: Readonly<Record<string, Clock>>;
+}
+
+export class Thread {
+  past: ThreadPast;
+  readonly #commits: Commits;
+  readonly #root: RoleEnv;
+  readonly #id: string;
+
+  constructor(commits: Commits, root: RoleEnv, id = shortHash(root.device.id, root.script.role)) {
+    [this.#commits, this.#root, this.#id] = [commits, root, id];
+    this.past = { own: {}, heard: {}, told: {} };
+  }
+
+  fork(name: string): Thread {
+    const child = new Thread(this.#commits, this.#root, shortHash(this.#id, name));
+    child.past = this.past;
+    return child;
+  }
+
+  join({ own, heard, told }: ThreadPast): void {
+    const { past } = this;
+    const more = Object.entries(told).map(
+      ([role, clock]) => [role, merged(past.told[role] ?? {}, clock)] as const,
+    );
+    this.past = {
+      own: merged(past.own, own),
+      heard: merged(past.heard, heard),
+      told: { ...past.told, ...Object.fromEntries(more) },
+    };
+  }
+
+  /** The role continues with the answer of a `once` action. */
+  readonly acted = (key: string): void => {
+    this.past = { ...this.past, own: merged(this.past.own, this.#commits.stamp(key, this.#id)) };
+  };
+
+  /** Call before a message's last flush of the journal. Returns a writer that puts the clock before the message. */
+  sending(role: Finishing, label: string, state?: InterpreterState): Outlet["writer"] {
+    const commits = "commits" in (nodeOf(state?.frames ?? []) ?? {});
+    const { env, writer, abort } = role;
+    const { own, heard } = this.past;
+    const hashes = { ...heard, ...own };
+    this.#commits.publish(own);
+    const told = Object.fromEntries(
+      waitersFor(env, label).map((name) => [outerName(role, name), own]),
+    );
+    this.join({ own, heard, told });
+    return {
+      writeStep: (content) => {
+        const { step, iteration } = content;
+        const slot = { session: env.session.id, step, iteration, authors: [env.device.id] };
+        if (labelOf(step) === label && env.ledger.events(slot).length === 0) {
+          if (commits) this.#requireOpen(abort.waitAt(label).place);
+          const record = {
+            step: clockStep(commits ? "commit" : "past", step),
+            event: SessionComputed,
+            wire: { hashes },
+          };
+          if (Object.keys(hashes).length > 0) writer.writeStep({ ...content, ...record });
+        }
+        return writer.writeStep(content);
+      },
+    };
+  }
+
+  /**
+   * Takes in the clocks of the messages with which the role continues.
+   *
+   * @param isAwaited false for a `check`, which can find a message from before the role's own
+   */
+  received(role: Finishing, result: InstructionResult, isAwaited: boolean): void {
+    const one = result.kind === "Event" && result.event ? [result.event] : [];
+    for (const { hash } of result.kind === "CollectedEvents" ? result.events : one) {
+      const message = role.env.ledger.get(hash);
+      if (message !== undefined) this.#hear(role, message, isAwaited);
+    }
+  }
+
+  #hear(role: Finishing, message: SignedEvent, isAwaited: boolean): void {
+    const { env } = role;
+    const { session, step, iteration, author } = message;
+    const [record] = [clockStep("past", step), clockStep("commit", step)].flatMap((each) =>
+      env.ledger.events({ session, step: each, iteration, authors: [author] }),
+    );
+    this.past = { ...this.past, heard: merged(this.past.heard, clockIn(record)) };
+    const sender = committerOf(env, labelOf(step));
+    if (sender === undefined || !isAwaited) return;
+    // A Byzantine sender must not get a refund by leaving this role out of its record.
+    this.#commits.include(message, this.past.told[outerName(role, sender)] ?? {});
+    if (isServer(env) && author !== env.device.id && !this.#isClosed)
+      writeNote(role, clockStep("seen", step), iteration);
+  }
+
+  get #isClosed(): boolean {
+    const { ledger, device, session, script } = this.#root;
+    return (
+      hasEnded({ ledger, device: device.id }, session.id, script.role) ||
+      serverAbort(this.#root) !== undefined
+    );
+  }
+
+  /** Peers undo once they have this role's abort, or the server's. A call or a sibling role may not have noticed it yet. */
+  #requireOpen(where: ErrorPlace): void {
+    if (!this.#isClosed) return;
+    const what = "the session has ended before its commit point";
+    throw new ProtocolError({ code: "Aborted", reason: "Failed", what, todo: startAgain, where });
+  }
+}
+
+/** Call just before a role's abort record. */
+export function recordFinal({ env, writer, caller }: Finishing, { shared }: Commits): void {
+  if (caller === undefined && isServer(env) && !isServerAlone(env))
+    writer.writeRecord(FINAL_STEP, SessionComputed, { hashes: shared });
+}
+
+/** The single-device roles that cannot continue without the message. */
+function waitersFor({ scripts, session }: RoleEnv, label: string): readonly string[] {
+  return Object.values(scripts).flatMap(({ role, steps }) => {
+    const waits = allNodes(steps)
+      .filter(isEventWait)
+      .filter((node) => node.label === label);
+    const isSingle = membersOf(session.participants, role).length === 1;
+    return isSingle && waits.length > 0 && !waits.some(isPartial) ? role : [];
+  });
+}
+
+/** The sender of the step, if that is a commit point in every branch that has it. */
+function committerOf({ scripts }: RoleEnv, label: string): string | undefined {
+  const writes = Object.values(scripts).flatMap(({ role, steps }) =>
+    allNodes(steps)
+      .filter(isEventWrite)
+      .flatMap((node) => (node.label === label ? { role, commits: node.commits } : [])),
+  );
+  return writes.every(({ commits }) => commits) ? writes[0]?.role : undefined;
+}
+
+/** The role of the outermost session that plays this one. The prefix keeps it apart from the names that every object has. */
+function outerName({ env, caller }: Finishing, name: string): string {
+  if (caller === undefined) return `role ${name}`;
+  return outerName(caller, env.session.segment ? name : (env.call?.roles[name] ?? name));
+}
