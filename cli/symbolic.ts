@@ -108,7 +108,7 @@ export class SymbolicScripts {
           steps: this.#body(node.steps, folder),
         };
       case "Fork":
-        return { ...node, blocks: each(node.blocks) };
+        return { ...node, delays: {}, blocks: each(node.blocks) };
       case "RunSubProtocol": {
         const { choreography, as, delays: _, inputs: _inputs, atLeast, within, ...call } = node;
         const quorum =

@@ -1,5 +1,5 @@
 /** Finds empty messages that seem to be their sender's decision, although without an action they are always sent. */
-import { allSteps, isEventStep, ownerOf, partsOf } from "../dsl/global.ts";
+import { allSteps, isEventStep, isRace, ownerOf, partsOf } from "../dsl/global.ts";
 import type { GlobalStep, GlobalType, Steps } from "../dsl/global.ts";
 import type { SourceCode } from "./read/source.ts";
 import type { Risk } from "./risks.ts";
@@ -11,7 +11,7 @@ interface Trap {
 }
 
 export function emptyMessageRisks({ steps }: GlobalType<SourceCode>): readonly Risk[] {
-  return optionalSteps(steps).flatMap(({ step, effect }): Risk | [] => {
+  return [...optionalSteps(steps), ...wholeBlocks(steps)].flatMap(({ step, effect }): Risk | [] => {
     if (!isEventStep(step) || step.payload.isEmpty !== true) return [];
     return {
       code: "AURA1631",
@@ -33,4 +33,15 @@ function optionalSteps(steps: Steps<SourceCode>): readonly Trap[] {
       return "onTimeout" in step && !isHeld ? { step, effect: "although it is optional" } : [];
     }),
   );
+}
+
+/** The first message of each block of a race that has only required empty ones. */
+function wholeBlocks(all: Steps<SourceCode>): readonly Trap[] {
+  const isEmpty = (step: GlobalStep<SourceCode>): boolean =>
+    isEventStep(step) && step.payload.isEmpty === true && step.onTimeout === undefined;
+  return allSteps(all)
+    .filter(isRace)
+    .flatMap(({ blocks }) => blocks)
+    .flatMap(({ steps }) => (steps.every(isEmpty) ? steps.slice(0, 1) : []))
+    .map((step) => ({ step, effect: "and its block ends the race" }));
 }

@@ -88,6 +88,8 @@ class VetoWalk {
         return new Map();
       case "parallel": {
         const ends = step.blocks.map(({ steps }) => this.sequence(steps, before));
+        // Only one block of a race counts, so a step may end the wait in another.
+        if (step.first !== undefined) return union(ends);
         for (const block of step.blocks) {
           const others = step.blocks.flatMap((other) => (other === block ? [] : other.steps));
           this.#beside(block.steps, vetoWaitIn({ steps: others }));

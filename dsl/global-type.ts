@@ -380,6 +380,14 @@ export interface ParallelStep<L extends string, Blocks> extends CompositeStep {
   readonly blocks: Blocks;
 }
 
+/** Blocks of which the role `First` records the first to end. */
+export interface RaceStep<L extends string, Blocks, First extends string> extends ParallelStep<
+  L,
+  Blocks
+> {
+  readonly first: First;
+}
+
 /** A call, or a taking or giving back of a lock, which is one too. `Callee` is the other's head. */
 export interface CallStep<L extends string, Callee, Players, Given> {
   readonly verb: "call";

@@ -101,6 +101,7 @@ class KnowledgeWalk<Code> {
         addEvents(step.steps, written);
         return this.sequence(step.steps, facts, written);
       case "parallel": {
+        if (step.first !== undefined) return this.#afterChoice(step, facts, written);
         // The blocks run side by side, so each may find what the others write.
         for (const block of step.blocks) addEvents(block.steps, written);
         const each = step.blocks.map((block) => this.sequence(block.steps, facts, written));

@@ -1,7 +1,8 @@
 /** Who plays what in a run, also inside the choreographies that run inside. */
 import type { ProtocolError } from "../../dsl/errors.ts";
-import { allNodes } from "../../dsl/projection/script.ts";
+import { allNodes, isRaceNode } from "../../dsl/projection/script.ts";
 import type { Script } from "../../dsl/projection/script.ts";
+import { blocksOf } from "../../runtime/event/race.ts";
 import { doubtOf } from "../../runtime/session/journal/doubt.ts";
 import type { Notice } from "../../runtime/session/observe/notices.ts";
 import type { ScriptsByRole } from "../../runtime/monitor/local-types.ts";
@@ -56,7 +57,12 @@ export class Cast {
     // Of a step with `failover`, a role needs one event: any more are votes.
     if (this.#voted.has(step) && need > 1)
       return `${need - have > 1 ? "votes" : "vote"} on ${step}`;
+    if (this.isRace(step)) return `the winner of ${step}`;
     return this.#said.has(step) ? step : "";
+  }
+
+  isRace(step: string): boolean {
+    return blocksOf(step).length > 1;
   }
 
   /** What a device reports about its compensation; nothing for any other error. */
@@ -85,8 +91,13 @@ export class Cast {
         if (notice.undone) return { kind: "did", text: `undoes ${step}` };
         return this.#computed.has(step) ? { kind: "did", text: `computes ${step}` } : undefined;
       case "wrote":
-        return { kind: "wrote", text: `sends ${step}` };
+        return {
+          kind: "wrote",
+          text: this.isRace(step) ? `decides the race ${step}` : `sends ${step}`,
+        };
       case "received": {
+        if (notice.winner !== undefined)
+          return { kind: "heard", text: `continues with the winner, ${notice.winner}` };
         const from = this.sendersIn(notice);
         if (from.length === 0) return { kind: "heard", text: `continues without ${step}` };
         return { kind: "heard", text: `receives ${step}`, more: `from ${from.join(", ")}` };
@@ -117,6 +128,8 @@ export class Cast {
     this.#parts.set(`${script.protocol} ${script.role}`, part);
     for (const node of allNodes(script.steps)) {
       if (node.instruction === "Compute") this.#computed.add(node.label);
+      if (isRaceNode(node) && node.first === script.role)
+        this.#writers.set(`${script.protocol} ${node.label}`, part.role);
       if ("failover" in node) this.#voted.add(node.label);
       if (node.instruction === "WriteToLedger" || node.instruction === "Branch") {
         this.#said.add(node.label);

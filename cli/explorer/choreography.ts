@@ -7,18 +7,22 @@ import { describeNode, stepsByLabel } from "../../codegen/write/describe.ts";
 import { eventName } from "../../dsl/code.ts";
 import type { SourceLocation } from "../../dsl/errors.ts";
 import {
+  allSteps,
   canBeMissing,
   isEventStep,
+  isRace,
   ownerOf,
   partsOf,
   receiversOf,
   rolesAt,
+  rolesIn,
 } from "../../dsl/global.ts";
 import type { Branch, GlobalStep } from "../../dsl/global.ts";
 import { knowledgeIn } from "../../dsl/knowledge.ts";
 import type { KnownWhere } from "../../dsl/knowledge.ts";
 import { isUnbounded, lengthOf, lengthUntil } from "../../dsl/length.ts";
 import type { ProjectedBody } from "../../dsl/projection/local.ts";
+import { strideOf } from "../../dsl/projection/race.ts";
 import { commentOn } from "./comments.ts";
 import type { Detail, Explored, Finding, ShownStep } from "./model.ts";
 import { sentenceOf, timeSpan } from "./words.ts";
@@ -84,6 +88,7 @@ class ChoreographyReader {
       kind: kinds[step.verb],
       ...this.#whoIn(step),
       ...(isEventStep(step) && quorumShown(step)),
+      ...(isRace(step) && { stride: strideOf(step) }),
       says: sentenceOf(step, global.roles),
       about: commentOn(purposeOf(step)),
       does: this.#does(step.label),
@@ -100,6 +105,8 @@ class ChoreographyReader {
   #whoIn(step: Step): Pick<ShownStep, "from" | "to"> {
     const roles = Object.keys(this.#choreography.global.roles);
     if (isEventStep(step)) return { from: [step.by], to: receiversOf(step, roles) };
+    if (isRace(step))
+      return { from: [step.first], to: rolesIn(step, roles).filter((role) => role !== step.first) };
     if ("callee" in step) {
       const playing = Object.values(step.roles);
       return { from: roles.filter((role) => playing.includes(role)), to: [] };
@@ -123,6 +130,7 @@ class ChoreographyReader {
     const fact = this.#known.after.get(step)?.get(step.label);
     const detail = (name: string, text: string | undefined) =>
       text === undefined || text === "" ? [] : [{ name, text }];
+    const isRaced = allSteps(allSteps(global.steps).filter(isRace)).includes(step);
     const isTimed = isEventStep(step) || step.verb === "wait";
     return [
       ...detail("Event on the ledger", isEventStep(step) ? eventName(step.event) : undefined),
@@ -131,7 +139,7 @@ class ChoreographyReader {
       ...detail("Known to", fact?.audience.join(", ")),
       ...detail("Agreement", fact && sameness(fact.view)),
       ...detail("Validated by", isEventStep(step) ? ruleOf(step) : undefined),
-      ...detail("Times out", isEventStep(step) ? patience(step) : callPatience(step)),
+      ...detail("Times out", isEventStep(step) ? patience(step, isRaced) : callPatience(step)),
       ...detail("Latest finish", isTimed ? latest(lengthUntil(global, step)) : undefined),
     ];
   }
@@ -208,12 +216,12 @@ function ruleOf({ accept }: EventStep): string | undefined {
   return said === "" ? accept.text.replaceAll(/\s+/g, " ") : said;
 }
 
-function patience(step: EventStep): string {
+function patience(step: EventStep, isRaced: boolean): string {
   const after = `after ${timeSpan(step.within)}`;
   if ("failover" in step) return `${after}; a majority can then continue without it`;
   return canBeMissing(step)
     ? `${after}; the session continues without it`
-    : `${after}; the session aborts`;
+    : `${after}; ${isRaced ? "its block loses the race" : "the session aborts"}`;
 }
 
 /** Only a call with `each` has a deadline of its own. */

@@ -51,8 +51,9 @@ export function betweenRoles(events: readonly ReceiptEvent[], scene: SignedScene
   return { moments, arrows, places };
 }
 
-function received({ epoch = 0, step }: Moment, lane: number, sender: string): Moment {
-  return { epoch, lane, kind: "heard", step, text: `receives ${step}`, more: `from ${sender}` };
+function received({ epoch = 0, step, winner }: Moment, lane: number, sender: string): Moment {
+  const text = winner === undefined ? `receives ${step}` : `continues with the winner, ${winner}`;
+  return { epoch, lane, kind: "heard", step, text, more: `from ${sender}` };
 }
 
 function receiversOf({ slot, lane, addressee }: Moment, { lanes, steps }: SignedScene): number[] {

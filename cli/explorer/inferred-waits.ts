@@ -151,14 +151,29 @@ function pathOf({ moments }: Written, all: readonly ShownStep[]): readonly Visit
       path.push({ ...step, kind: "tells", from, to, writes: new Map() });
     return step;
   };
+  const skip = ({ label }: ShownStep, count: number) =>
+    turns.set(label, (turns.get(label) ?? 0) + count);
+  const race = (step: ShownStep, stride: number): ShownStep | undefined => {
+    const writes = writesOf(step);
+    const { winner } = moments[Math.min(...writes.values())] ?? {};
+    for (const { label, steps } of step.parts)
+      if (label === winner) walk(steps);
+      else
+        for (const each of new Map(flatSteps(steps).map((one) => [one.label, one])).values())
+          skip(each, stride);
+    path.push({ ...step, kind: "tells", writes });
+    skip(step, 1);
+    return winner === undefined ? step : undefined;
+  };
   const visit = (step: ShownStep): ShownStep | undefined => {
     const { kind, label, parts } = step;
     const inside = parts.flatMap(({ steps }) => steps);
     if (kind === "again" || kind === "gives up") return step;
     if (kind === "choice") return choose(step);
+    if (step.stride !== undefined) return race(step, step.stride);
     if (kind === "tells" || kind === "sleeps" || kind === "runs") {
       path.push({ ...step, writes: writesOf(step) });
-      turns.set(label, (turns.get(label) ?? 0) + 1);
+      skip(step, 1);
     }
     for (;;) {
       const isLast = kind !== "loop" || begun(inside) === Infinity;

@@ -33,6 +33,8 @@ export interface Finding {
 }
 
 export interface ShownStep {
+  /** Of a race: how many iterations the steps of a block skip when it loses. */
+  readonly stride?: number;
   /** Its place among all steps, from 0. */
   readonly id: number;
   readonly label: string;
@@ -119,6 +121,8 @@ export interface Lane {
 }
 
 export interface Moment {
+  /** The block that this record of an arbiter names as the winner. */
+  readonly winner?: string;
   /** Missing where there is no time, but only an order. */
   readonly epoch?: number;
   /** Number of its lane. */

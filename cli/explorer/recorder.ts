@@ -122,7 +122,8 @@ export class Recorder implements Onlooker {
     const step = this.#cast.awaitedIn(notice);
     const before = this.#open.get(lane);
     const isSame = before?.step === step && before.missing.join() === missing.join();
-    if (isSame) return;
+    // A wait inside a block says more than the wait for the winner.
+    if (isSame || (before !== undefined && this.#cast.isRace(notice.step))) return;
     this.#end(lane);
     const from = Math.max(this.#moments.length - 1, 0);
     const at = part.step ?? notice.step;

@@ -1,11 +1,13 @@
 /** A signed event as a moment in the lane of the role that wrote it. */
 import { addresseeOf } from "../../runtime/event/addressed.ts";
 import { computedStep, isComputedStep } from "../../runtime/event/computed.ts";
+import { isRulingOf, wonStep } from "../../runtime/event/race.ts";
 import { openedStep, recordStep } from "../../runtime/event/record.ts";
 import type { SessionRecord } from "../../runtime/event/record.ts";
 import { printable } from "../../runtime/event/show.ts";
 import { votedLabel } from "../../runtime/event/vote.ts";
 import type { ReceiptEvent } from "../../runtime/index.ts";
+import { valueInWords } from "../../runtime/receipt/words.ts";
 import { timeText } from "./model.ts";
 import type { Lane, Moment, ShownStep } from "./model.ts";
 import { payloadText, withDurations } from "./reworded.ts";
@@ -26,7 +28,8 @@ type Deed = Pick<Moment, "text"> & Partial<Moment>;
 export function momentOf(event: ReceiptEvent, scene: SignedScene): Moment {
   const { lanes, steps, start } = scene;
   const lane = laneOf(event.author, lanes, writersOf(event.step, steps));
-  const { more = "", ...deed } = messageOf(event, scene) ?? recordOf(event, scene);
+  const { more = "", ...deed } =
+    messageOf(event, scene) ?? rulingOf(event, steps) ?? recordOf(event, scene);
   const epoch = event.epoch - start;
   return { epoch, lane, kind: "wrote", step: "", ...deed, more: withNames(more, lanes) };
 }
@@ -51,6 +54,26 @@ function messageOf(event: ReceiptEvent, scene: SignedScene): Deed | undefined {
   if (addressee === undefined) return { ...sent, text: `sends ${label}` };
   const receiver = partyName(addressee, scene.lanes, step.to);
   return { ...sent, addressee, text: `sends ${label} to ${receiver}` };
+}
+
+function rulingOf(
+  { step, says, turn }: ReceiptEvent,
+  steps: readonly ShownStep[],
+): Deed | undefined {
+  const { label = "", parts = [] } = raceOf(step, steps) ?? {};
+  const block = parts.find((part) => says === valueInWords({ block: part.label }))?.label;
+  if (block === undefined) return undefined;
+  if (step !== wonStep(label)) return { step: label, text: `records that ${block} has timed out` };
+  return {
+    step: label,
+    slot: { label, turn },
+    winner: block,
+    text: `records that ${block} has won`,
+  };
+}
+
+function raceOf(record: string, steps: readonly ShownStep[]): ShownStep | undefined {
+  return steps.find(({ label, stride }) => stride !== undefined && isRulingOf(record, label));
 }
 
 function recordOf(
@@ -80,7 +103,9 @@ function recordOf(
 function writersOf(step: string, steps: readonly ShownStep[]): readonly string[] | undefined {
   if (isComputedStep(step)) return writersOf(step.slice(computedStep("").length), steps);
   const role = recordStep(step)?.role ?? continuingRole(step);
-  return role === undefined ? stepOf(votedLabel(step) ?? step, steps)?.from : [role];
+  return role === undefined
+    ? (raceOf(step, steps) ?? stepOf(votedLabel(step) ?? step, steps))?.from
+    : [role];
 }
 
 function continuingRole(step: string): string | undefined {

@@ -36,6 +36,8 @@ export function sentenceOf(step: GlobalStep<unknown>, kinds: Kinds): string {
     case "again":
       return `back to the start of ${step.label}`;
     case "parallel":
+      if (step.first !== undefined)
+        return `these blocks race, and ${step.first} records the first to end`;
       return "these blocks run in parallel";
     case "call": {
       const each =

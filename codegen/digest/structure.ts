@@ -1,6 +1,6 @@
 /** The steps of a choreography as data to hash. A new option may only add to it where the option is used. */
 import { createHash } from "node:crypto";
-import type { Call, EventStep, GlobalStep, GlobalType, Wait } from "../../dsl/global.ts";
+import type { Call, EventStep, GlobalStep, GlobalType, Parallel, Wait } from "../../dsl/global.ts";
 import { everyone } from "../../dsl/role.ts";
 import type { SourceCode } from "../read/source.ts";
 import type { Tree } from "./canonical.ts";
@@ -24,7 +24,11 @@ export function structureOf(global: GlobalType<SourceCode>, code: CodeForms): ob
   return {
     name,
     roles: Object.entries(roles),
-    session: session.replaceAll("→", ".").split(/\s+/).join(""),
+    session: session
+      .replaceAll("→", ".")
+      .replaceAll(/(\{\s*(?:(?:all|any)\s+)?\w+)\s+in\s+(?=\w)/g, "$1∈")
+      .split(/\s+/)
+      .join(""),
     abort: code.event(abort),
     steps: steps.map((step) => structureOfStep(step, code)),
     result,
@@ -70,7 +74,12 @@ function structureOfStep(step: GlobalStep<SourceCode>, code: CodeForms): Tree {
     case "again":
       return [step.verb, step.label];
     case "parallel":
-      return [step.verb, step.label, step.blocks.map((part) => structureOfPart(part, code))];
+      return [
+        step.verb,
+        step.label,
+        step.blocks.map((part) => structureOfPart(part, code)),
+        ...raceOf(step, code),
+      ];
     case "call": {
       const { verb, label, callee, roles, params, onAbort } = step;
       const called = [
@@ -141,6 +150,10 @@ function eachOf(step: Call<SourceCode>, code: CodeForms): readonly Tree[] {
   const { each, atLeast = 0, within = 0, onTimeout = "" } = step;
   if (each === undefined) return [];
   return ["each", each, code.option(atLeast), code.option(within), onTimeout];
+}
+
+function raceOf({ first, margin = 0 }: Parallel<SourceCode>, code: CodeForms): readonly Tree[] {
+  return first === undefined ? [] : ["first", first, code.option(margin)];
 }
 
 function vetoOf({ vetoedBy, atLeast = 1 }: Wait<SourceCode>, code: CodeForms): readonly Tree[] {

@@ -75,7 +75,11 @@ function drawStep<Code>(step: GlobalStep<Code>, kinds: Kinds): readonly string[]
     case "again":
       return [noteOver(roles, `repeat ${step.label}`)];
     case "parallel":
-      return drawParts("par", "and", step.blocks, "", kinds);
+      if (step.first === undefined) return drawParts("par", "and", step.blocks, "", kinds);
+      return [
+        ...drawParts("par", "and", step.blocks, "(the first to end wins)", kinds),
+        noteOver([step.first], "records the winner, and the other blocks stop"),
+      ];
     case "call":
       return drawCall(step, roles);
     case "acquire":

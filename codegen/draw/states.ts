@@ -62,10 +62,17 @@ class Drawing {
         this.connect(entries, loops.get(node.label) ?? "[*]");
         return [];
       case "Fork": {
-        const [fork, join] = [this.state("<<fork>>"), this.state("<<join>>")];
+        const [fork, join] = [
+          this.state("<<fork>>"),
+          this.state(node.first === undefined ? "<<join>>" : "<<choice>>"),
+        ];
         this.connect(entries, fork);
         this.connect(this.parts(node.blocks, fork, loops), join);
-        return [{ state: join }];
+        if (node.first === undefined) return [{ state: join }];
+        // A block in which the role has no step can win too.
+        for (const label of node.label.split(" || "))
+          if (!(label in node.blocks)) this.connect([{ state: fork, label }], join);
+        return [{ state: join, label: `${node.first} records the first` }];
       }
       case "Abort":
       case "AwaitAbort":

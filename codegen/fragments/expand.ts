@@ -172,7 +172,7 @@ class Expander {
     const verb = ts.isPropertyAccessExpression(call.expression) ? call.expression.name.text : "";
     if (ts.isArrowFunction(node)) return this.#part(node);
     if (!ts.isObjectLiteralExpression(node)) return this.#folded(node);
-    return this.#options(node, verb === "parallel" ? "branches" : "");
+    return this.#options(node, verb === "parallel" && node === call.arguments[1] ? "branches" : "");
   }
 
   /** A branch, a block or a loop's body. */

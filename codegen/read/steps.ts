@@ -2,7 +2,7 @@
 import { Node } from "ts-morph";
 import type { CallExpression, Expression } from "ts-morph";
 import type { SourceLocation } from "../../dsl/errors.ts";
-import type { Abort, AmountCode, Branch, GlobalStep } from "../../dsl/global.ts";
+import type { Abort, AmountCode, Branch, GlobalStep, Parallel } from "../../dsl/global.ts";
 import { ProtocolError, everyone } from "../../dsl/index.ts";
 import { sharedUndo, sharedWithout } from "../../dsl/check/needed.ts";
 import { present } from "../../dsl/present.ts";
@@ -116,7 +116,7 @@ function readStep(call: CallExpression, reading: Reading): GlobalStep<SourceCode
       return { verb, label: labelOf(call) };
     case "parallel": {
       const blocks = readParts(argument(call, 1), reading);
-      return { verb, label: labelOf(call), blocks };
+      return { verb, label: labelOf(call), ...readArbiter(call, reading), blocks };
     }
     case "call": {
       const options = stepOptions(call);
@@ -139,6 +139,15 @@ function readStep(call: CallExpression, reading: Reading): GlobalStep<SourceCode
     default:
       throw refuse(verbNode(call), `'${verb}' is not a verb of the language`, `Use ${verbs}`);
   }
+}
+
+function readArbiter(
+  call: CallExpression,
+  { defaults }: Reading,
+): Pick<Parallel<SourceCode>, "first" | "margin"> {
+  if (call.getArguments().length < 3) return {};
+  const first = optionsOf("parallel", argument(call, 2), false).text("first");
+  return { first, ...present({ margin: defaults.within }) };
 }
 
 function readLocal(call: CallExpression, reading: Reading): GlobalStep<SourceCode> {

@@ -47,7 +47,12 @@ function pieceOf<Code>(step: GlobalStep<Code>): Piece {
     case "again":
       return step.label;
     case "parallel":
-      return { opens: "(", closes: ")", between: " ||", parts: partsOf(step.blocks) };
+      return {
+        opens: step.first === undefined ? "(" : "first (",
+        closes: ")",
+        between: " ||",
+        parts: partsOf(step.blocks),
+      };
     case "call":
       return (
         step.label + (step.each === undefined ? mark(step.onAbort) : `*${mark(step.onTimeout)}`)

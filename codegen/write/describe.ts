@@ -45,6 +45,8 @@ export function describeNode(node: ProjectedNode<SourceCode>, steps: StepsByLabe
     case "Again":
       return `${node.label}: once more.`;
     case "Fork":
+      if (node.first !== undefined)
+        return `${node.label}: race, until ${node.first} records the first block to end.`;
       return `${node.label}: side by side.`;
     case "RunSubProtocol":
       return `${node.label}: ${running(node.label, steps)} as ${node.as}${forEach(node)}${orGoOn(node.onAbort ?? node.onTimeout)}.`;

@@ -36,7 +36,11 @@ interface UntypedChain {
   choice(label: string, options: UntypedChoice): UntypedChain;
   rec(label: string, options: StepOptions, body: UntypedPart): UntypedChain;
   again(label: string): UntypedChain;
-  parallel(label: string, blocks: Readonly<Record<string, UntypedPart>>): UntypedChain;
+  parallel(
+    label: string,
+    blocks: Readonly<Record<string, UntypedPart>>,
+    options?: StepOptions,
+  ): UntypedChain;
   call(label: string, options: UntypedCall): UntypedChain;
   acquire(label: string, options: UntypedCall): UntypedChain;
   release(label: string, options: UntypedCall): UntypedChain;
@@ -109,8 +113,11 @@ function extend(open: OpenType, within: unknown): UntypedChain {
       return add({ ...step, ...bound, steps: part(label, body).steps });
     },
     again: (label: string) => add({ verb: "again", label }),
-    parallel: (label: string, blocks: Readonly<Record<string, UntypedPart>>) =>
-      add({ verb: "parallel", label, blocks: parts(blocks) }),
+    parallel: (
+      label: string,
+      blocks: Readonly<Record<string, UntypedPart>>,
+      options: StepOptions = {},
+    ) => add({ ...checked("parallel", label, options), blocks: parts(blocks) }),
     call: calling("call"),
     acquire: calling("acquire"),
     release: calling("release"),
@@ -130,6 +137,7 @@ function completed(verb: string, label: string, given: StepOptions, within: unkn
   const { schema, result: _, retry: _retry, ...options } = given;
   if (verb === "local") return { action: passedAction, ...options };
   if (verb === "choice") return { decide: passedAction, ...options };
+  if ("first" in options && within !== undefined) return { ...options, margin: within };
   const isTimed = within === undefined || options["within"] !== undefined;
   const timed = isTimed ? options : { ...options, within, isHeadWithin: true };
   if (!eventVerbs.has(verb)) return verb === "abort" ? timed : options;
@@ -211,7 +219,7 @@ const optionNames: Readonly<Record<Verb, readonly string[]>> = Object.freeze({
   choice: ["by", "only", "decide", "branches", "retry"],
   rec: ["atMost", "until", "last"],
   again: [],
-  parallel: [],
+  parallel: ["first"],
   call: [...nested, "inputs", "each", "atLeast", "within", "onTimeout", "onAbort"],
   acquire: [...nested, "lock"],
   release: [...nested, "lock"],

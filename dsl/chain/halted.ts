@@ -29,7 +29,7 @@ export interface Halted {
   choice(label: string, options: HaltedOptions): Halted;
   rec(label: string, options: HaltedOptions, body: (chain: Halted) => unknown): Halted;
   again(label: string): Halted;
-  parallel(label: string, blocks: HaltedParts): Halted;
+  parallel(label: string, blocks: HaltedParts, options?: unknown): Halted;
   call(label: string, options: HaltedOptions): Halted;
   acquire(label: string, options: HaltedOptions): Halted;
   release(label: string, options: HaltedOptions): Halted;

@@ -69,7 +69,7 @@ export type OpenAfterBlocks<Open, Ends> = Exclude<
 >;
 
 /** A lock that is used, among what is declared. */
-type UsedLock<Lock extends string> = `~lock ${Lock}`;
+export type UsedLock<Lock extends string> = `~lock ${Lock}`;
 
 /** `Upper` is taken while `Lower` is held. */
 type LockOrder<Lower extends string, Upper extends string> = `~locks ${Lower} < ${Upper}`;

@@ -10,6 +10,7 @@ import type {
   MemberChoiceStep,
   Nil,
   ParallelStep,
+  RaceStep,
   RecStep,
   Snoc,
   StepAfter,
@@ -45,6 +46,7 @@ import type {
   StepsIn,
   ViewsIn,
 } from "./parts.ts";
+import type { RaceLabel, RaceOptions } from "./race.ts";
 
 type DecideContext<
   H extends HeadType,
@@ -116,12 +118,17 @@ type ChoiceLabel<
       : never
   : Rest["choice"];
 
-type ParallelLabel<Rest extends SessionRest, B, L> = L extends Rest["parallel"]
+type ParallelLabel<
+  Rest extends SessionRest,
+  B,
+  L,
+  First extends string,
+> = L extends Rest["parallel"]
   ? true extends IsUnjudged<B>
     ? L
     : BlocksFault<Rest["parts"], B, L> extends infer Fault
       ? [Fault] extends [never]
-        ? L
+        ? RaceLabel<Rest, B, L, First>
         : Fault
       : never
   : Rest["parallel"];
@@ -312,16 +319,24 @@ export interface ParallelVerb<
   Open extends string,
 > {
   /**
-   * Runs blocks concurrently. The next step waits for all of them.
+   * Runs blocks concurrently. The next step waits for all of them. In a race, `first ( A || B )`, it waits only for
+   * the first to end: the others stop, their steps are undone, and their values are `undefined`.
    *
    * @param label the first labels of the blocks, as in `"Ship || Bill"`
    * @param blocks the blocks, by their first labels
+   * @param options for a race, its arbiter
    */
-  <const B, const L extends string = Rest["label"], const Names extends string = never>(
-    label: ParallelLabel<Rest, B, L>,
+  <
+    const B,
+    const L extends string = Rest["label"],
+    const Names extends string = never,
+    const First extends H["ones"] = never,
+  >(
+    label: ParallelLabel<Rest, B, L, First>,
     blocks: Parts<H, Facts, Rest["parts"], string, Views, Declared, Open, B> & {
       readonly [K in Names]: unknown;
     },
+    options?: RaceOptions<First>,
   ): AfterParts<
     Rest["parallel"],
     L,
@@ -330,9 +345,17 @@ export interface ParallelVerb<
     Chain<
       H,
       Rest["next"],
-      Facts & ParallelFacts<Rest["parts"], B>,
+      Facts &
+        (Rest["form"] extends "race"
+          ? ChoiceFacts<Rest["parts"], B>
+          : ParallelFacts<Rest["parts"], B>),
       Views | ViewsIn<B[keyof B]>,
-      Snoc<Steps, ParallelStep<L, PartSteps<Rest["parts"], B>>>,
+      Snoc<
+        Steps,
+        Rest["form"] extends "race"
+          ? RaceStep<L, PartSteps<Rest["parts"], B>, First>
+          : ParallelStep<L, PartSteps<Rest["parts"], B>>
+      >,
       Declared & PartDeclared<Rest["parts"], B, L>,
       OpenAfterParallel<Open, B>
     >

@@ -11,6 +11,7 @@ import type {
   FactsInside,
   HeadType,
   Nil,
+  RaceStep,
   RecStep,
   SimpleStep,
   Snoc,
@@ -123,7 +124,9 @@ type IsJump<Step> =
       ? EndsInJump<Body>
       : Step extends AgainStep<string> | AbortStep<string>
         ? true
-        : false;
+        : Step extends RaceStep<string, infer Blocks, string>
+          ? AllEndInJump<Blocks>
+          : false;
 
 type AllEndInJump<Parts> =
   Parts extends Snoc<infer Init, StepsPart<string, infer Steps>>

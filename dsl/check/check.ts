@@ -17,6 +17,7 @@ import { readSession } from "./notation.ts";
 import { checkOrder } from "./order.ts";
 import { problemAt, textOrder } from "./problem.ts";
 import type { Problem } from "./problem.ts";
+import { checkRaces } from "./races.ts";
 import { checkRecursion } from "./recursion.ts";
 import { headFaults, roleFaults } from "./roles.ts";
 import { countFaults, timeFaults } from "./time.ts";
@@ -58,7 +59,7 @@ function checkWhole<Code>(
   projectRole: ProjectRole<Code>,
 ): readonly Problem<Code>[] {
   const { steps } = global;
-  const branches = checkBranches(steps);
+  const branches = [...checkBranches(steps), ...checkRaces(global)];
   const whole = [...branches, ...checkRecursion(steps), ...checkLocks(steps)];
   const sound = [...found, ...branches].every(({ code }) => !unprojectable.test(code));
   if (!sound) return whole;

@@ -6,6 +6,7 @@ import { lockRules } from "./locks.ts";
 import { longFormRules } from "./long-form.ts";
 import { notationRules } from "./notation.ts";
 import { orderRules } from "./order.ts";
+import { raceRules } from "./races.ts";
 import { recursionRules } from "./recursion.ts";
 import { riskRules } from "./risks.ts";
 import { roleRules } from "./roles.ts";
@@ -107,6 +108,7 @@ export const diagnostics = Object.freeze({
   ...roleRules,
   ...knowledgeRules,
   ...branchRules,
+  ...raceRules,
   ...recursionRules,
   ...callRules,
   ...lockRules,

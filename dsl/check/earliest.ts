@@ -34,7 +34,7 @@ function after(step: GlobalStep<unknown>, times: Times): Times | undefined {
     case "choice":
     case "parallel": {
       const ends = partsOf(step).flatMap((part) => earliestEnds(part.steps, times) ?? []);
-      const pick = step.verb === "choice" ? Math.min : Math.max;
+      const pick = step.verb === "choice" || step.first !== undefined ? Math.min : Math.max;
       if (ends.length === 0) return undefined;
       return changed(times, (role, at) => pick(...ends.map((end) => end.get(role) ?? at)));
     }

@@ -6,10 +6,12 @@ import {
   allSteps,
   calleesIn,
   collectorsOf,
+  isRace,
   ownerOf,
   partsOf,
   receiversOf,
   rolesAt,
+  rolesIn,
 } from "../global.ts";
 import type {
   Abort,
@@ -114,7 +116,13 @@ class TimeWalk<Code> {
       case "choice":
       case "parallel": {
         const ends = partsOf(step).flatMap((part) => this.sequence(part.steps, lags, played) ?? []);
-        return ends.reduce<Lags | undefined>((all, end) => end.or(all), undefined);
+        const end = ends.reduce<Lags | undefined>((all, each) => each.or(all), undefined);
+        if (!isRace(step)) return end;
+        const arbiter = playerOf(step.first, played);
+        return rolesIn(step, played.roles).reduce(
+          (now, role) => now?.receive(playerOf(role, played), arbiter),
+          end,
+        );
       }
       case "call":
       case "acquire":

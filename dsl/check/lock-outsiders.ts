@@ -67,6 +67,7 @@ class OutsiderWalk<Code> {
         return [];
       case "parallel": {
         const ends = step.blocks.map(({ steps }) => this.sequence(steps, before));
+        if (step.first !== undefined) return distinct(ends.flat());
         const remains = (each: Outsider): boolean => ends.every((end) => has(end, each));
         return distinct(ends.flat().filter((each) => !before.includes(each) || remains(each)));
       }

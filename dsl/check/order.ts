@@ -6,6 +6,7 @@ import type { SessionBranch, SessionItem, SessionStep, SessionTree } from "../se
 import { longFormFaults } from "./long-form.ts";
 import { nearest, problemAt } from "./problem.ts";
 import type { Fault, Part, Problem } from "./problem.ts";
+import { arbiterFault } from "./races.ts";
 
 export const orderRules = Object.freeze({
   AURA1001: {
@@ -252,8 +253,10 @@ function kindFault<Code>(
   step: GlobalStep<Code>,
   item: Exclude<SessionItem, SessionStep>,
 ): Fault<Code> | undefined {
-  if (step.verb === item.kind) return undefined;
-  return { code: "AURA1010", ...wrongVerb(item.kind, item.label) };
+  const isRace = item.kind === "parallel" && item.isRace === true;
+  if (step.verb === item.kind)
+    return step.verb === "parallel" ? arbiterFault(step, isRace) : undefined;
+  return { code: "AURA1010", ...wrongVerb(isRace ? "race" : item.kind, item.label) };
 }
 
 function markFault<Code>(step: GlobalStep<Code>, item: SessionStep): readonly Fault<Code>[] {

@@ -86,8 +86,9 @@ export function roleFaults<Code>(step: GlobalStep<Code>, global: RolesOf): reado
       return step.only === undefined ? [] : [{ code: "AURA1105", ...onlyOfEveryone }];
     case "rec":
     case "again":
-    case "parallel":
       return [];
+    case "parallel":
+      return step.first === undefined ? [] : roleFault(step.first, "one", global);
     case "call":
     case "acquire":
     case "release":

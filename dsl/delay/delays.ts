@@ -7,9 +7,11 @@ import {
   calleesIn,
   collectorsOf,
   isEventStep,
+  isRace,
   partsOf,
   receiversOf,
   rolesAt,
+  rolesIn,
 } from "../global.ts";
 import type {
   AmountCode,
@@ -18,6 +20,7 @@ import type {
   EventStep,
   GlobalStep,
   GlobalType,
+  Race,
   Rec,
   Steps,
 } from "../global.ts";
@@ -75,7 +78,10 @@ interface Frame<Code> {
   readonly lags?: StepLag[];
 }
 
-const [FAILED, ABORTED] = ["(failed)", "(aborted)"];
+const [FAILED, ABORTED, START] = ["(failed)", "(aborted)", "(start)"];
+
+/** Epochs that an arbiter has for its record if the head has no `within`. */
+const RACE_MARGIN = 60;
 
 /** The delays of a well-formed choreography. */
 export function delaysIn<Code>(global: Pick<GlobalType<Code>, "roles" | "steps">): Delays<Code> {
@@ -112,13 +118,15 @@ class DelayWalk<Code> {
   ): Delays<Code> {
     const timed = [steps, ...calleesIn(steps).map((callee) => callee.steps)]
       .flatMap((each) => allSteps(each))
-      .filter((step) => "isHeadWithin" in step || "onAbort" in step || "each" in step);
+      .filter(
+        (step) => "isHeadWithin" in step || isRace(step) || "onAbort" in step || "each" in step,
+      );
     const players = new Map(Object.keys(roles).map((role) => [role, role]));
     const start = { scope, path: [], players, inherited: (): Time<Code> => Span.of(0) };
     const hasFeedback = timed.some(
       (step) => "onTimeout" in step || "onAbort" in step || "each" in step,
     );
-    let isOpen = timed.some((step) => "isHeadWithin" in step);
+    let isOpen = timed.some((step) => "isHeadWithin" in step || isRace(step));
     for (let round = 0; isOpen; round += 1) {
       const found = new Map(this.#known);
       const frame = { ...start, exits: new Map(), found };
@@ -166,6 +174,7 @@ class DelayWalk<Code> {
   ): Apart<Code> | undefined {
     if (isEventStep(step) || step.verb === "abort") return this.#written(step, drift, frame);
     if ("callee" in step) return this.#called(step, drift, frame);
+    if (isRace(step)) return this.#raced(step, drift, frame);
     switch (step.verb) {
       case "wait": {
         const asleep = playing(rolesAt(step.at, [...frame.players.keys()]), frame);
@@ -222,16 +231,8 @@ class DelayWalk<Code> {
     const receivers = playing(step.verb === "abort" ? others : receiversOf(step, roles), frame);
     const [author = step.by] = playing([step.by], frame);
     const path = [...frame.path, step.label];
-    for (const role of "isHeadWithin" in step ? receivers : []) {
-      const key = keyOf(path, role);
-      const needed = drift.behind(author, role).minus(frame.inherited(path, role));
-      this.#inherited.set(key, frame.inherited);
-      frame.found?.set(key, {
-        path,
-        role,
-        span: needed.max(frame.found.get(key)?.span ?? Span.of(0)),
-      });
-    }
+    for (const role of "isHeadWithin" in step ? receivers : [])
+      this.#need({ path, role, span: drift.behind(author, role) }, frame);
     if (frame.lags !== undefined && frame.found !== undefined && step.verb !== "abort") {
       const behind = new Map(receivers.map((role) => [role, drift.behind(author, role).literal()]));
       frame.lags.push({ step, path, author, behind, isInLoop: frame.scope.turns !== 1 });
@@ -249,6 +250,50 @@ class DelayWalk<Code> {
       drift.map((_, b) => drift.behind(author, b)),
     );
     return undefined;
+  }
+
+  #need({ path, role, span }: StepDelay<Code>, { inherited, found }: Frame<Code>): void {
+    const key = keyOf(path, role);
+    this.#inherited.set(key, inherited);
+    found?.set(key, {
+      path,
+      role,
+      span: span.minus(inherited(path, role)).max(found.get(key)?.span ?? Span.of(0)),
+    });
+  }
+
+  /** Any block may win, and the arbiter's record follows it. Each role waits for that as long as the block can take. */
+  #raced(race: Race<unknown>, drift: Apart<Code>, frame: Frame<Code>): Apart<Code> | undefined {
+    const { label, first: by, blocks, margin = RACE_MARGIN } = race;
+    const [author = by] = playing([by], frame);
+    const receivers = playing(
+      rolesIn(race, [...frame.players.keys()]).filter((role) => role !== by),
+      frame,
+    );
+    const within = spanOf(margin, frame.scope);
+    const aside = { ...frame, exits: new Map(), found: undefined };
+    for (const block of frame.found === undefined ? [] : blocks) {
+      const length = this.#sequence(block.steps, drift.withCopy(author, START), aside)
+        ?.behind(author, START)
+        .plus(within);
+      if (length === undefined) continue;
+      const path = [...frame.path, label, block.label];
+      for (const role of receivers)
+        this.#need({ path, role, span: drift.behind(author, role).plus(length) }, frame);
+    }
+    const step = {
+      verb: "broadcast",
+      label,
+      by,
+      event: label,
+      payload: label,
+      within: margin,
+      isHeadWithin: true,
+    } as const;
+    const record = { step, author, receivers, within, patience: () => within };
+    return blocks
+      .flatMap(({ steps }) => this.#sequence(steps, drift, frame) ?? [])
+      .reduce<Apart<Code> | undefined>((all, end) => afterEvent(end, record).or(all), undefined);
   }
 
   #turns(rec: Rec<unknown>, drift: Apart<Code>, frame: Frame<Code>): Apart<Code> | undefined {

@@ -51,6 +51,14 @@ export class Drift<Leaf> {
     return new Drift(this.#kinds, (a, b) => change(a, b, this.behind(a, b)));
   }
 
+  /** Adds a role that is where `role` is now. If it takes no step, the drift against it measures time. */
+  withCopy(role: string, copy: string): Drift<Leaf> {
+    const original = (name: string): string => (name === copy ? role : name);
+    return new Drift({ ...this.#kinds, [copy]: "one" }, (a, b) =>
+      this.behind(original(a), original(b)),
+    );
+  }
+
   /** Either of two ways led here. */
   or(other: Drift<Leaf> | undefined): Drift<Leaf> {
     return other === undefined ? this : this.map((a, b, span) => span.max(other.behind(a, b)));

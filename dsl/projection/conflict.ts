@@ -82,6 +82,7 @@ function inWords<Code>(node: ProjectedNode<Code> | undefined): string {
     case "Again":
       return `goes back to ${node.label}`;
     case "Fork":
+      if (node.first !== undefined) return `takes part in the race ${node.label}`;
       return `does ${Object.keys(node.blocks).join(" and ")} side by side`;
     case "RunSubProtocol":
       return `takes part in ${node.label}`;

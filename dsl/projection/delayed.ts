@@ -24,6 +24,10 @@ export function withDelays<Code>(
       .filter(({ path }) => path[0] === label && path.length > 1 === isCall)
       .map((delay) => [delay.path.slice(1).join(" "), writtenOf(delay)] as const)
       .filter(([, written]) => written !== 0);
+  const inside = (label: string) => {
+    const found = delaysAt(label, true);
+    return found.length > 0 && { delays: Object.fromEntries(found) };
+  };
   const inEach = (parts: Readonly<Record<string, ProjectedBody<Code>>>) =>
     Object.fromEntries(Object.entries(parts).map(([name, part]) => [name, part.map(delayed)]));
   const delayed = (node: ProjectedNode<Code>): ProjectedNode<Code> => {
@@ -33,11 +37,9 @@ export function withDelays<Code>(
       case "Loop":
         return { ...node, steps: node.steps.map(delayed) };
       case "Fork":
-        return { ...node, blocks: inEach(node.blocks) };
-      case "RunSubProtocol": {
-        const inside = delaysAt(node.label, true);
-        return inside.length === 0 ? node : { ...node, delays: Object.fromEntries(inside) };
-      }
+        return { ...node, ...inside(node.label), blocks: inEach(node.blocks) };
+      case "RunSubProtocol":
+        return { ...node, ...inside(node.label) };
       case "WriteToLedger":
       case "AwaitEvent":
       case "AwaitThreshold":

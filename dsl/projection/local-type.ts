@@ -96,6 +96,13 @@ export interface LocalFork<L extends string, Blocks> {
   readonly blocks: Blocks;
 }
 
+export interface LocalRace<L extends string, Blocks, First extends string> extends LocalFork<
+  L,
+  Blocks
+> {
+  readonly first: First;
+}
+
 export interface LocalAbort {
   readonly instruction: "Abort";
 }

@@ -2,6 +2,7 @@
 
 import type { Delay } from "../amount.ts";
 import type { AmountCode } from "../global.ts";
+import type { RaceFields } from "./script.ts";
 
 /** A list of instructions; one that does not end in a jump or an end falls through. */
 export type ProjectedBody<Code> = readonly ProjectedNode<Code>[];
@@ -111,7 +112,7 @@ interface ProjectedLoop<Code> {
   readonly steps: ProjectedBody<Code>;
 }
 
-interface ProjectedFork<Code> {
+interface ProjectedFork<Code> extends Partial<RaceFields<string, AmountCode<Code>>> {
   readonly instruction: "Fork";
   readonly label: string;
   readonly blocks: Readonly<Record<string, ProjectedBody<Code>>>;
@@ -214,7 +215,7 @@ function nodeText<Code>(node: ProjectedNode<Code>): string {
     case "Again":
       return node.label;
     case "Fork":
-      return `( ${Object.values(node.blocks).map(listText).join(" || ")} )`;
+      return `${node.first === undefined ? "" : "first "}( ${Object.values(node.blocks).map(listText).join(" || ")} )`;
     case "Abort":
       return "abort";
     case "AwaitAbort":

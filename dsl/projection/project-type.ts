@@ -37,6 +37,7 @@ import type {
   LocalFork,
   LocalGather,
   LocalLoop,
+  LocalRace,
   LocalReturn,
   LocalSelect,
   LocalWait,
@@ -206,7 +207,9 @@ type ProjectComposite<Step, Role extends string, Next, Env> =
       : Step extends AgainStep<infer L>
         ? GoBack<L, Env>
         : Step extends ParallelStep<infer L, infer Blocks>
-          ? ProjectParallel<L, BlockBodies<Blocks, Role, Next, Env>, Next>
+          ? Step extends { readonly first: infer First extends string }
+            ? ProjectRace<L, Blocks, First, Role, Next>
+            : ProjectParallel<L, BlockBodies<Blocks, Role, Next, Env>, Next>
           : Step extends AbortStep<infer By>
             ? Role extends By
               ? Then<LocalAbort, Done>
@@ -321,6 +324,21 @@ type ProjectBlock<Steps, Role extends string, Next, Env> =
       : Apart
     : never;
 
+/** After its blocks, every role but the arbiter waits for the record. */
+type ProjectRace<L extends string, Blocks, First extends string, Role extends string, Next> =
+  PartTakesPart<Blocks, Role, never> extends true
+    ? BlockBodies<
+        Blocks,
+        Role,
+        FallThrough,
+        Role extends First ? Outside : EnvType<Nil, WaitsAfter>
+      > extends infer Own
+      ? Own extends AnyConflictType
+        ? Own
+        : Then<LocalRace<L, Own, First>, Next>
+      : never
+    : Next;
+
 type ProjectParallel<L extends string, Blocks, Next> = Blocks extends AnyConflictType
   ? Blocks
   : [keyof Blocks] extends [never]
@@ -339,7 +357,7 @@ type TakesPart<Steps, Role extends string, Inside extends string> =
       : TakesPart<Init, Role, Inside>
     : false;
 
-type ActsIn<Step, Role extends string, Inside extends string> =
+export type ActsIn<Step, Role extends string, Inside extends string> =
   Step extends ChoiceStep<string, infer By, infer Branches>
     ? Role extends By
       ? true

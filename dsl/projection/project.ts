@@ -19,6 +19,8 @@
  *                                       G↾r                         else
  *     (again X)↾r                    =  X
  *     (( G₁ || … || Gₙ ) . G)↾r      =  ( G₁↾r || … || Gₙ↾r ) . G↾r
+ *     (first ( Gᵢ ) . G)↾r           =  first ( Gᵢ↾r ) . G↾r        r takes part in some Gᵢ
+ *                                       G↾r                         else
  *     (call A with roles . G)↾r      =  A . G↾r                     r plays in it
  *                                       G↾r                         else
  *     (abort by p)↾r                 =  abort                       r = p
@@ -31,12 +33,14 @@ import { sameCode } from "../code.ts";
 import type { SameCode } from "../code.ts";
 import { ProtocolError } from "../errors.ts";
 import type { GlobalStep, GlobalType, Parallel, Rec } from "../global.ts";
+import { takesPart, isRace } from "../global.ts";
 import { knowledgeIn } from "../knowledge.ts";
 import { everyone } from "../role.ts";
 import { projectChoice } from "./choice.ts";
 import { withDelays } from "./delayed.ts";
 import type { ProjectedBody } from "./local.ts";
 import { followedBy, waitsNext } from "./merge.ts";
+import { raceFields } from "./race.ts";
 import { projectStep } from "./step.ts";
 import { enterLoop, goesBackTo, truncated } from "./unfold.ts";
 import type { Env, Projection } from "./unfold.ts";
@@ -139,20 +143,26 @@ function projectRec<Code>(
 }
 
 function projectParallel<Code>(
-  { label, blocks }: Parallel<Code>,
+  step: Parallel<Code>,
   next: ProjectedBody<Code>,
   env: Env<Code>,
 ): Projection<Code> {
+  const { label, blocks } = step;
   const parts: [string, ProjectedBody<Code>][] = [];
   for (const block of blocks) {
-    const part = projectBlock(block.steps, next, env);
+    // In a race, every role but the arbiter next waits for the record.
+    const part = isRace(step)
+      ? projectBlock(block.steps, [], { ...env, waitsAfter: env.role !== step.first })
+      : projectBlock(block.steps, next, env);
     if (part.conflict !== undefined) return part;
     if (part.body.length > 0) parts.push([block.label, part.body]);
   }
+  const fork = { instruction: "Fork", label, blocks: Object.fromEntries(parts) } as const;
+  if (isRace(step) && takesPart([step], env.role, []))
+    return { body: [{ ...fork, ...raceFields(step, env) }, ...next] };
   const [only, ...others] = parts;
   if (only === undefined) return { body: next };
-  if (others.length === 0) return { body: followedBy(only[1], next) };
-  return { body: [{ instruction: "Fork", label, blocks: Object.fromEntries(parts) }, ...next] };
+  return { body: others.length === 0 ? followedBy(only[1], next) : [fork, ...next] };
 }
 
 /** A block by itself. If a branch in it aborts, a role that only waits after the blocks need not be told. */
@@ -172,45 +182,4 @@ function projectBlock<Code>(
  */
 function participates<Code>({ label, steps }: Rec<Code>, role: string): boolean {
   return takesPart(steps, role, [label]);
-}
-
-function takesPart<Code>(
-  steps: readonly GlobalStep<Code>[],
-  role: string,
-  inside: readonly string[],
-): boolean {
-  return steps.some((step) => {
-    switch (step.verb) {
-      case "broadcast":
-        return true;
-      case "send":
-        return step.by === role || step.to === role;
-      case "collect":
-        return true;
-      case "distribute":
-        return step.by === role || step.to === role;
-      case "local":
-      case "wait":
-      case "check":
-        return step.at === role || step.at === everyone;
-      case "choice":
-        return (
-          step.by === role ||
-          step.by === everyone ||
-          step.branches.some((branch) => takesPart(branch.steps, role, inside))
-        );
-      case "rec":
-        return takesPart(step.steps, role, [...inside, step.label]);
-      case "again":
-        return !inside.includes(step.label);
-      case "parallel":
-        return step.blocks.some((block) => takesPart(block.steps, role, inside));
-      case "call":
-      case "acquire":
-      case "release":
-        return Object.values(step.roles).includes(role);
-      case "abort":
-        return true;
-    }
-  });
 }

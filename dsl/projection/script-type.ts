@@ -50,6 +50,7 @@ import type {
   LocalType,
   LoopNode,
   OfferNode,
+  RaceFields,
   Recursion,
   ReturnNode,
   ScriptIn,
@@ -58,14 +59,14 @@ import type {
   WaitNode,
   WithCheck,
   WithGiven,
-  WithSeal,
-  WithSealTo,
-  WithVeto,
   WithoutCheck,
   WithoutGiven,
   WithoutSeal,
   WithoutSealTo,
   WithoutVeto,
+  WithSeal,
+  WithSealTo,
+  WithVeto,
   WriteNode,
 } from "./script.ts";
 
@@ -152,7 +153,12 @@ interface NodeCases<Node, C extends AnyContexts> {
     ? LoopNode<L, Most, Nodes<Body, C>>
     : never;
   Again: Node extends LocalAgain<infer L> ? AgainNode<L> : never;
-  Fork: Node extends LocalFork<infer L, infer Blocks> ? ForkNode<L, BodiesOf<Blocks, C>> : never;
+  Fork: Node extends LocalFork<infer L, infer Blocks>
+    ? ForkNode<L, BodiesOf<Blocks, C>> &
+        (Node extends { readonly first: infer First extends string }
+          ? RaceFields<First, C["amount"]>
+          : unknown)
+    : never;
   RunSubProtocol: Node extends LocalCall<
     CallStep<infer L, infer Callee extends HeadType, infer Players, infer Given>,
     infer As

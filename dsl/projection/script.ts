@@ -190,6 +190,23 @@ export interface ForkNode<L extends string, Blocks> {
   readonly blocks: Blocks;
 }
 
+/** Makes a fork a race. Its `blocks` are those in which the role takes part, and its label names all. */
+export interface RaceFields<Arbiter extends string, Amount> {
+  readonly first: Arbiter;
+  /** Roles stop at different points of a block that loses. So all of them skip this many iterations of its steps. */
+  readonly stride: number;
+  /** The blocks in which this role may have steps left when the arbiter records their end. */
+  readonly trailing?: readonly string[];
+  /** How long this role waits for each block to win. A block that cannot end has no entry. */
+  readonly delays?: Readonly<Record<string, Delay<Amount>>>;
+}
+
+export type RaceNode = ForkNode<string, ScriptBranches> & RaceFields<string, AnyAmount>;
+
+export function isRaceNode(node: ScriptNode | undefined): node is RaceNode {
+  return node?.instruction === "Fork" && node.first !== undefined;
+}
+
 /** Run a nested choreography, as one of its roles. */
 export interface CallNode<L extends string, S, Players, Params, Context, Amount = AnyAmount> {
   readonly instruction: "RunSubProtocol";
@@ -328,7 +345,7 @@ export type ScriptNode =
   | (OfferNode<string, string, ScriptBranches> & Selection & { readonly decide?: never })
   | LoopNode<string, AnyAmount, ScriptBody>
   | AgainNode<string>
-  | ForkNode<string, ScriptBranches>
+  | (ForkNode<string, ScriptBranches> & Partial<RaceFields<string, AnyAmount>>)
   | CallingNode
   | AbortNode
   | AwaitAbortNode<string, AnyAmount>

@@ -2,11 +2,12 @@
  * Decides whether a stream can run in segments, and how each role finds a segment's end. A segment is a session of its
  * own, with a fixed number of iterations. Devices forget old segments, which keeps their memory bounded.
  */
-import { allSteps, canBeMissing, goesOn, ownerOf, partsOf } from "../global.ts";
+import { allSteps, canBeMissing, goesOn, isRace, ownerOf, partsOf } from "../global.ts";
 import type { GlobalStep, GlobalType, Rec, Steps } from "../global.ts";
 import { UNTIL_CANCELLED } from "../stream.ts";
 import type { ProjectedBody } from "./local.ts";
 import { projection } from "./project.ts";
+import { MAX_EVENTS, strideOf } from "./race.ts";
 import { allNodes } from "./script.ts";
 import type { Stream } from "./script.ts";
 import { isStep, recursionsOf } from "./turns.ts";
@@ -40,6 +41,7 @@ interface Site<Code> {
   readonly outer: string | undefined;
   /** Steps follow a parallel around it. */
   readonly isJoined: boolean;
+  readonly isRaced?: boolean;
 }
 
 const CALL_IT = "Put the stream into a choreography of its own, and call that";
@@ -76,7 +78,12 @@ function sitesIn<Code>(steps: Steps<Code>, around: Omit<Site<Code>, "rec">): rea
     const here = { ...around, before, after };
     const inside =
       step.verb === "parallel"
-        ? { ...here, after: [], isJoined: around.isJoined || after.length > 0 }
+        ? {
+            ...here,
+            after: [],
+            isJoined: around.isJoined || after.length > 0,
+            ...(isRace(step) && { isRaced: true }),
+          }
         : { ...here, outer: step.verb === "rec" ? step.label : around.outer };
     const inner = partsOf(step).flatMap((part) => sitesIn(part.steps, inside));
     return step.verb === "rec" ? [{ ...here, rec: step }, ...inner] : inner;
@@ -99,6 +106,7 @@ function obstacleAt<Code>(site: Site<Code>, streams: readonly Site<Code>[]): Rea
   );
   const what = [
     outer !== undefined && `it is inside 'rec ${outer}'`,
+    site.isRaced === true && "it is inside a race",
     isJoined && "steps follow its parallel block",
     later && `the stream '${later.rec.label}' follows it`,
     others.some((other) => other.rec.label === rec.label) && "several branches have it",
@@ -160,13 +168,24 @@ function planOf<Code>(
   const optional = roles.filter((role) => global.roles[role] === "one" && missable.has(role));
   // Some role must set the pace.
   const hasOptional = optional.length > 0 && optional.length < roles.length;
-  const head = { loop: rec.label, length: SEGMENT_LENGTH, roles, ...(hasOptional && { optional }) };
+  const head = {
+    loop: rec.label,
+    length: segmentLength(rec),
+    roles,
+    ...(hasOptional && { optional }),
+  };
   return new Map(
     parts.map(({ role, steps, firsts, counts }) => [
       role,
       { ...head, steps, firsts, ...(!counts && { follows: true }) },
     ]),
   );
+}
+
+/** A race with a long loop in it, such as a streamed answer, would fill a whole segment's session. */
+function segmentLength<Code>({ steps }: Rec<Code>): number {
+  const stride = Math.max(1, ...allSteps(steps).filter(isRace).map(strideOf));
+  return Math.max(2, Math.min(SEGMENT_LENGTH, Math.floor(MAX_EVENTS / 2 / stride)));
 }
 
 /** Whether the role knows that an iteration has begun before it waits for that iteration's first event. */

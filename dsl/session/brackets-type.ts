@@ -136,8 +136,8 @@ type EndBrace<R extends string, Last, Seen extends string, F> =
       : Wrong<"unopened", "}">;
 
 type EndParallel<R extends string, Last, Seen extends string, F> =
-  F extends OpenBracket<"parallel", string, infer Done, string, string, infer Up, infer B, infer U>
-    ? CloseParallel<Snoc<Done, Last>, R, Up, Seen, B, U>
+  F extends OpenBracket<"parallel", infer N, infer Done, string, string, infer Up, infer B, infer U>
+    ? CloseParallel<N extends "first" ? "race" : "parallel", Snoc<Done, Last>, R, Up, Seen, B, U>
     : Wrong<"unopened", ")">;
 
 /** At least two branches, named apart. */
@@ -159,15 +159,23 @@ type CloseChoice<Done, R extends string, Up, Seen extends string, Bound extends 
       : BranchFault<Done, never>;
 
 /** At least two blocks; all their labels are on one way, and so told apart. */
-type CloseParallel<Done, R extends string, Up, Seen extends string, Bound extends string, U> =
+type CloseParallel<
+  Kind extends Form,
+  Done,
+  R extends string,
+  Up,
+  Seen extends string,
+  Bound extends string,
+  U,
+> =
   Done extends Snoc<Nil, ItemsPart<infer L, unknown>>
     ? Wrong<"oneBlock", L>
     : JoinLabels<Done, " || "> extends infer L extends string
       ? AfterComposite<
-          AllGoOn<Done>,
+          Kind extends "race" ? SomeGoOn<Done> : AllGoOn<Done>,
           L,
           R,
-          Snoc<Up, CompositeItem<L, "parallel", Done>>,
+          Snoc<Up, CompositeItem<L, Kind, Done>>,
           Seen,
           Guarded<Bound>,
           U

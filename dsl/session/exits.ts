@@ -24,7 +24,7 @@ export function exitsOfItem(item: SessionItem): ReadonlySet<string> {
       return new Set(item.branches.flatMap(({ items }) => [...exitsOf(items)]));
     case "parallel": {
       const blocks = item.blocks.map(({ items }) => exitsOf(items));
-      const isOver = blocks.some((exits) => !exits.has(""));
+      const isOver = !item.isRace && blocks.some((exits) => !exits.has(""));
       const all = blocks.flatMap((exits) => [...exits]);
       return new Set(all.filter((exit) => exit !== "" || !isOver));
     }

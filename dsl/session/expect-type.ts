@@ -4,7 +4,7 @@
  *
  * `A . B` then; `A*` every member of a family; `A?` may be missing; `{ A … | B … }` a choice, each
  * branch named by its first label; `rec X { … X … }` a recursion; `( A … || B … )` blocks side by
- * side; `abort` aborts the session; `A{p ∈ role}(Event)` the long form of a family's step, and
+ * side, and with `first` before them a race; `abort` aborts the session; `A{p ∈ role}(Event)` the long form of a family's step, and
  * `A{role}`, `A{role → role}`, `A{calleeRole: role}` that of other steps.
  */
 import type { Nil, Snoc } from "../global-type.ts";
@@ -38,7 +38,7 @@ interface LabelsByVerb<Label extends string, F extends Form> {
   readonly choice: LabelFor<Label, F, "choice">;
   readonly rec: LabelFor<Label, F, "rec">;
   readonly again: LabelFor<Label, F, "again">;
-  readonly parallel: LabelFor<Label, F, "parallel">;
+  readonly parallel: LabelFor<Label, F, "parallel" | "race">;
   readonly abort: LabelFor<Label, F, "abort">;
   /** What the option `onTimeout` may be. */
   readonly late: F extends `${string}?`

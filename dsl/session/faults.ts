@@ -16,6 +16,7 @@ const faults = {
   small: ["AURA1014", "the session's step '%' must start with a capital letter"],
 
   // The order of items and brackets.
+  race: ["AURA1013", "the session expects '(' after 'first': write a race as 'first ( A || B )'"],
   noStep: ["AURA1011", "the session expects a step before '%'"],
   noDot: ["AURA1013", "the session expects '.' before '%'"],
   recursion: [
@@ -123,6 +124,7 @@ const verbs = {
   rec: ["'rec %' is a recursion", "Write it with rec"],
   again: ["'%' goes back to 'rec %'", "Write it with again"],
   parallel: ["'%' are parallel blocks", "Write them with parallel"],
+  race: ["'%' is a race", "Write it with parallel and { first: ROLE }"],
   abort: ["the session aborts here", "Write it with abort"],
 } as const;
 

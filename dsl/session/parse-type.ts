@@ -155,7 +155,9 @@ type Label<
 > = W extends WithMark
   ? MarkedLabel<W, R, Items, Seen, Bound, F>
   : W extends Uncapitalize<W>
-    ? Wrong<"small", W>
+    ? W extends "first"
+      ? ParseRace<R, Items, Seen, Bound, F>
+      : Wrong<"small", W>
     : AfterItem<R, Snoc<Items, StepItem<W, "step", string, string>>, Seen | W, Guarded<Bound>, F>;
 
 type WithMark = `${string}*${string}` | `${string}?${string}`;
@@ -236,6 +238,23 @@ type ParseRecBody<
       OpenBracket<"rec", X, Nil, Seen, never, Items, Bound, F>
     >
   : Wrong<"recursion", `rec ${X}`>;
+
+/** After `first`: the bracket of the blocks, which has that word as its name. */
+type ParseRace<
+  S extends string,
+  Items,
+  Seen extends string,
+  Bound extends string,
+  F,
+> = S extends `( ${infer R}`
+  ? ParseItem<
+      R,
+      Nil,
+      Seen,
+      Blocked<Bound>,
+      OpenBracket<"parallel", "first", Nil, Seen, never, Items, Bound, F>
+    >
+  : Wrong<"race">;
 
 /** A bracket. */
 type ParseBracket<

@@ -127,6 +127,7 @@ function parseWord(word: string, input: Input, frame: Frame): SessionItem {
   if (state === "blocked") throw new NotationError("outOfParallel", word);
   if (word === "rec") return parseRec(input, frame);
   if (word === "abort") return parseAbort(input);
+  if (word === "first") return parseRace(input, frame);
   const label = withoutMarks(word);
   checkStep(word, label, frame);
   const marks = word.slice(label.length);
@@ -224,7 +225,12 @@ function parseChoice(input: Input, frame: Frame): SessionItem {
   return Object.freeze({ kind: "choice", label, branches: Object.freeze(branches) });
 }
 
-function parseParallel(input: Input, frame: Frame): SessionItem {
+function parseRace(input: Input, frame: Frame): SessionItem {
+  if (input.token.kind !== "(") throw new NotationError("race");
+  return Object.freeze({ ...parseParallel(input, frame), isRace: true });
+}
+
+function parseParallel(input: Input, frame: Frame): Extract<SessionItem, { kind: "parallel" }> {
   const blocks: SessionBranch[] = [];
   do {
     take(input);

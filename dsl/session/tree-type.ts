@@ -12,6 +12,7 @@ export type Form =
   | "rec"
   | "again"
   | "parallel"
+  | "race"
   | "abort"
   | "end";
 

@@ -39,6 +39,8 @@ interface SessionParallel {
   readonly kind: "parallel";
   readonly label: string;
   readonly blocks: readonly SessionBranch[];
+  /** Written `first ( A || B )`. */
+  readonly isRace?: true;
 }
 
 export interface SessionAbort {

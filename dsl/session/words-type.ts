@@ -88,7 +88,9 @@ type ReadAuthor<S extends string, To> = S extends `${infer Member}∈${infer Fam
     : "misread"
   : IsRole<S> extends true
     ? LongFormType<S, To, unknown, unknown>
-    : "misread";
+    : S extends `${infer Member} in ${infer Family}`
+      ? ReadAuthor<`${Member}∈${Family}`, To>
+      : "misread";
 
 type ReadMember<S extends string, Family extends string, To> =
   IsName<S> extends true

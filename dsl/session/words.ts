@@ -73,11 +73,12 @@ const roleName = /^[^ \n\t\r.→{}()|,*?∈:]+$/;
 
 const edges = /^[ \n\t\r]+|[ \n\t\r]+$/g;
 
+const membership = /∈|[ \n\t\r]in[ \n\t\r](?![^∈]*∈)/;
 const quantified = /^(all|any)[ \n\t\r]+([^ \n\t\r]+)$/;
 
 /**
  * Reads `role`, `role → role`, `p ∈ family`, `all p ∈ family → family` or `calleeRole: role, …`;
- * `undefined` where it is nothing of that. A family's step is one with `isFamily`.
+ * `undefined` where it is nothing of that. A family's step is one with `isFamily`. `in` serves for `∈`.
  */
 export function readLongForm(
   text: string,
@@ -86,7 +87,7 @@ export function readLongForm(
   const [from = "", to, ...more] = text.split("→").map(trimmed);
   if (more.length > 0 || (to !== undefined && !isRole(to))) return undefined;
   const receiver = to === undefined ? {} : { to };
-  const [member = "", family, ...rest] = from.split("∈").map(trimmed);
+  const [member = "", family, ...rest] = from.split(membership).map(trimmed);
   if (rest.length > 0) return undefined;
   if (family === undefined) {
     if (!isRole(member)) return undefined;

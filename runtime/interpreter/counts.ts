@@ -2,7 +2,7 @@
 import type { ScriptNode } from "../../dsl/projection/script.ts";
 import type { Instruction, Performed } from "./instruction.ts";
 
-type Kind = "write" | "wait" | "call";
+type Kind = "write" | "wait" | "call" | "race";
 
 /** How often a step has been performed: the iteration that comes next. */
 export function iterationOf(performed: Performed, kind: Kind, label: string): number {
@@ -33,6 +33,8 @@ export function counted(
     }
     case "RunSubProtocol":
       return raised(performed, "call", node.label);
+    case "Fork":
+      return node.first === undefined ? performed : raised(performed, "race", node.label);
     default:
       return performed;
   }

@@ -3,7 +3,7 @@ import type { AnyAccept, Contribution } from "../../dsl/action.ts";
 import type { AnyAmount } from "../../dsl/amount.ts";
 import type { AnyEvent } from "../../dsl/event.ts";
 import type { ProtocolError } from "../../dsl/errors.ts";
-import type { Script, ScriptBody } from "../../dsl/projection/script.ts";
+import type { RaceNode, Script, ScriptBody } from "../../dsl/projection/script.ts";
 import type { Retry } from "../../dsl/retry.ts";
 import type { Participants } from "../../dsl/role.ts";
 
@@ -124,6 +124,13 @@ export interface Veto {
   readonly atLeast: number;
 }
 
+/** One run of a race. */
+export interface RaceRun {
+  readonly node: RaceNode;
+  /** The wait for the arbiter's record of the winner. */
+  readonly wanted: Wanted;
+}
+
 /** One request of a script. The first is the interpreter's own; most others touch the world. */
 export type Instruction =
   /** Run one of the author's functions. */
@@ -238,7 +245,12 @@ export type Instruction =
       readonly collected?: true;
     }
   /** Run all blocks, each from its own first step. */
-  | { readonly kind: "Fork"; readonly label: string; readonly blocks: readonly Step[] }
+  | {
+      readonly kind: "Fork";
+      readonly label: string;
+      readonly blocks: readonly Step[];
+      readonly race?: RaceRun;
+    }
   /** The block of a fork is done. */
   | { readonly kind: "EndOfBlock" }
   /** The script is done. */
@@ -329,6 +341,8 @@ export type InstructionResult =
   | {
       readonly kind: "Joined";
       readonly blocks: readonly Pick<InterpreterState, "facts" | "performed">[];
+      /** Of a race. `blocks` then has only this one, if the role takes part in it. */
+      readonly winner?: string;
     }
   /** To any instruction; the only answer to `AwaitAbort`. */
   | { readonly kind: "Failed"; readonly error: ProtocolError };

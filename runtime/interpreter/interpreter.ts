@@ -8,6 +8,7 @@
  */
 import { present } from "../../dsl/present.ts";
 import type { Script, ScriptNode } from "../../dsl/projection/script.ts";
+import { isRaceNode } from "../../dsl/projection/script.ts";
 import { fromFormat0 } from "../compat/format0/script.ts";
 import { detached } from "../event/detached.ts";
 import { counted, iterationOf } from "./counts.ts";
@@ -26,6 +27,7 @@ import { failed, instructionOf, misused, pinnableAt, writesAt } from "./request.
 import { arrival, arrivalAt, latestAfterAgain, overrun, turnIn } from "./turns.ts";
 import type { Arrival } from "./turns.ts";
 import { delaysOf } from "./amount.ts";
+import { runOf, withoutLosers } from "./race.ts";
 
 /** Starts `script`: its first instruction. */
 export function start(given: Script, session: ScriptSession): Step {
@@ -164,13 +166,19 @@ function moveTo(state: Draft, { facts, turns, latest }: Arrival): void {
 
 function fork(
   state: InterpreterState,
-  { label, blocks }: Extract<ScriptNode, { readonly instruction: "Fork" }>,
+  node: Extract<ScriptNode, { readonly instruction: "Fork" }>,
 ): Instruction {
+  const { label, blocks } = node;
   const outer = Object.freeze([...state.outer, ...state.frames]);
   const first = Object.values(blocks).map((body) =>
     arrive({ ...state, frames: frameOf(body), outer, pending: undefined }),
   );
-  return { kind: "Fork", label, blocks: Object.freeze(first) };
+  return {
+    kind: "Fork",
+    label,
+    blocks: Object.freeze(first),
+    ...(isRaceNode(node) && { race: runOf(node, state) }),
+  };
 }
 
 /** Into the branch that was decided on. */
@@ -280,7 +288,7 @@ function learn(state: Draft, node: ScriptNode, result: InstructionResult): Draft
     // A writer waits like the others for the majority's decision, and for an event that it sent to itself.
     if (state.sent < writes || node.failover || node.addressed) return state;
   }
-  const joined = result.kind === "Joined" ? join(state, result.blocks) : state;
+  const joined = result.kind === "Joined" ? join(state, node, result) : state;
   const fact = factOf(node, result);
   state.facts = Object.freeze(
     fact === undefined
@@ -297,7 +305,8 @@ function learn(state: Draft, node: ScriptNode, result: InstructionResult): Draft
 /** What each block has learnt and performed beside what was known before all of them. */
 function join(
   { facts, performed }: InterpreterState,
-  blocks: readonly Pick<InterpreterState, "facts" | "performed">[],
+  node: ScriptNode,
+  { blocks, winner }: Extract<InstructionResult, { readonly kind: "Joined" }>,
 ): { readonly facts: Facts; readonly performed: Performed } {
   const isNew = ([label, value]: readonly [string, unknown]): boolean =>
     !Object.hasOwn(facts, label) || facts[label] !== value;
@@ -305,10 +314,11 @@ function join(
   const raised = blocks.flatMap((block) =>
     Object.entries(block.performed).filter(([key, count]) => count !== performed[key]),
   );
-  return {
+  const joined = {
     facts: { ...facts, ...Object.fromEntries(added) },
     performed: { ...performed, ...Object.fromEntries(raised) },
   };
+  return isRaceNode(node) ? withoutLosers(joined, node, winner) : joined;
 }
 
 interface Fact {

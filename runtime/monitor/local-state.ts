@@ -2,12 +2,15 @@
  * Where a role may stand after what it has written: the states that the interpreter can be in. The
  * interpreter itself is asked, so that the monitor and the runtime cannot disagree on a script.
  */
+import { present } from "../../dsl/present.ts";
 import type { ScriptBody, Stream } from "../../dsl/projection/script.ts";
+import { blocksOf } from "../event/race.ts";
 import { nodeOf } from "../interpreter/frames.ts";
 import type {
   Instruction,
   InstructionResult,
   InterpreterState,
+  RaceRun,
   StackFrame,
   Step,
 } from "../interpreter/instruction.ts";
@@ -59,6 +62,8 @@ export interface World {
    * not at all.
    */
   readonly awaited: (wait: EventsWait) => "met" | "short" | "late" | "missing";
+  /** The blocks that the role can have been told are the winner. */
+  readonly winners: (race: RaceRun) => readonly string[];
   /** The search goes past this instruction, which the role cannot. */
   readonly passes: (instruction: Passed) => boolean;
 }
@@ -108,7 +113,7 @@ class Search {
     for (let at = open.pop(); at !== undefined && this.#left >= 0; at = open.pop()) {
       const here = at.kind === "forked" ? this.#within(at) : at;
       if (!found.add(here)) continue;
-      open.push(...(here.kind === "forked" ? this.#joined(here) : this.#next(here)));
+      open.push(...(here.kind === "forked" ? this.#afterFork(here) : this.#next(here)));
     }
     return found.all();
   }
@@ -117,8 +122,21 @@ class Search {
     return { ...here, blocks: here.blocks.map((block) => this.reach(block)) };
   }
 
+  /** After a race, a role needs the arbiter's record and its own end of the winner. */
+  #afterFork(here: Forked): readonly LocalState[] {
+    const race = raceAt(here);
+    if (race === undefined) return this.#joined(here);
+    const wait = { kind: "AwaitEvent", wanted: race.wanted, within: 0 } as const;
+    const told = this.#world.winners(race);
+    const isPassed = told.length === 0 && this.#world.passes(wait);
+    const from = isPassed ? { ...here, passed: here.passed ?? wait } : here;
+    return (isPassed ? blocksOf(race.node.label) : told).flatMap((winner) =>
+      this.#joined({ ...from, blocks: partIn(here, race, winner) }, winner),
+    );
+  }
+
   /** After the fork, once each block can have ended. */
-  #joined({ step, since, passed, blocks }: Forked): readonly LocalState[] {
+  #joined({ step, since, passed, blocks }: Forked, winner?: string): readonly LocalState[] {
     let ways: readonly Joining[] = [{ states: [], since, ...(passed && { passed }) }];
     for (const block of blocks) {
       const ends = block.flatMap((end) =>
@@ -129,7 +147,10 @@ class Search {
       if (this.#left < 0) return [];
     }
     return ways.flatMap(({ states, ...way }) =>
-      this.#answer({ kind: "single", step, ...way }, { kind: "Joined", blocks: states }),
+      this.#answer(
+        { kind: "single", step, ...way },
+        { kind: "Joined", blocks: states, ...present({ winner }) },
+      ),
     );
   }
 
@@ -265,6 +286,30 @@ export function continued(states: readonly LocalState[], stream: Stream): readon
       const after = continued(block, stream);
       return after.length === 0 ? [] : [{ ...here, blocks: here.blocks.with(index, after) }];
     });
+  });
+}
+
+function raceAt({ step: { instruction } }: Forked): RaceRun | undefined {
+  return instruction.kind === "Fork" ? instruction.race : undefined;
+}
+
+function partIn({ blocks }: Forked, { node }: RaceRun, block: string): Forked["blocks"] {
+  return blocks.filter((_, at) => Object.keys(node.blocks)[at] === block);
+}
+
+/** Where the role can stand in one block, in this run of its race. */
+export function statesInBlock(
+  states: readonly LocalState[],
+  at: { readonly race: string; readonly block: string; readonly iteration: number },
+): readonly LocalState[] {
+  return states.flatMap((here) => {
+    if (here.kind === "single") return [];
+    const race = raceAt(here);
+    const own =
+      race?.node.label === at.race && race.wanted.iteration === at.iteration
+        ? partIn(here, race, at.block).flat()
+        : [];
+    return [...own, ...statesInBlock(here.blocks.flat(), at)];
   });
 }
 

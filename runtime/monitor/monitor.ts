@@ -15,6 +15,7 @@ import { SessionComputed, isComputedPayload, isComputedStep } from "../event/com
 import { CONTINUED, continuedStep } from "../event/continued.ts";
 import type { SignedEvent } from "../event/envelope.ts";
 import { readSigned } from "../event/group-signed.ts";
+import { isRuling } from "../event/race.ts";
 import {
   SessionCompleted,
   SessionConfirmed,
@@ -49,6 +50,8 @@ import { worldOf } from "./seen-world.ts";
 import { follow, inSlot, slotKey, together, unseen } from "./seen.ts";
 import type { Mark, Point, Seen } from "./seen.ts";
 import type { Parser } from "../value/parse.ts";
+import { earlyWin, raceOf, rulingBreach } from "./rulings.ts";
+import type { SeenWorld } from "./seen-world.ts";
 
 export interface MonitorOptions {
   readonly session: Pick<Session, "id" | "participants" | "params" | "groupKey" | "segment">;
@@ -138,7 +141,7 @@ export class SessionMonitor {
     const seen = together(heads.map(({ hash }) => this.#judged.get(hash)?.known));
     const roles = [...this.#progressAt(author, seen.get(author)?.point).values()];
     const from = roles.flatMap(({ states = [], ended }) => (ended === undefined ? states : []));
-    const world = worldOf({ session, seen, author, types: this.#types });
+    const world = this.#worldOf(author, seen);
     return awaitedIn(from, world, session.participants);
   }
 
@@ -244,6 +247,7 @@ export class SessionMonitor {
   ): ProgressByRole | Breach {
     if (event.step === openedStep) return openingFault(event) ?? before;
     if (isComputedStep(event.step)) return this.#computedFault(event) ?? before;
+    if (isRuling(event.step)) return this.#rulingFault(event, before, seen) ?? before;
     const voted = votedLabel(event.step);
     if (voted !== undefined) return this.#voteFault(event, voted) ?? before;
     const record = this.#recordOf(event);
@@ -290,6 +294,30 @@ export class SessionMonitor {
     return after;
   }
 
+  #worldOf(author: string, seen: Seen): SeenWorld {
+    const { session, get } = this.#options;
+    return worldOf({ session, seen, author, types: this.#types, get });
+  }
+
+  /** An arbiter's record changes none of its states: the search reads it from what the author had seen. */
+  #rulingFault(event: SignedEvent, before: ProgressByRole, seen: Seen): Breach | undefined {
+    const { author } = event;
+    const race = raceOf(
+      event,
+      this.#types.of(author).map(({ script }) => script),
+    );
+    if (race === undefined)
+      return this.#types.isWhole(author)
+        ? { code: "NotItsStep", what: `${author} is not the arbiter of this race` }
+        : undefined;
+    const { states, ended } = before.get(race.first) ?? {};
+    if (ended !== undefined) return afterEnd(ended);
+    return (
+      rulingBreach(event, race, seen.get(author)?.point) ??
+      (states && earlyWin(event, race, states, this.#worldOf(author, seen)))
+    );
+  }
+
   /** Any participant may commit to its values, which only the receivers can compare. */
   #computedFault({ author, type, payload }: SignedEvent): Breach | undefined {
     if (this.#types.rolesOf(author).length === 0)
@@ -329,8 +357,7 @@ export class SessionMonitor {
   #step(event: SignedEvent, progress: Progress, seen: Seen, left?: Stream): Progress | Breach {
     if (progress.ended !== undefined) return afterEnd(progress.ended);
     if (progress.states === undefined) return progress;
-    const { session } = this.#options;
-    const world = worldOf({ session, seen, author: event.author, types: this.#types });
+    const world = this.#worldOf(event.author, seen);
     const { states, isCut } = reach(progress.states, world);
     if (isCut) return { states: undefined };
     const misnamed: Breach[] = [];
@@ -402,8 +429,7 @@ export class SessionMonitor {
     const isOver = step !== confirmedStep(role);
     const after = isOver ? new Map([...before, [role, { ...progress, ended: hash }]]) : before;
     if (step === abortedStep(role) || progress.states === undefined) return after;
-    const { session } = this.#options;
-    const world = worldOf({ session, seen, author, types: this.#types });
+    const world = this.#worldOf(author, seen);
     const { states, isCut } = reach(progress.states, world);
     const isDone = states.some(
       ({ step: { instruction }, since }) =>

@@ -1,5 +1,7 @@
 /** What an event's author had seen, as the search over its role's states needs it. */
 import { addressedStep } from "../event/addressed.ts";
+import type { SignedEvent } from "../event/envelope.ts";
+import { blockIn, blocksOf } from "../event/race.ts";
 import { abortedStep } from "../event/record.ts";
 import type { Session } from "../event/session.ts";
 import { voteStep } from "../event/vote.ts";
@@ -16,6 +18,7 @@ export interface SeenBy {
   readonly seen: Seen;
   readonly author: string;
   readonly types: LocalTypes;
+  readonly get: (hash: string) => SignedEvent | undefined;
 }
 
 /** Adds the details that an explanation needs. */
@@ -26,7 +29,7 @@ export interface SeenWorld extends World {
   readonly tally: (wanted: Wanted) => { readonly have: number; readonly of: number };
 }
 
-export function worldOf({ session, seen, author, types }: SeenBy): SeenWorld {
+export function worldOf({ session, seen, author, types, get }: SeenBy): SeenWorld {
   const { participants, segment } = session;
   const slotOf = ({ label, iteration, addressed }: Wanted): string =>
     slotKey(addressed === undefined ? label : addressedStep(label, author), iteration);
@@ -68,6 +71,12 @@ export function worldOf({ session, seen, author, types }: SeenBy): SeenWorld {
       const declined = quorum.authors.length - silentOf(wait.wanted);
       return waitStatus(quorum, { counted: 0, declined, absent: 0 }) === "open" ? "late" : "short";
     },
+    winners: ({ node, wanted }) =>
+      marks(wanted).flatMap(({ point, forked }) =>
+        forked
+          ? blocksOf(node.label)
+          : (blockIn(get(inSlot(point, slotOf(wanted)) ?? "")?.payload) ?? []),
+      ),
     passes: () => false,
     witness: (wanted) => {
       const slot = slotOf(wanted);

@@ -1,16 +1,28 @@
 /** Finds the streams of a script that only a cancellation can end. */
-import { allNodes, bodiesIn } from "../../dsl/projection/script.ts";
-import type { Script, ScriptBody, ScriptNode } from "../../dsl/projection/script.ts";
+import { allNodes, bodiesIn, isRaceNode } from "../../dsl/projection/script.ts";
+import type { RaceNode, Script, ScriptBody, ScriptNode } from "../../dsl/projection/script.ts";
 import { UNTIL_CANCELLED } from "../../dsl/stream.ts";
+import { blocksOf } from "../event/race.ts";
 
 /** The labels of those loops, without the loops of called scripts. */
 export function endlessLoops({ steps }: Script): ReadonlySet<string> {
+  // Another block ends a stream in a race.
+  const raced = allNodes<ScriptNode>(allNodes(steps).filter(isRaceNode));
   return new Set(
-    allNodes(steps).flatMap((node) =>
-      node.instruction === "Loop" && node.atMost === UNTIL_CANCELLED && !canEnd(node.steps)
-        ? node.label
-        : [],
-    ),
+    allNodes(steps)
+      .filter((node) => !raced.includes(node))
+      .flatMap((node) =>
+        node.instruction === "Loop" && node.atMost === UNTIL_CANCELLED && !canEnd(node.steps)
+          ? node.label
+          : [],
+      ),
+  );
+}
+
+/** The blocks that can win a race, if the role is its arbiter. */
+export function winnersAt({ first, blocks }: RaceNode, role: string): readonly string[] {
+  return Object.entries(blocks).flatMap(([name, body]) =>
+    first === role && canEnd(body) ? name : [],
   );
 }
 
@@ -18,6 +30,8 @@ export function endlessLoops({ steps }: Script): ReadonlySet<string> {
 function canEnd(body: ScriptBody): boolean {
   return body.every((node: ScriptNode) => {
     if (node.instruction === "Branch") return Object.values(node.branches).some(canEnd);
+    if (isRaceNode(node))
+      return blocksOf(node.label).some((name) => canEnd(node.blocks[name] ?? []));
     const isJump = ["Again", "Abort", "AwaitAbort"].includes(node.instruction);
     return !isJump && bodiesIn<ScriptNode>(node).every(canEnd);
   });

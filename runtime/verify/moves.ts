@@ -3,8 +3,9 @@ import type { Contribution } from "../../dsl/action.ts";
 import { ProtocolError } from "../../dsl/errors.ts";
 import { present } from "../../dsl/present.ts";
 import { addressedStep } from "../event/addressed.ts";
+import { blocksOf } from "../event/race.ts";
 import { membersOf } from "../event/session.ts";
-import type { InstructionResult, Wanted } from "../interpreter/instruction.ts";
+import type { InstructionResult, RaceRun, Wanted } from "../interpreter/instruction.ts";
 import { authorsOf, majorityOf, quorumOf } from "../interpreter/wait-rule.ts";
 import type { Condition } from "./condition.ts";
 import { callQuorum } from "./each.ts";
@@ -43,7 +44,13 @@ export class Planner {
   /** What can be done next, wherever this device stands. */
   plansIn(place: Place, written: ReadonlySet<string>): readonly PlannedMove[] {
     return allPlaces(place).flatMap((standing) => {
-      const { inner } = standing.place;
+      const {
+        inner,
+        winner,
+        state: { pending },
+      } = standing.place;
+      if (pending?.kind === "Fork" && pending.race && winner === undefined)
+        return this.#racing(standing, pending.race);
       if (inner.length > 0) return this.#leaving(standing);
       return this.#plansAt(standing, written);
     });
@@ -106,6 +113,37 @@ export class Planner {
       case undefined:
         return [];
     }
+  }
+
+  /**
+   * The arbiter records any block that it has seen end. That is a move of its own, so several blocks can have ended by
+   * then, and it can crash in between. The other roles wait for the record while their blocks go on.
+   */
+  #racing(standing: Standing, race: RaceRun): readonly PlannedMove[] {
+    const [{ path, place }, { node, wanted }] = [standing, race];
+    const { role, protocol } = place.state.script;
+    const [among, label] = [this.#wantedBy(wanted, place).members, place.session + node.label];
+    const slotOf = (block: string): string => eventSlot(place.session, { ...wanted, to: block });
+    const recorded = (block: string): PlannedMove => ({
+      when: [],
+      act: { kind: "writes", label, text: `records that ${block} has won` },
+      branch: `${protocol}: ${node.label}: ${block}`,
+      go: (stride, all) => {
+        stride.written.add(slotOf(block));
+        return stride.win(all, path, race, block);
+      },
+    });
+    const learnt = (block: string): PlannedMove => ({
+      when: [{ slots: [slotOf(block)], among, least: 1 }],
+      act: { kind: "reads", label, text: `learns that ${block} has won` },
+      go: (stride, all) => stride.win(all, path, race, block),
+    });
+    if (role !== node.first)
+      return [...blocksOf(node.label).map(learnt), ...this.#givingUp(standing)];
+    const ended = Object.keys(node.blocks).filter(
+      (_, at) => place.inner[at]?.state.pending?.kind === "EndOfBlock",
+    );
+    return [...ended.map(recorded), ...this.#ended(standing)];
   }
 
   /** A nested session is left where one around it ends, at its next wait. */

@@ -10,6 +10,8 @@ export interface Place {
   readonly session: string;
   /** The blocks of its fork, or the script that it calls. */
   readonly inner: readonly Place[];
+  /** In a race, the winner that this device knows of. `inner` then has only that block. */
+  readonly winner?: string;
 }
 
 /** A place in the tree of places: the index among the inner ones at each level. */
@@ -48,7 +50,7 @@ export class PlaceKeys {
     this.#isTracked = isTracked;
   }
 
-  of({ state, session, inner }: Place): unknown {
+  of({ state, session, inner, winner }: Place): unknown {
     const { frames, performed, latest, sent, selected, pending } = state;
     const at = [latest, ...frames.map(({ body, index }) => [this.#bodyOf(body), index])];
     const within = inner.map((each) => this.of(each));
@@ -63,6 +65,7 @@ export class PlaceKeys {
       performed,
       sent,
       within,
+      winner,
     ];
   }
 

@@ -1,6 +1,7 @@
 /** Where one device's next moves are the same whatever the others do first, it alone may go first. */
-import { allNodes } from "../../dsl/projection/script.ts";
-import type { ScriptBody } from "../../dsl/projection/script.ts";
+import { allNodes, isRaceNode } from "../../dsl/projection/script.ts";
+import type { ScriptBody, ScriptNode } from "../../dsl/projection/script.ts";
+import { wonStep } from "../event/race.ts";
 import type { Automaton, DeviceState, Move } from "./automaton.ts";
 import type { Condition } from "./condition.ts";
 import { allPlaces } from "./place.ts";
@@ -103,6 +104,12 @@ function writtenIn(body: ScriptBody): readonly string[] {
     // A call with `each` aborts the sessions that it no longer needs.
     if (node.instruction === "RunSubProtocol")
       return [...writtenIn(node.script.steps), ...("each" in node ? [abortSlot("")] : [])];
+    // A block that loses aborts its calls.
+    if (isRaceNode(node))
+      return [
+        labelOf(wonStep(node.label)),
+        ...(allNodes<ScriptNode>([node]).some((each) => "script" in each) ? [abortSlot("")] : []),
+      ];
     // A loop that takes one turn too many gives the session up.
     if (node.instruction === "Abort" || node.instruction === "Again") return [abortSlot("")];
     return node.instruction === "WriteToLedger" ? [node.label] : [];

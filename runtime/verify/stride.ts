@@ -3,10 +3,12 @@ import type { ProtocolError } from "../../dsl/errors.ts";
 import { present } from "../../dsl/present.ts";
 import type { Participants } from "../../dsl/role.ts";
 import { addressedStep } from "../event/addressed.ts";
+import { blocksOf } from "../event/race.ts";
 import { membersOf } from "../event/session.ts";
 import type {
   InstructionResult,
   InterpreterState,
+  RaceRun,
   Step,
   Turn,
   Wanted,
@@ -133,6 +135,20 @@ export class Stride {
     });
   }
 
+  /** Stops the other blocks of the race at `path`. This device still finishes its part of the winner. */
+  win(place: Place, path: PlacePath, { node }: RaceRun, winner: string): Place {
+    return this.change(place, path, (racing) => {
+      const own = racing.inner[Object.keys(node.blocks).indexOf(winner)];
+      for (const block of racing.inner) if (block !== own) this.#abandon(block);
+      return this.#rise({
+        ...racing,
+        state: this.#own(racing.state),
+        winner,
+        inner: own === undefined ? [] : [own],
+      });
+    });
+  }
+
   /** Runs the script that is called at `path`, which takes a lock. */
   acquire(place: Place, path: PlacePath): Place {
     return this.change(place, path, (caller) => {
@@ -243,15 +259,20 @@ export class Stride {
 
   /** Where inner scripts have ended, their end is the answer that the outer one waits for. */
   #rise(place: Place): Place {
-    const { state, session, inner } = place;
+    const { state, session, inner, winner } = place;
     const { pending } = state;
     const ends = inner.map((each) => each.state.pending);
     const failed = ends.find((end) => end?.kind === "Abort");
     if (pending?.kind === "Fork") {
+      if (pending.race !== undefined && winner === undefined)
+        return this.#racing(place, pending.race);
       if (failed !== undefined) return this.#fail(place, failed.error);
       if (!ends.every((end) => end?.kind === "EndOfBlock")) return place;
       const blocks = inner.map((each) => each.state);
-      return this.settle(proceed(state, { kind: "Joined", blocks }), session);
+      return this.settle(
+        proceed(state, { kind: "Joined", blocks, ...present({ winner }) }),
+        session,
+      );
     }
     if (pending?.kind !== "RunSubProtocol") return place;
     const quorum = callQuorum(state);
@@ -265,6 +286,16 @@ export class Stride {
     if (pending.onAbort === undefined) return this.#fail(place, failed.error);
     inner.forEach((each) => this.#abandon(each));
     return this.settle(proceed(state, { kind: "SubProtocol", result: undefined }), session);
+  }
+
+  /** A block that has timed out stays as it is, unless all have. Any other failure ends the session. */
+  #racing(place: Place, { node }: RaceRun): Place {
+    const errors = place.inner.flatMap(({ state: { pending } }) =>
+      pending?.kind === "Abort" ? pending.error : [],
+    );
+    const isOver = errors.length === blocksOf(node.label).length;
+    const error = errors.find(({ code }) => code !== "Timeout") ?? (isOver ? errors[0] : undefined);
+    return error === undefined ? place : this.#fail(place, error);
   }
 
   /** The sessions of a call with `each` are over when enough have completed, or too few are left. */

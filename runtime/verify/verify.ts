@@ -3,12 +3,12 @@
  * devices run, with all orders, crashes and timeouts. The actions of the author's are not run: a value is
  * known by where it comes from.
  */
-import { allNodes } from "../../dsl/projection/script.ts";
-import type { Script } from "../../dsl/projection/script.ts";
+import { allNodes, isRaceNode } from "../../dsl/projection/script.ts";
+import type { Script, ScriptNode } from "../../dsl/projection/script.ts";
 import { hasUndoSteps } from "../monitor/local-types.ts";
 import { StateSearch, claims } from "./search.ts";
 import type { Claim, Reductions, SearchOptions } from "./search.ts";
-import { endlessLoops } from "./endless.ts";
+import { endlessLoops, winnersAt } from "./endless.ts";
 import { diagramOf, traceOf } from "./trace.ts";
 import type { TraceStep } from "./trace.ts";
 import { UndoSearch } from "./undo-search.ts";
@@ -125,14 +125,17 @@ function counterexampleOf(
   return { property, broken: claims[property], trace, steps, diagram: diagramOf(trace, names) };
 }
 
-/** Every branch of every choice, as a search names it. */
+/** Every branch of every choice, and every block that can win a race, as a search names them. */
 function branchesOf(scripts: readonly Script[]): readonly string[] {
-  const all = withCalled(scripts).flatMap(({ steps, protocol }) =>
+  const all = withCalled(scripts).flatMap(({ steps, protocol, role }) =>
     allNodes(steps).flatMap((node) =>
-      node.instruction === "Branch"
-        ? Object.keys(node.branches).map((branch) => `${protocol}: ${node.label}: ${branch}`)
-        : [],
+      waysAt(node, role).map((way) => `${protocol}: ${node.label}: ${way}`),
     ),
   );
   return [...new Set(all)];
+}
+
+function waysAt(node: ScriptNode, role: string): readonly string[] {
+  if (node.instruction === "Branch") return Object.keys(node.branches);
+  return isRaceNode(node) ? winnersAt(node, role) : [];
 }

@@ -29,7 +29,7 @@ import { replayOf } from "../journal/replay.ts";
 import type { Replay } from "../journal/replay.ts";
 import type { ActionCall, Site } from "../journal/undo.ts";
 import type { Notices } from "../observe/notices.ts";
-import { placeOf } from "../role/role-env.ts";
+import { blockAt, countedName, placeOf } from "../role/role-env.ts";
 import type { RoleEnv } from "../role/role-env.ts";
 import { branchWritten, contributionState } from "../role/written.ts";
 import { EncodedPayload, encodePayload } from "../send/payload.ts";
@@ -38,6 +38,7 @@ import { actionContext, commonContext, idempotencyKeyOf } from "./action-context
 import { isAsk } from "./asking.ts";
 import type { Audience, Question } from "./asking.ts";
 import { Attempts } from "./attempts.ts";
+import { withBlockDeadline } from "./block-deadline.ts";
 import { isForEmptyMessage } from "./empty-message.ts";
 import { rethrowOwn } from "./own-error.ts";
 import { watchReads } from "./reads.ts";
@@ -169,8 +170,8 @@ export class Actions {
 
   /** Unique within the role's session, and the same in every replay. */
   #nameCall({ purpose, label, writes, to = "" }: Compute): string {
-    const name = `${purpose} ${label}`;
-    if (writes !== undefined) return `${name} ${writes.iteration} ${to}`;
+    if (writes !== undefined) return `${purpose} ${label} ${writes.iteration} ${to}`;
+    const name = `${purpose} ${countedName(this.#env, label)}`;
     const count = this.#counts.get(name) ?? 0;
     this.#counts.set(name, count + 1);
     return `${name} ${count}`;
@@ -188,6 +189,7 @@ export class Actions {
       step: label,
       idempotencyKey,
       undo: Reflect.get(action, "undo"),
+      blocks: blockAt(this.#env, label)?.ids,
     };
   }
 
@@ -266,13 +268,11 @@ export class Actions {
   }
 
   *#retried(wanted: OpenCall, attempts: Attempts): Task<Answer | undefined> {
-    const { step, state, isWritten } = wanted;
     try {
       for (;;) {
         const { number } = attempts;
         const isDue =
-          number === 1 ||
-          (yield* attempts.awaitNext(this.#watch(step, state, isWritten), this.#hooks.notices));
+          number === 1 || (yield* attempts.awaitNext(this.#watch(wanted), this.#hooks.notices));
         const answer = isDue ? yield* this.#attempt(wanted, attempts) : undefined;
         if (attempts.number > number) continue;
         yield* attempts.end(answer !== undefined);
@@ -316,6 +316,8 @@ export class Actions {
   *#mayStart(step: Compute, state: InterpreterState | undefined): Task<boolean> {
     const { mayAct, waits } = this.#hooks;
     const { label, open, once = false } = step;
+    const block = blockAt(this.#env, label);
+    if (block !== undefined) yield* block.awaitTurn();
     yield* mayAct(label, once);
     if (state === undefined || !this.#isSkippable(step)) return true;
     let hasQuorum = false;
@@ -348,14 +350,14 @@ export class Actions {
   }
 
   /** Ends when the answer is no longer needed. */
-  #watch(
-    step: Compute,
-    state: InterpreterState | undefined,
-    isWritten: boolean,
-  ): Watch<unknown, unknown> {
+  #watch({ step, call, state, isWritten }: OpenCall): Watch<unknown, unknown> {
     const { waits } = this.#hooks;
     const { label, open } = step;
-    const watch = waits.answerWatch(label, open, isWritten);
+    const watch = withBlockDeadline(waits.answerWatch(label, open, isWritten), this.#env, {
+      step,
+      call,
+      state,
+    });
     // A `local` action that has begun is awaited, but a person may never answer.
     const mayEnd = (open !== undefined || isAsk(step.action)) && this.#isSkippable(step);
     if (state === undefined || !mayEnd) return watch;
@@ -383,7 +385,7 @@ export class Actions {
       step,
       state,
       key,
-      watch: this.#watch(step, state, isWritten),
+      watch: this.#watch({ step, call, state, isWritten }),
       context: (signal) => actionContext(env, { facts, turns, call }, signal, present({ to })),
       keep: (answer, journalled) => {
         if (once === true) {
@@ -413,7 +415,7 @@ export class Actions {
     { step, call, state, isWritten }: OpenCall,
     attempts?: Attempts,
   ): Task<Answer | undefined> {
-    const watch = this.#watch(step, state, isWritten);
+    const watch = this.#watch({ step, call, state, isWritten });
     const { isCommon } = step;
     const { effects } = this.#env;
     const effect = step.once === true ? this.#effectOf(step, call) : undefined;

@@ -3,9 +3,16 @@
  * wrote or received, so the deadline follows from the scripts and the ledger. It is thus the same for a choice and the
  * message that follows it, and after a restart. A peer that was busy or offline began later, and waits longer.
  */
-import { allNodes, bodiesIn, isEventWait, isEventWrite } from "../../../dsl/projection/script.ts";
+import {
+  allNodes,
+  bodiesIn,
+  isEventWait,
+  isEventWrite,
+  isRaceNode,
+} from "../../../dsl/projection/script.ts";
 import type { ScriptBody, ScriptNode } from "../../../dsl/projection/script.ts";
 import { labelOf } from "../../event/addressed.ts";
+import { wonStep, messageLabel } from "../../event/race.ts";
 import { openedStep } from "../../event/record.ts";
 import { amountsOf } from "../../interpreter/amount.ts";
 import { iterationOf } from "../../interpreter/counts.ts";
@@ -106,9 +113,12 @@ function pathsTo(labels: readonly string[], body: ScriptBody, earlier: ScriptBod
 
 function endOfWait({ env, callees, turn, isAwaited }: Position, [wait, before]: Path): number {
   const { ledger, session, time, call } = env;
-  const passed = new Set([openedStep, ...before.map(({ label }) => label)]);
+  const passed = new Set([
+    openedStep,
+    ...before.map((node) => (isRaceNode(node) ? wonStep(node.label) : node.label)),
+  ]);
   const own = ledger.events({ session: session.id }).filter(({ step, iteration }) => {
-    const label = labelOf(step);
+    const label = messageLabel(step);
     return passed.has(label) && !isAwaited(label, iteration);
   });
   const hasCalled = before.some(({ instruction }) => instruction === "RunSubProtocol");
@@ -117,7 +127,10 @@ function endOfWait({ env, callees, turn, isAwaited }: Position, [wait, before]: 
   // An author's clock may be ahead of this one.
   const start = latest < 0 ? time.epoch() : Math.min(latest, time.epoch());
   // The peer's sleeps since its last event come first.
-  const sleeps = before.slice(before.findLastIndex((node) => "event" in node) + 1);
+  const raced = allNodes<ScriptNode>(before.filter(isRaceNode));
+  const sleeps = before.slice(
+    before.findLastIndex((node) => "event" in node || raced.includes(node)) + 1,
+  );
   return [...sleeps.filter((node) => "epochs" in node), wait].reduce(
     (end, node) => {
       const amounts = amountsOf(node, session, turn);

@@ -6,7 +6,7 @@ import { fire } from "../../wait/fire.ts";
 import { concealed } from "../actions/own-error.ts";
 import type { Notices } from "../observe/notices.ts";
 import { nodesOf } from "../role/computed.ts";
-import { placeOf } from "../role/role-env.ts";
+import { blockAt, placeOf } from "../role/role-env.ts";
 import type { RoleEnv } from "../role/role-env.ts";
 import { isBetweenParties, isSealed } from "../sealing/offers.ts";
 import type { EventWriter } from "../send/write.ts";
@@ -155,7 +155,9 @@ export class RoleAbort {
 
   /** The part that all waits at this step have in common. */
   waitAt(label: string, from?: string): SessionWait {
-    const { env, sessions, signals } = this;
+    const { env, sessions } = this;
+    const block = blockAt(env, label);
+    const signals = block ? [...this.signals, ...block.signals] : this.signals;
     return {
       ledger: env.ledger,
       sessions,

@@ -4,8 +4,9 @@
  * each role writes a confirmation and waits for those of its peers.
  */
 import type { Contribution } from "../../../dsl/action.ts";
-import { allNodes, isEventWait } from "../../../dsl/projection/script.ts";
+import { allNodes, isEventWait, isRaceNode } from "../../../dsl/projection/script.ts";
 import type { SignedEvent } from "../../event/envelope.ts";
+import { wonStep } from "../../event/race.ts";
 import { abortedStep, completedStep, openedStep } from "../../event/record.ts";
 import { membersOf } from "../../event/session.ts";
 import { isPartial } from "../../interpreter/wait-rule.ts";
@@ -48,8 +49,10 @@ export class Confirmation {
     const all = [...nodes.values()].flat();
     const partial = all.filter(isEventWait).filter(isPartial);
     const isNeeded = (role: string): boolean =>
-      all.some(
-        (node) => "from" in node && node.from === role && !partial.some((wait) => wait === node),
+      all.some((node) =>
+        isRaceNode(node)
+          ? node.first === role
+          : "from" in node && node.from === role && !partial.some((wait) => wait === node),
       );
     this.#dispensable = new Set(partial.map(({ from }) => from).filter((role) => !isNeeded(role)));
     const hasAllScripts = Object.keys(session.participants).every((role) => nodes.has(role));
@@ -63,7 +66,11 @@ export class Confirmation {
         : [],
     );
     this.#peers = [...nodes].flatMap(([role, steps]) => {
-      const waits = new Set(steps.flatMap((node) => ("within" in node ? [node.label] : [])));
+      const waits = new Set(
+        steps.flatMap((node) =>
+          isRaceNode(node) ? wonStep(node.label) : "within" in node ? node.label : [],
+        ),
+      );
       const devices = membersOf(session.participants, role).filter((device) => device !== self);
       return devices.map((device) => ({ device, role, waits }));
     });
@@ -84,12 +91,16 @@ export class Confirmation {
 
   /** The role continues with these agreed events. Peers can object until `deadline`. */
   noteAgreed(events: readonly Contribution<unknown>[], deadline: number): void {
-    const { ledger } = this.#env;
+    const { ledger, blocks } = this.#env;
     const agreed = events
       .map(({ hash }) => ledger.get(hash))
       .filter((event) => event !== undefined)
       .map((event) => ({ event, deadline }));
     this.#agreed.push(...agreed);
+    for (const each of agreed)
+      blocks
+        .get(each.event.step)
+        ?.onLoss(() => this.#agreed.splice(this.#agreed.lastIndexOf(each), 1));
     this.#isDue ||= this.#peers.some((peer) => this.#sharedWith(peer, agreed).length > 0);
   }
 

@@ -3,6 +3,7 @@ import type { Script, ScriptBody } from "../../../dsl/projection/script.ts";
 import { allNodes, isEventWrite } from "../../../dsl/projection/script.ts";
 import { labelOf } from "../../event/addressed.ts";
 import type { SignedEvent } from "../../event/envelope.ts";
+import { messageLabel } from "../../event/race.ts";
 import { completedStep, confirmedStep, openedStep } from "../../event/record.ts";
 import { callSiteOf, membersOf } from "../../event/session.ts";
 import type { Session } from "../../event/session.ts";
@@ -51,7 +52,7 @@ export class Course {
       if (!past.isComplete(event)) continue;
       const step = getOrMake(
         this.#events,
-        labelOf(event.step),
+        messageLabel(event.step),
         () => new Map<number, SignedEvent[]>(),
       );
       getOrMake(step, event.iteration, (): SignedEvent[] => []).push(event);

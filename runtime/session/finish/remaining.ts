@@ -1,6 +1,7 @@
 /** What a role has left to do after the last message that it is known to have sent, read from its script alone. The peers' table uses this. */
-import { bodiesIn } from "../../../dsl/projection/script.ts";
-import type { Script, ScriptBody, ScriptNode } from "../../../dsl/projection/script.ts";
+import { bodiesIn, isRaceNode } from "../../../dsl/projection/script.ts";
+import type { RaceNode, Script, ScriptBody, ScriptNode } from "../../../dsl/projection/script.ts";
+import { wonStep } from "../../event/race.ts";
 
 export interface Remaining {
   /** On some path it still sends a message, runs an action of its own, or can be vetoed. */
@@ -29,11 +30,11 @@ export const NO_PATH: Remaining = { ...NOTHING, mustAct: true, mustSend: true };
  * @param over the messages that do not count
  */
 export function remainingAfter(
-  { steps }: Script,
+  { role, steps }: Script,
   sent: readonly string[],
   over: ReadonlySet<string> = new Set(),
 ): Remaining {
-  const walk = new Walk(sent, over);
+  const walk = new Walk(role, sent, over);
   const whole = walk.body(steps, NOTHING, new Map());
   return walk.afterLast.length === 0 ? whole : either(walk.afterLast);
 }
@@ -45,10 +46,12 @@ type Loops = ReadonlyMap<string, Remaining>;
 class Walk {
   /** One summary for each place where the last message can be written. */
   readonly afterLast: Remaining[] = [];
+  readonly #role: string;
   readonly #sent: readonly string[];
   readonly #over: ReadonlySet<string>;
 
-  constructor(sent: readonly string[], over: ReadonlySet<string>) {
+  constructor(role: string, sent: readonly string[], over: ReadonlySet<string>) {
+    this.#role = role;
     this.#over = over;
     this.#sent = sent;
   }
@@ -76,21 +79,31 @@ class Walk {
       case "Branch":
         return either(Object.values(node.branches).map((body) => this.body(body, next, loops)));
       case "Loop": {
-        const iteration = new Walk([], this.#over).body(node.steps, next, loops);
+        const iteration = new Walk(this.#role, [], this.#over).body(node.steps, next, loops);
         return this.body(node.steps, next, new Map(loops).set(node.label, iteration));
       }
       case "Fork":
-        return this.#fork(Object.values(node.blocks), next, loops);
+        if (!isRaceNode(node)) return this.#fork(Object.values(node.blocks), next, loops);
+        if (node.first !== this.#role)
+          return this.#fork(trailingBlocks(node), next, loops, perhaps);
+        if (wonStep(node.label) === this.#sent.at(-1)) this.afterLast.push(next);
+        return SENDING;
       default:
         return isAction(node) ? { ...next, mayAct: true, mustAct: true } : next;
     }
   }
 
   /** The blocks advance independently, so each is read from its own last message. */
-  #fork(blocks: readonly ScriptBody[], next: Remaining, loops: Loops): Remaining {
+  #fork(
+    blocks: readonly ScriptBody[],
+    next: Remaining,
+    loops: Loops,
+    weaken = (left: Remaining): Remaining => left,
+  ): Remaining {
     const parts = blocks.map((block) => {
-      const labels = new Set(labelsIn(block));
+      const labels = new Set<string | undefined>(messagesIn(block, this.#role));
       const walk = new Walk(
+        this.#role,
         this.#sent.filter((label) => labels.has(label)),
         this.#over,
       );
@@ -98,8 +111,8 @@ class Walk {
       return { labels, whole, rest: walk.afterLast.length === 0 ? whole : either(walk.afterLast) };
     });
     if (parts.some(({ labels }) => labels.has(this.#sent.at(-1))))
-      this.afterLast.push(both([next, ...parts.map(({ rest }) => rest)]));
-    return both([next, ...parts.map(({ whole }) => whole)]);
+      this.afterLast.push(both([next, ...parts.map(({ rest }) => weaken(rest))]));
+    return both([next, ...parts.map(({ whole }) => weaken(whole))]);
   }
 }
 
@@ -109,10 +122,19 @@ export function isAction(node: ScriptNode): boolean {
   return node.instruction === "Compute" && node.given === undefined;
 }
 
-function labelsIn(body: ScriptBody): readonly (string | undefined)[] {
-  return body.flatMap((node) =>
-    node.instruction === "WriteToLedger" ? node.label : bodiesIn(node).flatMap(labelsIn),
-  );
+/** The labels of a role's messages. In a race, the arbiter's record stands for those that it waits for. */
+export function messagesIn(body: ScriptBody, role: string): readonly string[] {
+  return body.flatMap((node) => {
+    if (node.instruction === "WriteToLedger") return node.label;
+    if (!isRaceNode(node)) return messagesIn(bodiesIn<ScriptNode>(node).flat(), role);
+    return node.first === role
+      ? wonStep(node.label)
+      : messagesIn(trailingBlocks(node).flat(), role);
+  });
+}
+
+function trailingBlocks({ blocks, trailing = [] }: RaceNode): readonly ScriptBody[] {
+  return trailing.map((name) => blocks[name] ?? []);
 }
 
 export function perhaps(left: Remaining): Remaining {

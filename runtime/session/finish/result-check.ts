@@ -79,6 +79,7 @@ export class ResultCheck {
     if (!this.#env.rules.comparesResults) return;
     const line = `${call} = ${canonicalText(value)}`;
     this.#labels.push(label);
+    this.#env.blocks.get(label)?.onLoss(() => this.#remove(this.#labels.lastIndexOf(label)));
     this.#computed.push(
       line.length <= MAX_LINE ? line : toHex(labelled("aura/session/agreed/v1", line)),
     );
@@ -88,11 +89,13 @@ export class ResultCheck {
   /** Removes the values of these steps, which another session is to compare, and returns their lines. */
   take(steps: readonly string[]): readonly string[] {
     const places = this.#labels.flatMap((label, at) => (steps.includes(label) ? at : []));
-    return places.toReversed().flatMap((at) => {
-      this.#labels.splice(at, 1);
-      this.#exact.splice(at, 1);
-      return this.#computed.splice(at, 1);
-    });
+    return places.toReversed().flatMap((at) => this.#remove(at));
+  }
+
+  #remove(at: number): readonly string[] {
+    this.#labels.splice(at, 1);
+    this.#exact.splice(at, 1);
+    return this.#computed.splice(at, 1);
   }
 
   #noteExact(call: string, label: string, description: Description): void {

@@ -4,6 +4,7 @@ import type { Script, ScriptNode } from "../../../dsl/projection/script.ts";
 import { allNodes, isEventWait, isEventWrite } from "../../../dsl/projection/script.ts";
 import { labelOf } from "../../event/addressed.ts";
 import type { SignedEvent } from "../../event/envelope.ts";
+import { messageLabel } from "../../event/race.ts";
 import { abortedStep, completedStep, confirmedStep } from "../../event/record.ts";
 import { membersOf } from "../../event/session.ts";
 import { hasStream } from "../../monitor/local-types.ts";
@@ -14,7 +15,7 @@ import { abortCauseOf } from "./abort-record.ts";
 import type { Confirmation } from "./confirmation.ts";
 import { courseOf } from "./course.ts";
 import type { Course, Reader } from "./course.ts";
-import { remainingAfter } from "./remaining.ts";
+import { messagesIn, remainingAfter } from "./remaining.ts";
 import { trace } from "./trace.ts";
 import type { Counted } from "./trace.ts";
 
@@ -79,16 +80,16 @@ export function standingOf(
       hasCalls: false,
     };
   const writes = allNodes(script.steps).filter(isEventWrite);
-  const labels = new Set(writes.map(({ label }) => label));
+  const labels = new Set(messagesIn(script.steps, role));
   const sent = ledger
     .events(own)
-    .filter((event) => labels.has(labelOf(event.step)) && past.isComplete(event));
+    .filter((event) => labels.has(messageLabel(event.step)) && past.isComplete(event));
   const traced = course && trace(course, script, device, counted);
   const { mayAct, maySend, mustAct, mustSend } =
     traced?.left ??
     remainingAfter(
       script,
-      sent.map(({ step }) => labelOf(step)),
+      sent.map(({ step }) => messageLabel(step)),
       course?.over,
     );
   // A `send` to a family has an event for each member.

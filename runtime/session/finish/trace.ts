@@ -6,14 +6,16 @@ import type {
   CallingNode,
   EventWait,
   EventWrite,
+  RaceNode,
   Script,
   ScriptBody,
   ScriptNode,
 } from "../../../dsl/projection/script.ts";
-import { allNodes, isEventWait, isEventWrite } from "../../../dsl/projection/script.ts";
+import { allNodes, isEventWait, isEventWrite, isRaceNode } from "../../../dsl/projection/script.ts";
 import { isStep } from "../../../dsl/projection/turns.ts";
 import { UNTIL_CANCELLED } from "../../../dsl/stream.ts";
 import type { SignedEvent } from "../../event/envelope.ts";
+import { blockIn, wonStep } from "../../event/race.ts";
 import { abortedStep } from "../../event/record.ts";
 import { membersOf } from "../../event/session.ts";
 import type { Session } from "../../event/session.ts";
@@ -26,14 +28,15 @@ import { isPartial } from "../../interpreter/wait-rule.ts";
 import type { Course } from "./course.ts";
 import {
   ACTING,
-  NOTHING,
-  NO_PATH,
-  SENDING,
   both,
   either,
   isAction,
+  messagesIn,
+  NO_PATH,
+  NOTHING,
   perhaps,
   remainingAfter,
+  SENDING,
 } from "./remaining.ts";
 import type { Remaining } from "./remaining.ts";
 
@@ -72,7 +75,9 @@ export function trace(
 ): Traced | undefined {
   if (course.hasReturned(script.role, device)) return { left: NOTHING, hasWritten: true };
   const tracer = new Tracer(course, script, device, counted);
-  const writes = allNodes(script.steps).filter(isEventWrite);
+  const nodes = allNodes(script.steps);
+  const raced = allNodes<ScriptNode>(nodes.filter(isRaceNode));
+  const writes = nodes.filter(isEventWrite).filter((node) => !raced.includes(node));
   const paths = tracer
     .body(script.steps, [START])
     .filter((path) =>
@@ -165,7 +170,7 @@ class Tracer {
       case "Loop":
         return this.#loop(node, path);
       case "Fork":
-        return this.#fork(node, path);
+        return isRaceNode(node) ? this.#race(node, path) : this.#fork(node, path);
       default:
         return isAction(node) ? followedBy(path, ACTING) : path;
     }
@@ -252,6 +257,27 @@ class Tracer {
       }
     }
     return ends;
+  }
+
+  /** The arbiter's record stands for the steps that it waits for. Another role may have further ones in the winner. */
+  #race(node: RaceNode, path: Path): Path {
+    const { first, blocks, trailing = [] } = node;
+    const iteration = iterationAt(node, path);
+    const [record] = this.#course.messages(first, wonStep(node.label), iteration);
+    const next = past(node, path, record === undefined ? 0 : Infinity);
+    if (first === this.#script.role)
+      return record ? followedBy(next, NOTHING, true) : { ...followedBy(path, SENDING), exit: END };
+    const left = trailing
+      .filter((name) => name === (blockIn(record?.payload) ?? name))
+      .map((name) => {
+        const steps = blocks[name] ?? [];
+        // Without a loop, a step's iteration is that of its race.
+        const sent = messagesIn(steps, this.#script.role).filter(
+          (label) => node.stride === 1 && this.#course.iterations(label, this.#device) > iteration,
+        );
+        return remainingAfter({ ...this.#script, steps }, sent);
+      });
+    return followedBy(next, perhaps(both(left)));
   }
 
   /** An event in one block says nothing about the steps of another. */

@@ -12,6 +12,8 @@ import { Counts, LATER_STEPS } from "./counting.ts";
 import type { Effects, TrackedRole } from "./effects.ts";
 import type { Finality } from "./finality.ts";
 import type { Journal } from "./journal.ts";
+import { blockIdShape, lostKey } from "./lost-blocks.ts";
+import type { BlockId } from "./lost-blocks.ts";
 import { reportOrphan } from "./orphan.ts";
 import type { ActionEnd, Orphan, OrphanHandlers } from "./orphan.ts";
 import { UNSETTLED } from "./undo.ts";
@@ -45,13 +47,14 @@ interface RoleEffectsOptions extends Pick<OrphanHandlers, "onOrphan"> {
 }
 
 const PREFIX = "effect ";
-/** Marks an effect whose nested session failed. */
+/** Marks an effect whose nested session failed, with "1", or whose block lost a race, with that block's key. */
 const DISCARDED = "discarded ";
 const REPORTED = "";
 const entryShape = v.object({
   step: v.string(),
   idempotencyKey: v.string(),
   undo: v.optional(v.string()),
+  blocks: v.optional(v.array(blockIdShape)),
   /** Set between two attempts. */
   threw: v.optional(v.object({ isRepeat: v.boolean() })),
 });
@@ -72,6 +75,10 @@ export class RoleEffects implements TrackedRole {
   readonly #held = new Map<ActionCall, Orphan>();
   #mayHold = true;
   #hasFailedLater = false;
+  /** Actions in a race that are journalled as begun, and have yet to start. */
+  readonly #intended = new Map<string, ActionCall>();
+  /** The actions whose blocks have lost, each with its block's key. */
+  readonly #lost = new Map<string, string>();
   #hasHandlerFailed = false;
   #end: RoleEnd | undefined;
   /** Reports and writes in progress. */
@@ -92,6 +99,8 @@ export class RoleEffects implements TrackedRole {
       if (!name.startsWith(PREFIX) || entry === REPORTED) continue;
       const key = name.slice(PREFIX.length);
       this.counts.add(key);
+      const cause = journal.recovered(DISCARDED + key) ?? "1";
+      if (cause !== "1") this.#lost.set(key, cause);
       const kept = keptAnswer(journal, key);
       const { threw, ...call } = v.parse(entryShape, JSON.parse(entry));
       const unanswered: ActionEnd = threw
@@ -171,11 +180,13 @@ export class RoleEffects implements TrackedRole {
       this.undoer?.intend(key, site);
       if (!this.#effects.has(key)) this.#void.add(key);
     }
+    if (call.blocks && !this.#effects.has(key)) this.#intended.set(key, { key, ...call });
     this.options.journal.record(PREFIX + key, JSON.stringify(call));
   }
 
   began(call: ActionCall): void {
     this.device.hasBegun = true;
+    this.#intended.delete(call.key);
     this.#effects.set(call.key, { call, isRepeat: this.#isRepeat(call) });
   }
 
@@ -232,6 +243,36 @@ export class RoleEffects implements TrackedRole {
     }
   }
 
+  /** A block has lost its race, so its steps are undone or reported. */
+  lose(block: BlockId): void {
+    const name = lostKey(block);
+    const isInside = ({ blocks = [] }: ActionCall): boolean =>
+      blocks.some((each) => lostKey(each) === name);
+    for (const [key, call] of this.#intended) if (isInside(call)) this.drop(key);
+    for (const [key, { usedBy: _, ...effect }] of this.#effects) {
+      if (!isInside(effect.call)) continue;
+      this.#effects.set(key, { ...effect, wasDiscarded: true });
+      this.#lost.set(key, name);
+      this.options.journal.record(DISCARDED + key, name);
+    }
+    this.review();
+  }
+
+  /** A running action is undone before the earlier steps of its block. */
+  #releaseLost(): void {
+    this.#isReviewing = true;
+    const isRunning = (key: string): boolean =>
+      this.#effects.has(key) && this.#effects.get(key)?.end === undefined;
+    const busy = new Set([...this.#lost].flatMap(([key, block]) => (isRunning(key) ? block : [])));
+    for (const [key, block] of this.#lost) {
+      if (busy.has(block)) continue;
+      const { call, end } = this.#effects.get(key) ?? {};
+      this.#lost.delete(key);
+      if (call !== undefined && end !== undefined) this.release(call, end);
+    }
+    this.#isReviewing = false;
+  }
+
   /** Undoes or reports a step while the role continues. */
   release(call: ActionCall, end: ActionEnd): void {
     this.#effects.delete(call.key);
@@ -245,6 +286,7 @@ export class RoleEffects implements TrackedRole {
 
   /** The action is never reported. This is durable after the journal's next flush. */
   drop(key: string): void {
+    this.#intended.delete(key);
     this.#effects.delete(key);
     this.options.journal.record(PREFIX + key, REPORTED);
   }
@@ -365,6 +407,7 @@ export class RoleEffects implements TrackedRole {
   review(): void {
     // Each report asks for a review, which would nest as deep as there are effects.
     if (this.#isReviewing) return;
+    if (this.#lost.size > 0 && !this.hasStopped) this.#releaseLost();
     if (this.counts.open.size > 0) this.#reviewCounts();
     if (this.finality !== undefined) this.dropCommitted();
     if (this.#end !== undefined && this.#save !== "running") {

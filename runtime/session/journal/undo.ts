@@ -1,6 +1,7 @@
 /** What a role's effects need of its compensation, which `../undo/` implements. */
 import type { Session } from "../../event/session.ts";
 import type { Knowledge } from "../../interpreter/instruction.ts";
+import type { BlockId } from "./lost-blocks.ts";
 import type { Orphan } from "./orphan.ts";
 
 /** Starts the journal key of a step that may have to be undone although its session succeeds. Empty once it is kept. */
@@ -19,6 +20,8 @@ export interface ActionCall {
   readonly idempotencyKey: string;
   /** The name of the step's `undo`, if it has one. */
   readonly undo?: unknown;
+  /** The blocks of races that it is in. */
+  readonly blocks?: readonly BlockId[] | undefined;
 }
 
 /** Where an action was called: the source of its context. */

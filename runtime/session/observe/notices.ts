@@ -20,7 +20,13 @@ export type Notice = NoticePlace &
         /** The step's action has thrown, and this attempt at it starts at `deadline`. */
         readonly attempt?: number;
       }
-    | { readonly kind: "received"; readonly from: readonly string[] }
+    /** At a race, `winner` is the block that its arbiter has recorded, and `stopped` has the role's steps in the others. */
+    | {
+        readonly kind: "received";
+        readonly from: readonly string[];
+        readonly winner?: string;
+        readonly stopped?: readonly string[];
+      }
     | { readonly kind: "slept"; readonly epochs: number }
     | { readonly kind: "blamed"; readonly blame: Blame }
     /** `uncompared` lists the steps whose values could not be compared completely with those of the other devices. */

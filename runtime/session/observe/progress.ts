@@ -127,6 +127,13 @@ export class Progress implements RunProgress {
     this.#changes.notify();
   }
 
+  forget(labels: readonly string[]): void {
+    this.values = Object.fromEntries(
+      Object.entries(this.values).filter(([label]) => !labels.includes(label)),
+    );
+    this.#changes.notify();
+  }
+
   /** Lists the prompt until its signal fires. */
   show(prompt: Prompt): void {
     prompt.signal.addEventListener("abort", () => {

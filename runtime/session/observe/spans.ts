@@ -90,6 +90,10 @@ class RoleSpans {
     }
     span.end();
     this.#waiting.delete(step);
+    for (const stopped of "stopped" in notice ? notice.stopped : []) {
+      this.#waiting.get(stopped)?.end();
+      this.#waiting.delete(stopped);
+    }
     this.#next ??= this.#begin();
     return false;
   }

@@ -23,7 +23,7 @@ import { rerunCheck } from "../actions/rerun.ts";
 import type { Views } from "../actions/views.ts";
 import { replayOf } from "../journal/replay.ts";
 import { lastingVerdict, pureChecks, wasAccepted } from "../journal/verdicts.ts";
-import { placeOf } from "../role/role-env.ts";
+import { blockAt, placeOf } from "../role/role-env.ts";
 import type { RoleEnv } from "../role/role-env.ts";
 import { committedHashes } from "../send/computed-record.ts";
 import type { Hashes } from "../send/computed-record.ts";
@@ -76,6 +76,7 @@ export class Collectors {
    */
   of(wanted: Wanted, key = slotKey(wanted)): StepCollector {
     this.#wanted.set(key, wanted);
+    this.#env.blocks.get(wanted.label)?.onLoss(() => this.#drop(key, wanted));
     const existing = this.#byKey.get(key);
     if (existing !== undefined) return existing;
     const { ledger, past, monitor, session, readings } = this.#env;
@@ -207,6 +208,17 @@ export class Collectors {
     return [...events, ...[...this.#contradictory].flatMap((each) => each.twoBranches())];
   }
 
+  /** The step's late events are not judged. */
+  #drop(key: string, wanted: Wanted): void {
+    const collector = this.#byKey.get(key);
+    if (collector === undefined) return;
+    this.#changes += 1;
+    for (const each of this.#branches.get(collector) ?? []) this.#contradictory.delete(each);
+    for (const index of [this.#branches, this.#agreed, this.#faulty]) index.delete(collector);
+    for (const index of [this.#byKey, this.#wanted]) index.delete(key);
+    this.#bySlot.delete(slotKey({ ...wanted, label: this.#stepOf(wanted) }));
+  }
+
   #changed(collector: StepCollector): void {
     this.#changes += 1;
     if (collector.isClean) this.#faulty.delete(collector);
@@ -320,7 +332,10 @@ export class Collectors {
           collects.includes(label) ? values[collects.indexOf(label)] : written(label),
         );
       };
-      const context = actionContext(this.#env, known, () => this.#signal, { author, earlier });
+      const lost = blockAt(this.#env, wanted.label)?.signals;
+      const signal = (): AbortSignal =>
+        lost ? AbortSignal.any([this.#signal, ...lost]) : this.#signal;
+      const context = actionContext(this.#env, known, signal, { author, earlier });
       const labels = rules.comparesResults ? computed.valuesIn(wanted) : [];
       const watched = watchReads(context, new Set(labels.map(({ label }) => label)), (label) =>
         reads.add(label),

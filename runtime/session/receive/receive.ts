@@ -9,6 +9,7 @@ import type { EventsWait } from "../../interpreter/wait-rule.ts";
 import type { Task } from "../../task.ts";
 import type { Notices } from "../observe/notices.ts";
 import type { RoleEnv } from "../role/role-env.ts";
+import { countedName } from "../role/role-env.ts";
 import type { Collectors } from "./collectors.ts";
 import type { Contributions } from "./quorum.ts";
 import type { StepCollector } from "./step-collector.ts";
@@ -65,7 +66,8 @@ export class Receiver {
   }
 
   /** The events that a `check` step finds, without waiting. */
-  *check({ label, wanted, isPerformed }: Check): Task<Contributions> {
+  *check({ label: step, wanted, isPerformed }: Check): Task<Contributions> {
+    const label = countedName(this.#env, step);
     const { collectors } = this.#hooks;
     const iteration = this.#checks.get(label) ?? 0;
     this.#checks.set(label, iteration + 1);

@@ -1,6 +1,7 @@
 /** The waits that a script asks for, with their deadlines: for events, for a branch, for an abort and for time. */
 import { ProtocolError } from "../../../dsl/errors.ts";
 import { UNTIL_CANCELLED } from "../../../dsl/stream.ts";
+
 import type { Instruction, OpenStep } from "../../interpreter/instruction.ts";
 import { authorsOf, dependsOnTiming, quorumOf } from "../../interpreter/wait-rule.ts";
 import type { EventsWait } from "../../interpreter/wait-rule.ts";
@@ -10,8 +11,11 @@ import { abortWatch, abortedError, vetoError } from "../../wait/aborts.ts";
 import type { Aborts, SessionWait } from "../../wait/aborts.ts";
 import { waitFor } from "../../wait/watch.ts";
 import type { Watch } from "../../wait/watch.ts";
+import { lostKey } from "../journal/lost-blocks.ts";
 import type { Notices } from "../observe/notices.ts";
+import type { RaceBlock } from "../role/race-block.ts";
 import type { RoleEnv } from "../role/role-env.ts";
+import { blockAt, countedName } from "../role/role-env.ts";
 import { slotKey } from "./collectors.ts";
 import type { Collectors } from "./collectors.ts";
 import { quorumWatch } from "./quorum.ts";
@@ -66,6 +70,18 @@ export class StepWaits {
     return events;
   }
 
+  /** The arbiter's record of a race's winner, on which all roles of the race must agree. */
+  *record(instruction: EventsWait, race: string): Task<Contributions> {
+    const { collectors, onAgreed, waitAt } = this.#hooks;
+    const { wanted, within } = instruction;
+    const wait = { ...this.quorumWait(instruction), scope: waitAt(race, wanted.from) };
+    const events = yield* this.#awaitQuorum(race, wait);
+
+    collectors.agree(wanted);
+    onAgreed(events, this.#env.time.epoch() + within);
+    return events;
+  }
+
   /** The branch that the decider took. The branch's own first wait then finds its event. */
   *branch(instruction: Of<"AwaitBranch">): Task<string> {
     const { label, from, alternatives } = instruction;
@@ -92,11 +108,12 @@ export class StepWaits {
   }
 
   /** Waits for the abort that the choreography expects of another role. */
-  expectedAbort(instruction: Of<"AwaitAbort">): Task<ProtocolError> {
+  expectedAbort(instruction: Of<"AwaitAbort">, block?: RaceBlock): Task<ProtocolError> {
     const { label, from } = instruction;
     const wait = this.#hooks.waitAt(label, from);
+    const place = block ? ` ${lostKey(block.options.id)}` : "";
     const missing = authorsOf({ from }, this.#env.session.participants);
-    const { deadline, silent } = this.#limit(`abort ${label}`, instruction, [label], false);
+    const { deadline, silent } = this.#limit(`abort ${label}${place}`, instruction, [label], false);
     return waitFor({
       ...wait,
       check: () => {
@@ -123,11 +140,12 @@ export class StepWaits {
   *sleep({ label, epochs, veto: given }: Of<"WaitEpochs">): Task<void> {
     const { time, session, secret } = this.#env;
     const { waitAt, vetoes, notices } = this.#hooks;
-    const count = (this.#sleeps.get(label) ?? 0) + 1;
-    this.#sleeps.set(label, count);
+    const counted = countedName(this.#env, label);
+    const count = (this.#sleeps.get(counted) ?? 0) + 1;
+    this.#sleeps.set(counted, count);
     this.#spent += epochs;
     // The end is stored, so that a restart does not begin the sleep again.
-    const name = `${session.id} ${label} ${count}`;
+    const name = `${session.id} ${counted} ${count}`;
     const deadline = yield* secret.pause(name, nowOf(time) + epochs);
     // A replay must not take a member who has left since for a veto.
     const veto = secret.journal.recovered(`slept ${name}`) === undefined ? given : undefined;
@@ -147,6 +165,7 @@ export class StepWaits {
       secret.journal.record(`slept ${name}`, "");
       yield* secret.journal.flush();
     }
+    blockAt(this.#env, label)?.reach(deadline);
     notices.tell(label, { kind: "slept", epochs });
   }
 
@@ -187,8 +206,13 @@ export class StepWaits {
   }
 
   /** Call when a wait has ended with these events. */
-  ended(wait: EventsWait, { length }: Contributions): void {
-    if (length < (wait.kind === "AwaitThreshold" ? wait.count : 1)) this.#spent += wait.within;
+  ended(wait: EventsWait, events: Contributions): void {
+    const { ledger, time } = this.#env;
+    const isShort = events.length < (wait.kind === "AwaitThreshold" ? wait.count : 1);
+    if (isShort) this.#spent += wait.within;
+    blockAt(this.#env, wait.wanted.label)?.reach(
+      isShort ? nowOf(time) : Math.max(...events.map(({ hash }) => ledger.get(hash)?.epoch ?? 0)),
+    );
   }
 
   /** The others have left the collect, so this role waits there only as long as their monitors require. */

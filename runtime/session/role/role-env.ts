@@ -20,6 +20,7 @@ import type { CausalPast } from "./causal-past.ts";
 import type { SharedChoices } from "./choices.ts";
 import type { ComputedValues } from "./computed.ts";
 import type { Readings } from "../journal/readings.ts";
+import type { RaceBlock } from "./race-block.ts";
 
 /** One role of one session, on one device. A call runs as a role of its own, with the caller's secret and effects. */
 export interface RoleEnv {
@@ -41,6 +42,8 @@ export interface RoleEnv {
   readonly monitor: SessionMonitor;
   readonly computed: ComputedValues;
   readonly choices?: SharedChoices | undefined;
+  /** The innermost block of a running race, by the labels of its steps. */
+  readonly blocks: Map<string, RaceBlock | undefined>;
   readonly time: TimeSource;
   /** Set by `untilExpiry`. No required wait times out before this epoch, and completion skips devices that never wrote. */
   readonly minDeadline: number | undefined;
@@ -54,6 +57,8 @@ export interface CallSite {
   /** Role of the callee → role of the caller. */
   readonly roles: Readonly<Record<string, string>>;
   readonly hasSealedParams: boolean;
+  /** The block of a race that the call is in. */
+  readonly block?: RaceBlock | undefined;
   /** The caller continues if it fails. */
   readonly isOptional?: boolean;
   /** Epochs that the callers add to the wait for a step, because the roles enter the call at different times. */
@@ -63,4 +68,15 @@ export interface CallSite {
 /** The location of an error in this step. */
 export function placeOf({ script, device }: RoleEnv, step: string): ErrorPlace {
   return { protocol: script.protocol, step, role: script.role, device: device.id };
+}
+
+/** The block of a race that this step is in, or that its session was called in. */
+export function blockAt({ blocks, call }: RoleEnv, label: string): RaceBlock | undefined {
+  return blocks.get(label) ?? call?.block;
+}
+
+/** The name under which a step's calls are counted. A replay skips the blocks that have lost, so each run of a race counts anew. */
+export function countedName({ blocks }: RoleEnv, label: string): string {
+  const block = blocks.get(label);
+  return block === undefined ? label : `${label}@${block.options.id.iteration}`;
 }

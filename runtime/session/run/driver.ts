@@ -15,6 +15,7 @@ import { withParsedParams } from "../../origin/params.ts";
 import { sideBySide } from "../../task.ts";
 import type { Task } from "../../task.ts";
 import { mayVary } from "../../value/varying.ts";
+import { callOver } from "../actions/step-over.ts";
 import { calledSession } from "../calls/called-session.ts";
 import type { CallPlan } from "../calls/calls.ts";
 import { explainTimeout } from "../calls/params-mismatch.ts";
@@ -23,6 +24,8 @@ import { eraseRole } from "../journal/erase.ts";
 import { PARAMS, Readings } from "../journal/readings.ts";
 import { beginSecret, hasEnded, nestedSecret } from "../journal/secret.ts";
 import type { RoleSecret } from "../journal/secret.ts";
+
+import { blockAt, placeOf } from "../role/role-env.ts";
 import { isSealed } from "../sealing/offers.ts";
 import { eraseKeys, missingSealingKey } from "../sealing/one-time-keys.ts";
 import { announce } from "../send/write.ts";
@@ -38,8 +41,10 @@ import type { Request } from "./guards.ts";
 import type { DriverOptions } from "./options.ts";
 import type { Outcome } from "./outcome-type.ts";
 import { perform, performReturn } from "./perform.ts";
+import type { Track } from "./perform.ts";
 import { requireRunnable } from "./preconditions.ts";
-import { closeStages, openStages } from "./stages.ts";
+import { outlivesTimeout, Race } from "./race.ts";
+import { closeStages, forgetCallee, openStages } from "./stages.ts";
 import type { Stages } from "./stages.ts";
 import { StreamRun } from "./stream-run.ts";
 
@@ -110,6 +115,8 @@ function* play(
     yield* prepare(stages);
     return yield* runToEnd(stages, thread);
   } finally {
+    if (stages.env.call?.block?.isLost === true)
+      stages.abort.abort(callOver(placeOf(stages.env, stages.step)));
     closeStages(stages);
   }
 }
@@ -132,7 +139,7 @@ function* prepare({ options, env, abort, caller, stops }: Stages): Task<void> {
 function* runToEnd(stages: Stages, thread?: Thread): Task<Outcome> {
   const { script, session, device } = stages.env;
   const first = start(script, { ...session, self: device.id });
-  const { state, instruction } = yield* runSteps(stages, first, thread);
+  const { state, instruction } = yield* runSteps(stages, first, { thread });
   if (instruction.kind === "Abort") throw stages.abort.abort(instruction.error);
   if (instruction.kind === "EndOfBlock") throw new TypeError("a script ended with EndOfBlock");
   yield* performReturn(stages, instruction.result, instruction.label);
@@ -143,8 +150,9 @@ function* runToEnd(stages: Stages, thread?: Thread): Task<Outcome> {
 function* runSteps(
   base: Stages,
   first: Step,
-  thread?: Thread,
+  track: Track,
 ): Task<Step & { readonly instruction: Ending }> {
+  const { thread, block } = track;
   const stream = hasStream(base.env.script) ? new StreamRun(base, thread) : undefined;
   const isOutermost = (base.env.session.segment ? base.caller : base)?.caller === undefined;
   const { journal } = base.env.secret;
@@ -153,17 +161,22 @@ function* runSteps(
     const step = stream === undefined ? next : yield* stream.prepare(next);
     const { state, instruction } = step;
     const stages = stream?.stages ?? base;
+    if (instruction.kind === "Abort" && block !== undefined) yield* block.awaitTurn();
     if (isEnding(instruction)) return { state, instruction };
     const guarded = yield* syncAtPause(journal, guard(stages, state, instruction));
     const result =
       "result" in guarded
         ? guarded.result
-        : yield* syncAtPause(journal, runRequest(stages, guarded.request, state, thread));
+        : yield* syncAtPause(journal, runRequest(stages, guarded.request, state, track));
+    if (block !== undefined && (yield* outlivesTimeout(stages, block, instruction, result)))
+      continue;
     stages.views.record(step);
     const { progress } = stages.options;
     const fact = isOutermost ? learnt(step, result) : undefined;
     if (fact && progress)
-      journal.whenSynced(() => progress.learn(nodeOf(state.frames)?.label ?? "", fact.value));
+      journal.whenSynced(
+        () => block?.isLost || progress.learn(nodeOf(state.frames)?.label ?? "", fact.value),
+      );
     next = proceed(state, result);
   }
 }
@@ -172,23 +185,27 @@ function runRequest(
   stages: Stages,
   request: Request,
   state: InterpreterState,
-  thread?: Thread,
+  track: Track,
 ): Task<InstructionResult> {
-  if (request.kind === "RunSubProtocol") return runCall(stages, request, state, thread);
-  if (request.kind === "Fork") return runBlocks(stages, request.blocks, thread);
-  return perform(stages, request, state, thread);
+  if (request.kind === "RunSubProtocol") return runCall(stages, request, state, track.thread);
+  if (request.kind !== "Fork") return perform(stages, request, state, track);
+  const { race, blocks } = request;
+  if (race === undefined) return runBlocks(stages, blocks, track);
+  return new Race(stages, race, state, track).run(blocks, (first, own) =>
+    runSteps(stages, first, own),
+  );
 }
 
 /** Runs parallel blocks. The first that fails aborts the role, which wakes the others. */
 function* runBlocks(
   stages: Stages,
   blocks: readonly Step[],
-  thread?: Thread,
+  { thread, block }: Track,
 ): Task<InstructionResult> {
   let failure: ProtocolError | undefined;
   const threads = thread ? blocks.map((_, at) => thread.fork(`block ${at}`)) : [];
   const runBlock = function* (first: Step, at: number): Task<InterpreterState> {
-    const { state, instruction } = yield* runSteps(stages, first, threads[at]);
+    const { state, instruction } = yield* runSteps(stages, first, { thread: threads[at], block });
     if (instruction.kind === "Abort") {
       failure ??= instruction.error;
       stages.abort.abort(instruction.error);
@@ -244,7 +261,12 @@ function* runCallee(stages: Stages, call: CallPlan, thread?: Thread): Task<Instr
     const options = {
       ...stages.options,
       session,
-      call: { ...callee.call, delayAt, isOptional: onAbort !== undefined },
+      call: {
+        ...callee.call,
+        delayAt,
+        isOptional: onAbort !== undefined,
+        block: blockAt(env, call.label),
+      },
       script,
       scripts,
       time: env.time,
@@ -258,6 +280,7 @@ function* runCallee(stages: Stages, call: CallPlan, thread?: Thread): Task<Instr
     stages.onCall?.(own, call);
     call.onOpen?.(own.abort);
     const { result } = yield* play(own, own.abort.failure, thread);
+    env.blocks.get(call.label)?.onLoss(() => forgetCallee(stages, own));
     calls.locks.record(session, result);
     return { kind: "SubProtocol", result };
   } catch (thrown) {

@@ -48,7 +48,9 @@ type Returned<Node, Values> = Node extends { readonly instruction: "Return" }
 type Always<Node> = Node extends { readonly instruction: "Loop"; readonly steps: infer Steps }
   ? Always<NodesOf<Steps>>
   : Node extends { readonly instruction: "Fork"; readonly blocks: infer Blocks }
-    ? Always<NodesOf<Blocks[keyof Blocks]>>
+    ? Node extends { readonly first: string }
+      ? never
+      : Always<NodesOf<Blocks[keyof Blocks]>>
     : Node extends { readonly instruction: "Branch" }
       ? never
       : Node;
@@ -57,7 +59,9 @@ type Always<Node> = Node extends { readonly instruction: "Loop"; readonly steps:
 type Perhaps<Node> = Node extends { readonly instruction: "Loop"; readonly steps: infer Steps }
   ? Perhaps<NodesOf<Steps>>
   : Node extends { readonly instruction: "Fork"; readonly blocks: infer Blocks }
-    ? Perhaps<NodesOf<Blocks[keyof Blocks]>>
+    ?
+        | Perhaps<NodesOf<Blocks[keyof Blocks]>>
+        | (Node extends { readonly first: string } ? Always<NodesOf<Blocks[keyof Blocks]>> : never)
     : Node extends { readonly instruction: "Branch"; readonly branches: infer Branches }
       ? Always<NodesOf<Branches[keyof Branches]>> | Perhaps<NodesOf<Branches[keyof Branches]>>
       : never;

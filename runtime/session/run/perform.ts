@@ -11,6 +11,7 @@ import type { EventsWait } from "../../interpreter/wait-rule.ts";
 import type { Task } from "../../task.ts";
 import { complete, finalAbort } from "../finish/complete.ts";
 import type { Contributions } from "../receive/quorum.ts";
+import type { RaceBlock } from "../role/race-block.ts";
 import { send } from "../send/send.ts";
 import { isRequested, tallyStep, writeNote } from "../send/tally.ts";
 import type { Thread } from "../undo/commit-thread.ts";
@@ -24,12 +25,20 @@ export type Performable = Exclude<
   Ending | { readonly kind: "RunSubProtocol" | "Fork" }
 >;
 
+/** Where a sequence of steps stands among those that run beside it. */
+export interface Track {
+  /** Set if the protocol has commit points. */
+  readonly thread?: Thread | undefined;
+  /** The innermost block of a race that the steps are in. */
+  readonly block?: RaceBlock | undefined;
+}
+
 /** Never throws: an error becomes the result `Failed`. */
 export function* perform(
   stages: Stages,
   instruction: Performable,
   state?: InterpreterState,
-  thread?: Thread,
+  track: Track = {},
 ): Task<InstructionResult> {
   const { abort } = stages;
   // After one parallel block has failed, the others stop here.
@@ -40,9 +49,9 @@ export function* perform(
     const error = stages.step === openedStep ? finalAbort(stages, label) : undefined;
     if (error !== undefined) throw error;
     stages.step = label;
-    const task = dispatch(stages, instruction, state, thread);
+    const task = dispatch(stages, instruction, state, track);
     const result = yield* untilSessionEnd(stages, label, task, false);
-    thread?.received(stages, result, instruction.kind === "AwaitEvent");
+    track.thread?.received(stages, result, instruction.kind === "AwaitEvent");
     return result;
   } catch (error) {
     return { kind: "Failed", error: abort.errorAt(label, error) };
@@ -75,7 +84,7 @@ function* dispatch(
   stages: Stages,
   instruction: Performable,
   state?: InterpreterState,
-  thread?: Thread,
+  { thread, block }: Track = {},
 ): Task<InstructionResult> {
   const { env, actions, receiver, waits, abort, notices, options } = stages;
   const { ledger, session, device, time } = env;
@@ -116,7 +125,7 @@ function* dispatch(
     case "AwaitBranch":
       return { kind: "Chosen", branch: yield* waits.branch(instruction) };
     case "AwaitAbort":
-      return { kind: "Failed", error: yield* waits.expectedAbort(instruction) };
+      return { kind: "Failed", error: yield* waits.expectedAbort(instruction, block) };
     case "WaitEpochs":
       yield* waits.sleep(instruction);
       return { kind: "Acknowledged" };

@@ -142,6 +142,12 @@ export function closeStages(stages: Stages): void {
   if (stages.caller === undefined) endEffects(stages);
 }
 
+/** Closes a completed call, whose events are no longer confirmed with its caller's. */
+export function forgetCallee({ callees }: Stages, callee: Stages): void {
+  callees.splice(callees.indexOf(callee), 1);
+  closeStages(callee);
+}
+
 function endEffects({ env, records, abort }: Stages): void {
   const { effects, ledger, device, session, script } = env;
   const failed = abort.failure === undefined ? "interrupted" : "aborted";
@@ -194,6 +200,7 @@ function roleEnv(options: DriverOptions, secret: RoleSecret, caller: RoleEnv | u
     }),
     computed: new ComputedValues(script, session, caller?.computed.describer ?? new Describer()),
     choices: caller === undefined ? choicesFor(script, session, hosting) : caller.choices,
+    blocks: new Map(),
     // The clock may have gone back during a restart.
     time: clockFrom(options.time, lastEpoch(ledger, device.id, session.id)),
     minDeadline: options.waitUntil,

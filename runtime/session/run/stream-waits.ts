@@ -4,6 +4,7 @@ import type { ErrorPlace } from "../../../dsl/errors.ts";
 import type { Stream } from "../../../dsl/projection/script.ts";
 import { addressedStep } from "../../event/addressed.ts";
 import { continuedStep } from "../../event/continued.ts";
+import type { SignedEvent } from "../../event/envelope.ts";
 import { abortedStep, completedStep } from "../../event/record.ts";
 import { membersOf } from "../../event/session.ts";
 import type { Instruction, Wanted } from "../../interpreter/instruction.ts";
@@ -37,11 +38,18 @@ export function wantedBy(wait: Wait): readonly Wanted[] {
   return wait.kind === "AwaitEvent" ? [wait.wanted] : wait.alternatives.map((way) => way.wanted);
 }
 
-export function hasArrived({ ledger, session, device }: RoleEnv, wanted: Wanted): boolean {
+export function hasArrived(env: RoleEnv, wanted: Wanted): boolean {
+  return eventsOf(env, wanted).length > 0;
+}
+
+export function eventsOf(
+  { ledger, session, device }: RoleEnv,
+  wanted: Wanted,
+): readonly SignedEvent[] {
   const { label, addressed, iteration, from } = wanted;
   const step = addressed ? addressedStep(label, device.id) : label;
   const authors = membersOf(session.participants, from);
-  return ledger.events({ session: session.id, step, iteration, authors }).length > 0;
+  return ledger.events({ session: session.id, step, iteration, authors });
 }
 
 /**

@@ -6,6 +6,7 @@ import { labelOf } from "../../event/addressed.ts";
 import { FINAL_STEP, clockStep } from "../../event/commit.ts";
 import { SessionComputed } from "../../event/computed.ts";
 import type { SignedEvent } from "../../event/envelope.ts";
+import { messageLabel } from "../../event/race.ts";
 import { membersOf } from "../../event/session.ts";
 import { nodeOf } from "../../interpreter/frames.ts";
 import type { InstructionResult, InterpreterState } from "../../interpreter/instruction.ts";
@@ -79,7 +80,7 @@ export class Thread {
       writeStep: (content) => {
         const { step, iteration } = content;
         const slot = { session: env.session.id, step, iteration, authors: [env.device.id] };
-        if (labelOf(step) === label && env.ledger.events(slot).length === 0) {
+        if (messageLabel(step) === label && env.ledger.events(slot).length === 0) {
           if (commits) this.#requireOpen(abort.waitAt(label).place);
           const record = {
             step: clockStep(commits ? "commit" : "past", step),

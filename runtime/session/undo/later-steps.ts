@@ -2,12 +2,12 @@
  * Among peers, a role without `undo` has its result as soon as its own steps are done. If the session fails at a later step,
  * its `once` actions are orphans after all. The journal describes those steps, because a restart may not have the scripts.
  */
-import { allNodes, isEventWait, isEventWrite } from "../../../dsl/projection/script.ts";
+import { allNodes, isEventWait } from "../../../dsl/projection/script.ts";
 import { abortedStep, completedStep, confirmedStep } from "../../event/record.ts";
 import { membersOf } from "../../event/session.ts";
 import { hasStream } from "../../monitor/local-types.ts";
 import { courseOf } from "../finish/course.ts";
-import { remainingAfter } from "../finish/remaining.ts";
+import { messagesIn, remainingAfter } from "../finish/remaining.ts";
 import type { Role } from "../finish/standing.ts";
 import { decisiveRoles, receivingFamilies, requiredRoles, sendersOf } from "../finish/standing.ts";
 import type { Author } from "./counted.ts";
@@ -46,10 +46,11 @@ export function laterStepsOf(role: Role): LaterSteps | undefined {
       required.includes(name)
         ? !remainingAfter(script, [label], course.over).mayAct
         : !remainingAfter(script, [label], unneeded).maySend;
-    const writes = allNodes(script.steps)
-      .filter(isEventWrite)
-      .filter(({ toEach }) => toEach === undefined);
-    return { device, role: name, last: writes.map(({ label }) => label).filter(isLast) };
+    const addressed = allNodes(script.steps).flatMap((node) =>
+      "toEach" in node ? node.label : [],
+    );
+    const labels = messagesIn(script.steps, name).filter((label) => !addressed.includes(label));
+    return { device, role: name, last: labels.filter(isLast) };
   });
   const decisive = [...decisiveRoles(role), ...receivingFamilies(env, awaited)];
   return awaited.length === 0 ? undefined : { awaited, decisive };

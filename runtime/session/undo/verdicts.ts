@@ -1,6 +1,7 @@
 /** Decides on each step of a role: by its session's decision, and then by the step's own conditions. */
 import type { Finishing } from "../finish/complete.ts";
 import { isServer, serverRoles } from "../finish/served.ts";
+import { hasLost } from "../journal/lost-blocks.ts";
 import type { ActionEnd } from "../journal/orphan.ts";
 import type { ActionCall, Undoable } from "../journal/undo.ts";
 import type { Conditions } from "./conditions.ts";
@@ -62,8 +63,8 @@ export class Verdicts {
   }
 
   /** A decision of the session is durable after the journal's next flush. */
-  on({ isUnused, call: { key } }: Undoable): Verdict {
-    if (isUnused) return UNDO;
+  on({ isUnused, call: { key, blocks = [] } }: Undoable): Verdict {
+    if (isUnused || blocks.some((block) => hasLost(this.#role.env.ledger, block))) return UNDO;
     const { effects, session } = this.#role.env;
     if (effects.isCommitted(key)) return this.#conditions.verdictAt(key);
     const verdict = this.#onSession();

@@ -14,6 +14,7 @@ import type { Course, Judgement } from "./judge.ts";
 import type { Attack, Overheard } from "./mutation.ts";
 import { orderMutations } from "./order.ts";
 import { payloadMutations } from "./payloads.ts";
+import { raceMutations } from "./races.ts";
 import { openWorld, playOut } from "./world.ts";
 import type { WorldOptions } from "./world.ts";
 
@@ -140,7 +141,7 @@ function plansFor(
   if (first === undefined) return [];
   const [liar, roles] = first;
   const known = { scripts, devices: [...rolesOf.keys()], payloads, roles };
-  const mutations = Object.values({ ...orderMutations, ...payloadMutations });
+  const mutations = Object.values({ ...orderMutations, ...payloadMutations, ...raceMutations });
   const counts = new Map<string, number>();
   return mutations
     .flatMap((mutation) => mutation(script, known))

@@ -1,6 +1,6 @@
 /** The branches and timeouts of a protocol, and which of them a run has reached. */
 import * as v from "valibot";
-import { allNodes, changedBody, isEventWait } from "../../../dsl/projection/script.ts";
+import { allNodes, changedBody, isEventWait, isRaceNode } from "../../../dsl/projection/script.ts";
 import type { Script, ScriptNode } from "../../../dsl/projection/script.ts";
 import type { SignedEvent } from "../../event/envelope.ts";
 import { readRecord } from "../../event/record.ts";
@@ -8,16 +8,25 @@ import type { ScriptsByRole } from "../../monitor/local-types.ts";
 import type { Notice } from "../../session/observe/notices.ts";
 import { isPromise } from "../../task.ts";
 import { readCbor } from "../../value/cbor.ts";
+import { winnersAt } from "../../verify/endless.ts";
 
 type Waiting = Extract<Notice, { readonly kind: "waiting" }>;
 
 /** Every branch, every wait that time can end, every optional call, and the aborts of the outermost choreography. */
 export function pathsOf(scripts: ScriptsByRole): readonly string[] {
-  const pathsIn = ({ protocol, steps }: Script): readonly string[] => {
+  const pathsIn = ({ protocol, role, steps }: Script): readonly string[] => {
     const nodes = allNodes(steps);
     // A role that has waited for a choice already holds the branch's first event.
     const told = new Set(nodes.flatMap((node) => (isOffer(node) ? firstsOf(node) : [])));
+    // A timeout in a block ends only that block.
+    const raced = allNodes<ScriptNode>(nodes.filter(isRaceNode)).filter(
+      (node) => "from" in node && !("onTimeout" in node),
+    );
     return nodes.flatMap((node) => {
+      if (isRaceNode(node))
+        return winnersAt(node, role).map((name) =>
+          placed(win(name, node.label), protocol, scripts),
+        );
       if (node.instruction === "RunSubProtocol") {
         const isOptional = node.onAbort !== undefined && node.each === undefined;
         const own = isOptional ? [placed(absence(node.label), protocol, scripts)] : [];
@@ -25,7 +34,9 @@ export function pathsOf(scripts: ScriptsByRole): readonly string[] {
       }
       if (node.instruction === "Abort")
         return isCalled(protocol, scripts) ? [] : `aborted: ${node.reason}`;
-      return told.has(node) ? [] : pathsAt(node).map((path) => placed(path, protocol, scripts));
+      return told.has(node) || raced.includes(node)
+        ? []
+        : pathsAt(node).map((path) => placed(path, protocol, scripts));
     });
   };
   return [...new Set(Object.values(scripts).flatMap(pathsIn))];
@@ -40,6 +51,7 @@ function pathsAt(node: ScriptNode): readonly string[] {
 }
 
 const timeout = (step: string): string => `Timeout at ${step}`;
+const win = (name: string, race: string): string => `winner ${name} of ${race}`;
 const absence = (step: string): string => `absent at ${step}`;
 const branch = (name: string, choice: string): string => `branch ${name} of ${choice}`;
 
@@ -107,6 +119,7 @@ export class Coverage {
     const key = `${session} ${device} ${role} ${step}`;
     if (notice.kind === "waiting") this.#waits.set(key, notice);
     if (notice.kind !== "received" && notice.kind !== "aborted") return;
+    if ("winner" in notice) this.#add(win(notice.winner, step), protocol);
     const wait = this.#waits.get(key);
     this.#waits.delete(key);
     if (wait === undefined) return;

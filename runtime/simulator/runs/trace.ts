@@ -31,6 +31,8 @@ export function wordsOf(notice: Notice): string | undefined {
     case "wrote":
       return `writes ${step}`;
     case "received":
+      if (notice.winner !== undefined)
+        return `continues with ${notice.winner}, the winner of ${step}`;
       return `receives ${step} from ${notice.from.join(", ") || "nobody"}`;
     case "slept":
       return `slept for ${notice.epochs} epochs`;

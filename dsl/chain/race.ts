@@ -1,0 +1,87 @@
+/** Type level: the rules of races, which `check/races.ts` applies by value. */
+import type { SimpleStep, Snoc, StepsPart } from "../global-type.ts";
+import type { ActsIn } from "../projection/project-type.ts";
+import type { SessionRest } from "../session/expect-type.ts";
+import type { UsedLock } from "./locks.ts";
+import type { DeclaredIn, StepsIn } from "./parts.ts";
+
+export interface RaceOptions<First> {
+  /** The arbiter: a single-device role that sees the last step of every block, and records which has ended first. */
+  readonly first: First;
+}
+
+/** The label of parallel blocks, or what is wrong with them as a race. */
+export type RaceLabel<
+  Rest extends SessionRest,
+  B,
+  L extends string,
+  First extends string,
+> = Rest["form"] extends "race"
+  ? [First] extends [never]
+    ? `the race '${L}' has no arbiter: pass { first: ROLE } after the blocks`
+    : FaultOr<
+        Unseen<B, First>,
+        FaultOr<Committing<StepsIn<B[keyof B]>> | Locking<DeclaredIn<B[keyof B]>>, L>
+      >
+  : [First] extends [never]
+    ? L
+    : `'${L}' is not a race in the session: write 'first' before its '('`;
+
+type FaultOr<Fault, Else> = [Fault] extends [never] ? Else : Fault;
+
+/** If the option names no single-device role, `First` is all of them, and the option has its own message. */
+type Unseen<B, First extends string, All = First> = First extends unknown
+  ? [All] extends [First]
+    ? { readonly [K in keyof B & string]: UnseenStep<LastSteps<StepsIn<B[K]>>, First, K> }[keyof B &
+        string]
+    : never
+  : never;
+
+type UnseenStep<Step, First extends string, Block extends string> = Step extends {
+  readonly label: infer L extends string;
+}
+  ? ActsIn<Step, First, never> extends true
+    ? never
+    : `'${First}' cannot see '${L}', which ends the block '${Block}': end the block with a message to '${First}'`
+  : never;
+
+type LastSteps<Steps> =
+  Steps extends Snoc<unknown, infer Last>
+    ? Last extends SimpleStep
+      ? Last
+      : LastSteps<BodiesOf<Last>>
+    : never;
+
+/** The lists of steps directly inside a step, as a union. */
+type BodiesOf<Step> = Step extends { readonly steps: infer Body }
+  ? Body
+  : Step extends { readonly branches: infer Parts } | { readonly blocks: infer Parts }
+    ? PartBodies<Parts>
+    : never;
+
+type PartBodies<Parts> =
+  Parts extends Snoc<infer Init, StepsPart<string, infer Steps>> ? Steps | PartBodies<Init> : never;
+
+type Locking<Declared> = Declared extends unknown ? LockFault<keyof Declared> : never;
+
+type LockFault<Name> =
+  Name extends UsedLock<infer Lock>
+    ? `a block that can lose its race uses the lock '${Lock}': take it before or after the race`
+    : never;
+
+type Committing<Steps, Found = never> =
+  Steps extends Snoc<infer Init, infer Step>
+    ? Committing<
+        Init,
+        Found | (Step extends SimpleStep ? CommitFault<Steps> : Committing<BodiesOf<Step>>)
+      >
+    : Found;
+
+type CommitFault<Steps> = Steps extends {
+  readonly beside: infer Given extends string;
+  readonly last: { readonly label: infer L extends string };
+}
+  ? "commits" extends Given
+    ? `'${L}' commits in a block that can lose its race: move it before or after the race`
+    : never
+  : never;

@@ -1,0 +1,137 @@
+/** The rules of races: one arbiter sees each block end, and any block can be stopped. */
+import { allSteps, calleesIn, goesOn, isRace, partsOf, roleKind, takesPart } from "../global.ts";
+import type { GlobalStep, GlobalType, Parallel, Race, Steps } from "../global.ts";
+import { strideOf } from "../projection/race.ts";
+import { problemAt } from "./problem.ts";
+import type { Fault, Problem } from "./problem.ts";
+
+export const raceRules = Object.freeze({
+  AURA1320: {
+    rule: "race",
+    title: "A race is marked 'first' and has an arbiter.",
+    explanation:
+      "Write 'first ( A || B )' in the session type, and pass { first: ROLE } to parallel after " +
+      "the blocks. That role records which block has ended first. Without both, the next step " +
+      "waits for all blocks.",
+  },
+  AURA1321: {
+    rule: "race",
+    title: "The arbiter sees the end of every block.",
+    explanation:
+      "It would otherwise declare a winner that has not ended. Let it send, receive or perform " +
+      "the last step on each path through a block, or move that step after the race.",
+  },
+  AURA1322: {
+    rule: "race",
+    title: "A block of a race takes no lock and commits nothing.",
+    explanation:
+      "A block that loses stops at any point, and its steps are undone. It would keep a lock, " +
+      "and could not take back a commit point. Put those steps before or after the race.",
+  },
+  AURA1323: {
+    rule: "race",
+    title: "The events of a block are read only in that block.",
+    explanation:
+      "Devices stop at different points of a block that loses, and its events do not count. So " +
+      "no step outside it has one of its labels, or names one in check, pins or combines. After " +
+      "the race, read the step's value, which is undefined if its block has lost.",
+  },
+} as const);
+
+/** @param isMarked whether the session type has `first` here */
+export function arbiterFault<Code>(
+  { label, first }: Parallel<Code>,
+  isMarked: boolean,
+): Fault<Code> | undefined {
+  if (isMarked === (first !== undefined)) return undefined;
+  const [what, todo] = isMarked
+    ? [`the race '${label}' has no arbiter`, "Pass { first: ROLE } after the blocks"]
+    : [`'${label}' is not a race in the session`, "Write 'first' before its '('"];
+  return { code: "AURA1320", what, todo };
+}
+
+export function checkRaces<Code>(global: GlobalType<Code>): readonly Problem<Code>[] {
+  const { steps } = global;
+  const races = allSteps(steps)
+    .filter(isRace)
+    .filter(({ first }) => roleKind(first, global) === "one");
+  const problems = races.flatMap((race) => [
+    ...unseen(race),
+    ...unstoppable(race),
+    ...readOutside(race, steps),
+  ]);
+  // A step in nested races is reported once.
+  return [...new Map(problems.map((problem) => [problem.at, problem])).values()];
+}
+
+function unseen<Code>(race: Race<Code>): readonly Problem<Code>[] {
+  const { first: role, blocks } = race;
+  return blocks.flatMap(({ label, steps }) =>
+    lastSteps(steps)
+      .filter((step) => !takesPart([step], role, []))
+      .map((step) =>
+        problemAt(step, {
+          code: "AURA1321",
+          what: `'${role}' cannot see '${step.label}', which ends the block '${label}'`,
+          todo: `End the block with a message to '${role}'`,
+          role,
+          also: [race],
+        }),
+      ),
+  );
+}
+
+function lastSteps<Code>(steps: Steps<Code>): Steps<Code> {
+  const last = steps.at(-1);
+  if (last === undefined || !goesOn(last)) return [];
+  return partsOf(last).length === 0
+    ? [last]
+    : partsOf(last).flatMap((part) => lastSteps(part.steps));
+}
+
+function unstoppable<Code>(race: Race<Code>): readonly Problem<Code>[] {
+  return allSteps([race]).flatMap((step) => {
+    const called =
+      "callee" in step ? calleesIn([step]).flatMap(({ steps }) => allSteps(steps)) : [];
+    const found = [step, ...called].find((each) => "lock" in each || "commits" in each);
+    if (found === undefined) return [];
+    const what = `'${step.label}' ${"lock" in found ? "uses a lock" : "commits"} in a block that can lose its race`;
+    return problemAt(step, { code: "AURA1322", what, todo: "Move it before or after the race" });
+  });
+}
+
+function readOutside<Code>(race: Race<Code>, all: Steps<Code>): readonly Problem<Code>[] {
+  const copies = allSteps(all)
+    .filter(isRace)
+    .filter((other) => outlineOf(other) === outlineOf(race));
+  return race.blocks.flatMap(({ label }, at) => {
+    const inside = copies.flatMap(({ blocks }) => allSteps(blocks[at]?.steps ?? []));
+    const labels = new Set(inside.flatMap((step) => (step.verb === "abort" ? [] : step.label)));
+    return allSteps(all).flatMap((step) => {
+      const name = [step.label, ...sourcesOf(step)].find((each) => labels.has(each));
+      if (name === undefined || inside.includes(step)) return [];
+      const [what, todo] =
+        name === step.label
+          ? [`'${name}' is also a step of the race '${race.label}'`, "Rename one of them"]
+          : [
+              `'${step.label}' reads the events of '${name}', whose block can lose its race`,
+              `Move it into the block '${label}'`,
+            ];
+      return problemAt(step, { code: "AURA1323", what, todo, also: [race] });
+    });
+  });
+}
+
+/** Several branches of a choice may repeat one race. */
+function outlineOf(race: Race<unknown>): string {
+  return JSON.stringify(
+    [strideOf(race), race],
+    ["verb", "label", "first", "by", "to", "at", "steps", "branches", "blocks"],
+  );
+}
+
+function sourcesOf(step: GlobalStep<unknown>): readonly string[] {
+  if (step.verb === "check") return [step.of];
+  if (step.verb === "local") return [step.combines ?? ""];
+  return step.verb === "broadcast" ? [step.pins ?? ""] : [];
+}

@@ -1,0 +1,65 @@
+/** What a role's script says about a race beside its blocks. */
+import { isEventStep, isRace, ownerOf, partsOf, receiversOf } from "../global.ts";
+import type { GlobalStep, Race, RolesOf, Steps } from "../global.ts";
+import type { RaceFields } from "./script.ts";
+
+/** A device writes at most this many events in one session. */
+export const MAX_EVENTS = 65_536;
+
+export function raceFields<Code>(
+  race: Race<Code>,
+  { role, global }: { readonly role: string; readonly global: RolesOf },
+): Omit<RaceFields<string, never>, "delays"> {
+  const { first, blocks } = race;
+  const roles = Object.keys(global.roles);
+  const trailing = blocks
+    .filter(({ steps }) => role !== first && unawaited(steps, first, roles).includes(role))
+    .map(({ label }) => label);
+  return { first, stride: strideOf(race), ...(trailing.length > 0 && { trailing }) };
+}
+
+/** The most iterations that one step can use up in one run of the race. */
+export function strideOf({ blocks }: Race<unknown>): number {
+  return Math.max(...blocks.map(({ steps }) => iterationsIn(steps)));
+}
+
+/** @param times how often the steps run */
+function iterationsIn(steps: Steps<unknown>, times = 1): number {
+  const each = steps.flatMap((step) => {
+    if (isRace(step)) return times * strideOf(step);
+    const turns = step.verb === "rec" ? step.atMost : 1;
+    const inner = Math.min(typeof turns === "number" ? times * turns : Infinity, MAX_EVENTS);
+    return partsOf(step).map((part) => iterationsIn(part.steps, inner));
+  });
+  return Math.max(times, ...each);
+}
+
+/** The roles with a step that the arbiter may not wait for, not even through other roles. */
+function unawaited(
+  steps: Steps<unknown>,
+  arbiter: string,
+  roles: readonly string[],
+  later: readonly string[] = [arbiter],
+): readonly string[] {
+  let awaited = later;
+  return steps.toReversed().flatMap((step) => {
+    if (step.verb === "again") awaited = [arbiter];
+    if (partsOf(step).length > 0) {
+      const inside = partsOf(step).flatMap((part) =>
+        unawaited(part.steps, arbiter, roles, awaited),
+      );
+      awaited = [arbiter];
+      return inside;
+    }
+    const audience = isEventStep(step) ? receiversOf(step, roles) : actorsOf(step);
+    if (!audience.some((role) => awaited.includes(role)))
+      return actorsOf(step).filter((role) => !awaited.includes(role));
+    awaited = [...awaited, ...actorsOf(step)];
+    return [];
+  });
+}
+
+function actorsOf(step: GlobalStep<unknown>): readonly string[] {
+  if ("callee" in step) return Object.values(step.roles);
+  return step.verb === "local" || isEventStep(step) ? [ownerOf(step) ?? ""] : [];
+}

@@ -1,0 +1,42 @@
+/** How a role enters and leaves a race. Part of the interpreter. */
+import { allNodes } from "../../dsl/projection/script.ts";
+import type { RaceNode } from "../../dsl/projection/script.ts";
+import { RaceWon, wonStep } from "../event/race.ts";
+import { counted, iterationOf } from "./counts.ts";
+import type { InterpreterState, Performed, RaceRun } from "./instruction.ts";
+
+type Known = Pick<InterpreterState, "facts" | "performed">;
+
+export function runOf(node: RaceNode, { performed, turns }: InterpreterState): RaceRun {
+  const slot = {
+    label: wonStep(node.label),
+    iteration: iterationOf(performed, "race", node.label),
+  };
+  return {
+    node,
+    wanted: { ...slot, from: node.first, event: RaceWon, facts: {}, turns, performed },
+  };
+}
+
+/**
+ * The steps of the blocks that have lost have no values. Their counts move past every slot that a late event can
+ * fill, so that the race's next run starts alike on all devices.
+ */
+export function withoutLosers(
+  { facts, performed }: Known,
+  { blocks, stride }: RaceNode,
+  winner: string | undefined,
+): Known {
+  const nodes = allNodes(
+    Object.entries(blocks).flatMap(([name, body]) => (name === winner ? [] : body)),
+  );
+  const labels = new Set(nodes.map(({ label }) => label));
+  const keys = Object.keys(
+    nodes.reduce<Performed>((all, node) => counted(all, node, undefined), {}),
+  );
+  const skipped = keys.map((key) => [key, (performed[key] ?? 0) + stride] as const);
+  return {
+    facts: Object.fromEntries(Object.entries(facts).filter(([label]) => !labels.has(label))),
+    performed: { ...performed, ...Object.fromEntries(skipped) },
+  };
+}

@@ -1,0 +1,69 @@
+/** Checks the records of a race's arbiter. Which of two ended blocks was first, and when one timed out, only the arbiter knows. */
+import { allNodes, isRaceNode } from "../../dsl/projection/script.ts";
+import type { RaceNode, Script } from "../../dsl/projection/script.ts";
+import type { SignedEvent } from "../event/envelope.ts";
+import {
+  blockIn,
+  blocksOf,
+  isRulingOf,
+  lostStep,
+  RaceLost,
+  RaceWon,
+  wonStep,
+} from "../event/race.ts";
+import { reach, statesInBlock } from "./local-state.ts";
+import type { LocalState, World } from "./local-state.ts";
+import type { Breach } from "./rules.ts";
+import { inSlot, slotKey } from "./seen.ts";
+import type { Point } from "./seen.ts";
+
+/** The race of a record, if one of these roles is its arbiter. */
+export function raceOf({ step }: SignedEvent, scripts: readonly Script[]): RaceNode | undefined {
+  return scripts
+    .flatMap(({ role, steps }) =>
+      allNodes(steps)
+        .filter(isRaceNode)
+        .filter(({ first }) => first === role),
+    )
+    .find(({ label }) => isRulingOf(step, label));
+}
+
+/** @param before the arbiter's last event before this one */
+export function rulingBreach(
+  { step, type, payload, iteration }: SignedEvent,
+  { label }: RaceNode,
+  before: Point | undefined,
+): Breach | undefined {
+  const { name } = step === wonStep(label) ? RaceWon : RaceLost;
+  if (type !== name) return { code: "WrongEvent", what: `it is a ${type}, not a ${name}` };
+  const block = blockIn(payload) ?? "";
+  const steps = [wonStep(label), lostStep(label, block)];
+  if (!blocksOf(label).includes(block) || !steps.includes(step))
+    return { code: "MalformedPayload", what: `it names no block of the race '${label}'` };
+  const contradicts = steps.flatMap((each) => inSlot(before, slotKey(each, iteration)) ?? []);
+  if (contradicts.length === 0) return undefined;
+  return {
+    code: "Twice",
+    what: `its author had already decided on the block '${block}'`,
+    contradicts,
+  };
+}
+
+/** The breach, if the arbiter names a winner whose end it cannot have seen. */
+export function earlyWin(
+  { type, payload, iteration, epoch }: SignedEvent,
+  race: RaceNode,
+  from: readonly LocalState[],
+  world: World,
+): Breach | undefined {
+  if (type !== RaceWon.name) return undefined;
+  const block = blockIn(payload) ?? "";
+  const { states, isCut } = reach(from, world);
+  const ends = statesInBlock(states, { race: race.label, block, iteration }).filter(
+    ({ step }) => step.instruction.kind === "EndOfBlock",
+  );
+  if (isCut || ends.some(({ since }) => since <= epoch)) return undefined;
+  return ends.length === 0
+    ? { code: "TooSoon", what: `its author has not seen the end of the block '${block}'` }
+    : { code: "BeforeDeadline", what: `the block '${block}' cannot have ended by epoch ${epoch}` };
+}

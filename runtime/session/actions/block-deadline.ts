@@ -1,0 +1,57 @@
+/** Only the arbiter can end a block of a race. So it keeps the deadlines of its own messages itself. */
+import { ProtocolError } from "../../../dsl/errors.ts";
+import { isEventWait, isEventWrite } from "../../../dsl/projection/script.ts";
+import { getOrMake } from "../../get-or-make.ts";
+import { amountsOf } from "../../interpreter/amount.ts";
+import { leading } from "../../interpreter/frames.ts";
+import type { Instruction, InterpreterState } from "../../interpreter/instruction.ts";
+import { turnIn } from "../../interpreter/turns.ts";
+import { nowOf } from "../../time/time-source.ts";
+import { startAgain } from "../../wait/aborts.ts";
+import type { Watch } from "../../wait/watch.ts";
+import { nodesOf } from "../role/computed.ts";
+import type { RoleEnv } from "../role/role-env.ts";
+
+interface Acting {
+  readonly step: Extract<Instruction, { readonly kind: "Compute" }>;
+  readonly call: string;
+  readonly state: InterpreterState | undefined;
+}
+
+/** All attempts of one call have one deadline. */
+const deadlines = new WeakMap<InterpreterState, number>();
+
+/** Limits an action of the arbiter to the `within` of the message that it leads to. */
+export function withBlockDeadline(
+  watch: Watch<unknown, unknown>,
+  env: RoleEnv,
+  { step, call, state }: Acting,
+): Watch<unknown, unknown> {
+  const isArbiter = env.blocks.get(step.label)?.options.awaitTurn !== undefined;
+  const within = isArbiter && state && nextWithin(env, state);
+  if (typeof within !== "number" || state === undefined) return watch;
+  const proposed = Math.max(nowOf(env.time) + within, env.minDeadline ?? 0);
+  const what = `its action did not answer within ${within} epochs`;
+  return {
+    ...watch,
+    deadline: getOrMake(deadlines, state, () => env.keepDeadline(call, proposed)),
+    atDeadline: () =>
+      new ProtocolError({ code: "Timeout", what, todo: startAgain, where: watch.place }),
+  };
+}
+
+/** `undefined` unless only actions lie between here and a required message. At a choice, the slowest branch counts. */
+function nextWithin({ scripts }: RoleEnv, state: InterpreterState): number | undefined {
+  const ahead = state.frames
+    .toReversed()
+    .flatMap(({ body, index }, depth) => body.slice(depth === 0 ? index : index + 1));
+  const spans = leading(ahead.filter(({ instruction }) => instruction !== "Compute"))
+    .filter(isEventWrite)
+    .flatMap(({ label }) => Object.values(scripts).flatMap((script) => nodesOf(script, label)))
+    .filter(isEventWait)
+    .flatMap((wait) => {
+      const amounts = amountsOf({ ...wait, delay: 0 }, state.session, turnIn(state));
+      return "what" in amounts || wait.onTimeout !== undefined ? [] : amounts.within;
+    });
+  return spans.length === 0 ? undefined : Math.max(...spans);
+}

@@ -1,0 +1,31 @@
+/** Names a block of a race, so that the ledger can tell whether its steps count, also for a role that is not replayed. */
+import * as v from "valibot";
+import { blockIn, lostStep, wonStep } from "../../event/race.ts";
+import type { Ledger } from "../../ledger/ledger.ts";
+
+export const blockIdShape = v.object({
+  session: v.string(),
+  race: v.string(),
+  iteration: v.number(),
+  block: v.string(),
+  /** Its device. */
+  arbiter: v.string(),
+});
+
+export type BlockId = Readonly<v.InferOutput<typeof blockIdShape>>;
+
+/** The key of the journal's entry for a block that has lost. */
+export function lostKey({ session, race, iteration, block }: BlockId): string {
+  return `${lostStep(race, block)} ${session} ${iteration}`;
+}
+
+/** The arbiter's signature is enough to stop a block: if its record breaks a rule, the session fails. */
+export function hasLost(
+  ledger: Ledger,
+  { session, race, iteration, block, arbiter }: BlockId,
+): boolean {
+  const slot = { session, iteration, authors: [arbiter] };
+  const [won] = ledger.events({ ...slot, step: wonStep(race) });
+  if (won !== undefined) return blockIn(won.payload) !== block;
+  return ledger.events({ ...slot, step: lostStep(race, block) }).length > 0;
+}

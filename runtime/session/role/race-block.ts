@@ -1,0 +1,59 @@
+/** One block of a running race, as the stages see it. They find it by a step's label. */
+import type { ProtocolError } from "../../../dsl/errors.ts";
+import type { Wanted } from "../../interpreter/instruction.ts";
+import type { Task } from "../../task.ts";
+import { fire } from "../../wait/fire.ts";
+import type { BlockId } from "../journal/lost-blocks.ts";
+
+interface RaceBlockOptions {
+  readonly id: BlockId;
+  /** The block around the race, in this session or in a caller. */
+  readonly outer: RaceBlock | undefined;
+  /** At the arbiter: waits until the block may begin something new. */
+  readonly awaitTurn: (() => Task<void>) | undefined;
+  /** Suspends the block after a timeout. Returns true if it wins all the same, or the arbiter sends an awaited event after all. */
+  readonly suspend: (timeout: ProtocolError, awaited?: readonly Wanted[]) => Task<boolean>;
+}
+
+export class RaceBlock {
+  readonly options: RaceBlockOptions;
+  /** Of this block and of those around it. */
+  readonly ids: readonly BlockId[];
+  /** Each fires when one of them loses. */
+  readonly signals: readonly AbortSignal[];
+  /** The epoch of its latest event or sleep. It decides between blocks that the arbiter finds ended together. */
+  epoch = 0;
+  readonly #lost = new AbortController();
+  readonly #cleanups: (() => void)[] = [];
+
+  constructor(options: RaceBlockOptions) {
+    const { id, outer } = (this.options = options);
+    this.ids = [id, ...(outer?.ids ?? [])];
+    this.signals = [this.#lost.signal, ...(outer?.signals ?? [])];
+  }
+
+  get isLost(): boolean {
+    return this.signals.some(({ aborted }) => aborted);
+  }
+
+  /** Devices stop at different points of a block that loses, so each stage forgets what it has noted in it. */
+  onLoss(cleanup: () => void): void {
+    this.#cleanups.push(cleanup);
+  }
+
+  lose(): void {
+    fire(this.#lost);
+    for (const cleanup of this.#cleanups.splice(0).toReversed()) cleanup();
+  }
+
+  reach(epoch: number): void {
+    this.epoch = Math.max(this.epoch, epoch);
+    this.options.outer?.reach(epoch);
+  }
+
+  *awaitTurn(): Task<void> {
+    const { awaitTurn, outer } = this.options;
+    if (awaitTurn !== undefined) yield* awaitTurn();
+    if (outer !== undefined) yield* outer.awaitTurn();
+  }
+}

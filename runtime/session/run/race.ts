@@ -1,0 +1,370 @@
+/**
+ * Runs a role's blocks of a race. Only the arbiter decides: it records each block that times out, and the first that ends.
+ * Every role stops the other blocks as soon as it has such a record, and leaves once it has finished its part of the winner.
+ */
+import { ProtocolError } from "../../../dsl/errors.ts";
+import { allNodes, isRaceNode } from "../../../dsl/projection/script.ts";
+import { blockIn, blocksOf, lostStep, RaceLost, RaceWon, wonStep } from "../../event/race.ts";
+import { membersOf } from "../../event/session.ts";
+import { delaysOf } from "../../interpreter/amount.ts";
+import type {
+  Ending,
+  Instruction,
+  InstructionResult,
+  InterpreterState,
+  RaceRun,
+  Step,
+  Wanted,
+} from "../../interpreter/instruction.ts";
+import { turnIn } from "../../interpreter/turns.ts";
+import { sideBySide } from "../../task.ts";
+import type { Pause, Task } from "../../task.ts";
+import { Notifier } from "../../time/notifier.ts";
+import { nowOf } from "../../time/time-source.ts";
+import { abortWatch, startAgain } from "../../wait/aborts.ts";
+import type { SessionWait } from "../../wait/aborts.ts";
+import { waitFor } from "../../wait/watch.ts";
+import type { Watch } from "../../wait/watch.ts";
+import { hasLost, lostKey } from "../journal/lost-blocks.ts";
+import { RaceBlock } from "../role/race-block.ts";
+import { blockAt } from "../role/role-env.ts";
+import type { Track } from "./perform.ts";
+import { RaceTurns } from "./race-turns.ts";
+import type { Stages } from "./stages.ts";
+import { eventsOf, wantedBy } from "./stream-waits.ts";
+
+type BlockEnd = Step & { readonly instruction: Ending };
+
+/** How far this role has come in one block. */
+interface Lane extends Track {
+  readonly name: string;
+  readonly block: RaceBlock;
+  /** The role's steps in it. */
+  readonly labels: readonly string[];
+  timeout?: ProtocolError | undefined;
+  end?: InterpreterState;
+  /** Resumes its task, which then stops if the block has lost. */
+  wake?: (() => void) | undefined;
+}
+
+/** Epochs for a record's causal past to arrive, and for peers to show that they have another record. */
+const RECORD_WITHIN = 60;
+
+/** Suspends a block whose step has timed out. Returns true if the wait is to be repeated. */
+export function* outlivesTimeout(
+  { abort }: Stages,
+  block: RaceBlock,
+  instruction: Instruction,
+  result: InstructionResult,
+): Task<boolean> {
+  if (result.kind !== "Failed" || result.error.reason !== "Timeout" || abort.aborts().decided)
+    return false;
+  const awaited =
+    "wanted" in instruction
+      ? [instruction.wanted]
+      : instruction.kind === "AwaitBranch"
+        ? wantedBy(instruction)
+        : [];
+  while (yield* block.options.suspend(result.error, awaited)) if (awaited.length > 0) return true;
+  return false;
+}
+
+export class Race {
+  readonly #stages: Stages;
+  readonly #race: RaceRun;
+  readonly #state: InterpreterState;
+  readonly #wait: SessionWait;
+  readonly #arbiter: string;
+  /** The block of another race of this session that this one is in. */
+  readonly #outer: RaceBlock | undefined;
+  readonly #thread: Track["thread"];
+  /** Only at the arbiter. */
+  readonly #turns: RaceTurns | undefined;
+  readonly #lanes: readonly Lane[];
+  readonly #changes = new Notifier();
+  #winner: Lane | undefined;
+
+  constructor(stages: Stages, race: RaceRun, state: InterpreterState, { thread, block }: Track) {
+    const [{ env, abort }, { label, first, blocks }] = [stages, race.node];
+    this.#stages = stages;
+    this.#race = race;
+    this.#state = state;
+    this.#wait = abort.waitAt(label, first);
+    this.#arbiter = membersOf(env.session.participants, first).join();
+    this.#outer = block;
+    this.#thread = thread;
+    this.#turns =
+      first === env.script.role ? new RaceTurns(this.#wait, Object.keys(blocks)) : undefined;
+    this.#lanes = blocksOf(label).map((name) => this.#openLane(name));
+  }
+
+  /** @param firsts the first step of each block that the role takes part in */
+  *run(
+    firsts: readonly Step[],
+    runSteps: (first: Step, track: Track) => Task<BlockEnd>,
+  ): Task<InstructionResult> {
+    const { env, abort } = this.#stages;
+    const own = Object.keys(this.#race.node.blocks);
+    const tasks = this.#lanes.flatMap((lane) => {
+      const first = firsts[own.indexOf(lane.name)];
+      for (const label of lane.labels) env.blocks.set(label, lane.block);
+      if (env.secret.journal.recovered(lostKey(lane.block.options.id)) !== undefined)
+        this.#lose(lane);
+      return first === undefined ? [] : [this.#play(lane, runSteps(first, lane))];
+    });
+    yield* sideBySide([...tasks, this.#supervise()]);
+    for (const label of this.#lanes.flatMap(({ labels }) => labels))
+      env.blocks.set(label, this.#outer);
+    if (abort.failure !== undefined) return { kind: "Failed", error: abort.failure };
+    const { name = "", end, thread } = this.#winner ?? {};
+    if (thread !== undefined) this.#thread?.join(thread.past);
+    return { kind: "Joined", winner: name, blocks: end === undefined ? [] : [end] };
+  }
+
+  #openLane(name: string): Lane {
+    const [{ env, options }, { node, wanted }, turns] = [this.#stages, this.#race, this.#turns];
+    const block = new RaceBlock({
+      id: {
+        session: env.session.id,
+        race: node.label,
+        iteration: wanted.iteration,
+        block: name,
+        arbiter: this.#arbiter,
+      },
+      outer: blockAt(env, node.label),
+      awaitTurn: turns && (() => turns.awaitTurn(name)),
+      suspend: (timeout, awaited = []) => this.#suspend(lane, timeout, awaited),
+    });
+    const labels = allNodes(node.blocks[name] ?? []).flatMap((each) =>
+      isRaceNode(each) ? [each.label, wonStep(each.label)] : (each.label ?? []),
+    );
+    const lane: Lane = { name, block, labels, thread: this.#thread?.fork(name) };
+    if (env.call === undefined) block.onLoss(() => options.progress?.forget(labels));
+    this.#outer?.onLoss(() => block.lose());
+    return lane;
+  }
+
+  /** Runs a block's task, and drops it once the block has lost. */
+  *#play(lane: Lane, task: Iterator<Pause, BlockEnd, void>): Task<void> {
+    try {
+      for (this.#readRecords(); !lane.block.isLost; this.#readRecords()) {
+        const next = task.next();
+        if (next.done === true) return this.#finish(lane, next.value);
+        this.#turns?.pause(lane.name, next.value);
+        yield this.#interruptible(lane, next.value);
+      }
+    } finally {
+      task.return?.();
+      this.#turns?.pause(lane.name);
+    }
+  }
+
+  #interruptible(lane: Lane, pause: Pause): Pause {
+    const until = (resume: () => void): void => {
+      const wake = (): void => {
+        if (lane.wake !== wake) return;
+        lane.wake = undefined;
+        this.#turns?.resume(lane.name);
+        resume();
+      };
+      lane.wake = wake;
+      pause.until(wake);
+    };
+    return { ...pause, until };
+  }
+
+  #finish(lane: Lane, { state, instruction }: BlockEnd): void {
+    if (instruction.kind === "Abort") return void this.#stages.abort.abort(instruction.error);
+    lane.end = state;
+    this.#turns?.close();
+    this.#changes.notify();
+  }
+
+  /**
+   * The arbiter may have got in time what this role has not, and it keeps the deadlines of its own messages. A winner's
+   * timeout is that of the block around it.
+   */
+  *#suspend(lane: Lane, timeout: ProtocolError, awaited: readonly Wanted[]): Task<boolean> {
+    if (lane === this.#winner)
+      return this.#outer !== undefined && (yield* this.#outer.options.suspend(timeout, awaited));
+    const { env } = this.#stages;
+    const hasCome = (): boolean =>
+      awaited
+        .filter(({ from }) => from === this.#race.node.first)
+        .some((wanted) => eventsOf(env, wanted).some((event) => env.past.isComplete(event)));
+    const hadCome = hasCome();
+    lane.timeout = timeout;
+    this.#changes.notify();
+    const end = yield* waitFor({
+      ...this.#watch(() => lane === this.#winner || (!hadCome && hasCome())),
+      isPassive: true,
+    });
+    lane.timeout = undefined;
+    this.#changes.notify();
+    return end === true;
+  }
+
+  #readRecords(): void {
+    for (const lane of this.#lanes)
+      if (
+        !lane.block.isLost &&
+        lane !== this.#winner &&
+        hasLost(this.#stages.env.ledger, lane.block.options.id)
+      )
+        this.#lose(lane);
+  }
+
+  /** The journal's entry keeps a replay from running the block again, even if a crash has lost the record. */
+  #lose({ block, wake }: Lane): void {
+    const { secret, effects } = this.#stages.env;
+    secret.journal.record(lostKey(block.options.id), "");
+    block.lose();
+    effects.lose(block.options.id);
+    wake?.();
+  }
+
+  *#supervise(): Task<void> {
+    const { env, abort, waits, notices } = this.#stages;
+    const { node, wanted } = this.#race;
+    try {
+      while (
+        !(yield* this.#turns === undefined ? this.#awaitRecord() : this.#arbitrate(this.#turns))
+      ) {
+        const timeout = this.#timeout();
+        if (this.#outer === undefined || !(yield* this.#outer.options.suspend(timeout)))
+          throw timeout;
+      }
+      const within = RECORD_WITHIN * (env.session.pace ?? 1);
+      const [event] = yield* waits.record({ kind: "AwaitEvent", wanted, within }, node.label);
+      this.#thread?.received(this.#stages, { kind: "Event", event }, true);
+      const winner = blockIn(event?.payload) ?? "";
+      this.#readRecords();
+      this.#winner = this.#lanes.find(({ name, block }) => name === winner && !block.isLost);
+      if (this.#winner === undefined) throw this.#timeout();
+      const stopped = this.#lanes.flatMap(({ block, labels }) => (block.isLost ? labels : []));
+      notices.tell(node.label, { kind: "received", from: [this.#arbiter], winner, stopped });
+      this.#changes.notify();
+      yield* env.secret.journal.flush();
+    } catch (error) {
+      abort.abort(abort.errorAt(node.label, error));
+    }
+  }
+
+  /** Returns false if every block has timed out. */
+  *#arbitrate(turns: RaceTurns): Task<boolean> {
+    while (!this.#isRecorded()) {
+      if (this.#earliest() !== undefined) yield* turns.awaitRest();
+      const error = abortWatch(this.#wait).check();
+      if (error !== undefined) throw error;
+      const [open, winner] = [this.#open(), this.#earliest()];
+      const losers = this.#lanes.filter((lane) =>
+        winner ? lane !== winner : !open.includes(lane),
+      );
+      for (const lane of losers) if (!lane.block.isLost) this.#lose(lane);
+      for (const lane of winner ? [winner] : losers) yield* this.#record(lane);
+      if (winner !== undefined) break;
+      if (open.length === 0) return false;
+      yield* this.#await(
+        () => open.some(({ end, timeout }) => end ?? timeout) || this.#isRecorded(),
+        { isPassive: true },
+      );
+    }
+    return true;
+  }
+
+  /** Of the blocks that have ended. */
+  #earliest(): Lane | undefined {
+    return this.#open()
+      .filter(({ end }) => end !== undefined)
+      .toSorted((a, b) => a.block.epoch - b.block.epoch)[0];
+  }
+
+  /** Records that a block has won or lost. The winner's side effects precede its record, as they would a message. */
+  *#record({ name, block, thread }: Lane): Task<void> {
+    const [stages, { label }, { iteration }] = [this.#stages, this.#race.node, this.#race.wanted];
+    const [event, step] = block.isLost
+      ? [RaceLost, lostStep(label, name)]
+      : [RaceWon, wonStep(label)];
+    const writer = thread && !block.isLost ? thread.sending(stages, step) : stages.writer;
+    yield* stages.env.secret.journal.flush();
+    writer.writeStep({ label, step, iteration, event, wire: { block: name } });
+    if (!block.isLost) stages.notices.tell(label, { kind: "wrote", event: event.name });
+  }
+
+  /** Returns false if every block has timed out, or the arbiter is silent for longer than the open ones can take. */
+  *#awaitRecord(): Task<boolean> {
+    const { time, keepDeadline, call, minDeadline = 0 } = this.#stages.env;
+    const {
+      node: { label, delays = {} },
+      wanted,
+    } = this.#race;
+    const spans = delaysOf(delays, this.#state.session, turnIn(this.#state));
+    const start = keepDeadline(`race ${wanted.label} ${wanted.iteration}`, nowOf(time));
+    const endOf = ({ name }: Lane): number =>
+      start + (spans.get(name) ?? Infinity) + (call?.delayAt?.(`${label} ${name}`) ?? 0);
+    while (!this.#isRecorded()) {
+      const open = this.#open();
+      const isInTime =
+        open.length > 0 &&
+        (yield* this.#await(() => this.#open().length !== open.length || this.#isRecorded(), {
+          deadline: Math.max(minDeadline, ...open.map(endOf)),
+          kind: "EventMatching",
+          need: 1,
+          missing: () => [this.#arbiter],
+          onWaiting: this.#wait.onWaiting,
+        }));
+      if (!isInTime) return false;
+    }
+    return true;
+  }
+
+  /** The blocks that can still win, as far as this role knows. */
+  #open(): readonly Lane[] {
+    this.#readRecords();
+    return this.#lanes.filter(({ block, timeout }) => !block.isLost && timeout === undefined);
+  }
+
+  #isRecorded(): boolean {
+    return eventsOf(this.#stages.env, this.#race.wanted).length > 0;
+  }
+
+  #timeout(): ProtocolError {
+    const errors = this.#lanes.flatMap(({ timeout }) => timeout ?? []);
+    const isSilent = this.#open().length > 0;
+    const missing = isSilent
+      ? [this.#arbiter]
+      : [...new Set(errors.flatMap((error) => error.missing))];
+    const what = isSilent
+      ? "the race's arbiter has not named a winner in time"
+      : "every block of the race has timed out";
+    return new ProtocolError({
+      code: "Timeout",
+      what: missing.length === 0 ? what : `${what}; not heard from: ${missing.join(", ")}`,
+      todo: startAgain,
+      where: this.#wait.place,
+      missing,
+      cause: errors[0],
+    });
+  }
+
+  /**
+   * Returns false at the deadline.
+   *
+   * @throws ProtocolError if the session is aborted first
+   */
+  *#await(condition: () => boolean, more?: Partial<Watch<never, never>>): Task<boolean> {
+    const end = yield* waitFor({ ...this.#watch(condition), ...more });
+    if (end instanceof ProtocolError) throw end;
+    return end;
+  }
+
+  #watch(condition: () => boolean): Watch<ProtocolError | true, false> {
+    const aborted = abortWatch(this.#wait);
+    return {
+      ...aborted,
+      check: () => condition() || aborted.check(),
+      atDeadline: () => false,
+      listen: this.#changes.watch,
+    };
+  }
+}

@@ -1,0 +1,45 @@
+/** Mutations of an arbiter: it names a winner too early, or names two. */
+import { allNodes, isRaceNode } from "../../../dsl/projection/script.ts";
+import type { RaceNode, Script } from "../../../dsl/projection/script.ts";
+import { blockIn, blocksOf, RaceWon, wonStep } from "../../event/race.ts";
+import { aside, pause, replaced } from "../edit.ts";
+import { secondHalf } from "./liar.ts";
+import type { Liar } from "./liar.ts";
+import type { Mutation } from "./mutation.ts";
+
+function racesOf({ role, steps }: Script): readonly RaceNode[] {
+  return allNodes(steps)
+    .filter(isRaceNode)
+    .filter(({ first }) => first === role);
+}
+
+const favour: Mutation = (script) =>
+  racesOf(script).flatMap((node) =>
+    blocksOf(node.label).map((block) => ({
+      name: `favour:${block}`,
+      does: `names ${block} the winner as the race begins`,
+      change: (liar: Liar) => {
+        const record = { step: wonStep(node.label), type: RaceWon.name, payload: { block } };
+        const write = (): void => void (liar.latest(record.step) ?? liar.write(record));
+        return replaced(script, node, [aside(write), node]);
+      },
+    })),
+  );
+
+const winners: Mutation = (script) =>
+  racesOf(script).map((node) => ({
+    name: `winners:${blocksOf(node.label).join("-")}`,
+    does: `names two winners of ${node.label}: half of the peers see the second first`,
+    change: (liar) => replaced(script, node, [node, aside(() => nameAnother(liar, node)), pause]),
+  }));
+
+function nameAnother(liar: Liar, { label }: RaceNode): void {
+  const first = liar.latest(wonStep(label));
+  if (first === undefined) return;
+  const { step, type, payload, iteration, nonce, parents, epoch } = first;
+  const block = blocksOf(label).find((each) => each !== blockIn(payload)) ?? "";
+  const second = liar.sign({ step, type, iteration, nonce, parents, epoch, payload: { block } });
+  liar.tell(second, secondHalf(liar.peers));
+}
+
+export const raceMutations: Readonly<Record<string, Mutation>> = Object.freeze({ favour, winners });
