@@ -74,8 +74,11 @@ export function runTwice(trial: Trial): RunScenario {
   };
 }
 
-/** Whoever waits longer than so many epochs in a world without faults waits in vain. */
+/** Whoever waits longer than so many epochs in a world without faults waits in vain, unless some deadline is ahead. */
 const PATIENCE = 1000;
+
+/** A deadline further away than ten years counts as none. */
+const MAX_WAIT = 10 * 365 * 86_400;
 
 /** @throws ProtocolError `InvalidInput` and others of the trial itself: it cannot begin */
 export async function runScenario(
@@ -165,11 +168,18 @@ async function finish(
       kind === "EpochReached" ||
       (faults.hasHeld && end >= epoch - PATIENCE && Number.isFinite(end));
     const stuck = waiting.filter((each) => !isExpected(each) && each.since + PATIENCE <= epoch);
-    if (stuck.length > 0) return stuck;
+    // A contract may give a person days. Such a deadline ends its own wait, and with it those of other roles.
+    const timed = waiting.filter(
+      ({ since, epoch: end }) => end >= epoch - PATIENCE && end - since <= MAX_WAIT,
+    );
+    if (stuck.length > 0 && timed.length === 0) return stuck;
     if (waiting.length === 0) throw new TypeError("a role neither waits nor ends");
     // Whoever sleeps may sleep for long; by its own clock, which may be behind.
-    const next = Math.max(epoch + 1, Math.min(...waiting.map((each) => each.epoch)));
-    const until = waiting.every(isExpected) ? next : epoch + PATIENCE;
+    const next = Math.max(
+      epoch + 1,
+      Math.min(...(stuck.length > 0 ? timed : waiting).map((each) => each.epoch)),
+    );
+    const until = stuck.length > 0 || waiting.every(isExpected) ? next : epoch + PATIENCE;
     await world.run(roles, until);
     if (!isOver()) world.scheduler.advanceTo(until);
   }
