@@ -1,5 +1,6 @@
 import { fileURLToPath } from "node:url";
 import { defineConfig } from "vitest/config";
+import type { Plugin } from "vitest/config";
 import manifest from "./package.json" with { type: "json" };
 
 /** The slow test files. `npm test` leaves them to `npm run test:long`, and CI runs both. */
@@ -9,6 +10,18 @@ const install = ["test/install/*.test.ts"];
 
 const sourceOf = (built: string): string =>
   fileURLToPath(new URL(built.replace(/^\.\/dist\/(.*)\.js$/, "./$1.ts"), import.meta.url));
+
+const xWing = "@hpke/hybridkem-x-wing";
+
+/** `npm test`, the soak run and every child process keep the library's own X25519. */
+const nativeX25519: Plugin = {
+  name: "native-x25519",
+  enforce: "pre",
+  resolveId: (id, importer) =>
+    id === "@hpke/common" && importer?.includes(xWing) === true && process.env["SOAK"] === undefined
+      ? fileURLToPath(new URL("test/native-x25519.ts", import.meta.url))
+      : undefined,
+};
 
 export default defineConfig({
   resolve: {
@@ -28,7 +41,11 @@ export default defineConfig({
         extends: true,
         test: { name: "quick", include: ["test/**/*.test.ts"], exclude: [...long, ...install] },
       },
-      { extends: true, test: { name: "long", include: long } },
+      {
+        extends: true,
+        plugins: [nativeX25519],
+        test: { name: "long", include: long, server: { deps: { inline: [xWing] } } },
+      },
       { extends: true, test: { name: "install", include: install } },
     ],
     testTimeout: timeout,
