@@ -1,6 +1,8 @@
 import { fileURLToPath } from "node:url";
 import { defineConfig } from "vitest/config";
 import type { Plugin } from "vitest/config";
+import { BaseSequencer } from "vitest/node";
+import type { TestSpecification } from "vitest/node";
 import manifest from "./package.json" with { type: "json" };
 
 /** The slow test files. `npm test` leaves them to `npm run test:long`, and CI runs both. */
@@ -22,6 +24,18 @@ const nativeX25519: Plugin = {
       ? fileURLToPath(new URL("test/native-x25519.ts", import.meta.url))
       : undefined,
 };
+
+/** Vitest starts large files first. These are small and slow, and would leave a core idle at the end. */
+const slow = /fuzz\/hosts\/|older-compilers|types\/types\.test|lives\/lives\.test/;
+
+class SlowFirst extends BaseSequencer {
+  override async sort(files: TestSpecification[]): Promise<TestSpecification[]> {
+    const rank = ({ moduleId }: TestSpecification): number => (slow.test(moduleId) ? 0 : 1);
+    return (await super.sort(files)).toSorted(
+      (a, b) => a.project.name.localeCompare(b.project.name) || rank(a) - rank(b),
+    );
+  }
+}
 
 export default defineConfig({
   resolve: {
@@ -48,6 +62,7 @@ export default defineConfig({
       },
       { extends: true, test: { name: "install", include: install } },
     ],
+    sequence: { sequencer: SlowFirst },
     testTimeout: timeout,
     hookTimeout: timeout,
     // A busy machine needs more than the second that is usual.
