@@ -15,3 +15,12 @@ export function seedOfRun(): number {
 export function sized<T>(sample: T, full: T): T {
   return process.env["SOAK"] === undefined ? sample : full;
 }
+
+/** `count` evenly spaced variations of one test in CI, starting where `SEED` says, and all in `npm run soak`. */
+export function sampled<T>(count: number, cases: readonly T[]): readonly T[] {
+  const shift = Math.abs(Math.trunc(Number(process.env["SEED"]))) || 0;
+  return sized(
+    cases.filter((_, at) => ((at + shift) * count) % cases.length < count),
+    cases,
+  );
+}

@@ -4,6 +4,7 @@ import { fileCases } from "./check-cases.ts";
 import { cooldown, polling, work } from "../codegen/protection-cases.ts";
 import { edited, rightSource, workbench } from "../codegen/workbench.ts";
 import type { Workbench } from "../codegen/workbench.ts";
+import { sampled } from "../seed.ts";
 
 let bench: Workbench;
 beforeEach(() => {
@@ -202,7 +203,8 @@ describe("aura check", () => {
     expect(
       await bench.aura(
         "check",
-        ...["protocols", "examples", "test/fixtures/protocols"].map(
+        // codegen/protection.long.test.ts checks all three folders.
+        ...sampled(1, ["protocols", "examples", "test/fixtures/protocols"]).map(
           (each) => `${process.cwd()}/${each}`,
         ),
       ),

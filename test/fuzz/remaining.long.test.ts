@@ -20,7 +20,7 @@ import { players, scriptsOf } from "./play.ts";
 import type { Global } from "./steps.ts";
 
 const first = seedOfRun();
-const count = Number(process.env["PROGRAMS"] ?? sized(150, 5000));
+const count = Number(process.env["PROGRAMS"] ?? sized(75, 5000));
 const isMessage = ({ step }: SignedEvent) => /^[A-Z]/.test(step);
 
 /** With the events in the order of their writing; `undefined` if the choreography aborts. */

@@ -21,7 +21,7 @@ function segmented(global: Global) {
 
 async function fault(global: Global): Promise<string | undefined> {
   const scripts = segmented(global);
-  for (let schedule = 0; scripts !== undefined && schedule < sized(2, 4); schedule += 1) {
+  for (let schedule = 0; scripts !== undefined && schedule < sized(1, 4); schedule += 1) {
     const found = await difference(global, schedule, scripts);
     if (found !== undefined) return found;
   }

@@ -19,6 +19,7 @@ import { localServer } from "../hosts/server/http.ts";
 import { stalled } from "../hosts/server/shop.ts";
 import { serve } from "../site.ts";
 import type { Site } from "../site.ts";
+import { sampled } from "../seed.ts";
 
 const notDownloaded = (purpose: string): unknown =>
   expect.stringMatching(
@@ -152,11 +153,13 @@ it("a stalled download ends with a client's close or timeout, and keeps its sess
   expect(await service.list()).toHaveLength(1);
 });
 
-it.each([
-  ["hpke", HPKE],
-  ["automerge", AUTOMERGE_CLIENT],
-  ["wasm", AUTOMERGE_WASM],
-])("a stalled download of %s ends with the signal of a join or an opening", async (name, chunk) => {
+it.each(
+  sampled(2, [
+    ["hpke", HPKE],
+    ["automerge", AUTOMERGE_CLIENT],
+    ["wasm", AUTOMERGE_WASM],
+  ]),
+)("a stalled download of %s ends with the signal of a join or an opening", async (name, chunk) => {
   const { code } = await (await account(`tablet-${name}`)).invite();
   const { page, block } = await openTab("tab", "stalls");
   await page.evaluate((url) => device.create("tab", url), relay.url);
@@ -219,10 +222,12 @@ it("a device closes while the download of Automerge stalls", async () => {
   expect(await errors()).toEqual([]);
 });
 
-it.each([
-  ["client", AUTOMERGE_CLIENT],
-  ["WebAssembly", AUTOMERGE_WASM],
-])(
+it.each(
+  sampled(1, [
+    ["client", AUTOMERGE_CLIENT],
+    ["WebAssembly", AUTOMERGE_WASM],
+  ]),
+)(
   "a device reaches a sync server once the download of Automerge's %s succeeds",
   async (_, chunk) => {
     const { page, block, errors, peers } = await tabAtSyncServer(chunk, "fails");

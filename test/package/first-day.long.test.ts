@@ -12,6 +12,7 @@ import { startRelay } from "../../hosts/relay/server.ts";
 import { aura } from "../codegen/workbench.ts";
 import { sampledVersions, versions } from "../messages/compilers.ts";
 import { root } from "../tidy/source.ts";
+import { sampled } from "../seed.ts";
 import { generate, install, run, tsc, unwrapped } from "./project.ts";
 
 const lockingPage = readFileSync(join(root, "docs/protocols/locking.md"), "utf8");
@@ -74,7 +75,7 @@ beforeAll(() => install(folder, "zod"));
 afterAll(() => rmSync(folder, { recursive: true, force: true }));
 
 describe("a project as tsc --init makes it", () => {
-  it.each(Object.entries(versions))(
+  it.each(sampled(1, Object.entries(versions)))(
     "compiles and runs a new protocol, and one that calls the package's, on TypeScript %s",
     { timeout: 120_000 },
     async (version, compiler) => {

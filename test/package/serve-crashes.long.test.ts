@@ -65,12 +65,12 @@ async function expectPromisesKept(deployment: Deployment, kills: number): Promis
 }
 
 const SHARED = [
-  ["on PostgreSQL", testWith(postgresBin), (postgres: Postgres) => postgres.fresh(), 50],
+  ["on PostgreSQL", testWith(postgresBin), (postgres: Postgres) => postgres.fresh(), sized(8, 50)],
   [
     "behind PgBouncer in transaction mode",
     testWith(postgresBin, pgbouncer),
     pooledStore,
-    sized(20, 50),
+    sized(6, 50),
   ],
 ] as const;
 
@@ -94,7 +94,7 @@ for (const [where, it, storeOn, kills] of SHARED)
 test(
   "one process at a time on SQLite finishes every session through kills",
   async () => {
-    const [deployment, kills] = [new Deployment(temporaryFolder()), sized(10, 50)];
+    const [deployment, kills] = [new Deployment(temporaryFolder()), sized(4, 50)];
     await deployment.launch();
     for (let kill = 0; kill < kills; kill += 1) await crash(deployment);
     await expectPromisesKept(deployment, kills);

@@ -7,7 +7,7 @@ import { Office } from "../hosts/server/crashes/claims-office.ts";
 import { sized } from "../seed.ts";
 import { testWith } from "../tools.ts";
 
-const KILLS = sized(10, 50);
+const KILLS = sized(6, 50);
 const CLAIMS_PER_KILL = 10;
 const PATIENCE = { timeout: 120_000, interval: 20 };
 

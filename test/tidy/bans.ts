@@ -55,6 +55,8 @@ function isTest(node: ts.Node): boolean {
 }
 
 function inComments(source: Source, pattern: RegExp, todo: string): readonly Finding[] {
+  // Finding the comments is slow.
+  if (source.file.text.search(pattern) === -1) return [];
   return commentsOf(source).flatMap(({ start, text }) =>
     [...text.matchAll(pattern)].map((match) => ({
       place: `${source.path}:${lineAt(source, start + match.index)}`,

@@ -13,6 +13,7 @@ import { browserTest as it, openBrowser } from "../../browser.ts";
 import { tsc } from "../../package/project.ts";
 import { root } from "../../tidy/source.ts";
 import { copyExample } from "../notes/project.ts";
+import { sampled } from "../../seed.ts";
 
 const ITEM = "<img src=x onerror=alert(1)> Teapot";
 const ADDRESS = "12 Elm Street, Zürich";
@@ -131,7 +132,7 @@ it("settles a sale across an invalid answer, reloads and a killed server", async
   expect([bank(), errors]).toEqual([["hold", "pay"], []]);
 });
 
-for (const buyerLeaves of [false, true])
+for (const buyerLeaves of sampled(1, [true, false]))
   it(`settles a sale when the seller ${buyerLeaves ? "and the buyer close" : "closes"} the page after their last step`, async () => {
     const { seller, buyer, reopen, restart, bank, errors } = await meet();
     await answer(seller, "Make the offer", { Item: "Teapot", Price: 45 });

@@ -8,6 +8,7 @@ import { startRelay } from "../../../hosts/relay/index.ts";
 import manifest from "../../../package.json" with { type: "json" };
 import { browserTest as it, openProfile } from "../../browser.ts";
 import { tsc } from "../../package/project.ts";
+import { sampled } from "../../seed.ts";
 import { copyExample, dependencies, serve } from "./project.ts";
 import { Tab } from "./tab.ts";
 import { filesIn, placesWithChunks, placesWithText, storageOf } from "./traces.ts";
@@ -183,7 +184,8 @@ test("the example declares the versions that are tested, and compiles in its own
   expect(tsc("typescript", project)).toBe("");
 });
 
-it.each(["dev", "build"] as const)(
+// The other tests run under vite build.
+it.each(sampled(1, ["dev", "build"] as const))(
   "notes outlive their devices and are stored unreadably, under vite %s",
   async (mode) => {
     const scene = await start(mode);
@@ -263,6 +265,7 @@ it("the user decides on unverified edits", async () => {
   await laptop.click("Discard the edits");
   await laptop.page.getByRole("alert").waitFor({ state: "detached" });
   expect(await laptop.page.title()).toBe("accept,discard");
+  expect(await laptop.page.evaluate(() => wasmInstances)).toBe(1);
 });
 
 it("a first run in two tabs makes one account, which moves between them while a note loads", async () => {

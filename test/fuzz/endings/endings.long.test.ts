@@ -8,7 +8,7 @@ it(
   { timeout: 1e9 },
   async () => {
     const first = seedOfRun();
-    const count = Number(process.env["SOAK"] ?? 200);
+    const count = Number(process.env["SOAK"] ?? 80);
     const found: string[] = [];
     const total = { effects: 0, orphans: 0 };
     for (let seed = first; seed < first + count; seed += 1) {

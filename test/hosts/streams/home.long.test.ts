@@ -4,6 +4,7 @@ import { recentSessions } from "../../../runtime/ledger/live.ts";
 import { total } from "../../fixtures/protocols/feed/generated/total.protocol.ts";
 import { withSegmentsOf } from "../../fixtures/protocols/feed/short.ts";
 import { World } from "../device/world/world.ts";
+import { sampled } from "../../seed.ts";
 
 const NAMES = ["source", "sink", "auditor"] as const;
 const protocol = withSegmentsOf(4, total);
@@ -59,7 +60,7 @@ describe.each(["account", "contacts"])("%s", (kind) => {
     expect([orphans, world.errors]).toEqual([[], []]);
   });
 
-  it.each([1, 2, 3, 5, 8, 13])(
+  it.each(sampled(2, [1, 2, 3, 5, 8, 13]))(
     "survives a crash %i writes before a segment's end",
     async (writes) => {
       const { world, charged, results, hooks, reopen } = await open(kind, 30);

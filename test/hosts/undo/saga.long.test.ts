@@ -5,6 +5,7 @@ import { doubtOf } from "../../../runtime/index.ts";
 import type { Service } from "../../fixtures/protocols/saga/choreography.ts";
 import { saga } from "../../fixtures/protocols/saga/generated/saga.protocol.ts";
 import { World } from "../device/world/world.ts";
+import { sampled } from "../../seed.ts";
 
 const NAMES = ["agency", "airline", "hotel"] as const;
 const ALL = ["deposit", "fare", "flight to Oslo", "room in Oslo", "seat for Ann"];
@@ -135,7 +136,12 @@ describe.each(["account", "contacts"])("a saga (%s)", (kind) => {
     expect([...trip.booked]).toEqual([]);
   });
 
-  it.each(ALL.flatMap((what) => NAMES.map((name) => [name, what] as const)))(
+  it.each(
+    sampled(
+      6,
+      ALL.flatMap((what) => NAMES.map((name) => [name, what] as const)),
+    ),
+  )(
     "leaves nothing booked if %s crashes during the %s, and the session ends meanwhile",
     async (name, what) => {
       const trip = await Trip.open(kind);

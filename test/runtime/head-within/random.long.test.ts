@@ -131,7 +131,7 @@ it(
   async () => {
     const first = seedOfRun();
     const found: (readonly string[] | undefined)[] = [];
-    for (let seed = first; seed < first + sized(120, 1500); seed += 1)
+    for (let seed = first; seed < first + sized(70, 1500); seed += 1)
       found.push(await faultsOf(seed));
     const accepted = found.filter((faults) => faults !== undefined);
     expect(accepted.flat()).toEqual([]);

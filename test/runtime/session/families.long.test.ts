@@ -124,7 +124,7 @@ describe("Paxos", () => {
   );
 
   it("holds in simulated runs", long, async () => {
-    expect(await brokenIn(paxos, sized(40, 1000))).toEqual([]);
+    expect(await brokenIn(paxos, sized(15, 1000))).toEqual([]);
   });
 
   it("holds in the model, the largest that the command tries by default", long, () => {
@@ -159,7 +159,7 @@ describe("a ring", () => {
   });
 
   it("holds in simulated runs", long, async () => {
-    expect(await brokenIn(ring, sized(40, 1000))).toEqual([]);
+    expect(await brokenIn(ring, sized(15, 1000))).toEqual([]);
   });
 
   it.each(["any", "none"] as const)("holds in the model with timeouts: %s", long, (timeouts) => {

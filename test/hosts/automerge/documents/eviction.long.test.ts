@@ -1,6 +1,7 @@
 /** A full quota, after the user has removed the last of twelve documents. */
 import assert from "node:assert/strict";
 import { describe, expect, it } from "vitest";
+import { sampled } from "../../../seed.ts";
 import { appOn, guarded, noise, recoverOn, reopen } from "./apps.ts";
 import type { Note } from "./apps.ts";
 
@@ -41,7 +42,7 @@ async function lostInRecovery({ world, urls }: Scene) {
   return urls.filter((url) => !app.network.status().urls.includes(url));
 }
 
-describe.each([150_000, 300_000, 400_000])("with documents of %i bytes", (size) => {
+describe.each(sampled(1, [400_000, 300_000, 150_000]))("with documents of %i bytes", (size) => {
   it("a device that closes in the middle leaves all at the relay", async () => {
     const scene = await evicting(size);
     await midway(scene, () => void scene.world.home("phone").close());

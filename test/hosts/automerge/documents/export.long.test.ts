@@ -7,6 +7,7 @@ import type { ExportedDocument } from "../../../../hosts/automerge/documents/exp
 import { documents } from "../../../../hosts/automerge/index.ts";
 import fixture from "../../../compat/fixtures/export-1.json" with { type: "json" };
 import { World } from "../../device/world/world.ts";
+import { sampled, sized } from "../../../seed.ts";
 import { appOn, documentOf, logOf, noise, pair, readByNewDevice, reopen } from "./apps.ts";
 
 const stored = () => Buffer.from(fixture.plain, "base64");
@@ -190,52 +191,52 @@ describe("export and import", () => {
     expect(network.status().urls).toEqual([]);
   });
 
-  it("carry 3,000 documents of 100 MB in all", async () => {
+  const count = sized(600, 3000);
+  it(`carry ${count} documents of ${count / 30} MB in all`, async () => {
     const world = new World(1);
     await world.account(["laptop"]);
     world.offline("laptop");
     const parts = documentOf({ blob: noise(34_000) }).batch.parts.map(({ part }) => part);
-    const all = Array.from({ length: 3000 }, () => ({
+    const all = Array.from({ length: count }, () => ({
       id: documentOf({}).url.slice(10),
       parts,
       detached: [],
     }));
     const [file, network] = [fileOf(all), documents(world.home("laptop"))];
-    expect(file.length).toBeGreaterThan(100e6);
-    expect((await importOn(world, "laptop", file)).imported).toHaveLength(3000);
+    expect(file.length).toBeGreaterThan((count / 30) * 1e6);
+    expect((await importOn(world, "laptop", file)).imported).toHaveLength(count);
     const again = await world.run(network.export({ passphrase: "horse" }));
     expect(Buffer.compare(fileOf(readExport(again, "horse")), file)).toBe(0);
   }, 120_000);
 });
 
 describe("an import", () => {
-  it.each([
-    [1, 1],
-    [1, 20],
-    [20, 1],
-    [20, 20],
-  ])(
-    "merges %i and %i rounds of divergent edits into an open handle, once",
-    async (here, there) => {
-      const [{ world, laptop }, other] = [await pair(), await pair(2)];
-      const url = await laptop.create({});
-      await importOn(other.world, "laptop", await exportOn(world, "laptop"));
-      for (let round = 0; round < here; round += 1) await laptop.type(url, 30);
-      for (let round = 0; round < there; round += 1) await other.laptop.type(url, 30);
-      await laptop.edit(url, { a: 1 });
-      await other.laptop.edit(url, { b: 2 });
-      const [file, handle] = [await exportOn(other.world, "laptop"), await laptop.find(url)];
-      await importOn(world, "laptop", file);
-      expect(handle.doc()).toMatchObject({ a: 1, b: 2 });
-      await laptop.flush();
-      world.offline("laptop");
-      expect(await importOn(world, "laptop", file)).toEqual({ imported: [url], skipped: [] });
-      expect(laptop.network.status().unsent).toBe(0);
-      world.online("laptop");
-      expect(await readByNewDevice(world, "laptop", url)).toEqual(handle.doc());
-      expect(world.errors).toEqual([]);
-    },
-  );
+  it.each(
+    sampled(2, [
+      [1, 1],
+      [1, 20],
+      [20, 1],
+      [20, 20],
+    ]),
+  )("merges %i and %i rounds of divergent edits into an open handle, once", async (here, there) => {
+    const [{ world, laptop }, other] = [await pair(), await pair(2)];
+    const url = await laptop.create({});
+    await importOn(other.world, "laptop", await exportOn(world, "laptop"));
+    for (let round = 0; round < here; round += 1) await laptop.type(url, 30);
+    for (let round = 0; round < there; round += 1) await other.laptop.type(url, 30);
+    await laptop.edit(url, { a: 1 });
+    await other.laptop.edit(url, { b: 2 });
+    const [file, handle] = [await exportOn(other.world, "laptop"), await laptop.find(url)];
+    await importOn(world, "laptop", file);
+    expect(handle.doc()).toMatchObject({ a: 1, b: 2 });
+    await laptop.flush();
+    world.offline("laptop");
+    expect(await importOn(world, "laptop", file)).toEqual({ imported: [url], skipped: [] });
+    expect(laptop.network.status().unsent).toBe(0);
+    world.online("laptop");
+    expect(await readByNewDevice(world, "laptop", url)).toEqual(handle.doc());
+    expect(world.errors).toEqual([]);
+  });
 
   it.each([true, false])(
     "of an old export after snapshots rolls nothing back (with a Repo: %s)",

@@ -1,6 +1,7 @@
 /** Documents when the account changes its relay. */
 import { describe, expect, it } from "vitest";
 import { DAY, World } from "../../device/world/world.ts";
+import { sampled } from "../../../seed.ts";
 import { appOn, documentOf, guarded, logOf, noise, pendingOn, recoverOn, reopen } from "./apps.ts";
 
 const [OLD, NEW] = ["relay.invalid", "new.invalid"];
@@ -20,7 +21,7 @@ describe("moveRelay", () => {
     expect(await appOn(world, "third").read(url)).toEqual({ a: 1 });
   });
 
-  it.each([5, 25, 31, 34])(
+  it.each(sampled(2, [5, 25, 31, 34]))(
     "loses nothing if its device is lost after %i epochs",
     async (epochs) => {
       const { world, app } = await guarded();

@@ -20,7 +20,7 @@ interface Operation {
   readonly epochs: number;
 }
 
-const POINTS = sized(12, 60);
+const POINTS = sized(3, 60);
 
 async function startRecovery(): Promise<Running> {
   const w = await Scene.create(["phone"], ["bob", "cy"]);

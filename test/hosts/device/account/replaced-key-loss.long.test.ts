@@ -12,6 +12,7 @@ import { anything } from "../../../../runtime/schema.ts";
 import { equalBytes, toHex } from "../../../../runtime/crypto/hash.ts";
 import { found } from "../../../runtime/stage.ts";
 import { DAY } from "../world/world.ts";
+import { sampled } from "../../../seed.ts";
 import { MAIL, Scene, of } from "./scene.ts";
 
 const GUARDIANS = ["bob", "cy", "di"];
@@ -47,12 +48,14 @@ async function isExposed(w: Scene, name: string, key: Uint8Array): Promise<boole
   );
 }
 
-it.each([
-  { visits: [], days: 0 },
-  { visits: [], days: 70 },
-  { visits: ["bob", "bob"], days: 40 },
-  { visits: ["bob", "cy"], days: 0 },
-])("recovers with the old shares, and does not trust them again: %j", async ({ visits, days }) => {
+it.each(
+  sampled(2, [
+    { visits: [], days: 0 },
+    { visits: [], days: 70 },
+    { visits: ["bob", "bob"], days: 40 },
+    { visits: ["bob", "cy"], days: 0 },
+  ]),
+)("recovers with the old shares, and does not trust them again: %j", async ({ visits, days }) => {
   const { w, phone, before, stolen } = await entrusted();
   expect(await isExposed(w, "phone", stolen)).toBe(true);
   await w.run(phone.replaceKey("dkd"));
@@ -91,11 +94,13 @@ it("recovers the new key if its shares were on their way", async () => {
   expect(await w.run(home.derive(MAIL))).toEqual(derived);
 });
 
-it.each([
-  ["bob cy bob cy bob", ["bob", "cy"]],
-  ["bob cy di bob cy", GUARDIANS],
-  ["di bob cy bob cy bob cy", ["bob", "cy"]],
-])("hands the new key over in the visits of %s", async (visits, holders) => {
+it.each(
+  sampled(2, [
+    ["bob cy bob cy bob", ["bob", "cy"]],
+    ["bob cy di bob cy", GUARDIANS],
+    ["di bob cy bob cy bob cy", ["bob", "cy"]],
+  ]),
+)("hands the new key over in the visits of %s", async (visits, holders) => {
   const { w, phone } = await entrusted(["phone", "laptop"]);
   await w.run(phone.replaceKey("dkd"));
   await w.visit(...visits.split(" "));
@@ -120,7 +125,7 @@ it("recovers twice with the old shares after two replacements", async () => {
   expect(await w.run((await recover(w, ["new"], "next")).decrypt(before))).toEqual(DATA);
 });
 
-it.each([[["dkd"]], [["sig"]], [["dkd", "sig"]]])(
+it.each(sampled(1, [[["dkd"]], [["sig"]], [["dkd", "sig"]]]))(
   "recovers later data through the other key after replacing %j",
   async ([first = "", second]) => {
     const { w, phone } = await entrusted(["phone"], ["dkd", "sig"]);

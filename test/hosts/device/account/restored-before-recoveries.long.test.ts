@@ -1,6 +1,7 @@
 /** A member is restored from a backup that is older than several recoveries. */
 import { expect, it } from "vitest";
 import { DAY } from "../world/world.ts";
+import { sampled } from "../../../seed.ts";
 import { Scene, of } from "./scene.ts";
 
 const DATA = Uint8Array.of(7);
@@ -28,13 +29,15 @@ async function openAndWait(w: Scene, id: string) {
   return home;
 }
 
-it.each([
-  { id: "phone", losses: [[], []], days: 0 },
-  { id: "phone", losses: [["laptop"]], days: 40 },
-  { id: "phone", losses: [["laptop"], ["new1"]], days: 0 },
-  { id: "phone", losses: [["laptop"], ["new1"], ["new2"]], days: 40 },
-  { id: "bob", losses: [["laptop", "phone"], ["new1"]], days: 40 },
-])("catches up: %j", async ({ id, losses, days }) => {
+it.each(
+  sampled(2, [
+    { id: "bob", losses: [["laptop", "phone"], ["new1"]], days: 40 },
+    { id: "phone", losses: [[], []], days: 0 },
+    { id: "phone", losses: [["laptop"]], days: 40 },
+    { id: "phone", losses: [["laptop"], ["new1"]], days: 0 },
+    { id: "phone", losses: [["laptop"], ["new1"], ["new2"]], days: 40 },
+  ]),
+)("catches up: %j", async ({ id, losses, days }) => {
   const w = await restored(id, losses, days);
   const [home, latest] = [await openAndWait(w, id), w.home(`new${losses.length}`)];
   expect(home.constitution.hash).toBe(latest.constitution.hash);
@@ -45,7 +48,7 @@ it.each([
   expect(await w.run(reader.decrypt(await w.run(latest.encrypt(DATA))))).toEqual(DATA);
 });
 
-it.each(["phone", "bob"])(
+it.each(sampled(1, ["phone", "bob"]))(
   "tells %s which device to bring online, and catches up after a restart",
   async (id) => {
     const w = await restored(id, [id === "bob" ? ["laptop", "phone"] : ["laptop"], ["new1"]]);
@@ -61,7 +64,7 @@ it.each(["phone", "bob"])(
   },
 );
 
-it.each([[[["phone"], ["new1"]]], [[["laptop"], ["phone"]]]])(
+it.each(sampled(1, [[[["phone"], ["new1"]]], [[["laptop"], ["phone"]]]]))(
   "tells a device that was removed in %j to join again",
   async (losses) => {
     const w = await restored("phone", losses, 40);

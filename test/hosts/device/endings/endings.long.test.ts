@@ -6,7 +6,7 @@ import { World } from "../world/world.ts";
 import { HomesRun, NAMES } from "./run.ts";
 
 const PROGRAMS = 10;
-const worlds = Math.ceil(Number(process.env["SOAK"] ?? 20) / PROGRAMS);
+const worlds = Math.ceil(Number(process.env["SOAK"] ?? 10) / PROGRAMS);
 
 /** Runs several programs one after the other, because setting up the devices is the largest cost. */
 async function* runs(kind: string, seed: number) {

@@ -7,6 +7,7 @@ import { inspectLedger, readLedger } from "../../../../runtime/node.ts";
 import type { Files } from "../../../../runtime/platform/files.ts";
 import { Scene, of } from "../account/scene.ts";
 import { DAY } from "../world/world.ts";
+import { sampled } from "../../../seed.ts";
 
 const LEDGER = "/aura/ledger";
 
@@ -147,8 +148,9 @@ async function audit(
   expectReceipts(w.on(name).agent.ledger, unproved);
 }
 
-const cases = Object.keys(histories).flatMap((history) =>
-  (["close", "crash"] as const).map((stop) => ({ history, stop })),
+const STOPS = ["crash", "close"] as const;
+const cases = Object.keys(histories).flatMap((history, at) =>
+  sampled(1, at % 2 === 0 ? STOPS : STOPS.toReversed()).map((stop) => ({ history, stop })),
 );
 
 it.each(cases)("every member can be audited after $history and a $stop", async (one) => {

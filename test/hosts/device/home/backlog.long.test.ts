@@ -8,6 +8,7 @@ import { rosterOf } from "../../../../runtime/session/parties/roster.ts";
 import { forge } from "../../../runtime/forge.ts";
 import { Said, sessionOf, sleep } from "../../../runtime/scripts.ts";
 import { makeDevice } from "../../../runtime/stage.ts";
+import { sampled } from "../../../seed.ts";
 import { KINDS, Shop } from "./shop.ts";
 import type { Kind } from "./shop.ts";
 
@@ -42,9 +43,12 @@ async function returnToEndedOrders(kind: Kind, how: (typeof cases)[number]): Pro
 }
 
 describe.each(KINDS)("a shop (%s)", (kind) => {
-  it.each(cases)("charges for no order that ended while it was closed: %o", async (how) => {
-    expect(await returnToEndedOrders(kind, how)).toBe(0);
-  });
+  it.each(sampled(3, cases))(
+    "charges for no order that ended while it was closed: %o",
+    async (how) => {
+      expect(await returnToEndedOrders(kind, how)).toBe(0);
+    },
+  );
 
   it("would charge for them without its backlog", async () => {
     const spy = vi.spyOn(RelayBacklog.prototype, "isUnread").mockReturnValue(false);

@@ -3,6 +3,7 @@ import type { Home } from "../../../../hosts/device/index.ts";
 import type { ProtocolError } from "../../../../dsl/errors.ts";
 import { changedByHand } from "../../../../runtime/index.ts";
 import { World } from "../world/world.ts";
+import { sampled } from "../../../seed.ts";
 import { KINDS, Shop } from "./shop.ts";
 
 /** Starts an order while the customer's disk fails from the given write on, and then lets both sides resume. */
@@ -27,11 +28,13 @@ async function failingOrder(shop: Shop, first: number, count: number, restart: "
 }
 
 describe.each(KINDS)("a start (%s)", (kind) => {
-  it.each([
-    [1, "close"],
-    [Infinity, "close"],
-    [Infinity, "crash"],
-  ] as const)(
+  it.each(
+    sampled(2, [
+      [1, "close"],
+      [Infinity, "close"],
+      [Infinity, "crash"],
+    ] as const),
+  )(
     "that rejects after %d failed writes never runs, or says that it may (%s)",
     async (count, restart) => {
       const shop = await Shop.create(kind);
