@@ -2,6 +2,7 @@
 import { ProtocolError } from "../dsl/errors.ts";
 import { planStreams } from "../dsl/projection/streams.ts";
 import { deadlineRisks } from "./check-deadlines.ts";
+import { commitRisks } from "./check-commits.ts";
 import { durationWarnings } from "./check-durations.ts";
 import { emptyMessageRisks } from "./check-empty.ts";
 import { localTimeWarnings } from "./check-local-time.ts";
@@ -64,6 +65,7 @@ function protectionWarnings(
       ...emptyMessageRisks(global),
       ...deadlineRisks(global),
       ...streamRisks,
+      ...commitRisks(global),
     ],
     choreography,
     named,

@@ -8,6 +8,7 @@ import type { GlobalType } from "../global.ts";
 import { projection } from "../projection/project.ts";
 import { checkBranches, checkMerges } from "./branches.ts";
 import type { ProjectRole } from "./branches.ts";
+import { commitFaults } from "./commits.ts";
 import { checkDelays } from "./delays.ts";
 import { checkKnowledge } from "./knowledge.ts";
 import { checkLateness } from "./lateness.ts";
@@ -39,9 +40,12 @@ export function checkGlobal<Code>(
   if (Object.keys(global.roles).length === 0) return Object.freeze(head);
   const order = checkOrder(global.steps, read.session);
   const single = [...order.judged].flatMap((step) =>
-    [...roleFaults(step, global), ...countFaults(step), ...timeFaults(step)].map((fault) =>
-      problemAt(step, fault),
-    ),
+    [
+      ...roleFaults(step, global),
+      ...countFaults(step),
+      ...timeFaults(step),
+      ...commitFaults(step, global),
+    ].map((fault) => problemAt(step, fault)),
   );
   const known = checkKnowledge(global, order.judged, order.complete);
   const found = [...head, ...order.problems, ...single, ...known];

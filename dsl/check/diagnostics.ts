@@ -1,6 +1,7 @@
 /** The rules of the language by number: one row a rule, whoever refuses by it. */
 import { branchRules } from "./branches.ts";
 import { callRules } from "./calls.ts";
+import { commitRules } from "./commits.ts";
 import { knowledgeRules } from "./knowledge.ts";
 import { lockRules } from "./locks.ts";
 import { longFormRules } from "./long-form.ts";
@@ -110,6 +111,7 @@ export const diagnostics = Object.freeze({
   ...branchRules,
   ...raceRules,
   ...recursionRules,
+  ...commitRules,
   ...callRules,
   ...lockRules,
   ...timeRules,

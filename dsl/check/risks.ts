@@ -10,6 +10,14 @@ export const riskRules = /* @__PURE__ */ Object.freeze({
       "the events of an earlier one. Otherwise all events stay in memory, and the stream fails " +
       "when a device has written 65,536.",
   },
+  AURA1431: {
+    rule: "warning",
+    title: "A stream with side effects has a commit point.",
+    explanation:
+      "A cancellation or one failed step ends a stream, and then undoes or reports the side " +
+      "effects of its earlier iterations too. Steps with an undo also stay in memory until then. " +
+      "Give the message that completes an iteration commits: true.",
+  },
   AURA1530: {
     rule: "warning",
     title: "A release does not run the choreography that takes the lock.",

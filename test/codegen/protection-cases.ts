@@ -85,6 +85,13 @@ export const protectionCases = [
     says: "warning: poll.ts:7:6: step Next: the stream keeps all of its events in memory, because 'Rest' waits for vetoes. Put that wait into a choreography of its own, and call that. (AURA1430)",
   },
   {
+    code: "AURA1431",
+    text: polling("rec Next { Tick . Next }", [
+      `.rec("Next", { until: "cancelled" }, (l) => l.broadcast("Tick", { by: "chair", once: true }).again("Next"))`,
+    ]),
+    says: "warning: poll.ts:7:6: step Next: the stream has no commit point, so a cancellation or failure undoes or reports 'Tick' of earlier iterations too. Give the message that completes an iteration commits: true. (AURA1431)",
+  },
+  {
     code: "AURA1630",
     text: polling("Rest . Work", [cooldown(), work('"clerk"')]),
     says: "warning: poll.ts:8:8: step Work: 'clerk' can act while another role still waits for vetoes in 'Rest'. Make that wait at: everyone, or let the role that waits send 'clerk' a message after it. (AURA1630)",

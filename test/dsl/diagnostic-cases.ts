@@ -362,6 +362,29 @@ export const diagnosticCases: readonly DiagnosticCase[] = [
     global: s.poll("Seen . Ask", [s.check("Seen", "voter", "Ask"), ask]),
     says: "Seen: the event of 'Ask' can never be on the ledger here. Look for a step that can come before. Also: Ask.",
   },
+  {
+    code: "AURA1410",
+    name: "a quorum that commits",
+    global: s.poll("Answer*", [s.collect("Answer", { commits: true })]),
+    says: "Answer: a family cannot commit. Move commits to a later message of a single role.",
+  },
+  {
+    code: "AURA1411",
+    name: "an optional message that commits",
+    global: s.poll("Ask?", [s.send("Ask", { onTimeout: "absent", commits: true })]),
+    says: "Ask: an optional message cannot commit. Move commits to a later message without '?'.",
+  },
+  {
+    code: "AURA1412",
+    name: "a commit point in an optional call",
+    global: s.poll("Pay?", [
+      s.call("Pay", {
+        onAbort: "absent",
+        callee: { ...s.sub, steps: [s.broadcast("Key", { by: "leader", commits: true })] },
+      }),
+    ]),
+    says: "Pay: the session can continue without this call, so 'Key' cannot commit in it. Move commits to a message after the call.",
+  },
   ...blockCases,
   ...lockCases,
 ];

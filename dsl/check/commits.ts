@@ -1,0 +1,59 @@
+/** Where a commit point has no single meaning: one device must decide it, and the session must not go on without it. */
+import { allSteps, calleesIn, isEventStep, roleKind } from "../global.ts";
+import type { GlobalStep, RolesOf, Steps } from "../global.ts";
+import type { Fault } from "./problem.ts";
+
+export const commitRules = /* @__PURE__ */ Object.freeze({
+  AURA1410: {
+    rule: "commit",
+    title: "A commit point is sent by a role of one device.",
+    explanation:
+      "Some members of a family may send while others fail, so that some steps would be final " +
+      "and the rest undone. Let a single role wait for the family, and commit with its next message.",
+  },
+  AURA1411: {
+    rule: "commit",
+    title: "A commit point is not optional.",
+    explanation:
+      "A commit point takes effect when it is sent. An optional message may come too late, so " +
+      "that its sender keeps the steps while the receivers continue as if they had not happened. " +
+      "Commit with a later message that is required.",
+  },
+  AURA1412: {
+    rule: "commit",
+    title: "An optional call has no commit point.",
+    explanation:
+      "With onAbort or each, the caller continues after a failed callee as if its steps had not " +
+      "happened. A commit point would keep them, and the caller's earlier steps too. Commit in " +
+      "the caller, after the call.",
+  },
+} as const);
+
+/** These steps, with those of the choreographies that they call. */
+export function stepsWithin(steps: Steps<unknown>): Steps<unknown> {
+  return [steps, ...calleesIn(steps).map((callee) => callee.steps)].flatMap(allSteps);
+}
+
+export function isCommitPoint(step: GlobalStep<unknown>): boolean {
+  return isEventStep(step) && step.commits === true;
+}
+
+export function commitFaults<Code>(
+  step: GlobalStep<Code>,
+  global: RolesOf,
+): readonly Fault<Code>[] {
+  if (step.verb === "call" && (step.onAbort ?? step.each) !== undefined) {
+    const point = stepsWithin([step]).find(isCommitPoint);
+    if (point === undefined) return [];
+    const what = `the session can continue without this call, so '${point.label}' cannot commit in it`;
+    return [{ code: "AURA1412", what, todo: "Move commits to a message after the call" }];
+  }
+  if (!isEventStep(step) || !isCommitPoint(step)) return [];
+  if (roleKind(step.by, global) === "many") {
+    const todo = "Move commits to a later message of a single role";
+    return [{ code: "AURA1410", what: "a family cannot commit", todo }];
+  }
+  if (step.onTimeout === undefined) return [];
+  const todo = "Move commits to a later message without '?'";
+  return [{ code: "AURA1411", what: "an optional message cannot commit", todo }];
+}
