@@ -40,6 +40,7 @@ export const claims = Object.freeze({
   differ: "all returned results are equal",
   holders: "a lock has at most one holder",
   atomic: "all roles keep their steps or all undo them",
+  final: "no role undoes a step that a commit point makes final",
   doubt: "a role stays in doubt only if a required role has crashed",
 });
 

@@ -1,4 +1,5 @@
 /** Runs the runtime's own rules for `undo` on a model's ledger. */
+import { labelOf } from "../event/addressed.ts";
 import type { SignedEvent } from "../event/envelope.ts";
 import type { EventFilter } from "../ledger/filter.ts";
 import { hasOnceStep, hasUndoSteps } from "../monitor/local-types.ts";
@@ -7,6 +8,13 @@ import { Confirmation } from "../session/finish/confirmation.ts";
 import { isLateCancellation, serverRoles } from "../session/finish/served.ts";
 import { decisiveRoles, requiredRoles, sendersOf } from "../session/finish/standing.ts";
 import { deviceHosting } from "../session/journal/hosting.ts";
+import {
+  awaitedCommitters,
+  commitPointsOf,
+  isBinding,
+  serverAbort,
+} from "../session/undo/commit-rule.ts";
+import type { CommitPoint } from "../session/undo/commit-rule.ts";
 import { failsWithoutServer, outlookOf, serverDecision } from "../session/undo/decision.ts";
 import type { Decision } from "../session/undo/decision.ts";
 import { holdOf } from "../session/undo/hold.ts";
@@ -33,6 +41,7 @@ export class UndoRule {
   readonly alwaysHolds: boolean;
   /** Whether the last decision has looked at who is asking. If not, it is every role's. */
   isPersonal = false;
+  readonly commitPoints: readonly CommitPoint[];
   readonly #role: Finishing;
   #ledger: ModelLedger = { events: [], isBefore: () => false };
 
@@ -50,6 +59,7 @@ export class UndoRule {
         this.isPersonal = true;
       },
     );
+    this.commitPoints = commitPointsOf(this.#role.env);
   }
 
   get requiredRoles(): readonly string[] {
@@ -69,6 +79,38 @@ export class UndoRule {
     if (serverRoles(role.env).length === 0) return outlookOf(role).decision;
     // A client can lose its connection at any point.
     return serverDecision(role) ?? (failsWithoutServer(role) ? "undo" : undefined);
+  }
+
+  /**
+   * Whether the role, having aborted, must wait for a commit point before it undoes.
+   *
+   * @param hasOwn whether the ledger has the role's own messages
+   */
+  awaitsCommitAt(ledger: ModelLedger, hasOwn: boolean): boolean {
+    this.#ledger = ledger;
+    const { env } = this.#role;
+    const points = this.commitPoints.map((point) => (hasOwn ? point : { ...point, needs: [] }));
+    return awaitedCommitters(env, env.script.role, points).length > 0;
+  }
+
+  /** How many commit points count. The past of a server's abort stands for its final record. */
+  commitsAt(ledger: ModelLedger): number {
+    this.#ledger = ledger;
+    const { env } = this.#role;
+    const [abort, { length: served }] = [serverAbort(env), serverRoles(env)];
+    const client = { ...env, device: { ...env.device, id: "" } };
+    return env.ledger.events({ session: "" }).filter((event) => {
+      if (!this.isCommit(event)) return false;
+      // The model does not order the events of a server's several roles.
+      if (event.author === SERVER || served > 1) return event.author === SERVER;
+      return abort ? ledger.isBefore(event.hash, abort.hash) : isBinding(client, event);
+    }).length;
+  }
+
+  isCommit({ author, step }: Pick<ModelEvent, "author" | "step">): boolean {
+    return this.commitPoints.some(
+      ({ device, label }) => device === author && label === labelOf(step),
+    );
   }
 
   /** What the role does once its script has returned, if it has something to undo. */

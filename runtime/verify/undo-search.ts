@@ -1,7 +1,8 @@
 /**
  * Checks compensation. Along each run of the scripts it builds every causally closed ledger, one entry at a time, while
  * any role may be cancelled or time out at any point. Those ledgers are also all that a device can have seen, so the
- * roles agree unless one ledger contains both a part that keeps and a part that undoes.
+ * roles agree unless one ledger contains both a part that keeps and a part that undoes. Likewise, no commit
+ * point may count beyond those that a role knew of when it undid its steps.
  */
 import { confirmedStep } from "../event/record.ts";
 import { getOrMake } from "../get-or-make.ts";
@@ -33,8 +34,16 @@ interface Ledger {
   /** The rules' answers, by question. Runs that have this ledger in common share them. */
   readonly answers: Map<string, string>;
   outcomes: Partial<Record<Decision, TraceStep>>;
+  /** The most commit points that count in a part, and the fewest in one at which a role undoes. */
+  commits: number;
+  undone?: Undone | undefined;
   /** By decider: the least parts at which it may complete although it has something to undo. */
   releases: readonly (readonly Clock[])[];
+}
+
+interface Undone {
+  readonly commits: number;
+  readonly step: TraceStep;
 }
 
 export class UndoSearch {
@@ -68,7 +77,8 @@ export class UndoSearch {
     const required = this.#parties[0]?.rule.requiredRoles ?? [];
     this.#hasRequired = required.length > 0;
     const served = setting.server && this.#parties[0]?.rule.servedRoles;
-    const deciding = new Set([...required, ...(served ?? [])]);
+    const committers = this.#parties[0]?.rule.commitPoints.map(({ role }) => role) ?? [];
+    const deciding = new Set([...required, ...committers, ...(served ?? [])]);
     this.#deciders = this.#parties.filter(
       ({ player }) => !this.#hasRequired || deciding.has(player.script.role),
     );
@@ -117,7 +127,14 @@ export class UndoSearch {
   #explore(run: UndoRun): boolean {
     const none = run.deciders.map(() => []);
     let layer: readonly Ledger[] = [
-      { entries: none, order: [], answers: this.#answersAt(""), outcomes: {}, releases: none },
+      {
+        entries: none,
+        order: [],
+        answers: this.#answersAt(""),
+        outcomes: {},
+        commits: 0,
+        releases: none,
+      },
     ];
     while (layer.length > 0) {
       const next = new Map<string, Ledger>();
@@ -125,6 +142,7 @@ export class UndoSearch {
         if (this.size > this.#options.limit) return false;
         this.#options.onState?.();
         this.#conclude(ledger, run);
+        this.#concludeCommits(ledger);
         this.#judge(ledger, run);
         for (const entry of run.deciders.flatMap((_, at) => this.#nextEntries(ledger, run, at)))
           this.#extend(ledger, entry, next);
@@ -145,6 +163,8 @@ export class UndoSearch {
       answers: this.#answersAt(key),
     }));
     larger.outcomes = { ...ledger.outcomes, ...larger.outcomes };
+    larger.commits = Math.max(larger.commits, ledger.commits);
+    larger.undone = earliest(larger.undone, ledger.undone);
     larger.releases = larger.releases.map((own, at) => least(own, ledger.releases[at] ?? []));
   }
 
@@ -178,6 +198,34 @@ export class UndoSearch {
     }
   }
 
+  #concludeCommits(ledger: Ledger): void {
+    const [{ entries }, rule] = [ledger, this.#parties[0]?.rule];
+    if (rule === undefined || rule.commitPoints.length === 0) return;
+    const commits = Number(this.#ask(ledger, "commits", (all) => String(rule.commitsAt(all))));
+    ledger.commits = Math.max(ledger.commits, commits);
+    const name = this.#aborted(entries).find(
+      (party) => this.#decision(party, ledger) === "undo" && !this.#isInDoubt(party, ledger),
+    )?.player.name;
+    if (name === undefined) return;
+    const seen = seenText(
+      name,
+      entries.map(({ length }) => length),
+      entries,
+    );
+    ledger.undone = earliest(ledger.undone, {
+      commits,
+      step: does(name, `undoes its steps${seen}`),
+    });
+  }
+
+  #isInDoubt(party: Party, ledger: Ledger): boolean {
+    const decision = this.#decision(party, ledger);
+    if (decision !== "undo" || party.rule.commitPoints.length === 0) return decision === "doubt";
+    const awaits = (all: ModelLedger): string =>
+      String(party.rule.awaitsCommitAt(all, this.#deciders.includes(party)));
+    return this.#ask(ledger, `awaits ${party.player.name}`, awaits) === "true";
+  }
+
   #judge(ledger: Ledger, run: UndoRun): void {
     const { entries, order } = ledger;
     const { keep, undo } = ledger.outcomes;
@@ -186,13 +234,15 @@ export class UndoSearch {
       this.violations.set(property, [...order.map((each) => traceStepOf(each, entries)), ...ends]);
     };
     if (keep !== undefined && undo !== undefined) violate("atomic", keep, undo);
+    if (ledger.undone && ledger.undone.commits < ledger.commits)
+      violate("final", ledger.undone.step);
     const waiting = this.#held(entries, run).filter((one) => this.#hold(one, ledger) === "waits");
     const isAtRest = this.#deciders.every((party, at) => {
       const own = entries[at] ?? [];
       return hasAborted(own) || hasCompleted(own) || waiting.includes(party);
     });
     if (!isAtRest) return;
-    const open = this.#aborted(entries).filter((one) => this.#decision(one, ledger) === "doubt");
+    const open = this.#aborted(entries).filter((one) => this.#isInDoubt(one, ledger));
     const [party] = [...waiting, ...open];
     if (party !== undefined) violate("doubt", does(party.player.name, "stays in doubt"));
   }
@@ -273,13 +323,24 @@ export class UndoSearch {
     if (message !== undefined) {
       const { slot, clock } = message;
       if (!hasMessagesOf(clock.with(decider, index), entries)) return aborts;
-      return [
-        ...aborts,
-        this.#entries.after(own, party.player, { author, decider, kind: "message", clock }, slot),
-      ];
+      const entry = this.#entries.after(
+        own,
+        party.player,
+        { author, decider, kind: "message", clock },
+        slot,
+      );
+      return this.#isTooLate(entry, party, entries) ? aborts : [...aborts, entry];
     }
     if (returned === undefined || !hasMessagesOf(returned, entries)) return aborts;
     return [...aborts, ...records(this.#hasHolds ? "confirmation" : "completion", returned)];
+  }
+
+  /** A server sends no commit point once one of its roles has aborted. */
+  #isTooLate(message: Entry, party: Party, entries: Entries): boolean {
+    return (
+      party.rule.isCommit(message) &&
+      this.#siblings(party).some((at) => hasAborted(entries[at] ?? []))
+    );
   }
 
   #pasts(entries: Entries, record: string, past: Clock): readonly Clock[] {
@@ -342,6 +403,10 @@ function hasMessagesOf(clock: Clock, entries: Entries): boolean {
 function least(some: readonly Clock[], more: readonly Clock[]): readonly Clock[] {
   const added = more.filter((clock) => !some.some((other) => isWithin(other, clock)));
   return [...some.filter((clock) => !added.some((other) => isWithin(other, clock))), ...added];
+}
+
+function earliest(one: Undone | undefined, other: Undone | undefined): Undone | undefined {
+  return (other?.commits ?? Infinity) < (one?.commits ?? Infinity) ? other : one;
 }
 
 function does(device: string, text: string): TraceStep {
