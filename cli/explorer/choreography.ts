@@ -136,6 +136,10 @@ class ChoreographyReader {
       ...detail("Event on the ledger", isEventStep(step) ? eventName(step.event) : undefined),
       ...detail("Action", passing(step)),
       ...detail("If the session fails", "undo" in step ? "the step is undone" : undefined),
+      ...detail(
+        "Commit point",
+        "commits" in step ? "this step and those that it follows are final" : undefined,
+      ),
       ...detail("Known to", fact?.audience.join(", ")),
       ...detail("Agreement", fact && sameness(fact.view)),
       ...detail("Validated by", isEventStep(step) ? ruleOf(step) : undefined),

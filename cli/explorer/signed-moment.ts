@@ -1,5 +1,6 @@
 /** A signed event as a moment in the lane of the role that wrote it. */
 import { addresseeOf } from "../../runtime/event/addressed.ts";
+import { clockedStep, isClockStep } from "../../runtime/event/commit.ts";
 import { computedStep, isComputedStep } from "../../runtime/event/computed.ts";
 import { isRulingOf, wonStep } from "../../runtime/event/race.ts";
 import { openedStep, recordStep } from "../../runtime/event/record.ts";
@@ -87,6 +88,7 @@ function recordOf(
   )
     return { kind: "did", text: "begins", more: "the server has opened the session" };
   if (step === openedStep) return { kind: "did", text: "opens the session" };
+  if (isClockStep(step)) return { kind: "did", text: "keeps track of commit points" };
   if (isComputedStep(step)) return { kind: "did", text: "commits to its computed values" };
   if (continuingRole(step) !== undefined) return { kind: "did", text: "continues the stream" };
   if (kind === "confirmed") return { kind: "returned", text: "confirms the end" };
@@ -101,6 +103,8 @@ function recordOf(
 }
 
 function writersOf(step: string, steps: readonly ShownStep[]): readonly string[] | undefined {
+  const message = clockedStep("past", step) ?? clockedStep("commit", step);
+  if (message !== undefined) return writersOf(message, steps);
   if (isComputedStep(step)) return writersOf(step.slice(computedStep("").length), steps);
   const role = recordStep(step)?.role ?? continuingRole(step);
   return role === undefined

@@ -21,3 +21,7 @@ export function clockedStep(kind: Kind, step: string): string | undefined {
   const prefix = clockStep(kind, "");
   return step.startsWith(prefix) ? step.slice(prefix.length) : undefined;
 }
+
+export function isClockStep(step: string): boolean {
+  return step.startsWith("computed.#");
+}
