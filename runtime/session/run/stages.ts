@@ -72,16 +72,10 @@ export function openStages(options: DriverOptions, secret: RoleSecret, caller?: 
     counted: () => collectors.counted(),
     onWritten: () => confirmation.noteConfirmed(),
   });
+  const beforeRecord = (): void => stages.commits && recordFinal(stages, stages.commits);
   const abort = new RoleAbort(
     env,
-    {
-      records,
-      writer,
-      notices,
-      confirmation,
-      stopped,
-      beforeRecord: () => stages.commits && recordFinal(stages, stages.commits),
-    },
+    { records, writer, notices, confirmation, stopped, beforeRecord },
     caller?.abort,
   );
   const waits = new StepWaits(env, {

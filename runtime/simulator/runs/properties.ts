@@ -30,6 +30,8 @@ export interface Run {
   readonly quorums: readonly string[];
   /** Actions that answered differently after a restart, and could not be journalled. */
   readonly replays?: readonly string[];
+  /** Steps that were undone after a commit point. */
+  readonly revoked?: readonly string[];
   /** What nobody but the device may see. */
   readonly secrets: readonly { readonly device: string; readonly bytes: Uint8Array }[];
 }
@@ -64,6 +66,9 @@ export const properties = Object.freeze({
 
   /** After a restart, each action's answer comes from the journal or is the same again. */
   replay: ({ replays = [] }) => replays,
+
+  /** No step before a commit point is undone. */
+  finality: ({ revoked = [] }) => revoked,
 
   /** Every quorum gives the same, on one device too. */
   quorums: ({ quorums }) => quorums,

@@ -8,6 +8,7 @@ import { withLabel, writtenSteps } from "./aims.ts";
 import { Coverage } from "./coverage.ts";
 import { faultyWorld } from "./faults.ts";
 import type { Faults } from "./faults.ts";
+import { FinalityWitness } from "./finality.ts";
 import { properties } from "./properties.ts";
 import type { Run } from "./properties.ts";
 import { QuorumWitness } from "./quorums.ts";
@@ -128,6 +129,8 @@ export async function runScenario(
     events,
     quorums,
     replays,
+    // A Byzantine device can leave others' steps out of the clocks that it passes on.
+    revoked: liarsIn(scenario).size === 0 ? witness.finality.violations(events) : [],
   };
   const { epoch: epochs, steps: happenings } = world.scheduler;
   return {
@@ -206,13 +209,15 @@ class Witness {
   readonly replays: string[] = [];
   readonly quorums = new QuorumWitness();
   readonly coverage: Coverage;
+  readonly finality: FinalityWitness;
   readonly honest: ReadonlySet<string>;
   world: Simulation | undefined;
   segments: Segments | undefined;
   readonly #onlooker: Onlooker | undefined;
 
-  constructor({ scripts }: Trial, scenario: Scenario, onlooker?: Onlooker) {
-    this.coverage = new Coverage(scripts, ({ device, session }) =>
+  constructor(trial: Trial, scenario: Scenario, onlooker?: Onlooker) {
+    this.finality = new FinalityWitness(trial);
+    this.coverage = new Coverage(trial.scripts, ({ device, session }) =>
       [...(this.world?.device(device).ledgers.values() ?? [])]
         .flatMap((ledger) => ledger.events({ session, step: openedStep }))
         .at(0),
@@ -229,6 +234,7 @@ class Witness {
 
   fault(device: string, what: string): void {
     this.#onlooker?.fault(this.world?.scheduler.epoch ?? 0, device, what);
+    this.finality.fault(device);
     this.say(device, what);
   }
 
@@ -237,6 +243,7 @@ class Witness {
     // Without power, it does nothing that anybody will know of.
     if (this.world?.device(device).disk?.hasPower === false) return;
     this.coverage.take(notice);
+    this.finality.take(notice);
     if (kind === "blamed" && this.honest.has(device)) {
       this.blames.push({ by: device, ...notice.blame });
     }

@@ -1,0 +1,98 @@
+/** Finds steps that were undone although a commit point follows them. It reads the scripts, and not the runtime's clocks. */
+import { allNodes, bodiesIn } from "../../../dsl/projection/script.ts";
+import type { ScriptBody } from "../../../dsl/projection/script.ts";
+import { labelOf } from "../../event/addressed.ts";
+import { clockStep } from "../../event/commit.ts";
+import type { SignedEvent } from "../../event/envelope.ts";
+import { nodesWithin } from "../../monitor/local-types.ts";
+import type { Notice } from "../../session/observe/notices.ts";
+import type { Trial } from "../trial.ts";
+
+export class FinalityWitness {
+  readonly #trial: Trial;
+  /** By role and step: the most undos on one device. A restart may repeat one, so each fault starts the count again. */
+  readonly #most = new Map<string, number>();
+  #recent: Notice[] = [];
+
+  constructor(trial: Trial) {
+    this.#trial = trial;
+  }
+
+  take(notice: Notice): void {
+    if (notice.kind !== "computed" || notice.undone !== true) return;
+    const key = `${notice.role} ${notice.step}`;
+    this.#recent.push(notice);
+    const { length } = this.#recent.filter(({ role, step }) => `${role} ${step}` === key);
+    this.#most.set(key, Math.max(length, this.#most.get(key) ?? 0));
+  }
+
+  fault(device: string): void {
+    this.#recent = this.#recent.filter((notice) => notice.device !== device);
+  }
+
+  violations(events: readonly SignedEvent[]): readonly string[] {
+    const { scripts, server } = this.#trial;
+    const isSent = (label: string): boolean =>
+      events.some(
+        ({ step, author }) =>
+          (server ?? author) === author &&
+          (labelOf(step) === label || step === clockStep("seen", label)),
+      );
+    return Object.values(scripts).flatMap(({ role, steps }) =>
+      allNodes(steps).flatMap((node) =>
+        "commits" in node && isSent(node.label)
+          ? [...new Set(this.#undoneBefore(role, node.label, new Set()))].map(
+              (text) => `${text}, which ${node.label} had made final`,
+            )
+          : [],
+      ),
+    );
+  }
+
+  /** In a loop, the sender may undo its last iteration. Other roles, and a client, may be any number ahead. */
+  #undoneBefore(role: string, label: string, seen: Set<string>): readonly string[] {
+    const { scripts, server } = this.#trial;
+    if (seen.has(label) || !this.#isUnique(role, label)) return [];
+    const last = seen.add(label).size === 1 && server === undefined ? 1 : Infinity;
+    return pathTo(scripts[role]?.steps ?? [], label, 0, last).flatMap(({ node, allowed }) => {
+      if (
+        node.label === undefined ||
+        ["onTimeout", "only", "toEach"].some((option) => option in node)
+      )
+        return [];
+      if (node.instruction === "AwaitEvent") return this.#undoneBefore(node.from, node.label, seen);
+      const isUndone = (this.#most.get(`${role} ${node.label}`) ?? 0) > allowed;
+      return isUndone && this.#isUnique(role, node.label) ? `${role} undid ${node.label}` : [];
+    });
+  }
+
+  /** Notices do not tell apart the branches and calls that share a label. */
+  #isUnique(role: string, label: string): boolean {
+    const nodes = nodesWithin([this.#trial.scripts[role] ?? []].flat());
+    return nodes.filter((node) => node.label === label).length === 1;
+  }
+}
+
+/** The nodes up to the labelled one, each with how often it may be undone. */
+function pathTo(
+  body: ScriptBody,
+  label: string,
+  allowed: number,
+  inLoop: number,
+): readonly { readonly node: ScriptBody[number]; readonly allowed: number }[] {
+  const at = body.findIndex((node) => allNodes([node]).some((each) => each.label === label));
+  const last = body[at];
+  if (last === undefined) return [];
+  // Iterations that take another path do not reach the commit point.
+  const limit =
+    allowed > 0 && (last.label !== label || body.slice(0, at).some(mayRepeat)) ? Infinity : allowed;
+  const inner = last.instruction === "Loop" ? inLoop : allowed;
+  return [
+    ...body.slice(0, at + 1).map((node) => ({ node, allowed: limit })),
+    ...bodiesIn(last).flatMap((each) => pathTo(each, label, inner, inLoop)),
+  ];
+}
+
+function mayRepeat(node: ScriptBody[number]): boolean {
+  return allNodes([node]).some(({ instruction }) => instruction === "Again");
+}
