@@ -1,9 +1,9 @@
 /** A bank's view of a history: each `once` action is a charge, which stands unless it is refunded or reported. */
-import { FAMILY, isDispensable } from "./contract.ts";
+import { FAMILY, isDispensable, precedes } from "./contract.ts";
 import type { Step } from "./contract.ts";
 import type { History } from "./history.ts";
 import type { Rule } from "./stages/stage.ts";
-import { hasEffect, playersOf, rolesOf } from "./story.ts";
+import { devicesOf, hasEffect, playersOf, rolesOf } from "./story.ts";
 import type { Story } from "./story.ts";
 
 export interface Charge {
@@ -15,6 +15,8 @@ export interface Charge {
   /** `unattended`: its device is gone, so nobody can be told. `open`: its run still waits. `lost` is never allowed. */
   readonly state:
     | "kept"
+    // It stands without a result, because of a commit point.
+    | "final"
     | "undone"
     | "orphaned"
     | "kept elsewhere"
@@ -59,6 +61,14 @@ function stateOf(story: Story, history: History, device: string, step: Step): Ch
   const settlement = SETTLEMENTS.find((kind) => history.has(kind, device, step));
   if (settlement !== undefined) return settlement;
   if (history.isAway(device)) return "unattended";
+  const mayBeFinal = story.contract.steps.some(
+    (point) =>
+      point.commits === true &&
+      history.has("answered", undefined, point) &&
+      precedes(story.contract, step, point, false),
+  );
+  const haveAllCompleted = devicesOf(story).every((each) => history.has("completed", each));
+  if (mayBeFinal && !haveAllCompleted) return "final";
   if (history.has("in doubt", device, step)) return "in doubt";
   if (history.isWaiting(device)) return "open";
   const hasCompleted = history.all("role completed", device).some(({ value }) => value === step.by);

@@ -16,6 +16,7 @@ export interface Step {
   readonly once: boolean;
   /** The session can do without an author: the message may be absent, or one member is a quorum. */
   readonly isOptional: boolean;
+  readonly commits?: boolean;
 }
 
 export interface Contract {
@@ -42,8 +43,37 @@ export function randomContract(seed: number): Contract {
       steps.push(nextStep(chance, roles, steps));
     const messages = steps.filter(({ verb }) => verb !== "local");
     const talking = new Set(messages.flatMap(({ by, to }) => [by, ...to]));
-    if (talking.size === roles.length) return { seed, roles, steps, reruns: chance.happens(0.8) };
+    if (talking.size === roles.length)
+      return { seed, roles, steps: withCommits(seed, steps), reruns: chance.happens(0.8) };
   }
+}
+
+/** For two contracts in seven. It has its own `Chance`, so the other draws of a seed do not depend on it. */
+function withCommits(seed: number, steps: readonly Step[]): readonly Step[] {
+  if (![1, 3].includes(seed % 7)) return steps;
+  const chance = new Chance(seed, "commits");
+  const able = steps.filter(
+    ({ verb, by, isOptional }) => verb !== "local" && by !== FAMILY && !isOptional,
+  );
+  const points = able.length === 0 ? [] : [pick(chance, able), pick(chance, able)];
+  return steps.map((step) => (points.includes(step) ? { ...step, commits: true } : step));
+}
+
+/**
+ * Whether a chain of messages leads from the first step to the second, or they are the same.
+ *
+ * @param isCertain whether the chain must do without optional messages
+ */
+export function precedes(
+  { steps }: Contract,
+  first: Step,
+  second: Step,
+  isCertain: boolean,
+): boolean {
+  const informed = new Set([first.by]);
+  for (const { by, to, isOptional } of steps.slice(steps.indexOf(first), steps.indexOf(second)))
+    if (informed.has(by) && !(isCertain && isOptional)) for (const role of to) informed.add(role);
+  return first.label <= second.label && informed.has(second.by);
 }
 
 function nextStep(chance: Chance, roles: readonly string[], before: readonly Step[]): Step {
@@ -102,6 +132,7 @@ function optionsOf(step: Step, steps: readonly Step[]): readonly string[] {
   const options =
     verb === "local" ? [`at: "${by}"`, "result: type<object>()"] : [`by: "${by}"`, "schema: note"];
   if (verb === "send") options.push(`to: "${to.join()}"`);
+  if (step.commits === true) options.push("commits: true");
   if (once) options.push("once: true");
   if (verb === "collect") options.push(`atLeast: ${isOptional ? 1 : '"all"'}`);
   else if (isOptional) {

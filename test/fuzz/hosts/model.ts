@@ -1,8 +1,8 @@
 /** Which histories a story allows. It shares no code with the runtime. Each law yields its violations. */
 import { isDeepStrictEqual } from "node:util";
 import { SETTLEMENTS, chargesOf, mayFailInPart, missingGoods } from "./bank.ts";
-import type { Play } from "./bank.ts";
-import { resultStep } from "./contract.ts";
+import type { Charge, Play } from "./bank.ts";
+import { precedes, resultStep } from "./contract.ts";
 import { answerOf } from "./history.ts";
 import type { History } from "./history.ts";
 import {
@@ -22,6 +22,7 @@ const laws = [
   nobodyPaysWithoutGoods,
   nobodyPaysForAnUnusedMessage,
   allOrNothing,
+  commitPointsHold,
   theServerDecides,
   reportsHaveTheAnswer,
   thePastStands,
@@ -104,12 +105,43 @@ function* allOrNothing(play: Play): Iterable<string> {
   if (kept && undone) yield `${kept.name} was kept, but ${undone.name} was undone`;
 }
 
+/** A commit point counts for all of the steps before it or for none, and it does once a receiver has continued with it. */
+function* commitPointsHold({ story, history, rule, charges }: Play): Iterable<string> {
+  const { contract } = story;
+  const points = contract.steps.filter(({ commits }) => commits === true);
+  for (const point of points) {
+    const before = charges.filter(
+      ({ step }) => !step.isOptional && precedes(contract, step, point, true),
+    );
+    const isOnlyCause = ({ step, state, device }: Charge): boolean =>
+      state === "final" &&
+      history.has("failed", device) &&
+      !history.has("role completed", device) &&
+      !history.has("in doubt", device) &&
+      points.every((other) => other === point || !precedes(contract, step, other, false));
+    const isServed = rule === "server" && rolesOf(story, SERVER).length > 0;
+    const hasArrived = history
+      .all("delivered", undefined, point)
+      .some(
+        ({ device, value }) => !isServed || device === SERVER || String(value).endsWith(SERVER),
+      );
+    if (!hasArrived && !before.some(isOnlyCause)) continue;
+    for (const { name, device, state } of before) {
+      // A client that has failed may have lost its connection, and then cannot tell.
+      const mayNotKnow = rule === "server" && device !== SERVER && story.fault?.kind !== "throws";
+      if (state === "undone" || state === "kept elsewhere" || (state === "orphaned" && !mayNotKnow))
+        yield `${name} was ${state}, although ${point.label} had made it final`;
+    }
+  }
+}
+
 function* theServerDecides({ story, history, rule, charges }: Play): Iterable<string> {
   if (rule !== "server" || rolesOf(story, SERVER).length === 0) return;
   const hasSaved = history.has("saved", SERVER);
   for (const { device } of history.all("completed"))
     if (!hasSaved) yield `${device} has a result that the server did not save`;
   for (const { name, device, isEssential, state } of charges) {
+    if (state === "final") continue;
     const isKept = state.startsWith("kept");
     if (hasSaved ? device === SERVER && isEssential && !isKept : isKept)
       yield `${name} was ${state}, although the server ${hasSaved ? "saved" : "did not save"}`;
