@@ -4,6 +4,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
+import { changedBody } from "../../dsl/projection/script.ts";
+import type { ScriptNode } from "../../dsl/projection/script.ts";
 import { Home, createAccount, joinAccount } from "../../hosts/device/index.ts";
 import { connect } from "../../hosts/client/index.ts";
 import { serve } from "../../hosts/server/index.ts";
@@ -18,7 +20,7 @@ import { withSegmentsOf } from "../fixtures/protocols/feed/short.ts";
 type Setting = (inputs: Logger, signal: AbortSignal, folder: string) => Promise<void>;
 
 const LAST = Number(process.env["ITERATIONS"] ?? 8192);
-const FIRST = LAST / 2;
+const FIRST = Number(process.env["FIRST"] ?? LAST / 2);
 /** Memory rises and falls with the segments, so each figure is the least within so many iterations. */
 const SPAN = 512;
 
@@ -28,6 +30,8 @@ const settings: Readonly<Record<string, Setting>> = {
   "Home, contacts": onHomes(true),
   serve: served(false),
   "serve, SQLite": served(true),
+  "undo and commits": served(true, withWrites({ once: true, undo: () => 0, commits: true })),
+  "undo alone": served(true, withWrites({ once: true, undo: () => 0 })),
   "one session (baseline)": inProcess(withSegmentsOf(Infinity, feed)),
 };
 
@@ -58,6 +62,17 @@ export async function benchStream(print: (line: string) => void): Promise<void> 
       `${name}: ${before} MB after ${FIRST} iterations, ${after} MB after ${LAST}; ${growth} bytes for each`,
     );
   }
+}
+
+/** `feed`, with these options on each message. */
+function withWrites(options: object): typeof feed {
+  const change = (node: ScriptNode): ScriptNode =>
+    node.instruction === "WriteToLedger" ? { ...node, ...options } : node;
+  const scripts = Object.entries(feed.scripts).map(
+    ([role, script]) =>
+      [role, { ...script, steps: changedBody(script.steps, (body) => body.map(change)) }] as const,
+  );
+  return { ...feed, scripts: { ...feed.scripts, ...Object.fromEntries(scripts) } };
 }
 
 function cancelled(result: Promise<unknown>): Promise<unknown> {
@@ -97,18 +112,18 @@ function onHomes(areContacts: boolean): Setting {
   };
 }
 
-function served(hasStore: boolean): Setting {
+function served(hasStore: boolean, protocol = feed): Setting {
   return async (inputs, signal, store) => {
     const { server, url } = await localServer();
     const authenticate = (): string => "ann";
-    const service = serve(feed, {
+    const service = serve(protocol, {
       server,
       role: "log",
       inputs,
       authenticate,
       ...(hasStore && { store }),
     });
-    await cancelled(connect(feed, { url, role: "sensor", inputs, signal }).result);
+    await cancelled(connect(protocol, { url, role: "sensor", inputs, signal }).result);
     await service.close();
     server.close();
   };

@@ -57,6 +57,8 @@ const outputs: Readonly<Record<string, RegExp>> = {
   ),
   "13-derive": /\nEqual on all 3 devices\.\n$/,
   "14-account": /mail key: +(\w{16})\n.*loses every device.*mail key: +\1\n.*under the fern\n/s,
+  "19-subscription":
+    /charges month 3 for 2 seats\.\nThe shop refunds month 3\.\nThe subscription has ended\.\n$/,
 };
 
 function lines(...patterns: readonly string[]): RegExp {
