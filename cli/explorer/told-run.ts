@@ -2,6 +2,7 @@
 import { deflateRawSync, inflateRawSync } from "node:zlib";
 import * as v from "valibot";
 import { ProtocolError } from "../../dsl/index.ts";
+import { present } from "../../dsl/present.ts";
 import { actKinds } from "../../runtime/verify/stride.ts";
 import type { TraceStep } from "../../runtime/verify/trace.ts";
 import { inferredWaits } from "./inferred-waits.ts";
@@ -80,7 +81,7 @@ export function runOfTold(
   /** The moments in which a device did the same, turn by turn. */
   const done = new Map<string, readonly number[]>();
   const arrows: Arrow[] = [];
-  const moments = steps.map(({ device, kind, label, from: authors, text }, at): Moment => {
+  const moments = steps.map(({ device, kind, label, from: authors, text, winner }, at): Moment => {
     const known = lanes.findIndex((lane) => lane.device === device);
     const lane = known < 0 ? lanes.push({ device, role: device }) - 1 : known;
     // A nested step is shown at the call that contains it.
@@ -90,7 +91,7 @@ export function runOfTold(
     const before = done.get(key) ?? [];
     done.set(key, [...before, at]);
     const turn = before.length;
-    if (kind === "writes") return { ...moment, slot: { label, turn } };
+    if (kind === "writes") return { ...moment, slot: { label, turn }, ...present({ winner }) };
     for (const author of authors) {
       const writes = done.get(`${author} writes ${label}`);
       const from = writes?.[turn] ?? writes?.at(-1);

@@ -74,12 +74,7 @@ function structureOfStep(step: GlobalStep<SourceCode>, code: CodeForms): Tree {
     case "again":
       return [step.verb, step.label];
     case "parallel":
-      return [
-        step.verb,
-        step.label,
-        step.blocks.map((part) => structureOfPart(part, code)),
-        ...raceOf(step, code),
-      ];
+      return structureOfBlocks(step, code);
     case "call": {
       const { verb, label, callee, roles, params, onAbort } = step;
       const called = [
@@ -152,8 +147,10 @@ function eachOf(step: Call<SourceCode>, code: CodeForms): readonly Tree[] {
   return ["each", each, code.option(atLeast), code.option(within), onTimeout];
 }
 
-function raceOf({ first, margin = 0 }: Parallel<SourceCode>, code: CodeForms): readonly Tree[] {
-  return first === undefined ? [] : ["first", first, code.option(margin)];
+function structureOfBlocks(step: Parallel<SourceCode>, code: CodeForms): Tree {
+  const { verb, label, blocks, first, margin = 0 } = step;
+  const race = first === undefined ? [] : ["first", first, code.option(margin)];
+  return [verb, label, blocks.map((part) => structureOfPart(part, code)), ...race];
 }
 
 function vetoOf({ vetoedBy, atLeast = 1 }: Wait<SourceCode>, code: CodeForms): readonly Tree[] {

@@ -143,7 +143,11 @@ export type IncompleteLabel<Rest extends SessionRest, Count> = Count extends "al
 /** Labels of steps that have an event, those around this part included. */
 export type EventLabel<Declared> =
   | ({
-      readonly [K in keyof Declared]: Declared[K] extends AnyEvent ? K : never;
+      readonly [K in keyof Declared]: Declared[K] extends AnyEvent
+        ? `~raced ${K & string}` extends keyof Declared
+          ? `'${K & string}' can lose its race: read its value instead`
+          : K
+        : never;
     }[keyof Declared] &
       string)
   | (Declared extends DeclaredAround<infer Around> ? EventLabel<Around> : never);

@@ -46,7 +46,7 @@ import type {
   StepsIn,
   ViewsIn,
 } from "./parts.ts";
-import type { RaceLabel, RaceOptions } from "./race.ts";
+import type { RacedLabels, RaceLabel, RaceOptions } from "./race.ts";
 
 type DecideContext<
   H extends HeadType,
@@ -356,7 +356,9 @@ export interface ParallelVerb<
           ? RaceStep<L, PartSteps<Rest["parts"], B>, First>
           : ParallelStep<L, PartSteps<Rest["parts"], B>>
       >,
-      Declared & PartDeclared<Rest["parts"], B, L>,
+      Declared &
+        PartDeclared<Rest["parts"], B, L> &
+        (Rest["form"] extends "race" ? RacedLabels<PartDeclared<Rest["parts"], B, L>> : unknown),
       OpenAfterParallel<Open, B>
     >
   >;

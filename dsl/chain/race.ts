@@ -27,6 +27,11 @@ export type RaceLabel<
     ? L
     : `'${L}' is not a race in the session: write 'first' before its '('`;
 
+/** Marks the labels of a race that is over, whose events no later `check` may read. */
+export type RacedLabels<Declared> = {
+  readonly [L in keyof Declared & string as `~raced ${L}`]: true;
+};
+
 type FaultOr<Fault, Else> = [Fault] extends [never] ? Else : Fault;
 
 /** If the option names no single-device role, `First` is all of them, and the option has its own message. */

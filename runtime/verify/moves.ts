@@ -126,7 +126,7 @@ export class Planner {
     const slotOf = (block: string): string => eventSlot(place.session, { ...wanted, to: block });
     const recorded = (block: string): PlannedMove => ({
       when: [],
-      act: { kind: "writes", label, text: `records that ${block} has won` },
+      act: { kind: "writes", label, winner: block, text: `records that ${block} has won` },
       branch: `${protocol}: ${node.label}: ${block}`,
       go: (stride, all) => {
         stride.written.add(slotOf(block));
@@ -135,7 +135,12 @@ export class Planner {
     });
     const learnt = (block: string): PlannedMove => ({
       when: [{ slots: [slotOf(block)], among, least: 1 }],
-      act: { kind: "reads", label, text: `learns that ${block} has won` },
+      act: {
+        kind: "reads",
+        label,
+        text: `learns that ${block} has won`,
+        heard: { slot: slotOf(block), among },
+      },
       go: (stride, all) => stride.win(all, path, race, block),
     });
     if (role !== node.first)

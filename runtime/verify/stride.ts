@@ -30,6 +30,8 @@ export interface Act {
   /** The step's path: `Vote`, or `Lock#1/Request` in the second iteration of a call. */
   readonly label?: string;
   readonly text: string;
+  /** The block that an arbiter records as the winner. */
+  readonly winner?: string;
   /** Whose events it may have read; where not given, the text says all. */
   readonly heard?: { readonly slot: string; readonly among: readonly string[] };
 }

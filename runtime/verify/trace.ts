@@ -1,4 +1,5 @@
 /** A counterexample as structured steps, and as a Mermaid diagram. */
+import { present } from "../../dsl/present.ts";
 import type { Act } from "./stride.ts";
 import { hasTrait } from "./condition.ts";
 import type { Found, RunStep, StateSearch } from "./search.ts";
@@ -12,6 +13,8 @@ export interface TraceStep {
   readonly from: readonly string[];
   /** For display only: the rest of a sentence that starts with the device's name. */
   readonly text: string;
+  /** The block that an arbiter records as the winner. */
+  readonly winner?: string;
 }
 
 /** A sequence diagram: the devices, and the ledger between them. */
@@ -46,6 +49,7 @@ export function traceOf({ path }: Found, search: StateSearch): readonly TraceSte
       device: step.names[step.player] ?? "",
       kind: act.kind,
       label: act.label ?? "",
+      ...present({ winner: act.winner }),
       ...describeAct(act, step, search),
     })),
   );

@@ -260,6 +260,13 @@ describe("an optional empty message", () => {
   it.each([
     ["Tell?", [optional("/* @allow AURA1631 */")], []],
     ["Work . Tell?", [work('"chair"'), optional()], []],
+    [
+      "first ( Work || Tell )",
+      [
+        `.parallel("Work || Tell", { Work: (b) => b${work('"chair"')}, Tell: (b) => b${tell("chair", "clerk", "")} }, { first: "chair" })`,
+      ],
+      ["Tell AURA1631"],
+    ],
     ["Work . Tell?", [work('"clerk"'), optional()], ["Tell AURA1631"]],
     ["{ Yes . Tell? | No }", [choice(optional(), "")], ["Tell AURA1631"]],
   ])("in %s, case %#", (session, steps, expected) => {

@@ -3,6 +3,7 @@ import type { DiagnosticCode } from "../../dsl/check/diagnostics.ts";
 import type { GlobalType } from "../../dsl/global.ts";
 import { blockCases } from "./diagnostic-blocks.ts";
 import { lockCases } from "./diagnostic-locks.ts";
+import { raceCases } from "./diagnostic-races.ts";
 import { timeCases } from "./diagnostic-time.ts";
 import * as s from "./poll-steps.ts";
 
@@ -387,4 +388,5 @@ export const diagnosticCases: readonly DiagnosticCase[] = [
   },
   ...blockCases,
   ...lockCases,
+  ...raceCases,
 ];

@@ -10,7 +10,10 @@ import { search } from "../../contracts/races/generated/search.protocol.ts";
 import { ticker } from "../../contracts/races/generated/ticker.protocol.ts";
 import { effects, open } from "./world.ts";
 
-type Values = Record<string, any>;
+type Values = Record<Capitalize<string>, string | undefined> & {
+  turn: number;
+  signal: AbortSignal;
+};
 
 describe.each(["peers", "server"] as const)("under the rule of the %s", (rule) => {
   async function pickUp(dispatch: object = {}) {

@@ -1,4 +1,5 @@
 /** The contracts with actions that need no person. Whose message comes first is left to the simulated network. */
+import { accepted, rejected } from "../../../dsl/index.ts";
 import { trialOf } from "../../../runtime/simulator/index.ts";
 import { agent } from "../../contracts/races/generated/agent.protocol.ts";
 import { approval } from "../../contracts/races/generated/approval.protocol.ts";
@@ -21,12 +22,20 @@ const perhaps =
     );
   };
 
+const Assign = {
+  accept: (
+    { driver }: { driver: string },
+    { participants }: { participants: { driver: readonly string[] } },
+  ) =>
+    participants.driver.includes(driver) ? accepted : rejected("NoDriver", "it names no driver"),
+};
+
 export const trials = {
   ride: trialOf({
     scripts: ride.scripts,
     actions: {
-      rider: { Request: () => ({ from: "home" }) },
-      driver: { Accept: () => ({ eta: 3 }) },
+      rider: { Request: () => ({ from: "home" }), Assign },
+      driver: { Accept: () => ({ eta: 3 }), Assign },
       dispatch: {
         Assign: ({ Accept }) => ({ driver: Accept[0]?.author ?? "" }),
         Bill: ({ Cancel }) => (Cancel ? 2 : 9),
