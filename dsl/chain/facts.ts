@@ -145,12 +145,16 @@ export type EventLabel<Declared> =
   | ({
       readonly [K in keyof Declared]: Declared[K] extends AnyEvent
         ? `~raced ${K & string}` extends keyof Declared
-          ? `'${K & string}' can lose its race: read its value instead`
+          ? "a step of a race cannot be checked: read its value instead"
           : K
         : never;
     }[keyof Declared] &
       string)
-  | (Declared extends DeclaredAround<infer Around> ? EventLabel<Around> : never);
+  | (Declared extends DeclaredAround<infer Around>
+      ? EventLabel<Around>
+      : never) extends infer Labels extends string
+  ? Labels
+  : never;
 
 /** What a look gives: what there is so far. */
 export type CheckedValue<Declared, Of extends string> = Of extends keyof Declared

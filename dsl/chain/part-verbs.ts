@@ -330,13 +330,13 @@ export interface ParallelVerb<
     const B,
     const L extends string = Rest["label"],
     const Names extends string = never,
-    const First extends H["ones"] = never,
+    const First extends string = never,
   >(
-    label: ParallelLabel<Rest, B, L, First>,
+    label: ParallelLabel<Rest, B, L, [First] extends [H["ones"]] ? First : string>,
     blocks: Parts<H, Facts, Rest["parts"], string, Views, Declared, Open, B> & {
       readonly [K in Names]: unknown;
     },
-    options?: RaceOptions<First>,
+    options?: RaceOptions<unknown extends B ? First | H["ones"] : H["ones"]>,
   ): AfterParts<
     Rest["parallel"],
     L,

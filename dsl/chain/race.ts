@@ -34,13 +34,11 @@ export type RacedLabels<Declared> = {
 
 type FaultOr<Fault, Else> = [Fault] extends [never] ? Else : Fault;
 
-/** If the option names no single-device role, `First` is all of them, and the option has its own message. */
-type Unseen<B, First extends string, All = First> = First extends unknown
-  ? [All] extends [First]
-    ? { readonly [K in keyof B & string]: UnseenStep<LastSteps<StepsIn<B[K]>>, First, K> }[keyof B &
-        string]
-    : never
-  : never;
+/** `First` is `string` if the option names no single-device role, and so has its own message. */
+type Unseen<B, First extends string> = string extends First
+  ? never
+  : { readonly [K in keyof B & string]: UnseenStep<LastSteps<StepsIn<B[K]>>, First, K> }[keyof B &
+      string];
 
 type UnseenStep<Step, First extends string, Block extends string> = Step extends {
   readonly label: infer L extends string;
