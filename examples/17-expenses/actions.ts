@@ -9,9 +9,19 @@ export const manager: RoleActions<typeof expense, "manager"> = {
   Reject: ask,
 };
 
+export const director: RoleActions<typeof expense, "director"> = { "Grant | Deny": ask, Deny: ask };
+
 export const provider: RoleActions<typeof expense, "provider"> = { Settled: ask };
 
-export const finance = (bank: Bank): RoleActions<typeof expense, "finance"> => ({
+export const finance = (
+  bank: Bank,
+  mailManager: (text: string) => void,
+): RoleActions<typeof expense, "finance"> => ({
+  Remind: {
+    run: ({ params }) => mailManager(`the claim of ${params.claimant} is still waiting`),
+    // If the manager then answers, there is nothing to take back, and nothing to report.
+    undo: () => undefined,
+  },
   Payout: {
     run: ({ params, session, idempotencyKey }) =>
       bank.pay({ to: params.claimant, euros: params.euros, reference: session, idempotencyKey }),

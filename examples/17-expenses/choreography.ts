@@ -1,10 +1,15 @@
-/** An expense claim. A manager decides, finance orders the payout, and the payment provider confirms it. */
-import { choreography, everyone, one } from "aura-choreography";
+/** An expense claim. A manager decides, or after three days a director. Finance orders the payout, and the payment provider confirms it. */
+import { choreography, everyone, one, type } from "aura-choreography";
 import * as z from "zod";
 
+export const refusal = z.object({
+  reason: z.string().trim().min(1, "Give a reason").max(200, "That is too long"),
+});
+
 export const expense = choreography("expense", {
-  roles: { employee: one, manager: one, finance: one, provider: one },
-  session: "{ Approve . Payout . Settled | Reject } . Outcome",
+  roles: { employee: one, manager: one, director: one, finance: one, provider: one },
+  session: `first ( { Approve | Reject } || Day . Remind . Days . Escalate . { Grant | Deny } )
+    . { Payout . Settled . Outcome | Outcome }`,
   params: z.object({
     claimant: z.string(),
     purpose: z.string().trim().min(1, "Say what it was for").max(80, "Use at most 80 characters"),
@@ -16,31 +21,54 @@ export const expense = choreography("expense", {
   }),
   within: "7d",
 })
-  .choice("Approve | Reject", {
-    by: "manager",
+  // The manager's prompt stays open through the reminder and the escalation. The first decision closes the other prompt.
+  .parallel(
+    "Approve || Day",
+    {
+      Approve: (block) =>
+        block.choice("Approve | Reject", {
+          by: "manager",
+          branches: {
+            Approve: (b) => b.broadcast("Approve", { by: "manager" }),
+            Reject: (b) => b.broadcast("Reject", { by: "manager", schema: refusal }),
+          },
+        }),
+      Day: (block) =>
+        block
+          .wait("Day", { at: "finance", epochs: "1d" })
+          .local("Remind", { at: "finance", result: type<void>(), once: true })
+          .wait("Days", { at: "finance", epochs: "2d" })
+          .send("Escalate", { by: "finance", to: "director" })
+          .choice("Grant | Deny", {
+            by: "director",
+            branches: {
+              Grant: (b) => b.broadcast("Grant", { by: "director" }),
+              Deny: (b) => b.broadcast("Deny", { by: "director", schema: refusal }),
+            },
+          }),
+    },
+    { first: "finance" },
+  )
+  .choice("Payout | Outcome", {
+    by: everyone,
+    decide: ({ Approve, Grant }) => ((Approve ?? Grant) ? "Payout" : "Outcome"),
     branches: {
-      Approve: (b) =>
+      Payout: (b) =>
         b
-          .broadcast("Approve", { by: "manager" })
           .send("Payout", { by: "finance", to: "provider", schema: z.string(), once: true })
           .broadcast("Settled", {
             by: "provider",
             schema: z.object({ transfer: z.string().min(1).max(40) }),
+          })
+          .local("Outcome", {
+            at: everyone,
+            action: ({ Settled }) => ({ isPaid: true, detail: Settled.transfer }),
           }),
-      Reject: (b) =>
-        b.broadcast("Reject", {
-          by: "manager",
-          schema: z.object({
-            reason: z.string().trim().min(1, "Give a reason").max(200, "That is too long"),
-          }),
+      Outcome: (b) =>
+        b.local("Outcome", {
+          at: everyone,
+          action: ({ Reject, Deny }) => ({ isPaid: false, detail: (Reject ?? Deny)?.reason ?? "" }),
         }),
     },
-  })
-  .local("Outcome", {
-    at: everyone,
-    action: ({ Settled, Reject }) => ({
-      isPaid: Settled !== undefined,
-      detail: Settled?.transfer ?? Reject?.reason ?? "",
-    }),
   })
   .returns("Outcome");

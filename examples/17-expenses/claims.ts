@@ -1,7 +1,7 @@
 /** The server plays every role. Its store is the application's only state. */
 import { type } from "aura-choreography";
 import { serve } from "aura-choreography/server";
-import { finance, manager, provider } from "./actions.ts";
+import { director, finance, manager, provider } from "./actions.ts";
 import type { Bank } from "./bank.ts";
 import { expense } from "./generated/expense.protocol.ts";
 
@@ -11,14 +11,23 @@ export type Overview = Awaited<ReturnType<typeof overviewOf>>;
 export function serveClaims(store: string, bank: Bank) {
   return serve(expense, {
     store,
-    role: ["employee", "manager", "finance", "provider"],
+    role: ["employee", "manager", "director", "finance", "provider"],
     user: type<string>(),
-    actions: { manager, provider, finance: finance(bank) },
+    actions: ({ users }) => ({
+      manager,
+      director,
+      provider,
+      finance: finance(bank, (text) => mail(users?.["manager"], text)),
+    }),
     onPrompt: ({ step, user, context }) => {
-      if (step === "Approve | Reject")
-        console.log(`mail to ${user}: ${context.params.claimant} has a claim for you`);
+      if (step === "Approve | Reject" || step === "Grant | Deny")
+        mail(user, `${context.params.claimant} has a claim for you`);
     },
   });
+}
+
+function mail(user: string | undefined, text: string): void {
+  console.log(`mail to ${user}: ${text}`);
 }
 
 export async function overviewOf(claims: Claims, user: string) {

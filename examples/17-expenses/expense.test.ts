@@ -2,13 +2,14 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { fleet } from "aura-choreography/testing";
-import { finance, manager, provider } from "./actions.ts";
+import { director, finance, manager, provider } from "./actions.ts";
 import type { Payout } from "./bank.ts";
 import { expense } from "./generated/expense.protocol.ts";
 
 /** Starts a claim with a bank whose first attempt fails. */
 async function submit() {
   const attempts: Payout[] = [];
+  const mails: string[] = [];
   const pay = async (payout: Payout): Promise<string> => {
     if (attempts.push(payout) === 1) throw new Error("The bank is unavailable");
     return "order-1";
@@ -17,10 +18,16 @@ async function submit() {
   const { runs } = await devices.start(expense, {
     server: "app",
     params: { claimant: "Ann", purpose: "Taxi", euros: 30 },
-    participants: { employee: "app", manager: "app", finance: "app", provider: "app" },
-    actions: { manager, provider, finance: finance({ pay }) },
+    participants: {
+      employee: "app",
+      manager: "app",
+      director: "app",
+      finance: "app",
+      provider: "app",
+    },
+    actions: { manager, director, provider, finance: finance({ pay }, (text) => mails.push(text)) },
   });
-  return { devices, run: runs.app, attempts };
+  return { devices, run: runs.app, attempts, mails };
 }
 
 await test("a claim is paid under one key, across two days, a restart and a failed attempt", async () => {
@@ -48,9 +55,23 @@ await test("a rejection needs a reason, and pays nothing", async () => {
   assert.deepEqual(attempts, []);
 });
 
-await test("a claim expires after a week without a decision", async () => {
+await test("the manager is reminded once, and the director's decision closes the manager's prompt", async () => {
+  const { devices, run, mails } = await submit();
+  await devices.skip("4d");
+  const asked = [];
+  for await (const prompt of run.prompts()) {
+    asked.push(prompt.step);
+    if (prompt.step === "Grant | Deny") await prompt.answer("Deny");
+    if (prompt.step === "Deny") await prompt.answer({ reason: "Too late" });
+  }
+  assert.deepEqual(asked, ["Approve | Reject", "Grant | Deny", "Deny"]);
+  assert.deepEqual(mails, ["the claim of Ann is still waiting"]);
+  assert.deepEqual(await run.result, { isPaid: false, detail: "Too late" });
+});
+
+await test("a claim expires a week after its escalation", async () => {
   const { devices, run, attempts } = await submit();
-  await devices.skip("8d");
+  await devices.skip("11d");
   await assert.rejects(run.result, { code: "Timeout" });
   assert.deepEqual(attempts, []);
 });

@@ -4,13 +4,18 @@ import { deleteCookie, getSignedCookie, setSignedCookie } from "hono/cookie";
 import { loginPage } from "./pages.ts";
 
 export interface LoggedIn {
-  readonly Variables: { readonly user: string; readonly manager: string };
+  readonly Variables: {
+    readonly user: string;
+    readonly manager: string;
+    readonly director: string;
+  };
 }
 
 const staff = [
-  { name: "Ann", manager: "Mia" },
-  { name: "Mia", manager: "Max" },
-  { name: "Max", manager: "Mia" },
+  { name: "Ann", manager: "Mia", director: "Dana" },
+  { name: "Mia", manager: "Max", director: "Dana" },
+  { name: "Max", manager: "Mia", director: "Dana" },
+  { name: "Dana", manager: "Mia", director: "Max" },
 ];
 
 /** Routes that are added after these need a login. */
@@ -37,6 +42,7 @@ export function login(password: string, secret: string): Hono<LoggedIn> {
       if (person === undefined) return c.redirect("/login", 303);
       c.set("user", person.name);
       c.set("manager", person.manager);
+      c.set("director", person.director);
       return next();
     });
 }

@@ -25,7 +25,7 @@ export function loginPage(problem = ""): Html {
       <label>Password <input name="password" type="password" /></label>
       <button>Log in</button>
     </form>
-    <small>Log in as Ann, as her manager Mia, or as Mia's manager Max.</small>
+    <small>Log in as Ann, her manager Mia, Mia's manager Max, or the director Dana.</small>
   `);
 }
 
@@ -60,11 +60,12 @@ export function homePage(
 
 function task({ id, step, promptId, context, deadline }: Task, attempt?: Attempt): Html {
   const draft = attempt?.form["promptId"] === promptId ? attempt : undefined;
+  const [yes, no] = step.split(" | ");
   const controls =
-    step === "Reject"
+    no === undefined
       ? html`${field("Reason for rejecting", "reason", draft)} <button>Send</button>`
-      : html`<button name="branch" value="Approve">Approve</button>
-          <button name="branch" value="Reject" class="plain">Reject</button>`;
+      : html`<button name="branch" value="${yes}">Approve</button>
+          <button name="branch" value="${no}" class="plain">Reject</button>`;
   return html`<article>
     ${summary(context.params)}
     <small>${deadline !== undefined && `Answer by ${DATE.format(deadline)}`}</small>
@@ -94,6 +95,7 @@ function statusOf({ result, error, running, waiting }: Claim): string {
   const payout = running?.find(({ step }) => step === "Payout");
   if (payout) return `Paying, attempt ${payout.attempt}`;
   const awaited = new Set(waiting.flatMap(({ roles }) => roles));
+  if (awaited.has("director")) return "Escalated to the director";
   if (awaited.has("manager")) return "Waiting for the manager";
   return awaited.has("provider") ? "Waiting for the bank" : "Processing";
 }

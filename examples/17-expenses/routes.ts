@@ -33,7 +33,7 @@ export function routes(claims: Claims): Hono<LoggedIn> {
           // A form that is sent twice starts one claim.
           id: `${c.var.user}-${nonce}`,
           params: { claimant: c.var.user, purpose, euros: Number(euros) },
-          users: { employee: c.var.user, manager: c.var.manager },
+          users: { employee: c.var.user, manager: c.var.manager, director: c.var.director },
         }),
       ),
     )

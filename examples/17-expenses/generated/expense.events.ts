@@ -6,16 +6,17 @@ import {
   nothing as emptyPayload,
 } from "aura-choreography/runtime/schema";
 
+const refusal = z.object({
+  reason: z.string().trim().min(1, "Give a reason").max(200, "That is too long"),
+});
+
 export const stepEvents = {
   Approve: stepEvent("Approve", emptyPayload, "device"),
+  Reject: stepEvent("Reject", refusal, "device"),
+  Escalate: stepEvent("Escalate", emptyPayload, "device"),
+  Grant: stepEvent("Grant", emptyPayload, "device"),
+  Deny: stepEvent("Deny", refusal, "device"),
   Payout: stepEvent("Payout", z.string(), "device"),
   Settled: stepEvent("Settled", z.object({ transfer: z.string().min(1).max(40) }), "device"),
-  Reject: stepEvent(
-    "Reject",
-    z.object({
-      reason: z.string().trim().min(1, "Give a reason").max(200, "That is too long"),
-    }),
-    "device",
-  ),
   abort: stepEvent("Abort", standardAbortPayload, "device"),
 };
