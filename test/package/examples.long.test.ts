@@ -57,6 +57,15 @@ const outputs: Readonly<Record<string, RegExp>> = {
   ),
   "13-derive": /\nEqual on all 3 devices\.\n$/,
   "14-account": /mail key: +(\w{16})\n.*loses every device.*mail key: +\1\n.*under the fern\n/s,
+  "18-agent": lines(
+    "Ann: Tell me a story.",
+    "Model: Once upon a time",
+    "Ann presses Stop.",
+    "The model drops its request.",
+    "Ann: What is two plus two\\?",
+    "Model: It is four",
+    "Ann closes the chat.",
+  ),
   "19-subscription":
     /charges month 3 for 2 seats\.\nThe shop refunds month 3\.\nThe subscription has ended\.\n$/,
 };
