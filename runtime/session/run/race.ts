@@ -25,6 +25,7 @@ import { abortWatch, startAgain } from "../../wait/aborts.ts";
 import type { SessionWait } from "../../wait/aborts.ts";
 import { waitFor } from "../../wait/watch.ts";
 import type { Watch } from "../../wait/watch.ts";
+import { isServer } from "../finish/served.ts";
 import { hasLost, lostKey } from "../journal/lost-blocks.ts";
 import { RaceBlock } from "../role/race-block.ts";
 import { blockAt } from "../role/role-env.ts";
@@ -93,8 +94,14 @@ export class Race {
     this.#arbiter = membersOf(env.session.participants, first).join();
     this.#outer = block;
     this.#thread = thread;
+    // On a server, a message comes first if it arrives first, so no offline client is awaited.
     this.#turns =
-      first === env.script.role ? new RaceTurns(this.#wait, Object.keys(blocks)) : undefined;
+      first === env.script.role
+        ? new RaceTurns(
+            isServer(env) ? { ...this.#wait, backlog: undefined } : this.#wait,
+            Object.keys(blocks),
+          )
+        : undefined;
     this.#lanes = blocksOf(label).map((name) => this.#openLane(name));
   }
 
