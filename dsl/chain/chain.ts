@@ -442,7 +442,7 @@ export interface Chain<
     label:
       | ("" extends L
           ? Offered<Facts, Views>
-          : LastLabel<Steps, H, Open, LabelOfResult<Rest, Views, Facts[Everyone], L>>)
+          : LastLabel<Steps, H, Open, LabelOfResult<Rest, Views, Facts[Everyone], L, Declared>>)
       | (L & null),
   ): Choreography<H, Facts, Steps, Declared, L>;
 }

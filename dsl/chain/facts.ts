@@ -193,6 +193,7 @@ export type LabelOfResult<
   Views extends string,
   Shared,
   L extends string,
+  Declared,
 > = Rest extends Ended
   ? [L] extends [Nothing]
     ? L
@@ -200,7 +201,9 @@ export type LabelOfResult<
       ? `'${L}' is a View, ${ViewRemedy}`
       : [L] extends [keyof Shared]
         ? Partial<Pick<Shared, L>> extends Pick<Shared, L>
-          ? `'${L}' is learned in a branch: return a step from before or after the choice`
+          ? `~raced ${L}` extends keyof Declared
+            ? `'${L}' is undefined if its block loses: return a step from before or after the race`
+            : `'${L}' is learned in a branch: return a step from before or after the choice`
           : ResultLabel<L, Shared[L]>
         : `'${L}' is not known to everyone: return the label of a step that everyone knows`
   : `the session still expects the step '${Rest["label"]}'`;

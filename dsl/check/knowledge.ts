@@ -1,6 +1,6 @@
 /** Whether what a step looks for, combines or returns is known there, and to whom it must be. */
 import { sameCode } from "../code.ts";
-import { allSteps, canBeMissing, isEventStep, receiversOf } from "../global.ts";
+import { allSteps, canBeMissing, isEventStep, isRace, receiversOf } from "../global.ts";
 import type { Broadcast, Check, GlobalStep, GlobalType, Local, Steps } from "../global.ts";
 import { knowledgeIn } from "../knowledge.ts";
 import type { KnownFacts } from "../knowledge.ts";
@@ -85,7 +85,7 @@ export function checkKnowledge<Code>(
     return faults.map((fault) => problemAt(step, fault));
   });
   if (!complete || global.result === undefined) return problems;
-  const end = resultFaults<Code>(global.result, atEnd, Object.keys(global.roles));
+  const end = resultFaults<Code>(global.result, atEnd, Object.keys(global.roles), global.steps);
   return [...problems, ...end.map((fault) => problemAt<Code>("end", fault))];
 }
 
@@ -191,6 +191,7 @@ function resultFaults<Code>(
   result: string,
   known: KnownFacts,
   roles: readonly string[],
+  steps: Steps<Code>,
 ): readonly Fault<Code>[] {
   const fact = known.get(result);
   if (fact?.view === true) {
@@ -203,7 +204,8 @@ function resultFaults<Code>(
     return [{ code: "AURA1201", what, todo }];
   }
   if (!fact.optional) return [];
-  const what = `the result '${result}' is learned in a branch`;
-  const todo = "Return a step from before or after the choice";
+  const isRaced = allSteps(allSteps(steps).filter(isRace)).some(({ label }) => label === result);
+  const what = `the result '${result}' is ${isRaced ? "undefined if its block loses" : "learned in a branch"}`;
+  const todo = `Return a step from before or after the ${isRaced ? "race" : "choice"}`;
   return [{ code: "AURA1206", what, todo }];
 }
