@@ -42,6 +42,29 @@ export function randomCaller(seed: number): Global {
   );
 }
 
+/** Random blocks race in a loop, with `p` as the arbiter. */
+export function randomRace(seed: number): Global {
+  const chance = new Chance(seed, "race");
+  const blocks = [1000, 2000, 3000].slice(chance.below(2)).map((labels) => {
+    const { steps } = new Maker(chance, allRoles, labels, {
+      hasCallOptions: chance.happens(0.2),
+    }).global("block", 2);
+    return [...steps, make.tell(`P${labels}`, chance.happens(0.5) ? "q" : "r", "p")];
+  });
+  const race = { ...make.parallel(...blocks), first: "p" };
+  const [again, stop] = [
+    (label: string) => [make.tell(label, "p"), make.again("Round")],
+    [make.tell("A5", "p")],
+  ];
+  const round = [
+    make.tell("A1", "q"),
+    race,
+    make.compute("A2", everyone),
+    make.choice("p", again("A3"), again("A4"), stop),
+  ];
+  return make.globalOf(allRoles, [make.rec("Round", ...round)], { result: "A2" });
+}
+
 class Maker {
   readonly #chance: Chance;
   readonly #roles: Global["roles"];

@@ -1,4 +1,5 @@
 /** Runs a choreography on the simulated world, and compares with what it means. */
+import { allSteps, isRace } from "../../dsl/global.ts";
 import type { Global } from "./steps.ts";
 import { Pinned } from "../../dsl/pinned.ts";
 import type { ProjectedBody } from "../../dsl/projection/local.ts";
@@ -58,11 +59,13 @@ export async function difference(
   const chance = new Chance(schedule, "fuzz");
   const strategy = strategyNames[chance.below(strategyNames.length)] ?? "random";
   const blames: string[] = [];
+  const winners: string[] = [];
   const world = new Simulation(schedule, {
     tags: true,
     strategy: strategies[strategy](schedule),
     network: { latency: [0, chance.below(3)] },
     notice: (notice) => {
+      if ("winner" in notice && notice.role === "p") winners.push(notice.winner);
       if (notice.kind !== "blamed") return;
       blames.push(`${notice.device} blames ${notice.blame.device}: ${notice.blame.reason}`);
     },
@@ -73,6 +76,16 @@ export async function difference(
   const ends = await world.run(roles);
   const [waiter] = world.waiting();
   if (waiter !== undefined) return `${waiter.device} waits for ever for ${waiter.step}`;
+  // A block that loses writes some of its events. Every later value shows whether one has counted.
+  if (allSteps(global.steps).some(isRace)) {
+    const hasTooManyTurns = ends.some(({ error }) => error?.code === "Infeasible");
+    return (
+      blames[0] ??
+      (hasTooManyTurns
+        ? undefined
+        : endsDiffer(global, ends, new Reference(global, participants, {}, winners)))
+    );
+  }
   return (
     blames[0] ?? eventsDiffer(world, reference, scripts) ?? endsDiffer(global, ends, reference)
   );

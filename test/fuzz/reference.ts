@@ -46,7 +46,16 @@ export class Reference {
   /** The turns of the recursions under way, the outermost first. */
   #under: readonly Under[] = [];
 
-  constructor(global: Global, participants: Participants, inputs: Facts = {}) {
+  readonly #winners: string[];
+
+  /** @param winners of each run of its race, which depend on the schedule */
+  constructor(
+    global: Global,
+    participants: Participants,
+    inputs: Facts = {},
+    winners: readonly string[] = [],
+  ) {
+    this.#winners = [...winners];
     [this.#global, this.#participants, this.#inputs] = [global, participants, inputs];
     this.exit = this.#walk(global.steps);
   }
@@ -120,6 +129,12 @@ export class Reference {
       case "again":
         return step.label;
       case "parallel": {
+        if (step.first !== undefined) {
+          const winner = this.#winners.shift();
+          return this.#walk(
+            step.blocks.find(({ label }) => label === (winner ?? label))?.steps ?? [],
+          );
+        }
         const before = this.#known;
         const blocks = step.blocks.map(({ steps }) => {
           this.#known = before;

@@ -16,6 +16,7 @@ import { root } from "../../tidy/source.ts";
 import { isBlurred } from "../blurred.ts";
 import { randomCaller, randomChoreography } from "../choreography.ts";
 import { difference } from "../play.ts";
+import { racesFrom } from "../races.ts";
 import type { Global } from "../steps.ts";
 import { Actions, isContract } from "./actions.ts";
 import { Style, contractSource } from "./source.ts";
@@ -43,6 +44,10 @@ function programsFrom(first: number): readonly Program[] {
       const name = `${seed}-${style.isMixed ? "mixed" : "contract"}`;
       programs.push({ name, global, style, actions: new Actions(global, style) });
     }
+  }
+  for (const [seed, global] of racesFrom(first, Math.ceil(count / 4))) {
+    const style = new Style(seed, false);
+    programs.push({ name: `${seed}-race`, global, style, actions: new Actions(global, style) });
   }
   return programs;
 }

@@ -87,7 +87,8 @@ class Writer {
 
   #arguments(step: Step): readonly string[] {
     if (step.verb === "again") return [];
-    if (step.verb === "parallel") return [this.#parts(step.blocks)];
+    if (step.verb === "parallel")
+      return [this.#parts(step.blocks), ...(step.first ? [`{ first: "${step.first}" }`] : [])];
     const options = `{ ${this.#options(step).join(", ")} }`;
     return step.verb === "rec" ? [options, `(b) => b${this.#chain(step.steps)}`] : [options];
   }

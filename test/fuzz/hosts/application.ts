@@ -5,6 +5,7 @@ import type { Prompt } from "../../../index.ts";
 import { doubtOf } from "../../../runtime/index.ts";
 import type { Notice, Orphan } from "../../../runtime/index.ts";
 import type { Step } from "./contract.ts";
+import { isRival, withRivals } from "./contract.ts";
 import { History, answerOf } from "./history.ts";
 import type { Fact } from "./history.ts";
 import { RETRY_DELAY, hasEffect, isDirected } from "./story.ts";
@@ -74,8 +75,8 @@ export class Application {
         processOf(self).accept(step, role, from),
     });
     const entries = (role: string) =>
-      contract.steps
-        .filter(({ by, to }) => by === role || to.includes(role))
+      withRivals(contract)
+        .filter((step) => step.by === role || (step.to.includes(role) && !isRival(contract, step)))
         .map((step) => [step.label, step.by === role ? own(step) : check(step, role)]);
     return Object.fromEntries(roles.map((role) => [role, Object.fromEntries(entries(role))]));
   }
@@ -170,6 +171,8 @@ export class Process {
       if (throws) throw new Error("out of stock");
       return answer;
     };
+    if (isRival(story.contract, step))
+      return step.once ? finish() : this.#hold(step, context.signal);
     const turn = () => new Promise<void>((resolve) => this.#await(step, resolve)).then(finish);
     const fetched = story.fetching.includes(step) ? this.#fetch(step, context.signal) : undefined;
     if (isDirected(story, step)) return fetched?.then(turn) ?? turn();
@@ -221,6 +224,7 @@ export class Process {
   show(prompt: Prompt): void {
     const step = this.#step(prompt.step);
     this.record({ kind: "started", step, key: (prompt.context as Context).idempotencyKey });
+    if (isRival(this.#app.story.contract, step)) return void this.#hold(step, prompt.signal);
     const answer = (): void =>
       void prompt.answer(answerOf(this.#device, step)).then(
         () => this.record({ kind: "answered", step }),
@@ -229,6 +233,13 @@ export class Process {
     if (!isDirected(this.#app.story, step)) return answer();
     const call = this.#await(step, answer);
     prompt.signal.addEventListener("abort", () => this.#app.calls.delete(call));
+  }
+
+  /** Never answers. */
+  #hold(step: Step, signal: AbortSignal): Promise<never> {
+    const record = (): void => this.record({ kind: "interrupted", step });
+    if (signal.aborted) record();
+    return new Promise(() => signal.addEventListener("abort", record));
   }
 
   #await(step: Step, finish: () => void): Call {
@@ -248,7 +259,7 @@ export class Process {
   }
 
   #step(label: string): Step {
-    const step = this.#app.story.contract.steps.find((each) => each.label === label);
+    const step = withRivals(this.#app.story.contract).find((each) => each.label === label);
     if (step === undefined) throw new Error(`the contract has no step ${label}`);
     return step;
   }

@@ -24,6 +24,23 @@ export interface Contract {
   readonly roles: readonly string[];
   readonly steps: readonly Step[];
   readonly reruns: boolean;
+  readonly race?: Race;
+}
+
+/** Some of the contract's steps race against a rival block, which has a side effect and then a message that is never sent. */
+interface Race {
+  readonly arbiter: string;
+  readonly winner: readonly Step[];
+  readonly rival: readonly [effect: Step, unsent: Step];
+  readonly isRivalFirst: boolean;
+}
+
+export function isRival({ race }: Contract, step: Step): boolean {
+  return race?.rival.includes(step) === true;
+}
+
+export function withRivals({ steps, race }: Contract): readonly Step[] {
+  return [...steps, ...(race?.rival ?? [])];
 }
 
 export function pick<Item>(chance: Chance, items: readonly Item[]): Item {
@@ -44,8 +61,48 @@ export function randomContract(seed: number): Contract {
     const messages = steps.filter(({ verb }) => verb !== "local");
     const talking = new Set(messages.flatMap(({ by, to }) => [by, ...to]));
     if (talking.size === roles.length)
-      return { seed, roles, steps: withCommits(seed, steps), reruns: chance.happens(0.8) };
+      return withRace({
+        seed,
+        roles,
+        steps: withCommits(seed, steps),
+        reruns: chance.happens(0.8),
+      });
   }
+}
+
+/** For two contracts in seven, of which one has commit points too. */
+function withRace(contract: Contract): Contract {
+  const { seed, roles, steps } = contract;
+  const chance = new Chance(seed, "race");
+  const required = roles.filter((role) => isRequired(contract, role));
+  const seeing = ({ by, to }: Step) => required.filter((role) => [by, ...to].includes(role));
+  const ways = steps
+    .flatMap((last, end) =>
+      steps
+        .slice(0, end + 1)
+        .flatMap((_, start) =>
+          seeing(last).map((arbiter) => ({ arbiter, winner: steps.slice(start, end + 1) })),
+        ),
+    )
+    .filter(({ winner }) => winner.every(({ commits, isOptional }) => !commits && !isOptional));
+  if (![2, 3].includes(seed % 7) || required.length < 2 || ways.length === 0) return contract;
+  const { arbiter, winner } = pick(chance, ways);
+  const other = pick(
+    chance,
+    required.filter((role) => role !== arbiter),
+  );
+  const message = (label: string, by: string): Step => ({
+    label,
+    verb: "send",
+    by,
+    to: [by === other ? arbiter : other],
+    once: false,
+    isOptional: false,
+  });
+  const first = { ...message("X", pick(chance, [arbiter, other])), once: true };
+  const effect: Step = chance.happens(0.5) ? first : { ...first, verb: "local", to: [] };
+  const rival = [effect, message("Y", pick(chance, [effect.by, ...effect.to]))] as const;
+  return { ...contract, race: { arbiter, winner, rival, isRivalFirst: chance.happens(0.5) } };
 }
 
 /** For two contracts in seven. It has its own `Chance`, so the other draws of a seed do not depend on it. */
@@ -65,14 +122,19 @@ function withCommits(seed: number, steps: readonly Step[]): readonly Step[] {
  * @param isCertain whether the chain must do without optional messages
  */
 export function precedes(
-  { steps }: Contract,
+  { steps, race }: Contract,
   first: Step,
   second: Step,
   isCertain: boolean,
 ): boolean {
   const informed = new Set([first.by]);
-  for (const { by, to, isOptional } of steps.slice(steps.indexOf(first), steps.indexOf(second)))
-    if (informed.has(by) && !(isCertain && isOptional)) for (const role of to) informed.add(role);
+  for (const step of steps.slice(steps.indexOf(first), steps.indexOf(second))) {
+    if (informed.has(step.by) && !(isCertain && step.isOptional))
+      for (const role of step.to) informed.add(role);
+    if (race?.winner.at(-1) !== step || !informed.has(race.arbiter)) continue;
+    for (const { by, to } of [...race.winner, ...race.rival])
+      for (const role of [by, ...to]) informed.add(role);
+  }
   return first.label <= second.label && informed.has(second.by);
 }
 
@@ -91,8 +153,10 @@ function nextStep(chance: Chance, roles: readonly string[], before: readonly Ste
 }
 
 /** The step whose payload is the result, if there is one. */
-export function resultStep({ steps }: Contract): Step | undefined {
-  return steps.findLast(({ verb, isOptional }) => verb === "broadcast" && !isOptional);
+export function resultStep({ steps, race }: Contract): Step | undefined {
+  return steps.findLast(
+    (step) => step.verb === "broadcast" && !step.isOptional && !race?.winner.includes(step),
+  );
 }
 
 /** Whether it is a single-device role that no step can do without. */
@@ -110,16 +174,37 @@ export function isDispensable({ steps }: Contract, role: string, from = "A"): bo
 
 /** The `choreography` expression, which uses a constant `note` as its schema. */
 export function contractText(contract: Contract): string {
-  const { roles, steps } = contract;
+  const { roles } = contract;
+  const parts = partsOf(contract);
   const kinds = roles.map((role) => `${role}: ${role === FAMILY ? "many" : "one"}`).join(", ");
-  const session = steps.map(notationOf).join(" . ");
+  const session = parts.map(([notation]) => notation).join(" . ");
   return [
     `choreography("deal", { roles: { ${kinds} }, session: "${session}", within: "${WITHIN}s"${contract.reruns ? "" : ", rerun: false"} })`,
-    ...steps.map(
-      (step) => `.${step.verb}("${step.label}", { ${optionsOf(step, steps).join(", ")} })`,
-    ),
+    ...parts.map(([, call]) => call),
     `.returns("${resultStep(contract)?.label ?? "nothing"}")`,
   ].join("\n  ");
+}
+
+/** The notation and the call of each step, or of the whole race. */
+function partsOf({ steps, race }: Contract): readonly (readonly [string, string])[] {
+  const callOf = (step: Step): string =>
+    `.${step.verb}("${step.label}", { ${optionsOf(step, steps).join(", ")} })`;
+  return steps.flatMap((step) => {
+    if (race?.winner.includes(step) !== true) return [[notationOf(step), callOf(step)] as const];
+    if (step !== race.winner[0]) return [];
+    const blocks: (readonly Step[])[] = race.isRivalFirst
+      ? [race.rival, race.winner]
+      : [race.winner, race.rival];
+    const bodies = blocks.map(
+      (block) => `${block[0]?.label}: (b) => b${block.map(callOf).join("")}`,
+    );
+    return [
+      [
+        `first ( ${blocks.map((block) => block.map(notationOf).join(" . ")).join(" || ")} )`,
+        `.parallel("${blocks.map(([first]) => first?.label).join(" || ")}", { ${bodies.join(", ")} }, { first: "${race.arbiter}" })`,
+      ] as const,
+    ];
+  });
 }
 
 function notationOf({ label, verb, isOptional }: Step): string {

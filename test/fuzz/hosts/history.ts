@@ -8,6 +8,8 @@ export interface Fact {
     | "threw"
     // It threw, and has attempts left.
     | "stumbled"
+    // Its signal fired.
+    | "interrupted"
     // A receiver's `accept` has passed the device's message.
     | "delivered"
     // Of an effect.

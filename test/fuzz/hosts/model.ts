@@ -23,6 +23,7 @@ const laws = [
   nobodyPaysForAnUnusedMessage,
   allOrNothing,
   commitPointsHold,
+  losersAreTakenBack,
   theServerDecides,
   reportsHaveTheAnswer,
   thePastStands,
@@ -186,6 +187,12 @@ function* nobodyWaitsForAnIdleClient(play: Play): Iterable<string> {
   if (rule !== "server" || (fault?.kind !== "leaves" && fault?.kind !== "returns late")) return;
   if (fault.device === SERVER) return;
   const left = contract.steps.slice(contract.steps.indexOf(fault.at));
+  const { race } = contract;
+  if (
+    race?.winner.some((step) => left.includes(step)) &&
+    playersOf(story, race.arbiter).includes(fault.device)
+  )
+    return;
   if (left.some(({ by }) => rolesOf(story, fault.device).includes(by))) return;
   // A server that loads the session again waits up to ten seconds for replayed functions.
   const slack = story.onReplay === "hangs" ? 12 : 2;
@@ -237,5 +244,28 @@ function* retriesKeepTheirTerms({ story, history }: Play): Iterable<string> {
     }
     if (story.fault?.kind === "throws" && startAfter(history.all("threw", device, step)[0]?.index))
       yield `${name} had too many attempts`;
+  }
+}
+
+/** However the session ends, the rival block has stopped, and its side effect is undone or reported once. */
+function* losersAreTakenBack({ story, history, present }: Play): Iterable<string> {
+  if (story.contract.race === undefined) return;
+  const [effect, unsent] = story.contract.race.rival;
+  for (const device of present.filter((each) => !history.isWaiting(each))) {
+    const lastOf = (kind: "started" | "interrupted"): number =>
+      history.all(kind, device, unsent).at(-1)?.index ?? -1;
+    if (
+      lastOf("started") >
+      Math.max(lastOf("interrupted"), history.all("stopped", device).at(-1)?.index ?? -1)
+    )
+      yield `${unsent.label} of ${device} was not interrupted`;
+    const { length } = history.all("answered", device, effect);
+    const ends = SETTLEMENTS.flatMap((kind) =>
+      history.all(kind, device, effect).map(() => kind),
+    ).join();
+    const isSure = story.undone.includes(effect) && history.has("completed", device);
+    const allowed = length === 0 ? [""] : isSure ? ["undone"] : ["undone", "orphaned"];
+    if (length > 1 || !allowed.includes(ends))
+      yield `${effect.label} of ${device} ran ${length} times, and was ${ends || "left"}`;
   }
 }

@@ -19,7 +19,7 @@ export function onServer(story: Story): Story {
   const retold = (incident: Incident) =>
     moved.has(incident.device) ? withoutDevice(story, incident) : incident;
   const coded = new Set([...fetching, flaky?.step, fault?.kind === "throws" && fault.at]);
-  const asked = contract.steps.filter(
+  const asked = [...contract.steps, ...(contract.race?.rival.slice(1) ?? [])].filter(
     (step) => playersOf(story, step.by).some((each) => moved.has(each)) && !coded.has(step),
   );
   return {

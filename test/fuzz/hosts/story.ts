@@ -66,7 +66,20 @@ export interface Story {
 type Setting = Pick<Story, "contract" | "cast">;
 
 export function randomStory(seed: number): Story {
-  return withBadResumes(plainStory(seed), new Chance(seed, "resumes"));
+  return withRival(withBadResumes(plainStory(seed), new Chance(seed, "resumes")));
+}
+
+function withRival(story: Story): Story {
+  if (story.contract.race === undefined) return story;
+  const [chance, [effect, unsent]] = [new Chance(story.seed, "rival"), story.contract.race.rival];
+  return {
+    ...story,
+    undone: chance.happens(0.6) ? [...story.undone, effect] : story.undone,
+    asked:
+      chance.happens(0.6) && !playersOf(story, unsent.by).includes(SERVER)
+        ? [...story.asked, unsent]
+        : story.asked,
+  };
 }
 
 /** For every second contract. Only a bad deployment keeps the server away for long. */
@@ -218,7 +231,7 @@ export function storyText(story: Story): string {
   if (story.defect !== undefined) plot.push(`an absent device ${story.defect}`);
   if (story.failsToResume === true) plot.push("each first resume fails");
   for (const member of story.membersOnServer ?? []) plot.push(`${member} is on the server`);
-  if (story.hasRaces) plot.push("with races");
+  if (story.hasRaces) plot.push("actions answer at once");
   return [
     contractText(story.contract),
     devicesOf(story)
