@@ -30,10 +30,8 @@ const slow = /fuzz\/hosts\/|older-compilers|types\/types\.test|lives\/lives\.tes
 
 class SlowFirst extends BaseSequencer {
   override async sort(files: TestSpecification[]): Promise<TestSpecification[]> {
-    const rank = ({ moduleId }: TestSpecification): number => (slow.test(moduleId) ? 0 : 1);
-    return (await super.sort(files)).toSorted(
-      (a, b) => a.project.name.localeCompare(b.project.name) || rank(a) - rank(b),
-    );
+    const sorted = await super.sort(files);
+    return [...new Set([...sorted.filter(({ moduleId }) => slow.test(moduleId)), ...sorted])];
   }
 }
 

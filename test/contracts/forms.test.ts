@@ -16,7 +16,7 @@ const tooLate = ({ signal }: { signal: AbortSignal }) => once(signal, "abort");
 const RULES = [{}, { parties: true }, { server: "app" }];
 
 describe("an empty message", () => {
-  const participants = { rider: "ann", dispatch: "app" };
+  const participants = { rider: "ann", dispatch: "app" } as const;
   const closing = (seen: unknown[]) => ({
     Close: ({ Cancel }: { Cancel?: unknown }) => seen.push(Cancel),
   });
