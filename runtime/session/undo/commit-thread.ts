@@ -4,7 +4,7 @@ import type { ErrorPlace } from "../../../dsl/errors.ts";
 import { allNodes, isEventWait, isEventWrite } from "../../../dsl/projection/script.ts";
 import { labelOf } from "../../event/addressed.ts";
 import { FINAL_STEP, clockStep } from "../../event/commit.ts";
-import { SessionComputed, isComputedStep } from "../../event/computed.ts";
+import { SessionComputed } from "../../event/computed.ts";
 import type { SignedEvent } from "../../event/envelope.ts";
 import { messageLabel } from "../../event/race.ts";
 import { membersOf } from "../../event/session.ts";

@@ -6,7 +6,7 @@ import { withSegmentsOf } from "../../fixtures/protocols/feed/short.ts";
 import { sized } from "../../seed.ts";
 import { temporaryFolder } from "../relay/harness.ts";
 import { Cluster } from "../server/cluster.ts";
-import type { AnyProtocol, Options } from "../server/cluster.ts";
+import type { Options } from "../server/cluster.ts";
 import { Machine } from "../server/machine.ts";
 import { watched } from "../server/shop.ts";
 
@@ -22,7 +22,7 @@ async function open() {
     undo: (charge: string) => seen.refunded.push(charge),
   };
   const options = { actions: { shop: { Charge, Invoice: () => "paid" } } } as Options;
-  const cluster = await Cluster.of("SQLite", protocol as AnyProtocol, options);
+  const cluster = await Cluster.of("SQLite", protocol, options);
   const visit = async (more: { folder?: string }) => {
     const page = new Machine(cluster.time);
     const run = connect(protocol, {
