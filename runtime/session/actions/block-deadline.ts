@@ -34,7 +34,10 @@ export function withBlockDeadline(
   const what = `its action did not answer within ${within} epochs`;
   return {
     ...watch,
-    deadline: getOrMake(deadlines, state, () => env.keepDeadline(call, proposed)),
+    // An action that answers at once needs no entry in the journal.
+    get deadline() {
+      return getOrMake(deadlines, state, () => env.keepDeadline(call, proposed));
+    },
     atDeadline: () =>
       new ProtocolError({ code: "Timeout", what, todo: startAgain, where: watch.place }),
   };
