@@ -1,6 +1,6 @@
 /** The local types of a session, as the monitor asks for them: who may write what at which step. */
 import { isPassed } from "../../dsl/contract.ts";
-import { allNodes } from "../../dsl/projection/script.ts";
+import { allNodes, isRaceNode } from "../../dsl/projection/script.ts";
 import type { Script, ScriptNode } from "../../dsl/projection/script.ts";
 import { rolesPlayedBy } from "../event/session.ts";
 import { getOrMake } from "../get-or-make.ts";
@@ -97,6 +97,8 @@ export const hasCommitPoint: (script: Script) => boolean = having((node) => "com
 export function hasStream(script: Script): boolean {
   return script.streams !== undefined || hasInnerStream(script);
 }
+
+export const hasRace: (script: Script) => boolean = /* @__PURE__ */ having(isRaceNode);
 
 const hasInnerStream = having((node) =>
   node.instruction === "Loop"

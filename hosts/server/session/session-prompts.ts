@@ -2,6 +2,7 @@
 import { ProtocolError } from "../../../dsl/errors.ts";
 import type { Prompt } from "../../../dsl/prompt.ts";
 import { getOrMake } from "../../../runtime/get-or-make.ts";
+import { hasRace } from "../../../runtime/monitor/local-types.ts";
 import { questionOf } from "../../../runtime/session/actions/ask.ts";
 import { fieldOf } from "../../../runtime/session/host/passed-actions.ts";
 import { nowOf } from "../../../runtime/time/time-source.ts";
@@ -90,7 +91,7 @@ export class SessionPrompts {
       if (!items.some((item) => item.call === call)) this.#open(call, prompt);
     this.#seen = new Set(live.keys());
     // One answer may fill a quorum. The next then finds its prompt closed, and is reported.
-    const pending = pendingAnswers(log.draft).toReversed();
+    const pending = this.#due().toReversed();
     for (const answer of new Map(pending.map((each) => [each.step, each])).values())
       if (this.#lastStep !== answer.step || !isSending()) this.#deliver(answer, live);
     this.#limitHold(isResting);
@@ -99,6 +100,13 @@ export class SessionPrompts {
   /** The roles are paused, so their prompts close only in this process. */
   stop(): void {
     this.#isStopped = true;
+  }
+
+  /** In a race the earlier answer must win, so they are delivered one at a time. */
+  #due(): readonly StoredAnswer[] {
+    const { log, context } = this.#options;
+    const isOrdered = Object.values(context.protocol?.scripts ?? {}).some(hasRace);
+    return pendingAnswers(log.draft).slice(0, isOrdered ? 1 : undefined);
   }
 
   #limitHold(isResting: boolean): void {
