@@ -10,6 +10,15 @@ import {
   isEventWrite,
 } from "../../dsl/projection/script.ts";
 import type { EventWrite, Script, ScriptBody, ScriptNode } from "../../dsl/projection/script.ts";
+import { isForEmptyMessage } from "../session/actions/empty-message.ts";
+import { andThen } from "../task.ts";
+
+/** The function that gives the write's payload. That of an empty message is not its action's answer. */
+export function payloadOf({ payload }: EventWrite): EventWrite["payload"] {
+  return isForEmptyMessage(payload)
+    ? (context: never) => andThen(payload(context), () => ({}))
+    : payload;
+}
 
 /** Whether a choice of somebody else's is told by the event that the node waits for. */
 export function isTold({ steps }: Script, node: ScriptNode): boolean {
@@ -51,7 +60,7 @@ function changed(script: Script, change: (body: ScriptBody) => ScriptBody): Scri
 
 /** The write, of something else than it would say. */
 export function saying(node: EventWrite, change: (honest: unknown) => unknown): EventWrite {
-  return { ...node, payload: async (context: never) => change(await node.payload(context)) };
+  return { ...node, payload: async (context: never) => change(await payloadOf(node)(context)) };
 }
 
 /** The script with all that it says changed, and all that the scripts say which it calls. */
@@ -97,7 +106,7 @@ export function bold(script: Script, payloads: ReadonlyMap<string, unknown>): Sc
   return changed(script, (body) =>
     body.map((node): ScriptNode => {
       if (isEventWrite(node)) {
-        return { ...node, payload: attempt(node.payload, payloads.get(node.label)) };
+        return { ...node, payload: attempt(payloadOf(node), payloads.get(node.label)) };
       }
       if (node.instruction === "Compute")
         return { ...node, action: attempt(node.action, undefined) };

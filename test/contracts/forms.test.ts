@@ -2,6 +2,7 @@
 import { once } from "node:events";
 import { describe, expect, it } from "vitest";
 import { ask } from "../../index.ts";
+import { bold, rewritten } from "../../runtime/simulator/edit.ts";
 import { runScenario, swarm, trialOf } from "../../runtime/simulator/index.ts";
 import { fleet } from "../../runtime/simulator/testing.ts";
 import { verify } from "../../runtime/verify/verify.ts";
@@ -60,6 +61,21 @@ describe("an empty message", () => {
     await refused(office.service.answer("ride", "Cancel", false), "InvalidInput");
     await office.service.answer("ride", "Cancel", undefined);
     await office.service.result("ride");
+    expect(seen).toEqual([{}]);
+  });
+
+  it("stays empty in the script of a Byzantine device", async () => {
+    const seen: unknown[] = [];
+    const actions = { rider: { Cancel: () => "private" }, dispatch: closing(seen) };
+    const { rider = expect.unreachable(), dispatch = expect.unreachable() } = trialOf({
+      scripts: pickup.scripts,
+      actions,
+    }).scripts;
+    const scripts = {
+      rider: rewritten(rider, (_, honest) => honest),
+      dispatch: bold(dispatch, new Map()),
+    };
+    await fleet("ann", "app").play({ ...pickup, scripts }, { participants });
     expect(seen).toEqual([{}]);
   });
 

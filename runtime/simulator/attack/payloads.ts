@@ -10,7 +10,7 @@ import { EncodedPayload, encodeRecord } from "../../session/send/payload.ts";
 import { andThen } from "../../task.ts";
 import { awaited, parse } from "../../value/parse.ts";
 import { mutableCopy } from "../../value/plain.ts";
-import { aside, pause, replaced, saying, unchecked } from "../edit.ts";
+import { payloadOf, aside, pause, replaced, saying, unchecked } from "../edit.ts";
 import { secondHalf } from "./liar.ts";
 import type { Liar } from "./liar.ts";
 import { liesAbout } from "../lies.ts";
@@ -84,7 +84,7 @@ const again = each((node, script) => {
       change: () => {
         let told: { readonly payload: unknown } | undefined;
         const payload = async (context: never) => {
-          told ??= { payload: await node.payload(context) };
+          told ??= { payload: await payloadOf(node)(context) };
           return told.payload;
         };
         return replaced(script, node, [{ ...node, payload }]);
@@ -122,7 +122,7 @@ const misseal = each((node, script) => {
     const [{ key } = { key: new Uint8Array() }] = offeredBy(ledger, device.id);
     const payload = async (context: never) =>
       sealPayload(
-        toWire(mutableCopy(await node.payload(context), undefined, true), SEALED_LIMITS),
+        toWire(mutableCopy(await payloadOf(node)(context), undefined, true), SEALED_LIMITS),
         place,
         () => device.random,
         key,
@@ -163,6 +163,6 @@ function unvalidated(node: EventWrite): EventWrite {
   return {
     ...node,
     event: { ...event, schema: { "~standard": { version: 1, vendor: "liar", validate } } },
-    payload: (context: never) => andThen(node.payload(context), encoded),
+    payload: (context: never) => andThen(payloadOf(node)(context), encoded),
   };
 }
