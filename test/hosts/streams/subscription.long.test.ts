@@ -2,6 +2,7 @@
 import { expect, it } from "vitest";
 import { subscription } from "../../../examples/19-subscription/generated/subscription.protocol.ts";
 import { connect } from "../../../hosts/client/index.ts";
+import { accepted } from "../../../index.ts";
 import { withSegmentsOf } from "../../fixtures/protocols/feed/short.ts";
 import { sized } from "../../seed.ts";
 import { temporaryFolder } from "../relay/harness.ts";
@@ -16,7 +17,7 @@ const protocol = withSegmentsOf(sized(1, 64), subscription);
 const MONTHS = sized(20, 200);
 
 async function open() {
-  const seen = { charged: Array<number>(), refunded: Array<string>(), invoices: 0 };
+  const seen = { charged: Array<number>(), refunded: Array<string>(), invoices: new Set<number>() };
   const Charge = {
     run: ({ turn }: { turn: number }) => String(seen.charged.push(turn)),
     undo: (charge: string) => seen.refunded.push(charge),
@@ -29,8 +30,12 @@ async function open() {
       url: cluster.network.url,
       role: "customer",
       time: page.time,
-      actions: { customer: { Subscribe: () => ({ seats: 1 }) } },
-      observe: ({ kind }) => void (seen.invoices += Number(kind === "received")),
+      actions: {
+        customer: {
+          Subscribe: () => ({ seats: 1 }),
+          Invoice: { accept: (_, { turn }) => (seen.invoices.add(turn), accepted) },
+        },
+      },
       ...more,
     });
     const client = Object.assign(watched(run.result), { run, page });
@@ -55,9 +60,8 @@ it("runs for years across restarts, until the customer returns, catches up and c
   const { service } = await cluster.start();
   await skip(MONTHS / 2);
   expect(seen.charged).toEqual(Array.from({ length: MONTHS + 1 }, (_, month) => month));
-  seen.invoices = 0;
   const client = await visit({ folder });
-  expect([client.error, seen.invoices]).toEqual([undefined, MONTHS + 1]);
+  expect([client.error, [...seen.invoices]]).toEqual([undefined, seen.charged]);
   client.run.cancel();
   await cluster.pass(20);
   await skip(2);
