@@ -243,8 +243,8 @@ export class RoleEffects implements TrackedRole {
     }
   }
 
-  /** A block has lost its race, so its steps are undone or reported. */
-  lose(block: BlockId): void {
+  /** A block has lost its race, so its steps are undone or reported. Returns whether some wait for a running action. */
+  lose(block: BlockId): boolean {
     const name = lostKey(block);
     const isInside = ({ blocks = [] }: ActionCall): boolean =>
       blocks.some((each) => lostKey(each) === name);
@@ -256,13 +256,21 @@ export class RoleEffects implements TrackedRole {
       this.options.journal.record(DISCARDED + key, name);
     }
     this.review();
+    return this.#lost.size > 0;
+  }
+
+  /** The steps of lost blocks no longer wait for running actions. Those are undone when they answer. */
+  releaseLost(): void {
+    for (const key of this.#lost.keys())
+      if (this.#effects.get(key)?.end === undefined) this.#lost.delete(key);
+    this.review();
   }
 
   /** A running action is undone before the earlier steps of its block. */
-  #releaseLost(): void {
+  #reviewLost(): void {
     this.#isReviewing = true;
     const isRunning = (key: string): boolean =>
-      this.#effects.has(key) && this.#effects.get(key)?.end === undefined;
+      this.#effects.get(key)?.call.undo !== undefined && this.#effects.get(key)?.end === undefined;
     const busy = new Set([...this.#lost].flatMap(([key, block]) => (isRunning(key) ? block : [])));
     for (const [key, block] of this.#lost) {
       if (busy.has(block)) continue;
@@ -407,7 +415,7 @@ export class RoleEffects implements TrackedRole {
   review(): void {
     // Each report asks for a review, which would nest as deep as there are effects.
     if (this.#isReviewing) return;
-    if (this.#lost.size > 0 && !this.hasStopped) this.#releaseLost();
+    if (this.#lost.size > 0 && !this.hasStopped) this.#reviewLost();
     if (this.counts.open.size > 0) this.#reviewCounts();
     if (this.finality !== undefined) this.dropCommitted();
     if (this.#end !== undefined && this.#save !== "running") {

@@ -19,6 +19,7 @@ import type {
 import { turnIn } from "../../interpreter/turns.ts";
 import { sideBySide } from "../../task.ts";
 import type { Pause, Task } from "../../task.ts";
+import { epochsIn } from "../../time/durations.ts";
 import { Notifier } from "../../time/notifier.ts";
 import { nowOf } from "../../time/time-source.ts";
 import { abortWatch, startAgain } from "../../wait/aborts.ts";
@@ -50,6 +51,9 @@ interface Lane extends Track {
 
 /** Epochs for a record's causal past to arrive, and for peers to show that they have another record. */
 const RECORD_WITHIN = 60;
+
+/** Seconds that the steps of a block that has lost wait for its running action, which is to be undone first. */
+const ACTION_WITHIN = 30;
 
 /** Suspends a block whose step has timed out. Returns true if the wait is to be repeated. */
 export function* outlivesTimeout(
@@ -223,10 +227,16 @@ export class Race {
 
   /** The journal's entry keeps a replay from running the block again, even if a crash has lost the record. */
   #lose({ block, wake }: Lane): void {
-    const { secret, effects } = this.#stages.env;
+    const {
+      env: { secret, effects, time },
+      stops,
+    } = this.#stages;
     secret.journal.record(lostKey(block.options.id), "");
     block.lose();
-    effects.lose(block.options.id);
+    if (effects.lose(block.options.id))
+      stops.push(
+        time.at(time.epoch() + epochsIn(ACTION_WITHIN, time), () => effects.releaseLost()),
+      );
     wake?.();
   }
 

@@ -95,6 +95,15 @@ describe.each(["peers", "server"] as const)("under the rule of the %s", (rule) =
     expect([world.undone(), world.ends]).toEqual([["undo fuel", "undo car"], done]);
   });
 
+  it("undoes a block's earlier steps although its running action never answers", async () => {
+    const run = ({ signal }: Values) => new Promise(() => signal);
+    const world = await pickUp({ Fuel: { run, undo: () => undefined } });
+    await world.devices.skip(10 * 60 + 20);
+    expect(world.undone()).toEqual([]);
+    await world.devices.skip(20);
+    expect([world.undone(), world.ends]).toEqual([["undo car"], {}]);
+  });
+
   it("times out when all blocks have", async () => {
     const world = await pickUp();
     await world.devices.skip(30 * 60 + 5);
@@ -133,7 +142,8 @@ describe.each(["peers", "server"] as const)("under the rule of the %s", (rule) =
       {
         dispatch: {
           Assign: () => ({ driver: "bo" }),
-          Bill: ({ Arrived, Cancel }: Values) => (Arrived ? 9 : 0) + (Cancel ? 2 : 0),
+          Bill: ({ Arrived, Cancel }: Values) =>
+            (Arrived === undefined ? 0 : 9) + (Cancel === undefined ? 0 : 2),
         },
         rider: { Request: () => ({ from: "home" }), Cancel: ask },
         driver: { Accept: () => ({ eta: 3 }), Arrived: ask },
@@ -197,7 +207,7 @@ describe.each(["peers", "server"] as const)("under the rule of the %s", (rule) =
     const { log, effect } = effects();
     const world = await open(rule, quiz, {
       host: { "More | Final": ({ turn }: Values) => (turn + 1 < rounds ? "More" : "Final") },
-      left: { Think: effect("think", ({ turn }) => `${turn}`), Left: ask },
+      left: { Think: effect("think", ({ turn }: Values) => `${turn}`), Left: ask },
       right: { Right: ask },
     });
     return { ...world, log };

@@ -35,7 +35,7 @@ export async function open(
   for (const [device, run] of all)
     run.result.then(
       (result) => (ends[device] = result ?? "done"),
-      (error) => (ends[device] = error.reason),
+      (error: { reason: string }) => (ends[device] = error.reason),
     );
   await devices.skip(1);
   return {
