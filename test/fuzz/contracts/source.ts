@@ -88,7 +88,10 @@ class Writer {
   #arguments(step: Step): readonly string[] {
     if (step.verb === "again") return [];
     if (step.verb === "parallel")
-      return [this.#parts(step.blocks), ...(step.first ? [`{ first: "${step.first}" }`] : [])];
+      return [
+        this.#parts(step.blocks),
+        ...(step.first !== undefined ? [`{ first: "${step.first}" }`] : []),
+      ];
     const options = `{ ${this.#options(step).join(", ")} }`;
     return step.verb === "rec" ? [options, `(b) => b${this.#chain(step.steps)}`] : [options];
   }

@@ -84,7 +84,9 @@ function withRace(contract: Contract): Contract {
           seeing(last).map((arbiter) => ({ arbiter, winner: steps.slice(start, end + 1) })),
         ),
     )
-    .filter(({ winner }) => winner.every(({ commits, isOptional }) => !commits && !isOptional));
+    .filter(({ winner }) =>
+      winner.every(({ commits, isOptional }) => commits !== true && !isOptional),
+    );
   if (![2, 3].includes(seed % 7) || required.length < 2 || ways.length === 0) return contract;
   const { arbiter, winner } = pick(chance, ways);
   const other = pick(
@@ -155,7 +157,7 @@ function nextStep(chance: Chance, roles: readonly string[], before: readonly Ste
 /** The step whose payload is the result, if there is one. */
 export function resultStep({ steps, race }: Contract): Step | undefined {
   return steps.findLast(
-    (step) => step.verb === "broadcast" && !step.isOptional && !race?.winner.includes(step),
+    (step) => step.verb === "broadcast" && !step.isOptional && race?.winner.includes(step) !== true,
   );
 }
 

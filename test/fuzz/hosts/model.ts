@@ -189,7 +189,7 @@ function* nobodyWaitsForAnIdleClient(play: Play): Iterable<string> {
   const left = contract.steps.slice(contract.steps.indexOf(fault.at));
   const { race } = contract;
   if (
-    race?.winner.some((step) => left.includes(step)) &&
+    race?.winner.some((step) => left.includes(step)) === true &&
     playersOf(story, race.arbiter).includes(fault.device)
   )
     return;
@@ -263,6 +263,12 @@ function* losersAreTakenBack({ story, history, present }: Play): Iterable<string
     const ends = SETTLEMENTS.flatMap((kind) =>
       history.all(kind, device, effect).map(() => kind),
     ).join();
+    if (
+      ends === "" &&
+      history.has("in doubt", device, effect) &&
+      present.length < devicesOf(story).length
+    )
+      continue;
     const isSure = story.undone.includes(effect) && history.has("completed", device);
     const allowed = length === 0 ? [""] : isSure ? ["undone"] : ["undone", "orphaned"];
     if (length > 1 || !allowed.includes(ends))

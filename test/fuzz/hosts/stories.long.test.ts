@@ -26,6 +26,7 @@ it.for(offsets)(
 );
 
 it.each([
+  [187, "an answer that a full quorum leaves over is reported, in a contract with a race"],
   [244, "a local prompt before an optional message closes with that message, on every host"],
   [305, "an action that was reported is not called again when its stored session wakes"],
   [

@@ -81,7 +81,16 @@ class StartedStage extends ServedStage {
     const byKey = (key = "") => parties.get(history.deviceOf(key)) ?? lead;
     const actions = () => lead.actions(role, defect, byId);
     const isFunction = story.defect !== undefined || story.failsToResume === true;
-    const onOrphan: Process["onOrphan"] = (orphan) => byKey(orphan.idempotencyKey).onOrphan(orphan);
+    const onOrphan: Process["onOrphan"] = (orphan) => {
+      // A stored answer that no prompt took is reported under its user, and not under the prompt's key.
+      const { key } =
+        this.app.history
+          .all("started", String(orphan.user))
+          .find(({ step }) => step?.label === orphan.step && story.asked.includes(step)) ?? {};
+      const told =
+        orphan.once || key === undefined ? orphan : { ...orphan, once: true, idempotencyKey: key };
+      byKey(told.idempotencyKey).onOrphan(told);
+    };
     return {
       role,
       ...(clientsOf(story).length === 0
