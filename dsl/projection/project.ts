@@ -35,7 +35,7 @@ import { ProtocolError } from "../errors.ts";
 import type { GlobalStep, GlobalType, Parallel, Rec } from "../global.ts";
 import { takesPart, isRace } from "../global.ts";
 import { knowledgeIn } from "../knowledge.ts";
-import { everyone } from "../role.ts";
+
 import { projectChoice } from "./choice.ts";
 import { withDelays } from "./delayed.ts";
 import type { ProjectedBody } from "./local.ts";

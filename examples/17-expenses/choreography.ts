@@ -51,7 +51,7 @@ export const expense = choreography("expense", {
   )
   .choice("Payout | Outcome", {
     by: everyone,
-    decide: ({ Approve, Grant }) => ((Approve ?? Grant) ? "Payout" : "Outcome"),
+    decide: ({ Approve, Grant }) => ((Approve ?? Grant) === undefined ? "Outcome" : "Payout"),
     branches: {
       Payout: (b) =>
         b

@@ -12,7 +12,7 @@ interface ScriptOfToday extends ScriptOf<typeof expense, "director"> {}
 export const director = {
   protocol: "expense",
   role: "director",
-  digest: "11a3f46df8cf6d1d55e204a7200b2fdd3eecede35e8ae46da803cf98c0c05cf9",
+  digest: "1fda1bdf20ad29a39c2ce3fef09c3abfa90f1f93be542118b5568233d4a25954",
   format: 2,
   params: z.object({
     claimant: z.string(),
@@ -109,7 +109,7 @@ export const director = {
     {
       instruction: "Branch",
       label: "Payout | Outcome",
-      decide: ({ Approve, Grant }) => ((Approve ?? Grant) ? "Payout" : "Outcome"),
+      decide: ({ Approve, Grant }) => ((Approve ?? Grant) === undefined ? "Outcome" : "Payout"),
       given: ["Approve", "Reject", "Grant", "Deny"],
       branches: {
         Payout: [

@@ -175,7 +175,8 @@ function* runSteps(
     const fact = isOutermost ? learnt(step, result) : undefined;
     if (fact && progress)
       journal.whenSynced(
-        () => block?.isLost || progress.learn(nodeOf(state.frames)?.label ?? "", fact.value),
+        () =>
+          block?.isLost === true || progress.learn(nodeOf(state.frames)?.label ?? "", fact.value),
       );
     next = proceed(state, result);
   }

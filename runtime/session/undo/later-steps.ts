@@ -46,10 +46,10 @@ export function laterStepsOf(role: Role): LaterSteps | undefined {
       required.includes(name)
         ? !remainingAfter(script, [label], course.over).mayAct
         : !remainingAfter(script, [label], unneeded).maySend;
-    const addressed = allNodes(script.steps).flatMap((node) =>
-      "toEach" in node ? node.label : [],
+    const addressed = new Set(
+      allNodes(script.steps).flatMap((node) => ("toEach" in node ? node.label : [])),
     );
-    const labels = messagesIn(script.steps, name).filter((label) => !addressed.includes(label));
+    const labels = messagesIn(script.steps, name).filter((label) => !addressed.has(label));
     return { device, role: name, last: labels.filter(isLast) };
   });
   const decisive = [...decisiveRoles(role), ...receivingFamilies(env, awaited)];

@@ -19,8 +19,10 @@ export function pathsOf(scripts: ScriptsByRole): readonly string[] {
     // A role that has waited for a choice already holds the branch's first event.
     const told = new Set(nodes.flatMap((node) => (isOffer(node) ? firstsOf(node) : [])));
     // A timeout in a block ends only that block.
-    const raced = allNodes<ScriptNode>(nodes.filter(isRaceNode)).filter(
-      (node) => "from" in node && !("onTimeout" in node),
+    const raced = new Set(
+      allNodes<ScriptNode>(nodes.filter(isRaceNode)).filter(
+        (node) => "from" in node && !("onTimeout" in node),
+      ),
     );
     return nodes.flatMap((node) => {
       if (isRaceNode(node))
@@ -34,7 +36,7 @@ export function pathsOf(scripts: ScriptsByRole): readonly string[] {
       }
       if (node.instruction === "Abort")
         return isCalled(protocol, scripts) ? [] : `aborted: ${node.reason}`;
-      return told.has(node) || raced.includes(node)
+      return told.has(node) || raced.has(node)
         ? []
         : pathsAt(node).map((path) => placed(path, protocol, scripts));
     });
