@@ -169,7 +169,10 @@ export function rejected(reason: string, detail: string): Rejection {
 export type Accept<Payload, Context> = (
   payload: Payload,
   context: Context & Judged<Context>,
-) => Awaitable<Verdict>;
+) => AcceptedOrRejected;
+
+/** Named for the error of a check that returns a boolean. */
+type AcceptedOrRejected = Verdict | Promise<Verdict>;
 
 /** Any `accept`, whatever it is given. */
 export type AnyAccept = (payload: never, context: never) => Awaitable<Verdict>;

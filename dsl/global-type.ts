@@ -9,6 +9,7 @@ import type { GlobalType } from "./global.ts";
 import type { Everyone, Participants } from "./role.ts";
 import type { SenderType } from "./sendable.ts";
 import type { Duration } from "./duration.ts";
+import type { ADurationSuchAs, NotGenerated } from "./hints.ts";
 
 /** Names a type where a value is asked for; see `type`. */
 export interface TypeWitness<T> {
@@ -72,6 +73,7 @@ type NeedsOnly<Families> = [Families] extends [never]
   : `a family needs the option only${string}`;
 
 interface Writers<Ones, Families> {
+  readonly [unknownOption: string]: Ones | Families | NeedsOnly<Families>;
   readonly by: Ones | NeedsOnly<Families>;
   readonly event: Ones;
   readonly schema: Ones;
@@ -93,27 +95,29 @@ interface Writers<Ones, Families> {
 
 /**
  * The needs that each option of a step meets. Every step has `by`, so that stands for the head's `Defaults` too.
- * The need `"payload"` is that of a written payload, for its type.
+ * Each written option is a need that it meets itself, except `payload`, which needs a type.
  */
-interface Supplied<Defaults> {
+interface Supplied<Defaults extends string> {
+  /** It may be the missing one, misspelt, and it has its own error. */
+  readonly [unknownOption: string]: string;
   readonly by: "by" | Defaults;
   readonly to: "to";
   readonly atLeast: "atLeast";
   readonly within: "within";
   readonly onTimeout: "onTimeout";
-  readonly event: "payload";
-  readonly schema: "payload";
+  readonly event: "event" | "payload";
+  readonly schema: "schema" | "payload";
   readonly payload: never;
-  readonly accept: never;
-  readonly only: never;
-  readonly toOnly: never;
-  readonly failover: never;
-  readonly once: never;
-  readonly undo: never;
-  readonly commits: never;
-  readonly retry: never;
-  readonly pins: "payload";
-  readonly sealed: never;
+  readonly accept: "accept";
+  readonly only: "only";
+  readonly toOnly: "toOnly";
+  readonly failover: "failover";
+  readonly once: "once";
+  readonly undo: "undo";
+  readonly commits: "commits";
+  readonly retry: "retry";
+  readonly pins: "pins" | "payload";
+  readonly sealed: "sealed";
 }
 
 export interface Head<
@@ -146,6 +150,7 @@ export interface Head<
      * a numeric parameter or a function of the parameters also gives epochs. Defaults to the head's `within`.
      */
     readonly within?:
+      | ADurationSuchAs
       | number
       | Duration
       | NumberParam<Params>
@@ -196,16 +201,13 @@ export interface ChoreographyType<
 export interface Choreography<H extends HeadType, Facts, Steps, Declared, Result extends string>
   extends GlobalType<unknown>, ChoreographyType<H, Facts, Steps, Declared, Result> {
   // Never there: what the compiler says to whoever starts a choreography in place of its protocol.
-  readonly scripts?: NoProtocol<TodoForApp>;
-  readonly digest?: NoProtocol<TodoForApp>;
+  readonly scripts?: NoProtocol<NotGenerated>;
+  readonly digest?: NoProtocol<NotGenerated>;
 }
 
 interface NoProtocol<Todo extends string> {
   readonly "~todo": Todo;
 }
-
-type TodoForApp =
-  "this is the choreography: import its protocol, which aura generate has written into generated/";
 
 /** The value `T` under the label `L`. */
 export type Known<L extends string, T> = { readonly [K in L]: T };

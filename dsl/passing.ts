@@ -1,4 +1,5 @@
 /** Type level: the option `actions`, by which a contract's roles pass their functions. */
+import type { ProtocolFromGeneratedFolder } from "./hints.ts";
 
 /** Type level: marks the scripts of a contract, so that a trial, which has only those, knows its actions. */
 export interface OfContract<Actions> {
@@ -10,7 +11,7 @@ export interface OfContract<Actions> {
  * generated protocol.
  */
 export type RoleActions<
-  P extends { readonly name: string; readonly digest: string },
+  P extends ProtocolFromGeneratedFolder,
   Role extends keyof PassedTo<P>,
 > = NonNullable<PassedTo<P>[Role]>;
 

@@ -1,4 +1,5 @@
 /** Type level: the prompts and the known values of a run, from the actions that its roles pass. */
+import type { ProtocolFromGeneratedFolder } from "./hints.ts";
 import type { PassedTo } from "./passing.ts";
 import type { KnownByEntry } from "./projection/actions-type.ts";
 
@@ -31,7 +32,7 @@ export interface Prompt<
 
 /** The prompts of `Role` in the contract `P`, the type of a generated protocol: a union that narrows on `step`. */
 export type PromptOf<
-  P extends { readonly name: string; readonly digest: string },
+  P extends ProtocolFromGeneratedFolder,
   Role extends keyof PassedTo<P> = keyof PassedTo<P>,
 > = PromptsIn<Pick<PassedTo<P>, Role>>;
 

@@ -5,7 +5,7 @@
 import type { Collected } from "./action.ts";
 import type { AmountFunction, Delay } from "./amount.ts";
 import type { AnyEvent, PayloadOf, PayloadSchema } from "./event.ts";
-import type { ChoreographyType } from "./global-type.ts";
+import type { Choreography, ChoreographyType, HeadType } from "./global-type.ts";
 import type { OfContract, OfRoles } from "./passing.ts";
 import type { ActionsIn } from "./projection/actions-type.ts";
 import type { Script, ScriptIn } from "./projection/script.ts";
@@ -64,6 +64,26 @@ export type ProtocolOf<G, Uncounted extends string = never> = ProtocolWith<
   G,
   ActionsIn<G, Uncounted>
 >;
+
+/**
+ * What `returns` gives. A call that gets it in place of its protocol is refused, and still infers the protocol's types,
+ * so that the functions in its options give no further errors. `in out` spares the compiler from comparing those types.
+ */
+export interface WholeChoreography<
+  in out H extends HeadType,
+  in out Facts,
+  in out Steps,
+  in out Declared,
+  in out Result extends string,
+> extends Choreography<H, Facts, Steps, Declared, Result> {
+  readonly "~types"?: {
+    readonly params: H["params"];
+    readonly participants: WhoPlays<H["common"]>;
+    readonly device: Brought<H["own"]>;
+    readonly result: ValueUnder<Declared, Result>;
+    readonly actions: ActionsIn<ChoreographyType<H, Facts, Steps, Declared, Result>, never>;
+  };
+}
 
 /** Type level: marks a protocol that has the code of one role only. */
 export interface OnlyFor<Role> {

@@ -30,5 +30,6 @@ export type * from "./projection/script.ts";
 export type { LocalScript } from "./projection/script-type.ts";
 export type * from "./session/expect-type.ts";
 export type * from "./session/tree-type.ts";
+export type { ActionsByRole, KnownAtStep, OneActionPerStep } from "./versions-type.ts";
 export type { Retry } from "./retry.ts";
 export type { Duration } from "./duration.ts";

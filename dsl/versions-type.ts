@@ -3,13 +3,7 @@
  * { is: B }`, because the compiler defers one between type parameters.
  */
 import type { Awaitable, Verdict } from "./action.ts";
-import type {
-  ActionsByRole,
-  BeforeEmpty,
-  KnownAtStep,
-  OneActionPerStep,
-  Undone,
-} from "./projection/actions-type.ts";
+import type { BeforeEmpty, Undone } from "./projection/actions-type.ts";
 import type { OfRoles } from "./passing.ts";
 import type { Protocol } from "./protocol.ts";
 import type { Retry } from "./retry.ts";
@@ -165,6 +159,15 @@ type NeededIn<All> = All extends unknown
 
 type At<All, K> = All extends unknown ? All[K & keyof All] : never;
 
+/** `T`. Versions have no short name, so the compiler prints the sentence in its place, as it does for `NoView`. */
+export type ActionsByRole<_Sentence extends string, T> = { readonly [R in keyof T]: T[R] };
+
+/** The same for one role's actions. */
+export type OneActionPerStep<_Sentence extends string, T> = { readonly [L in keyof T]: T[L] };
+
+/** The same for an action's context. */
+export type KnownAtStep<_Sentence extends string, T> = { readonly [K in keyof T]: T[K] };
+
 /** `HasInline`: a version has all its code, so its type does not say what a role knows at a step. */
 type ByRole<All, Given, HasInline> = ActionsByRole<
   "actions lists, under the name of each role that is played here, the functions that any version leaves out of that role's steps, and it has nothing for other roles",
@@ -259,7 +262,7 @@ type Untold<Context> = Omit<Context, Capitalize<string> | "turn" | "last">;
 
 /** What only some versions know is optional. */
 type Known<All, Given> = KnownAtStep<
-  "the role does not know this value here in any version: an action reads only the earlier steps that its role sent, received or computed, and turn and last if it sees every iteration",
+  "the values that the role knows here in some version: the earlier steps that it sent, received or computed, and turn and last if it sees every iteration",
   { readonly [K in keyof All & string]: K extends keyof Given ? All[K] & Given[K] : All[K] } & {
     readonly [K in Exclude<KeysIn<All>, keyof All>]?: At<All, K>;
   }

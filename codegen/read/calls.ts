@@ -143,6 +143,12 @@ export class Options {
       return value.getLiteralValue();
     }
     if (Node.isNumericLiteral(value)) return value.getLiteralValue();
+    if (name === "to" && Node.isArrayLiteralExpression(value)) {
+      throw refuse(value, "to takes one role's name", "Use broadcast, or a send for each receiver");
+    }
+    if (Node.isArrayLiteralExpression(value)) {
+      throw refuse(value, `the option '${name}' takes one value, not a list`, "Write one of them");
+    }
     const what = `the option '${name}' is not a literal, and the generator does not run your code`;
     throw refuse(value, what, "Write it as a string or a number");
   }

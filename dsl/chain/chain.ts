@@ -6,14 +6,13 @@
  * end (`Open`): locks that are held, and choices that need what follows them.
  */
 import type { Addressee, Collected, View } from "../action.ts";
-import type { EventType, PayloadOf, PayloadSchema } from "../event.ts";
+import type { EventType, PayloadOf } from "../event.ts";
 import type {
   AbortStep,
   AgainStep,
   AnyFacts,
   BroadcastStep,
   CheckStep,
-  Choreography,
   CollectStep,
   DistributeStep,
   Fact,
@@ -26,7 +25,9 @@ import type {
   StepAfter,
   WaitStep,
 } from "../global-type.ts";
-import type { Lacking, SharedWithout } from "../check/needed.ts";
+import type { LackingOf, SharedWithout } from "../check/needed.ts";
+import type { AnySchema } from "../hints.ts";
+import type { WholeChoreography } from "../protocol.ts";
 import type { Everyone } from "../role.ts";
 import type { SessionRest } from "../session/expect-type.ts";
 import type { AcquireVerb, CallVerb, ReleaseVerb } from "./call-verbs.ts";
@@ -61,10 +62,13 @@ import type {
   CheckOptions,
   CollectOptions,
   DistributeOptions,
-  EventOption,
   EventOptions,
   GatherOptions,
   LocalOptions,
+  HasAt,
+  LabelIfLacking,
+  UnknownOptions,
+  OptionNames,
   OptionsOf,
   ScriptOptions,
   SendOptions,
@@ -87,6 +91,7 @@ export type ExpectedLabel<Expected extends string, L> = Expected | (L & null);
 // The parameters are `in out` because no chain is assignable to another, which the compiler would otherwise work out
 // by comparing all verbs.
 // The options that a message needs depend on the expected step, so a wrong label is reported before a missing option.
+// The compiler does not look behind `infer Fault` while it infers a call's types, so correct steps do not pay for it.
 /** A choreography under construction. Each verb adds the next step of the session type. */
 export interface Chain<
   in out H extends HeadType,
@@ -108,20 +113,27 @@ export interface Chain<
    */
   broadcast<
     const By extends H["writers"][Given] & Rest["by"],
-    const Given extends EventOption | "only" | "pins" | "failover",
+    const Given extends string,
     const Pins extends string,
-    S extends PayloadSchema<unknown> = PayloadSchema<unknown>,
+    S extends AnySchema = AnySchema,
     E extends EventType<Rest["event"], unknown> = "pins" extends Given
       ? PinnedEvent<Rest["event"], Facts, Pins>
       : SchemaEvent<Rest, S, Given>,
     const L = Rest["label"],
   >(
-    label: Rest["needs"] | (Given & "payload") extends H["supplies"][Given]
+    label: Rest["needs"] | Given extends H["supplies"][Given]
       ? Rest["told"] | (L & null)
-      : L extends Rest["label"]
-        ? Lacking<"broadcast">
-        : Rest["told"],
-    options: WithOptions<Given> & BroadcastOptions<H, Rest, Facts, By, E, S, Pins> & H["span"],
+      : L & {
+            fault: L extends Rest["label"]
+              ? LackingOf<Rest["needs"], H["supplies"][Given]>
+              : Rest["told"];
+          } extends { fault: infer Fault }
+        ? Fault
+        : never,
+    options: WithOptions<Given> &
+      UnknownOptions<"broadcast", Given extends OptionNames["broadcast"] ? never : Given> &
+      BroadcastOptions<H, Rest, Facts, By, E, S, Pins> &
+      H["span"],
   ): L extends Rest["told"]
     ? "only" extends Given
       ? Chain<
@@ -155,17 +167,22 @@ export interface Chain<
   send<
     const By extends H["writers"][Given] & Rest["by"],
     const To extends H["roles"] | AnyLabel,
-    const Given extends EventOption | "to" | "sealed" | "only" | "toOnly",
-    S extends PayloadSchema<unknown> = PayloadSchema<unknown>,
+    const Given extends string,
+    S extends AnySchema = AnySchema,
     E extends EventType<Rest["event"], unknown> = SchemaEvent<Rest, S, Given>,
     const L = Rest["label"],
   >(
-    label: Rest["needs"] | "to" | (Given & "payload") extends H["supplies"][Given]
+    label: Rest["needs"] | "to" | Given extends H["supplies"][Given]
       ? Rest["sent"] | (L & null)
-      : L extends Rest["label"]
-        ? Lacking<"send">
-        : Rest["sent"],
+      : L & {
+            fault: L extends Rest["label"]
+              ? LackingOf<Rest["needs"] | "to", H["supplies"][Given]>
+              : Rest["sent"];
+          } extends { fault: infer Fault }
+        ? Fault
+        : never,
     options: WithOptions<Given> &
+      UnknownOptions<"send", Given extends OptionNames["send"] ? never : Given> &
       EventOptions<
         H,
         Rest,
@@ -213,17 +230,24 @@ export interface Chain<
   collect<
     const By extends H["families"] & Rest["by"],
     const Count extends "all" | H["amount"],
-    const Given extends EventOption | "atLeast",
-    S extends PayloadSchema<unknown> = PayloadSchema<unknown>,
+    const Given extends string,
+    S extends AnySchema = AnySchema,
     E extends EventType<Rest["event"], unknown> = SchemaEvent<Rest, S, Given>,
     const L = Rest["label"],
   >(
-    label: Rest["counted"] | (Given & "payload") extends H["supplies"][Given]
+    label: Rest["counted"] | Given extends H["supplies"][Given]
       ? Rest["star"] | (L & null)
-      : L extends Rest["label"]
-        ? Lacking<"collect">
-        : Rest["star"],
-    options: WithOptions<Given> & CollectOptions<H, Rest, Facts, By, E, S, Count> & H["span"],
+      : L & {
+            fault: L extends Rest["label"]
+              ? LackingOf<Rest["counted"], H["supplies"][Given]>
+              : Rest["star"];
+          } extends { fault: infer Fault }
+        ? Fault
+        : never,
+    options: WithOptions<Given> &
+      UnknownOptions<"collect", Given extends OptionNames["collect"] ? never : Given> &
+      CollectOptions<H, Rest, Facts, By, E, S, Count> &
+      H["span"],
   ): L extends Rest["star"]
     ? Chain<
         H,
@@ -247,17 +271,22 @@ export interface Chain<
     const By extends H["families"] & Rest["by"],
     const To extends H["roles"] & Rest["to"],
     const Count extends "all" | H["amount"],
-    const Given extends EventOption | "to" | "atLeast" | "sealed",
-    S extends PayloadSchema<unknown> = PayloadSchema<unknown>,
+    const Given extends string,
+    S extends AnySchema = AnySchema,
     E extends EventType<Rest["event"], unknown> = SchemaEvent<Rest, S, Given>,
     const L = Rest["label"],
   >(
-    label: Rest["counted"] | "to" | (Given & "payload") extends H["supplies"][Given]
+    label: Rest["counted"] | "to" | Given extends H["supplies"][Given]
       ? Rest["dealt"] | (L & null)
-      : L extends Rest["label"]
-        ? Lacking<"distribute">
-        : Rest["dealt"],
+      : L & {
+            fault: L extends Rest["label"]
+              ? LackingOf<Rest["counted"] | "to", H["supplies"][Given]>
+              : Rest["dealt"];
+          } extends { fault: infer Fault }
+        ? Fault
+        : never,
     options: WithOptions<Given> &
+      UnknownOptions<"distribute", Given extends OptionNames["distribute"] ? never : Given> &
       EventOptions<H, Rest, Facts, By, To, E, S, Addressee, Given> &
       DistributeOptions<To, Count> &
       H["span"],
@@ -296,12 +325,9 @@ export interface Chain<
         ? [At] extends [Everyone]
           ? SharedWithout<"action">
           : Rest["step"] | (L & null)
-        : Lacking<"local">,
-    options: OptionsOf<
-      "local",
-      "at" | "action" | "result" | "combines" | "unblinds" | "once" | "undo" | "retry",
-      Given
-    > &
+        : LabelIfLacking<"local", Given, Rest["label"]>,
+    options: OptionsOf<"local", OptionNames["local"], Given> &
+      HasAt &
       LocalOptions<
         At,
         Combines,
@@ -336,8 +362,11 @@ export interface Chain<
     const Count extends H["amount"] = 1,
     const L = Rest["label"],
   >(
-    label: "at" | "epochs" extends Given ? Rest["step"] | (L & null) : Lacking<"wait">,
-    options: OptionsOf<"wait", "at" | "epochs" | "vetoedBy" | "atLeast", Given> &
+    label: "at" | "epochs" extends Given
+      ? Rest["step"] | (L & null)
+      : LabelIfLacking<"wait", Given, Rest["label"]>,
+    options: OptionsOf<"wait", OptionNames["wait"], Given> &
+      HasAt &
       WaitOptions<At, Span, By, Count>,
   ): L extends Rest["step"]
     ? Chain<
@@ -364,8 +393,10 @@ export interface Chain<
     const Given extends string,
     const L = Rest["label"],
   >(
-    label: "at" | "of" extends Given ? Rest["step"] | (L & null) : Lacking<"check">,
-    options: OptionsOf<"check", "at" | "of", Given> & CheckOptions<At, Of>,
+    label: "at" | "of" extends Given
+      ? Rest["step"] | (L & null)
+      : LabelIfLacking<"check", Given, Rest["label"]>,
+    options: OptionsOf<"check", OptionNames["check"], Given> & CheckOptions<At, Of>,
   ): L extends Rest["step"]
     ? Chain<
         H,
@@ -425,10 +456,10 @@ export interface Chain<
     const Given extends string,
     const L = Rest["label"],
   >(
-    label: "by" | "reason" | "within" extends Given | H["supplies"]["by" & Given]
+    label: "by" | "reason" | "within" extends Given | (H["supplies"]["by"] & "within")
       ? LabelOfAbort<Rest["abort"], Open, L>
-      : Lacking<"abort">,
-    options: OptionsOf<"abort", "by" | "reason" | "within", Given> & AbortOptions<By> & H["span"],
+      : LabelIfLacking<"abort", Given, Rest["label"]>,
+    options: OptionsOf<"abort", OptionNames["abort"], Given> & AbortOptions<By> & H["span"],
   ): L extends Rest["abort"]
     ? Chain<H, Rest["next"], Facts, Views, Snoc<Steps, AbortStep<By>>, Declared, Open>
     : Halted;
@@ -444,5 +475,5 @@ export interface Chain<
           ? Offered<Facts, Views>
           : LastLabel<Steps, H, Open, LabelOfResult<Rest, Views, Facts[Everyone], L, Declared>>)
       | (L & null),
-  ): Choreography<H, Facts, Steps, Declared, L>;
+  ): WholeChoreography<H, Facts, Steps, Declared, L>;
 }

@@ -4,6 +4,7 @@
  */
 import type { AmountFunction, NumberParam } from "../amount.ts";
 import type { Duration } from "../duration.ts";
+import type { ADurationSuchAs, WrittenAs } from "../hints.ts";
 import type { AbortEvent, AbortPayload, ByGroup, EventType, PayloadSchema } from "../event.ts";
 import type { Head, Nil, TypeWitness } from "../global-type.ts";
 import type { Everyone, Many, One, RoleName, Roles } from "../role.ts";
@@ -17,7 +18,7 @@ import type { OptionsOf } from "./options.ts";
 /** The chain of a choreography that has no steps yet; a session with a fault expects nothing. */
 type OpenChain<
   Name extends string,
-  R extends Roles,
+  R,
   S extends string,
   Params,
   Device,
@@ -25,26 +26,29 @@ type OpenChain<
   Input,
   Given,
 > = [SessionFault<S>] extends [never]
-  ? Chain<
-      Head<
-        Name,
-        // Template literals make unions of names alone. As they come from `R`, they refer to it: the
-        // compiler would walk it at each step, and could print an alias instead of the roles.
-        `${{ [K in RoleName<R>]: R[K] extends One ? K : never }[RoleName<R>]}`,
-        `${{ [K in RoleName<R>]: R[K] extends Many ? K : never }[RoleName<R>]}`,
-        Params,
-        Device,
-        Abort,
-        Input,
-        "within" & Given
-      >,
-      ParseSession<S>,
-      Readonly<Record<RoleName<R> | Everyone, unknown>>,
-      never,
-      Nil,
-      unknown,
-      never
-    >
+  ? R extends Roles
+    ? Chain<
+        Head<
+          Name,
+          // Template literals make unions of names alone. As they come from `R`, they refer to it: the
+          // compiler would walk it at each step, and could print an alias instead of the roles.
+          `${{ [K in RoleName<R>]: R[K] extends One ? K : never }[RoleName<R>]}`,
+          `${{ [K in RoleName<R>]: R[K] extends Many ? K : never }[RoleName<R>]}`,
+          Params,
+          Device,
+          Abort,
+          Input,
+          // An unknown option may be a misspelt `within`.
+          [Given] extends [HeadOption] ? "within" & Given : "within"
+        >,
+        ParseSession<S>,
+        Readonly<Record<RoleName<R> | Everyone, unknown>>,
+        never,
+        Nil,
+        unknown,
+        never
+      >
+    : Halted
   : Halted;
 
 /**
@@ -57,7 +61,7 @@ type OpenChain<
  */
 export function choreography<
   const Name extends string,
-  const R extends Roles,
+  const R extends Roles | Misdeclared,
   const S extends string,
   Params = object,
   Abort extends AbortEvent = EventType<"Abort", AbortPayload>,
@@ -83,8 +87,15 @@ export function type<T>(): TypeWitness<T> {
   return Object.freeze({});
 }
 
+/** Inferred like roles, so that one error names the mistake. */
+type Misdeclared = readonly unknown[] | Readonly<Record<string, unknown>>;
+
+type RolesFault<R> = R extends Roles
+  ? NamesFault<R>
+  : "write roles as { buyer: one, seller: many }, and import one and many";
+
 /** What is wrong with the roles' names, as a sentence; `never` where nothing is. */
-type RolesFault<R extends Roles> = [keyof R] extends [never]
+type NamesFault<R extends Roles> = [keyof R] extends [never]
   ? "the choreography has no roles"
   : {
       [K in RoleName<R>]: K extends Everyone
@@ -96,14 +107,16 @@ type RolesFault<R extends Roles> = [keyof R] extends [never]
             : `the role '${K}' is not a camelCase name`;
     }[RoleName<R>];
 
-type ParticipantsOf<R extends Roles> = {
+type ParticipantsOf<R> = {
   readonly [K in keyof R]: R[K] extends Many ? readonly string[] : string;
 };
+
+type SchemaSuchAs<_Example, Params, Input> = TypeWitness<Params> | PayloadSchema<Params, Input>;
 
 type HeadOption = "roles" | "session" | "params" | "within" | "device" | "rerun" | "abort";
 
 interface ChoreographyOptions<
-  R extends Roles,
+  R,
   S extends string,
   Params,
   Device,
@@ -118,16 +131,17 @@ interface ChoreographyOptions<
    * The session's public parameters: a schema, with which every device validates them, or `type<T>()`, which is not
    * checked at run time.
    */
-  readonly params?: (TypeWitness<Params> | PayloadSchema<Params, Input>) &
+  readonly params?: SchemaSuchAs<"z.object({ … })", Params, Input> &
     InParams[Secrecy<NoInfer<Params>>];
   /** The deadline of each step that has no `within`, counted from when the step's author can act. */
   readonly within?:
+    | ADurationSuchAs
     | number
     | Duration
     | NoInfer<NumberParam<Params>>
     | AmountFunction<NoInfer<Params>, NoInfer<ParticipantsOf<R>>>;
   /** The type of each device's private inputs, as `type<T>()`. Actions read them as `device`. */
-  readonly device?: TypeWitness<Device>;
+  readonly device?: WrittenAs<"type<T>()", Device>;
   /**
    * With `false`, a role that resumes does not call the actions and checks whose answers it has. By default it does, so
    * that they can rebuild state on `device`. It is not part of the digest.

@@ -5,7 +5,7 @@ import type { AnyFacts, DeclaredAround, Fact, HeadType, OfPin } from "../global-
 import type { Everyone } from "../role.ts";
 import type { ResultLabel } from "../secret.ts";
 import type { Ended, SessionRest } from "../session/expect-type.ts";
-import type { OwnContext } from "./options.ts";
+import type { MessageVerb, OptionNames, OwnContext } from "./options.ts";
 
 /** The roles that compute a `local` step placed at `At`. */
 export type PlacedAt<H extends HeadType, At extends string> = At extends Everyone ? H["all"] : At;
@@ -64,7 +64,7 @@ export type SenderFact<H extends HeadType, By, L extends string, T, Given> = "to
 export interface PinnedEvent<Name extends string, Facts extends AnyFacts, Of>
   extends EventType<Name, PinnedValue<Facts[Everyone], Of>>, OfPin<Of> {}
 
-/** The event of a step that declares none, with the schema `S`. After a misspelt option, `Given` has them all. */
+/** The event of a step that declares none, with the schema `S`. An unknown option may be a misspelt `schema`. */
 export type SchemaEvent<
   Rest extends SessionRest,
   S extends PayloadSchema<unknown>,
@@ -75,7 +75,9 @@ export type SchemaEvent<
       NonNullable<S["~standard"]["types"]>["output"],
       NonNullable<S["~standard"]["types"]>["input"]
     >
-  : EventType<Rest["event"] & Rest["label"], NoPayload>;
+  : [Given] extends [Exclude<OptionNames[MessageVerb], "event" | "payload">]
+    ? EventType<Rest["event"] & Rest["label"], NoPayload>
+    : EventType<Rest["event"], unknown>;
 
 type PinnedValue<Shared, Of> = Of extends keyof Shared
   ? Shared[Of] extends Collected<infer Payload>

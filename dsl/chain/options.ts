@@ -1,11 +1,14 @@
 /** The options of the verbs. */
 import type { Accept, Awaitable, Collected, View, ViewMark } from "../action.ts";
+import type { Lacking } from "../check/needed.ts";
 import type { AnyEvent, InputOf, PayloadOf } from "../event.ts";
-import type { AnyFacts, HeadType, OfPin, TypeWitness } from "../global-type.ts";
+import type { AnyFacts, HeadType, OfPin } from "../global-type.ts";
+import type { UnknownOption, WrittenAs } from "../hints.ts";
 import type { Retry } from "../retry.ts";
 import type { Everyone } from "../role.ts";
 import type { Carried, ClearEvent, SchemaSecrecy, Unsealed } from "../secret.ts";
 import type { SessionRest } from "../session/expect-type.ts";
+import type { Halted } from "./halted.ts";
 
 /**
  * What an action of role `R` is given. Named, as what follows: the compiler instantiates a type
@@ -52,7 +55,9 @@ export interface EventOptions<
   /** Validates the payload of an event that is named after the step. Without `schema` or `event`, the message is empty. */
   readonly schema?: S & Unsealed[SchemaSecrecy<S, Given>];
   /** Computes the payload on the sender, from the values that its role knows. Omit it to pass it in `actions`. */
-  readonly payload?: (context: PayloadContext<H, Facts, By, Beside>) => AnswerOf<E>;
+  readonly payload?: (
+    context: PayloadContext<H, Facts, By, Beside>,
+  ) => E extends unknown ? Awaitable<InputOf<E>> : never;
   /** After a restart, the journalled answer is used and the function is not called again. */
   readonly once?: true;
   /** Calls the function again if it throws. */
@@ -91,7 +96,9 @@ export interface BroadcastOptions<
   /** Validates the payload of an event that is named after the step. Without `schema` or `event`, the message is empty. */
   readonly schema?: S & Unsealed[SchemaSecrecy<S>];
   /** Computes the payload on the sender, from the values that its role knows. Omit it with `pins`, or to pass it in `actions`. */
-  readonly payload?: (context: OwnContext<H, Facts, By>) => AnswerOf<E>;
+  readonly payload?: (
+    context: OwnContext<H, Facts, By>,
+  ) => E extends unknown ? Awaitable<InputOf<E>> : never;
   /** After a restart, the journalled answer is used and the function is not called again. */
   readonly once?: true;
   /** Calls the function again if it throws. */
@@ -145,17 +152,19 @@ type AgreedOf<Facts> = {
   ]: Facts[L];
 };
 
-/** The role `To`, where `By` can send to it; otherwise what to do. */
+/** The role `To`, where `By` can send to it; otherwise what to do. An editor does not offer a pattern as a completion. */
 type Receiver<
   Roles extends string,
   Families,
   By extends string,
   To extends string,
-> = To extends Roles
-  ? [By] extends [Exclude<To, Families>]
-    ? `'${By}' cannot send to itself: name another role`
-    : To
-  : Exclude<Roles, By>;
+> = string extends To
+  ? `to takes one role's name: use broadcast, or a send for each receiver${string}`
+  : To extends Roles
+    ? [By] extends [Exclude<To, Families>]
+      ? `'${By}' cannot send to itself: name another role`
+      : To
+    : Exclude<Roles, By>;
 
 /** The label `Pins`, where it is that of a quorum that everyone knows; otherwise what to do. */
 type PinnableLabel<Shared, E, Pins> =
@@ -205,7 +214,9 @@ export interface CollectOptions<
   /** Validates the payload of an event that is named after the step. Without `schema` or `event`, the message is empty. */
   readonly schema?: S & Unsealed[SchemaSecrecy<S>];
   /** Computes the payload on each member, from the values that the family knows. Omit it to pass it in `actions`. */
-  readonly payload?: (context: OwnContext<H, Facts, By>) => AnswerOf<E>;
+  readonly payload?: (
+    context: OwnContext<H, Facts, By>,
+  ) => E extends unknown ? Awaitable<InputOf<E>> : never;
   /** After a restart, the journalled answer is used and the function is not called again. */
   readonly once?: true;
   /** Calls the function again if it throws. */
@@ -238,7 +249,6 @@ export interface DistributeOptions<To, Count> {
    * the parameters.
    */
   readonly atLeast: Count;
-  readonly only?: never;
   /** The receiving role or family. Each receiver gets its own event from each member of `by`. */
   readonly to: To;
   /** Encrypts each payload with HPKE, so that only its receiving device can read it. */
@@ -260,21 +270,56 @@ export type EventOption =
   | "retry";
 
 /**
- * The options that are written, `Given`, by name: so a step's type knows whether it has a check, and
- * a name that is no option is refused, even where it is spread in from another object. Each has a value,
+ * The options that are written, `Given`, by name: so a step's type knows whether it has a check. Each has a value,
  * though it could be left out: the compiler then looks into it, and tells the very place of a mistake.
  */
 export type WithOptions<Given extends string> = {
   readonly [Name in Given]: {};
 };
 
+/** Refuses the options `Names`, even if they are spread in from another object. */
+export type UnknownOptions<Verb extends MessageVerb, Names extends string> = {
+  readonly [Name in Names]: UnknownOption<Verb, OptionNames[Verb], Name>;
+};
+
+/** Required apart from the other options: the compiler infers nothing from an object that lacks one and has an unknown one. */
+export interface HasBy {
+  readonly by: {};
+}
+
+export interface HasAt {
+  readonly at: {};
+}
+
+export type MessageVerb = "broadcast" | "send" | "collect" | "distribute";
+
+export interface OptionNames {
+  readonly broadcast: EventOption | "only" | "pins" | "failover";
+  readonly send: EventOption | "to" | "sealed" | "only" | "toOnly";
+  readonly collect: EventOption | "atLeast";
+  readonly distribute: EventOption | "to" | "atLeast" | "sealed";
+  readonly local: "at" | "action" | "result" | "combines" | "unblinds" | "once" | "undo" | "retry";
+  readonly wait: "at" | "epochs" | "vetoedBy" | "atLeast";
+  readonly check: "at" | "of";
+  readonly choice: "by" | "only" | "decide" | "branches" | "retry";
+  readonly rec: "atMost" | "until" | "last";
+  readonly abort: "by" | "reason" | "within";
+}
+
+/** The label of a step that lacks an option. An unknown option may be that one, and has its own error. */
+export type LabelIfLacking<Verb extends Exclude<keyof OptionNames, MessageVerb>, Given, Label> = [
+  Given,
+] extends [OptionNames[Verb]]
+  ? Lacking<Verb>
+  : Label;
+
 /** The same of a verb with few options, each of which is judged by itself: `Known` are those it knows. */
 export type OptionsOf<Verb extends string, Known extends string, Given extends string> = {
   readonly [Name in Given]: Name extends Known
-    ? Name extends "atMost" | "until" | "action" | "decide" | "abort"
+    ? Name extends "epochs" | "atMost" | "until" | "action" | "decide" | "abort"
       ? {}
       : unknown
-    : `'${Name}' is not an option of ${Verb}`;
+    : UnknownOption<Verb, Known, Name>;
 };
 
 /** Those of the options that a local script must repeat. */
@@ -311,11 +356,11 @@ type OnlyOfQuorum = "unblinds says how a quorum is combined: name the collect in
 
 export interface LocalOptions<At, Combines, Unblinds, Result, Context, Label = never> {
   /** The role or family that runs the action, or `everyone`. */
-  readonly at: At;
+  readonly at?: At;
   /** Computes the step's value from the values known at `at`. A role can pass it in `actions` instead. */
   readonly action?: (context: Context) => Awaitable<Result>;
   /** The type of the step's value, as `type<T>()`, if the role passes the action in `actions`. */
-  readonly result?: TypeWitness<Result>;
+  readonly result?: WrittenAs<"type<T>()", Result>;
   /** After a restart, the journalled answer is used and the function is not called again. */
   readonly once?: true;
   /** Calls the function again if it throws. */
@@ -337,12 +382,12 @@ export interface LocalOptions<At, Combines, Unblinds, Result, Context, Label = n
 
 export interface WaitOptions<At, Span, By, Count> {
   /** The role or family that sleeps, or `everyone`. */
-  readonly at: At;
+  readonly at?: At;
   /**
    * How long to sleep after reaching this step: a duration such as `"30s"`, or a number of epochs. The name of a
    * numeric parameter or a function of the parameters also gives epochs.
    */
-  readonly epochs: Span;
+  readonly epochs?: Span;
   /** A family whose members can veto during the sleep, by cancelling their part of the session. */
   readonly vetoedBy?: By;
   /** The number of vetoes that abort the session. Defaults to 1. */
@@ -367,7 +412,7 @@ export interface ChoiceOptions<
   Branches,
 > {
   /** The role that decides, or `everyone` to decide from agreed values. A family needs `only`. */
-  readonly by: By;
+  readonly by?: By;
   /**
    * If `by` is a family: returns the device id of the one member that decides, computed from agreed values. Each branch
    * begins with a broadcast that has the same `only`.
@@ -378,8 +423,15 @@ export interface ChoiceOptions<
   /** Calls the function again if it throws. */
   readonly retry?: Retry;
   /** The branches, by their first labels. Each is a function that adds its steps to the chain. */
-  readonly branches: Branches;
+  readonly branches: Branches & RefusedBranches<By, Labels>;
 }
+
+/** After a wrong `by`, which is then inferred as every decider, the branches get a chain that takes any step. */
+type RefusedBranches<By, Labels extends string> = Everyone extends By
+  ? [By] extends [Everyone]
+    ? unknown
+    : Partial<Record<Labels, (chain: Halted) => unknown>>
+  : unknown;
 
 export interface RecOptions<Most, Last> {
   /** The maximum number of iterations. Exceeding it aborts the session. */
@@ -390,7 +442,7 @@ export interface RecOptions<Most, Last> {
    * The step values that the next iteration reads as `last`, by label: `type<{ Total: number }>()`. They are
    * `undefined` in the first iteration. Without this option, no value carries over.
    */
-  readonly last?: TypeWitness<Last>;
+  readonly last?: WrittenAs<"type<T>()", Last>;
 }
 
 export interface CallOptions<G, Roles, Params, Context, Late> {
@@ -424,5 +476,3 @@ export interface AbortOptions<By> {
 
 /** Where a role decides. */
 export type Decider<Ones extends string> = Ones | Everyone;
-
-type AnswerOf<E> = E extends unknown ? Awaitable<InputOf<E>> : never;

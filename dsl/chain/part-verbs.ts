@@ -25,7 +25,16 @@ import type { AgreedContext } from "./facts.ts";
 import type { IsLeft } from "../session/exits-type.ts";
 import type { ItemsPart } from "../session/tree-type.ts";
 import type { Halted } from "./halted.ts";
-import type { ChoiceOptions, Decider, OptionsOf, OwnContext, RecOptions } from "./options.ts";
+import type {
+  ChoiceOptions,
+  Decider,
+  HasBy,
+  LabelIfLacking,
+  OptionNames,
+  OptionsOf,
+  OwnContext,
+  RecOptions,
+} from "./options.ts";
 import type { OpenAfterTurns, OpenInTurn } from "./locks.ts";
 import type {
   AnyHalted,
@@ -204,8 +213,9 @@ export interface ChoiceVerb<
         : ["only", By, IsUnjudged<B>] extends [Given, Decider<H["ones"]>, false]
           ? "only selects a member of a family: name a family in by, or leave only out"
           : ChoiceLabel<H, Rest, By, B, L>
-      : Lacking<"choice">,
-    options: OptionsOf<"choice", "by" | "only" | "decide" | "branches" | "retry", Given> &
+      : LabelIfLacking<"choice", Given, Rest["label"]>,
+    options: OptionsOf<"choice", OptionNames["choice"], Given> &
+      HasBy &
       ChoiceOptions<
         H,
         Facts,
@@ -279,8 +289,8 @@ export interface RecVerb<
         : RecLabel<Rest, B, L, Last>
       : "atMost" extends Given
         ? BoundedLabel<Rest, RecLabel<Rest, B, L, Last>>
-        : Lacking<"rec">,
-    options: OptionsOf<"rec", "atMost" | "until" | "last", Given> & RecOptions<Most, Last>,
+        : LabelIfLacking<"rec", Given, Rest["label"]>,
+    options: OptionsOf<"rec", OptionNames["rec"], Given> & RecOptions<Most, Last>,
     body: (
       chain: PartChain<
         HeadInTurn<H, GivenInTurn<Last>>,

@@ -98,16 +98,14 @@ function entryOf<T>(table: Readonly<Record<string, T>>, verb: string): T | undef
 }
 
 /** Type level: the same, as one sentence. */
-export type Lacking<Verb extends keyof Needed | keyof NeededForEvent> = Verb extends keyof Needed
-  ? `${typeof what}: give ${Verb} ${Needed[Verb]}`
-  : `${typeof what}: ${Verb} needs ${NeededForEvent[Verb & keyof NeededForEvent]}, and within unless the head has one; a payload needs a schema or event; a step with '?' needs onTimeout`;
+export type Lacking<Verb extends keyof Needed> = `${typeof what}: give ${Verb} ${Needed[Verb]}`;
 
-/** To name the missing option would cost the compiler a seventh more at every step. */
-interface NeededForEvent {
-  readonly broadcast: "by";
-  readonly send: "by and to";
-  readonly collect: "by and atLeast";
-  readonly distribute: "by, to and atLeast";
-}
+/** The same for a step with an event, whose options meet the needs `Met`. If that is all of `Needs`, its payload has no type. */
+export type LackingOf<Needs, Met> =
+  `${typeof what}: add ${(typeof ofEvent)[FirstUnmet<Needs, Met>]}`;
+
+type FirstUnmet<Needs, Met> = [Needs] extends [Met]
+  ? "payload"
+  : Exclude<Needs, Met> & keyof typeof ofEvent;
 
 export type SharedWithout<Option extends string> = `${typeof shared}: give this step its ${Option}`;

@@ -3,6 +3,9 @@
  *
  * A step's context is not kept while the chain grows, since a declaration file would then repeat all earlier facts at
  * every step. It is cut from the facts at the end of the step's own chain, by the labels that came before.
+ *
+ * The compiler prints a type's arguments in its errors. So the types that users see take only a role, a label and the
+ * contract `G`, which the generator names, and look up the rest.
  */
 import type { Accept, Addressee, Awaitable } from "../action.ts";
 import type { EachIn, PassingInputs, WithMember } from "../call-marks.ts";
@@ -34,21 +37,25 @@ export interface Undone {
  * iterations a role cannot count, as `"PROTOCOL ROLE LOOP"`: only the generator can work them out.
  */
 export type ActionsIn<G, Uncounted> =
-  G extends ChoreographyType<infer H, unknown, infer Steps, unknown, string>
-    ? ByRole<G, H["roles"], PassingRoles<Steps, never>, Uncounted>
+  G extends ChoreographyType<HeadType, unknown, infer Steps, unknown, string>
+    ? [PassingRoles<Steps, never>] extends [never]
+      ? unknown
+      : ActionsByRoleName<[Uncounted] extends [never] ? G : G & UncountedLoops<Uncounted>>
     : unknown;
 
-type ByRole<G, Roles extends string, Passing, Uncounted> = [Passing] extends [never]
-  ? unknown
-  : ActionsByRole<
-      "actions lists, under the name of each role that is played here, the functions that the contract leaves out of that role's steps, and it has nothing for other roles",
-      { readonly [R in Roles & Passing]: ActionsFor<G, R, Uncounted> } & {
-        readonly [R in Exclude<Roles, Passing>]?: ActionsFor<G, R, Uncounted>;
-      }
-    >;
+/** Marks a contract with the loops whose iterations a role cannot count. */
+export interface UncountedLoops<Loops> {
+  readonly "~uncounted": Loops;
+}
 
-/** `T`. The compiler prints the sentence in its place, as it does for `NoView`. */
-export type ActionsByRole<_Sentence extends string, T> = { readonly [R in keyof T]: T[R] };
+/** The option `actions` of the contract `G`. */
+export type ActionsByRoleName<G> = {
+  readonly [R in keyof Contract<G>["roles"]]: ActionsOfRole<R & string, G>;
+};
+
+/** An object whose keys are `All`, and optional unless they are `Needed`. */
+type Keys<All, Needed> = Record<Needed & string, unknown> &
+  Partial<Record<Exclude<All, Needed> & string, unknown>>;
 
 /** Whether a step leaves its function out, by the options that it was given. */
 type IsOpen<Given> = [Given & ("payload" | "action" | "pins" | "decide")] extends [never]
@@ -208,21 +215,44 @@ type SitesInParts<Parts, Step extends string, In extends AnyScope, Before, Turns
 type At<T, Key> = T[Key & keyof T];
 
 /**
- * What is the same for all entries of one role. The compiler walks these arguments again for each action, so the
- * generator passes an interface for `G`, which it does not look into.
+ * What is the same for all entries. The compiler walks `G` again for each action, so the generator passes an interface,
+ * which it does not look into.
  */
-interface Passer<G, Role extends string, Uncounted> {
+interface Contract<G> {
   readonly name: At<Of<G, "head">, "name"> & string;
+  readonly roles: Keys<
+    At<Of<G, "head">, "roles">,
+    Exclude<PassingRoles<Of<G, "steps">, never>, MayPass>
+  >;
   readonly own: At<Of<G, "head">, "own">;
   /** The facts at the end of each chain. */
   readonly parts: Known<"", Of<G, "facts">> &
     ("~facts" extends keyof Of<G, "declared"> ? At<Of<G, "declared">, "~facts"> : unknown);
   readonly declared: Of<G, "declared">;
-  readonly role: Role;
-  readonly uncounted: Uncounted;
+  readonly byLabel: ByLabel<SitesOf<G>>;
 }
 
 type Of<G, Key> = At<NonNullable<At<G, "~type">>, Key>;
+
+type SitesOf<G> = SitesIn<
+  Of<G, "steps">,
+  Scope<"", unknown, never>,
+  never,
+  At<Of<G, "declared">, "~turns">
+>;
+
+/** Where a label is in several branches, it has the union of its sites. */
+type ByLabel<Sites> = { readonly [S in Sites as LabelAt<S>]: S extends AnySite ? S : never };
+
+/** The contract as one role sees it. */
+interface Passer<G, Role extends string> extends Contract<G> {
+  readonly role: Role;
+  readonly contract: G;
+  readonly uncounted: At<G, "~uncounted">;
+  /** Other roles' steps are listed too, because the compiler does not look for excess properties in what a function returns. */
+  readonly labels: Keys<LabelAt<SitesOf<G>>, LabelIfPassed<SitesOf<G>, Role>>;
+  readonly passed: LabelIfPassed<SitesOf<G>, Role>;
+}
 
 interface AnyPasser {
   readonly name: string;
@@ -230,47 +260,31 @@ interface AnyPasser {
   readonly parts: unknown;
   readonly declared: unknown;
   readonly role: string;
+  readonly contract: unknown;
   readonly uncounted: unknown;
+  readonly byLabel: { readonly [label: string]: AnySite };
+  readonly passed: unknown;
 }
 
-/** The actions of one role of `G`. */
-type ActionsFor<G, Role extends string, Uncounted> = G extends unknown
-  ? Entries<
-      SitesIn<Of<G, "steps">, Scope<"", unknown, never>, never, At<Of<G, "declared">, "~turns">>,
-      Passer<G, Role, Uncounted>
-    >
-  : never;
+/** Not by `At`: the compiler would work out all the keys again. */
+type SiteAt<L, P extends AnyPasser> = P["byLabel"][L & string];
 
-/** Where a label is in several branches, it has the union of its sites. */
-type ByLabel<Sites> = { readonly [S in Sites as LabelAt<S>]: S extends AnySite ? S : never };
+/** The actions of one role of `G`, by label. */
+export type ActionsOfRole<Role extends string, G> = {
+  readonly [L in keyof Passer<G, Role>["labels"]]: Action<Role, L, G>;
+};
 
-type Entries<Sites, P extends AnyPasser> = EntriesOf<
-  ByLabel<Sites>,
-  LabelAt<Sites>,
-  LabelIfPassed<Sites, P["role"]>,
-  P
->;
-
-/**
- * Other roles' steps are listed too, because the compiler does not look for excess properties in what a function
- * returns. The condition keeps this alias's name out of messages.
- */
-type EntriesOf<
-  Sites extends { readonly [label: string]: AnySite },
-  All extends string,
-  Passed extends string,
-  P extends AnyPasser,
-> = P["role"] extends string
-  ? OneActionPerStep<
-      `${P["role"]} passes one action for each of its steps that has no payload, action or decide in the contract, under the label of that step, and passes no action for any other step`,
-      { readonly [L in Passed]: PassedEntry<Sites[L], P> } & {
-        readonly [L in Exclude<All, Passed>]?: OtherEntry<Sites[L], P>;
-      }
-    >
-  : never;
-
-/** `T`. The compiler prints the sentence in its place. */
-export type OneActionPerStep<_Sentence extends string, T> = { readonly [L in keyof T]: T[L] };
+/** A role's entry for one step. */
+export type Action<Role extends string, L, G> =
+  Passer<G, Role> extends infer P extends AnyPasser
+    ? SiteAt<L, P> extends infer S extends AnySite
+      ? S["step"]["verb"] extends "call"
+        ? CalleeEntry<S, P>
+        : L extends P["passed"]
+          ? ActionReturning<AnswerAt<S["step"], P["declared"]>, Role, L, G>
+          : OtherEntry<S, Role, L, G>
+      : never
+    : never;
 
 type LabelIfPassed<S, Role> = S extends AnySite ? LabelIfOpen<S, Role> : never;
 
@@ -284,65 +298,40 @@ type LabelIfOpen<S extends AnySite, Role> = S["step"]["verb"] extends "call"
       : never
     : never;
 
-type PassedEntry<S extends AnySite, P extends AnyPasser> = S["step"]["verb"] extends "call"
-  ? CalleeEntry<S, P>
-  : Action<
-      `the action of '${S["step"]["label"]}' must be a function, or { run }, that takes what ${P["role"]} knows at this step and returns ${Returning[S["step"]["verb"] & keyof Returning]}`,
-      ContextAt<S, P> & AddressedIn<S["step"]>,
-      AnswerAt<S["step"], P["declared"]>,
-      S,
-      P
-    >;
+/** A role's code for one step: a function, or `{ run }` with options. */
+export type ActionReturning<Answer, Role extends string, L, G> =
+  | Run<ValuesKnownTo<Role, L, G>, Answer>
+  | ActionParts<Answer, Role, L, G>;
 
-interface Returning {
-  readonly broadcast: Returning["send"];
-  readonly send: "a payload that the schema of this step accepts";
-  readonly collect: Returning["send"];
-  readonly distribute: Returning["send"];
-  readonly local: "a value of the type that is the result of this step";
-  readonly choice: "the first label of one of the branches of this choice";
-}
+type Run<Context, Answer> = (context: Context) => Awaitable<Answer>;
 
-/** A role's code for one step. */
-export type Action<
-  Sentence extends string,
-  Context,
-  Answer,
-  S extends AnySite,
-  P extends AnyPasser,
-> = Run<Sentence, Context, Answer> | ActionParts<Context, Answer, S, P>;
-
-type Run<_Sentence extends string, Context, Answer> = (context: Context) => Awaitable<Answer>;
-
-interface ActionParts<Context, Answer, S extends AnySite, P extends AnyPasser> {
+interface ActionParts<Answer, Role extends string, L, G> {
   /** Computes the step's payload, value or branch. */
-  readonly run: (context: Context) => Awaitable<Answer>;
+  readonly run: (context: ValuesKnownTo<Role, L, G>) => Awaitable<Answer>;
   /** This role's private check of each event that it receives at this step. */
-  readonly accept?: IsReceiver<S["step"], P["role"]> extends true
-    ? CheckAt<S, P>
-    : `${P["role"]} receives nothing at '${S["step"]["label"]}': leave accept out`;
+  readonly accept?: CheckAt<Role, L, G>;
   /** Compensates a `run` whose answer is in no result. It makes the step `once` for this role. */
   readonly undo?: (answer: Answer, call: Undone) => unknown;
   /** Calls `run` again if it throws. */
   readonly retry?: Retry;
 }
 
-type OtherEntry<S extends AnySite, P extends AnyPasser> = S["step"]["verb"] extends "call"
-  ? CalleeEntry<S, P>
-  : [P["role"], IsEmpty<S["beside"]>] extends [S["step"]["by"], true]
-    ? EmptyEntry<ContextAt<S, P> & AddressedIn<S["step"]>, S, P>
-    : IsReceiver<S["step"], P["role"]> extends true
-      ? OnlyCheck<
-          `${WhyNoAction<S["step"], P["role"]>}, so ${P["role"]} can only pass a private check of the events that it receives there: remove this action, or write { accept: (payload, context) => verdict }`,
-          S,
-          P
-        >
-      : `${WhyNoAction<S["step"], P["role"]>}: remove it from the actions of ${P["role"]}`;
-
-type EmptyEntry<Context, S extends AnySite, P extends AnyPasser> =
-  | BeforeEmpty<Context>
-  | ActionParts<Context, unknown, S, P>
-  | (IsReceiver<S["step"], P["role"]> extends true ? OnlyCheck<"", S, P> : never);
+type OtherEntry<S extends AnySite, Role extends string, L, G> = [
+  Role,
+  IsEmpty<S["beside"]>,
+] extends [S["step"]["by"], true]
+  ?
+      | BeforeEmpty<ValuesKnownTo<Role, L, G>>
+      | ActionParts<unknown, Role, L, G>
+      | (IsReceiver<S["step"], Role> extends true ? OnlyCheck<"", Role, L, G> : never)
+  : IsReceiver<S["step"], Role> extends true
+    ? OnlyCheck<
+        `${WhyNoAction<S["step"], Role>}: remove this action, or write { accept }`,
+        Role,
+        L,
+        G
+      >
+    : `${WhyNoAction<S["step"], Role>}: remove it from the actions of ${Role}`;
 
 /** The optional action of an empty message, which is sent when the action returns. */
 export interface BeforeEmpty<Context> {
@@ -355,19 +344,25 @@ type WhyNoAction<Step extends AnyStep, Role> = Step["by"] extends Role | Everyon
   : `'${Step["label"]}' is a step of ${Step["by"] & string}`;
 
 /** A role's entry for a step at which it only receives. */
-export interface OnlyCheck<_Sentence extends string, S extends AnySite, P extends AnyPasser> {
+export interface OnlyCheck<_Sentence extends string, Role extends string, L, G> {
   /** This role's private check of each event that it receives at this step. */
-  readonly accept: CheckAt<S, P>;
+  readonly accept: CheckAt<Role, L, G>;
   readonly run?: never;
   readonly undo?: never;
   readonly retry?: never;
 }
 
-type CheckAt<S extends AnySite, P extends AnyPasser> =
-  At<P["declared"], S["step"]["label"]> extends infer E extends AnyEvent
-    ? E extends ByGroup
-      ? `the account signs '${S["step"]["label"]}', and its signers would not see a private check: move this accept into the contract`
-      : Accept<PayloadOf<E>, ContextAt<S, P>>
+type CheckAt<Role extends string, L, G> =
+  SiteAt<L, Passer<G, Role>> extends infer S extends AnySite
+    ? IsReceiver<S["step"], Role> extends true
+      ? CheckOf<At<Of<G, "declared">, L>, L & string, ValuesKnownToReceiver<Role, L, G>>
+      : `${Role} receives nothing at '${L & string}': leave accept out`
+    : never;
+
+type CheckOf<E, L extends string, Context> = E extends ByGroup
+  ? `the account signs '${L}', and its signers would not see a private check: move this accept into the contract`
+  : E extends AnyEvent
+    ? Accept<PayloadOf<E>, Context>
     : never;
 
 /** With `only`, the other members of the sender's family receive too. */
@@ -395,7 +390,8 @@ type CalleeEntry<S extends AnySite, P extends AnyPasser> =
 interface InputsEntry<S extends AnySite, P extends AnyPasser> {
   /** Computes this role's `device` in the callee. */
   readonly inputs: (
-    context: ContextAt<S, P> & WithMember<EachIn<At<S["step"], "given">>>,
+    context: ValuesKnownTo<P["role"], S["step"]["label"], P["contract"]> &
+      WithMember<EachIn<At<S["step"], "given">>>,
   ) => Awaitable<At<At<At<S["step"], "callee">, "own">, "device">>;
 }
 
@@ -403,19 +399,40 @@ type CalleeActions<S extends AnySite, P extends AnyPasser> = unknown extends S["
   ? `'${S["step"]["label"]}' calls a choreography that has all its code: remove it from the actions`
   : [PlayedBy<S["step"], P["role"]>] extends [never]
     ? `${P["role"]} takes no part in the call '${S["step"]["label"]}': remove it from its actions`
-    : ActionsFor<S["beside"], PlayedBy<S["step"], P["role"]>, P["uncounted"]>;
+    : ActionsOfRole<PlayedBy<S["step"], P["role"]>, CalledAt<S["step"]["label"], P["contract"]>>;
+
+/** The contract that `G` calls at the step `L`. */
+export interface CalledAt<L, G> extends UncountedLoops<At<G, "~uncounted">> {
+  readonly "~type": At<At<At<Contract<G>["byLabel"], L>, "beside">, "~type">;
+}
 
 type PlayedBy<Step, Role> = Step extends { readonly roles: infer Players }
   ? { [As in keyof Players]: Players[As] extends Role ? As : never }[keyof Players] & string
   : never;
 
-type ContextAt<S extends AnySite, P extends AnyPasser> = KnownAtStep<
-  `${P["role"]} does not know this value at '${S["step"]["label"]}': an action reads only the earlier steps that its role sent, received or computed, and turn and last if it sees every iteration`,
-  P["own"] & TurnAt<S["scope"], P> & InAnyBranch<FactsAt<S, P>>
->;
+/**
+ * The context of a role's action at the step `L`: the earlier steps that the role sent, received or computed, and `turn`
+ * and `last` if it sees every iteration.
+ */
+export type ValuesKnownTo<Role extends string, L, G> = {
+  readonly [K in keyof ContextAt<Role, L, G>]: ContextAt<Role, L, G>[K];
+};
 
-/** `T`. The compiler prints the sentence in its place. */
-export type KnownAtStep<_Sentence extends string, T> = { readonly [K in keyof T]: T[K] };
+/** The same for its `accept`. */
+export type ValuesKnownToReceiver<Role extends string, L, G> = {
+  readonly [K in keyof ContextAt<Role, L, G> as Exclude<K, keyof Addressee>]: ContextAt<
+    Role,
+    L,
+    G
+  >[K];
+};
+
+type ContextAt<Role extends string, L, G> =
+  Passer<G, Role> extends infer P extends AnyPasser
+    ? SiteAt<L, P> extends infer S extends AnySite
+      ? P["own"] & TurnAt<S["scope"], P> & InAnyBranch<FactsAt<S, P>> & AddressedIn<S["step"]>
+      : never
+    : never;
 
 /** A label in several branches has one action. A value that only some of them know is `undefined` in the others. */
 type InAnyBranch<Each, Labels extends PropertyKey = KeysIn<Each>> = Each extends unknown
@@ -441,10 +458,14 @@ type KnownIn<Part, P extends AnyPasser> = At<At<P["parts"], Part>, P["role"]>;
 
 /** From any entry of a role's actions, what the role knows at the end of each chain. */
 export type KnownByEntry<Entry> = Entry extends
-  | ActionParts<infer _Context, infer _Answer, infer _Site, infer P>
-  | OnlyCheck<string, infer _Site, infer P>
-  ? { [Part in keyof P["parts"]]: KnownIn<Part, P> }[keyof P["parts"]]
+  | ActionParts<infer _Answer, infer Role, infer _Label, infer G>
+  | OnlyCheck<string, infer Role, infer _Label, infer G>
+  ? KnownInParts<Passer<G, Role>>
   : never;
+
+type KnownInParts<P extends AnyPasser> = {
+  [Part in keyof P["parts"]]: KnownIn<Part, P>;
+}[keyof P["parts"]];
 
 type Earlier<Values, Before> = Pick<Values, Before & keyof Values>;
 

@@ -1,4 +1,5 @@
 /** The client's side of a session with a server. It needs no account, relay or storage. */
+import type { Complete, Generated, RequiredIn } from "../../dsl/arguments-type.ts";
 import type { Awaitable } from "../../dsl/action.ts";
 import type { Duration } from "../../dsl/duration.ts";
 import type { ProtocolError } from "../../dsl/errors.ts";
@@ -72,8 +73,13 @@ export type ConnectOptions<Params, Who, Inputs, Actions = unknown> = ClientSetti
         readonly inputs: Inputs;
       });
 
+/** In a room, another client may pass them. */
+type ParamsIn<Room, Params, Input> =
+  | GivenParams<Params, Input>
+  | ([Room] extends [string] ? undefined : never);
+
 /** Infers whether the client is in a room. */
-interface Joining<Role, Room> extends Playing<Role> {
+interface InRoom<Room> {
   readonly room?: Room;
 }
 
@@ -118,17 +124,17 @@ export function connect<
   Own extends string = string,
   Role extends Own = Own,
   Room extends string | undefined = string | undefined,
+  Digest = string,
+  Given extends PropertyKey = string,
+  Needed = RequiredIn<
+    ConnectOptions<ParamsIn<Room, Params, Input>, Who, Inputs, OfRoles<Actions, Role>>
+  >,
 >(
-  protocol: Protocol<Params, Who, Inputs, Result, Input, Actions> & OnlyFor<Own>,
-  options: NoInfer<
-    ConnectOptions<
-      GivenParams<Params, Input> | ([Room] extends [string] ? undefined : never),
-      Who,
-      Inputs,
-      OfRoles<Actions, Role>
-    >
-  > &
-    Joining<Role, Room>,
+  protocol: Generated<Protocol<Params, Who, Inputs, Result, Input, Actions> & OnlyFor<Own>, Digest>,
+  options: Complete<Needed, Given> &
+    NoInfer<ConnectOptions<ParamsIn<Room, Params, Input>, Who, Inputs, OfRoles<Actions, Role>>> &
+    Playing<Role, Own> &
+    InRoom<Room>,
 ): ConnectedRun<
   Result,
   Params,

@@ -1,4 +1,5 @@
 /** Plays roles on a server, for clients that call `connect` and for the application's own routes. Each session has a private ledger. */
+import type { Complete, Generated, RequiredIn } from "../../dsl/arguments-type.ts";
 import { ProtocolError } from "../../dsl/errors.ts";
 import type { OfRoles } from "../../dsl/passing.ts";
 import type { PromptsIn } from "../../dsl/prompt.ts";
@@ -84,20 +85,27 @@ export function serve<
   Written = unknown,
   Input = unknown,
   Http = undefined,
+  Digest = string,
+  Given extends PropertyKey = string,
+  Needed = RequiredIn<
+    RoleSettings<Params, Who, Inputs, Result, unknown, OfRoles<Actions, Role>, unknown> &
+      MaybeClients<Who, unknown, Http>
+  >,
 >(
-  protocol: Protocol<Params, Who, Inputs, Result, Input, Actions> & OnlyFor<Own>,
-  options: RoleSettings<
-    NoInfer<Params>,
-    NoInfer<Who>,
-    NoInfer<Inputs>,
-    NoInfer<Result>,
-    User,
-    NoInfer<OfRoles<Actions, Role>> | KeepDurations<Written>,
-    IfListed<OfRoles<NoInfer<Actions>, NoInfer<Role>>, Written>
-  > &
+  protocol: Generated<Protocol<Params, Who, Inputs, Result, Input, Actions> & OnlyFor<Own>, Digest>,
+  options: Complete<Needed, Given> &
+    RoleSettings<
+      NoInfer<Params>,
+      NoInfer<Who>,
+      NoInfer<Inputs>,
+      NoInfer<Result>,
+      User,
+      NoInfer<OfRoles<Actions, Role>> | KeepDurations<Written>,
+      IfListed<OfRoles<NoInfer<Actions>, NoInfer<Role>>, Written>
+    > &
     MaybeClients<NoInfer<Who>, User, Http> &
     PromptSettings<OfRoles<NoInfer<Actions>, NoInfer<Role>>, NoInfer<User>> &
-    Playing<Role>,
+    Playing<Role, Own>,
 ): WorkflowService<
   Params,
   Who,

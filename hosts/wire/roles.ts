@@ -7,10 +7,10 @@ export const SERVER = "server";
 /** The role or roles of one side. The other side plays the rest. */
 export type RolesOf<Who> = (keyof Who & string) | readonly (keyof Who & string)[];
 
-/** Infers the roles of one side, for the type of its `actions`. */
-export interface Playing<Role> {
-  readonly role: Role | readonly Role[];
-}
+/** Infers the roles of one side, for the type of its `actions`. It checks them only for the protocol of the role `Own`. */
+export type Playing<Role, Own> = string extends Own
+  ? unknown
+  : { readonly role: Role | readonly Role[] };
 
 /**
  * @param isRoom whether the other side may have no role

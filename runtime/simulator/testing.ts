@@ -1,4 +1,5 @@
 /** Devices for tests: from a protocol to its result, in a world without networks, disks and clocks. */
+import type { Complete, Generated, RequiredIn } from "../../dsl/arguments-type.ts";
 import type { Awaitable } from "../../dsl/action.ts";
 import { present } from "../../dsl/present.ts";
 import type { Duration } from "../../dsl/duration.ts";
@@ -73,9 +74,13 @@ export interface Fleet {
     Result,
     Input = unknown,
     Actions = unknown,
+    Digest = string,
+    Given extends PropertyKey = string,
+    Needed = RequiredIn<Play<GivenParams<Params, Input>, Who, Brought, Actions>>,
   >(
-    protocol: Protocol<Params, Who, Brought, Result, Input, Actions>,
-    play: NoInfer<Play<GivenParams<Params, Input>, Who, Brought, Actions>>,
+    protocol: Generated<Protocol<Params, Who, Brought, Result, Input, Actions>, Digest>,
+    play: Complete<Needed, Given> &
+      NoInfer<Play<GivenParams<Params, Input>, Who, Brought, Actions>>,
   ) => Promise<Played<Result>>;
   /**
    * Starts a session, and gives each participant's run. Actions may be `ask`. While a prompt is open, only `skip` moves time. Otherwise
@@ -89,11 +94,17 @@ export interface Fleet {
     const Cast extends Who,
     Input = unknown,
     Actions = unknown,
-  >(
-    protocol: Protocol<Params, Who, Brought, Result, Input, Actions>,
-    options: { readonly participants: Cast } & NoInfer<
+    Digest = string,
+    Given extends PropertyKey = string,
+    Needed = RequiredIn<
       Setup<GivenParams<Params, Input>, unknown, Brought, Actions> & Ending<Result>
     >,
+  >(
+    protocol: Generated<Protocol<Params, Who, Brought, Result, Input, Actions>, Digest>,
+    options: Complete<Needed, Given> &
+      NoInfer<Setup<GivenParams<Params, Input>, unknown, Brought, Actions> & Ending<Result>> & {
+        readonly participants: Cast;
+      },
   ) => Promise<{
     readonly runs: Readonly<
       Record<IdsIn<Cast[keyof Cast]>, FleetRun<Result, PromptsIn<Actions>, ValuesIn<Actions>>>

@@ -167,6 +167,16 @@ export const unreadable: readonly Wrong[] = [
     ],
   },
   {
+    name: "a list of senders",
+    edits: [['by: "chair"', 'by: ["chair"]']],
+    says: ["poll.ts:10:27: the option 'by' takes one value, not a list. Write one of them."],
+  },
+  {
+    name: "a list of receivers",
+    edits: [['.broadcast("Ask", {', '.send("Ask", { to: ["chair", "voter"],']],
+    says: ["poll.ts:10:22: to takes one role's name. Use broadcast, or a send for each receiver."],
+  },
+  {
     name: "a role that is not literal",
     edits: [['by: "chair"', "by: leader"]],
     says: [

@@ -28,6 +28,7 @@ const known =
 const places: readonly (readonly [string, string, readonly string[]])[] = [
   ["the next label", 'open.broadcast("|")', ["Ask"]],
   ["roles", `open.broadcast("Ask", { by: "|", ${sent} })`, ["chair", "clerk"]],
+  ["receivers", `open.send("Ask", { by: "chair", to: "|", ${sent} })`, ["clerk", "voter"]],
   ["the first label of a branch", choice('Yes: (b) => b.broadcast("|")'), ["Yes"]],
   ["the decider in a branch", choice('Yes: (b) => b.broadcast("Yes", { by: "|" })'), ["chair"]],
   ["the names of branches", choice("|"), ["No", "Yes"]],

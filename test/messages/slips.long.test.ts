@@ -33,10 +33,12 @@ describe("a slip in the options of a step", () => {
       for (const [index, { name, lines }] of slips.entries()) {
         const said = about(rightSteps.length + index + 1);
         expect(said.length, name).toBeGreaterThan(0);
-        expect(
-          said.filter(({ line }) => !lines.includes(line)),
-          name,
-        ).toEqual([]);
+        expect
+          .soft(
+            said.filter(({ line }) => !lines.includes(line)),
+            name,
+          )
+          .toEqual([]);
       }
       const lengths = found.map(({ text }) => [text.length, text] as const);
       const [longest = [0, ""]] = lengths
@@ -71,6 +73,8 @@ describe("a slip in the options of a step", () => {
       const known = optionFault(verb, ["none"])?.todo.replace("Use ", "").split(", ") ?? [];
       const tried = slips.filter(({ name }) => name.startsWith(`${verb} with a misspelt`));
       const names = new Set(tried.map(({ name }) => name.split(" ").at(-1)));
+      // A family has no right value of `commits` to start from.
+      if (verb === "collect" || verb === "distribute") names.add("commits");
       expect(
         known.filter((option) => !names.has(option)),
         verb,

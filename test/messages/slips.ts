@@ -79,6 +79,13 @@ const open = Object.entries({
 
 const samples: readonly Sample[] = [
   ...open,
+  ...open
+    .filter(({ session }) => session === "Ask")
+    .map((sample): Sample => ({
+      ...sample,
+      options: { ...sample.options, commits: ["true", '"yes"'] },
+      optional: ["within", "schema", "commits"],
+    })),
   {
     session: "Plan",
     verb: "local",

@@ -7,6 +7,7 @@ import { existsSync, mkdirSync, readFileSync, readdirSync, rmSync, writeFileSync
 import { beforeAll, expect, test } from "vitest";
 import { complaints } from "./compilers.ts";
 import type { Complaint, Version } from "./compilers.ts";
+import { mistakes, thirty } from "./mistakes.ts";
 import { dkdMutants, dkdSource } from "./mutants.ts";
 import { pollMutants, pollSource } from "./poll.ts";
 
@@ -27,13 +28,13 @@ const programs = readdirSync(`${folder}/programs`)
 /** Each compiler gets a folder of its own, because test files run at the same time. */
 async function compile(version: Version): Promise<readonly Complaint[]> {
   const cases = `${folder}/.cases-${version}`;
-  const config = { extends: "../tsconfig.json", include: ["../programs", "*.ts"] };
+  const config = { extends: "../tsconfig.json", include: ["../programs", "../order", "*.ts"] };
   try {
     mkdirSync(cases, { recursive: true });
     writeFileSync(`${cases}/tsconfig.json`, JSON.stringify(config));
     writeFileSync(`${cases}/right.ts`, right);
     writeFileSync(`${cases}/poll-right.ts`, pollSource);
-    for (const { name, text } of [...mutants, ...pollMutants()])
+    for (const { name, text } of [...mutants, ...pollMutants(), ...mistakes])
       writeFileSync(`${cases}/${name}.ts`, text);
     return await complaints(version, cases);
   } finally {
@@ -53,6 +54,7 @@ export function testMessages(version: Version): void {
   test("the right program is accepted", () => {
     expect(about("right")).toEqual([]);
     expect(about("poll-right")).toEqual([]);
+    expect([...about("choreography"), ...about("app")]).toEqual([]);
   });
 
   test("refuses a wrong poll first on the offending line", () => {
@@ -105,7 +107,27 @@ export function testMessages(version: Version): void {
     expect(found.filter(({ text }) => text.includes("Chain<"))).toEqual([]);
   });
 
+  testMistakes(version, about);
+
   test("word for word", () => expectGolden(version, found));
+}
+
+function testMistakes(version: Version, about: (program: string) => readonly Complaint[]): void {
+  test.each(mistakes)("gives $name one error, whose first line has the cause", (mistake) => {
+    const errors = about(mistake.name);
+    expect(errors.map(({ line }) => line)).toEqual([mistake.line]);
+    expect(errors[0]?.text.split("\n")[0]).toContain(mistake.cause);
+  });
+
+  test("keeps the errors of thirty natural mistakes short", () => {
+    const texts = thirty.map(({ name }) => about(name).map(({ text }) => text));
+    const lengths = texts.map((each) => each.join("\n").length).toSorted((a, b) => a - b);
+    const median = lengths.slice(14, 16).reduce((a, b) => a + b) / 2;
+    console.info(`TypeScript ${version}: median ${median}, longest ${lengths.at(-1)} characters`);
+    expect(lengths).toHaveLength(30);
+    expect(median).toBeLessThan(200);
+    expect(lengths.at(-1)).toBeLessThan(900);
+  });
 }
 
 function expectGolden(version: Version, found: readonly Complaint[]): void {

@@ -66,8 +66,7 @@ it.each(Object.entries(versions))(
     write("wrong-sale.ts", block("ts").replace(/(.*\("Paid",.*\n)(.*\("Confirm",.*\n)/, "$2$1"));
     write("wrong-backend.ts", block("mts backend.ts").replace("params, Paid", "params, Paid, Pay"));
     const refusals = tsc(compiler, project).replaceAll(/^wrong-/gm, "");
-    // Compilers abbreviate the type after the sentence differently.
-    expect(refusals.replace(/", .*/, '", …')).toBe(block("text unseen") + block("text swapped"));
+    expect(refusals).toBe(block("text unseen") + block("text swapped"));
   },
 );
 

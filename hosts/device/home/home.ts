@@ -1,5 +1,6 @@
 /** The object that an application uses: one device of an account, with its folder and its connections. */
 import { ProtocolError } from "../../../dsl/errors.ts";
+import type { Complete, Generated, RequiredIn } from "../../../dsl/arguments-type.ts";
 import type { PromptsIn, ValuesIn } from "../../../dsl/prompt.ts";
 import type { GivenParams, Protocol } from "../../../dsl/protocol.ts";
 import type { Participants } from "../../../dsl/role.ts";
@@ -185,7 +186,22 @@ export class Home {
    * After a restart, the protocol's handler resumes it. If `result` rejects with `Storage`, nothing was done, unless the
    * reason is `MayHaveStarted`.
    */
-  start<Params, Who extends Participants, Inputs, Result, Input = unknown, Actions = unknown>(
+  start<
+    Params,
+    Who extends Participants,
+    Inputs,
+    Result,
+    Input = unknown,
+    Actions = unknown,
+    Digest = string,
+    Given extends PropertyKey = string,
+    Needed = RequiredIn<Starting<GivenParams<Params, Input>, Who, Inputs, Result, Actions>>,
+  >(
+    protocol: Generated<Protocol<Params, Who, Inputs, Result, Input, Actions>, Digest>,
+    starting: Complete<Needed, Given> &
+      NoInfer<Starting<GivenParams<Params, Input>, Who, Inputs, Result, Actions>>,
+  ): PromptingRun<Result, PromptsIn<Actions>, ValuesIn<Actions>>;
+  start<Params, Who extends Participants, Inputs, Result, Input, Actions>(
     protocol: Protocol<Params, Who, Inputs, Result, Input, Actions>,
     starting: NoInfer<Starting<GivenParams<Params, Input>, Who, Inputs, Result, Actions>>,
   ): PromptingRun<Result, PromptsIn<Actions>, ValuesIn<Actions>> {
@@ -210,7 +226,11 @@ export class Home {
    * Calls the handler for each session of the protocol that waits for this device, including those that a restart
    * interrupted. Returns a function that removes the handler.
    */
-  handle<Params, Who extends Participants, Inputs, Result, Actions = unknown>(
+  handle<Params, Who extends Participants, Inputs, Result, Actions = unknown, Digest = string>(
+    protocol: Generated<Protocol<Params, Who, Inputs, Result, unknown, Actions>, Digest>,
+    handler: NoInfer<Handler<Params, Who, Inputs, Result, Actions>>,
+  ): () => void;
+  handle<Params, Who extends Participants, Inputs, Result, Actions>(
     protocol: Protocol<Params, Who, Inputs, Result, unknown, Actions>,
     handler: NoInfer<Handler<Params, Who, Inputs, Result, Actions>>,
   ): () => void {
