@@ -256,7 +256,7 @@ export interface DistributeOptions<To, Count> {
 }
 
 /** The options of every step with an event, by name. */
-export type EventOption =
+type EventOption =
   | "by"
   | "event"
   | "schema"
