@@ -67,6 +67,13 @@ export async function playOut(
       .flatMap((role) => role.waiting().map(({ epoch }) => epoch))
       .filter((epoch) => epoch < UNTIL_CANCELLED);
   while (honest.some(isOpen) && scheduler.epoch <= Math.max(latest, ...deadlines())) {
+    // A sleep of a month must not pass five epochs at a time, nor with heartbeats.
+    const next = Math.min(...deadlines());
+    if (scheduler.epoch > latest && next > scheduler.epoch) {
+      simulation.perfect();
+      await simulation.run(honest, next);
+      if (honest.some(isOpen)) scheduler.advanceTo(next);
+    }
     await simulation.advanceTime(5);
   }
   const endsOf = (some: readonly SimulatedRole[]) => some.flatMap(({ end }) => end ?? []);
