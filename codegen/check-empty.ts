@@ -35,13 +35,19 @@ function optionalSteps(steps: Steps<SourceCode>): readonly Trap[] {
   );
 }
 
-/** The first message of each block of a race that has only required empty ones. */
+/** The first message of each block of a race that has only required empty ones, or in which only the arbiter's steps follow it. */
 function wholeBlocks(all: Steps<SourceCode>): readonly Trap[] {
   const isEmpty = (step: GlobalStep<SourceCode>): boolean =>
     isEventStep(step) && step.payload.isEmpty === true && step.onTimeout === undefined;
   return allSteps(all)
     .filter(isRace)
-    .flatMap(({ blocks }) => blocks)
-    .flatMap(({ steps }) => (steps.every(isEmpty) ? steps.slice(0, 1) : []))
+    .flatMap(({ blocks, first: arbiter }) =>
+      blocks.flatMap(({ steps: [first, ...rest] }) => {
+        if (first === undefined || !isEmpty(first)) return [];
+        const isAnswered =
+          ownerOf(first) !== arbiter && rest.every((step) => ownerOf(step) === arbiter);
+        return isAnswered || rest.every(isEmpty) ? first : [];
+      }),
+    )
     .map((step) => ({ step, effect: "and its block ends the race" }));
 }

@@ -7,6 +7,7 @@ import { durationWarnings } from "./check-durations.ts";
 import { emptyMessageRisks } from "./check-empty.ts";
 import { localTimeWarnings } from "./check-local-time.ts";
 import { lockRisks } from "./check-locks.ts";
+import { raceRisks } from "./check-races.ts";
 import { schemaWarnings } from "./check-schemas.ts";
 import { vetoRisks } from "./check-vetoes.ts";
 import { digestOf } from "./digest/digest.ts";
@@ -64,6 +65,7 @@ function protectionWarnings(
       ...vetoRisks(global),
       ...emptyMessageRisks(global),
       ...deadlineRisks(global),
+      ...raceRisks(global),
       ...streamRisks,
       ...commitRisks(global),
     ],

@@ -36,6 +36,21 @@ export const raceRules = Object.freeze({
       "no step outside it has one of its labels, or names one in check, pins or combines. After " +
       "the race, read the step's value, which is undefined if its block has lost.",
   },
+  AURA1324: {
+    rule: "warning",
+    title: "A block of a race outlasts the waits in the others.",
+    explanation:
+      "A block that times out loses. With a short within in the head, a payment that races with " +
+      "a wait of three days could not be made after a minute. Give the step its own within.",
+  },
+  AURA1325: {
+    rule: "warning",
+    title: "A block of a race does not begin or end with an optional step.",
+    explanation:
+      "An optional step ends at its deadline without a value, so a Cancel that nobody sends " +
+      "would win. Remove the '?' and onTimeout. If the block is meant to go on without the step, " +
+      "write // @allow AURA1325 in its options.",
+  },
 } as const);
 
 /** @param isMarked whether the session type has `first` here */
@@ -45,7 +60,7 @@ export function arbiterFault<Code>(
 ): Fault<Code> | undefined {
   if (isMarked === (first !== undefined)) return undefined;
   const [what, todo] = isMarked
-    ? [`the race '${label}' has no arbiter`, "Pass { first: ROLE } after the blocks"]
+    ? [`the race '${label}' has no arbiter`, "Pass '{ first: ROLE }' after the blocks"]
     : [`'${label}' is not a race in the session`, "Write 'first' before its '('"];
   return { code: "AURA1320", what, todo };
 }

@@ -97,6 +97,24 @@ export const protectionCases = [
     says: "warning: poll.ts:8:8: step Work: 'clerk' can act while another role still waits for vetoes in 'Rest'. Make that wait at: everyone, or let the role that waits send 'clerk' a message after it. (AURA1630)",
   },
   {
+    code: "AURA1324",
+    text: polling("first ( Pay || Rest )", [
+      '.parallel("Pay || Rest", { Pay: (b) => b',
+      '.broadcast("Pay", { by: "clerk" /* @allow AURA1631 */ }),',
+      `Rest: (b) => b${rest("60")} }, { first: "chair" })`,
+    ]),
+    says: "warning: poll.ts:8:12: step Pay: its block loses after the head's within of 10, although 'Rest' waits for 60. Give it a within of its own, as long as the other blocks can take. (AURA1324)",
+  },
+  {
+    code: "AURA1325",
+    text: polling("first ( Pay? || Rest )", [
+      '.parallel("Pay || Rest", { Pay: (b) => b',
+      '.broadcast("Pay", { by: "clerk", onTimeout: "absent" /* @allow AURA1631 */ }),',
+      `Rest: (b) => b${rest("5")} }, { first: "chair" })`,
+    ]),
+    says: "warning: poll.ts:8:12: step Pay: the step is optional, so its block can win the race without it. Make it required: its block then loses if it times out. (AURA1325)",
+  },
+  {
     code: "AURA1631",
     text: polling("Cancel?", [
       '.send("Cancel", { by: "chair", to: "clerk", onTimeout: "absent" })',

@@ -261,6 +261,13 @@ describe("an optional empty message", () => {
     ["Tell?", [optional("/* @allow AURA1631 */")], []],
     ["Work . Tell?", [work('"chair"'), optional()], []],
     [
+      "first ( Rest || Tell . Work )",
+      [
+        `.parallel("Rest || Tell", { Rest: (b) => b${rest("5")}, Tell: (b) => b${tell("clerk", "chair", "")}${work('"chair"')} }, { first: "chair" })`,
+      ],
+      ["Tell AURA1631"],
+    ],
+    [
       "first ( Work || Tell )",
       [
         `.parallel("Work || Tell", { Work: (b) => b${work('"chair"')}, Tell: (b) => b${tell("chair", "clerk", "")} }, { first: "chair" })`,

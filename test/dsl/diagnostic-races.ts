@@ -13,7 +13,7 @@ export const raceCases: readonly DiagnosticCase[] = [
     code: "AURA1320",
     name: "a race without an arbiter",
     global: s.poll("first ( Yes || No )", [s.parallel({ Yes, No })]),
-    says: "Yes || No: the race 'Yes || No' has no arbiter. Pass { first: ROLE } after the blocks.",
+    says: "Yes || No: the race 'Yes || No' has no arbiter. Pass '{ first: ROLE }' after the blocks.",
   },
   {
     code: "AURA1320",
@@ -25,7 +25,7 @@ export const raceCases: readonly DiagnosticCase[] = [
     code: "AURA1105",
     name: "a family as the arbiter",
     global: s.poll("first ( Yes || No )", [race({ Yes, No }, "voter")]),
-    says: "Yes || No: 'voter' is declared as many, and the step needs one. Name a role that one device plays.",
+    says: "Yes || No, role voter: 'voter' is declared as many, and the step needs one. Name a role that one device plays.",
   },
   {
     code: "AURA1321",
@@ -33,7 +33,7 @@ export const raceCases: readonly DiagnosticCase[] = [
     global: s.poll("first ( Yes || No . Log )", [
       race({ Yes, No: [...No, s.local("Log", "clerk")] }),
     ]),
-    says: "Log: 'chair' cannot see 'Log', which ends the block 'No'. End the block with a message to 'chair'. Also: Yes || No.",
+    says: "Log, role chair: 'chair' cannot see 'Log', which ends the block 'No'. End the block with a message to 'chair'. Also: Yes || No.",
   },
   {
     code: "AURA1322",
