@@ -8,7 +8,7 @@ import type { Script, ScriptNode } from "../../dsl/projection/script.ts";
 import { hasUndoSteps } from "../monitor/local-types.ts";
 import { StateSearch, claims } from "./search.ts";
 import type { Claim, Reductions, SearchOptions } from "./search.ts";
-import { endlessLoops, winnersAt } from "./endless.ts";
+import { endlessLoops, winnersAt } from "../interpreter/endless.ts";
 import { diagramOf, traceOf } from "./trace.ts";
 import type { TraceStep } from "./trace.ts";
 import { UndoSearch } from "./undo-search.ts";

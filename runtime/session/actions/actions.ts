@@ -317,7 +317,7 @@ export class Actions {
     const { mayAct, waits } = this.#hooks;
     const { label, open, once = false } = step;
     const block = blockAt(this.#env, label);
-    if (block !== undefined) yield* block.awaitTurn();
+    if (block !== undefined) yield* block.awaitTurn("action");
     yield* mayAct(label, once);
     if (state === undefined || !this.#isSkippable(step)) return true;
     let hasQuorum = false;
@@ -436,6 +436,9 @@ export class Actions {
     if (effect !== undefined && end.status !== "over") {
       if (isLost) effects.late(effect, end, true);
       else effects.ended(effect, end);
+      // The error ends no session if its block loses first.
+      if (!isLost && !effects.all.has(effect.key))
+        blockAt(this.#env, step.label)?.onLoss(() => effects.late(effect, end, true));
     }
     if (end.status === "answered") return { value: end.answer };
     if (end.status === "threw") return rethrowOwn(end.error);

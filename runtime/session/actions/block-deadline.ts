@@ -27,7 +27,7 @@ export function withBlockDeadline(
   env: RoleEnv,
   { step, call, state }: Acting,
 ): Watch<unknown, unknown> {
-  const isArbiter = env.blocks.get(step.label)?.options.awaitTurn !== undefined;
+  const isArbiter = env.blocks.get(step.label)?.options.isArbiter === true;
   const within = isArbiter && state && nextWithin(env, state);
   if (typeof within !== "number" || state === undefined) return watch;
   const proposed = Math.max(nowOf(env.time) + within, env.minDeadline ?? 0);

@@ -272,7 +272,7 @@ export class RoleEffects implements TrackedRole {
     const isRunning = (key: string): boolean =>
       this.#effects.get(key)?.call.undo !== undefined && this.#effects.get(key)?.end === undefined;
     const busy = new Set([...this.#lost].flatMap(([key, block]) => (isRunning(key) ? block : [])));
-    for (const [key, block] of this.#lost) {
+    for (const [key, block] of [...this.#lost].toReversed()) {
       if (busy.has(block)) continue;
       const { call, end } = this.#effects.get(key) ?? {};
       this.#lost.delete(key);

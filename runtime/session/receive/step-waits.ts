@@ -165,7 +165,9 @@ export class StepWaits {
       secret.journal.record(`slept ${name}`, "");
       yield* secret.journal.flush();
     }
-    blockAt(this.#env, label)?.reach(deadline);
+    const block = blockAt(this.#env, label);
+    block?.reach(deadline);
+    if (block !== undefined) yield* block.awaitTurn("sleep");
     notices.tell(label, { kind: "slept", epochs });
   }
 

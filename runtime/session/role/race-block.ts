@@ -5,12 +5,16 @@ import type { Task } from "../../task.ts";
 import { fire } from "../../wait/fire.ts";
 import type { BlockId } from "../journal/lost-blocks.ts";
 
+/** The block is about to start an action, has finished a sleep, or is about to abort the session. */
+export type Occasion = "action" | "sleep" | "abort";
+
 interface RaceBlockOptions {
   readonly id: BlockId;
   /** The block around the race, in this session or in a caller. */
   readonly outer: RaceBlock | undefined;
-  /** At the arbiter: waits until the block may begin something new. */
-  readonly awaitTurn: (() => Task<void>) | undefined;
+  readonly isArbiter: boolean;
+  /** Waits until the block may go on. */
+  readonly awaitTurn: (occasion: Occasion) => Task<void>;
   /** Suspends the block after a timeout. Returns true if it wins all the same, or the arbiter sends an awaited event after all. */
   readonly suspend: (timeout: ProtocolError, awaited?: readonly Wanted[]) => Task<boolean>;
 }
@@ -51,9 +55,9 @@ export class RaceBlock {
     this.options.outer?.reach(epoch);
   }
 
-  *awaitTurn(): Task<void> {
+  *awaitTurn(occasion: Occasion): Task<void> {
     const { awaitTurn, outer } = this.options;
-    if (awaitTurn !== undefined) yield* awaitTurn();
-    if (outer !== undefined) yield* outer.awaitTurn();
+    yield* awaitTurn(occasion);
+    if (outer !== undefined) yield* outer.awaitTurn(occasion);
   }
 }

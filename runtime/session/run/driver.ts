@@ -161,7 +161,7 @@ function* runSteps(
     const step = stream === undefined ? next : yield* stream.prepare(next);
     const { state, instruction } = step;
     const stages = stream?.stages ?? base;
-    if (instruction.kind === "Abort" && block !== undefined) yield* block.awaitTurn();
+    if (instruction.kind === "Abort" && block !== undefined) yield* block.awaitTurn("abort");
     if (isEnding(instruction)) return { state, instruction };
     const guarded = yield* syncAtPause(journal, guard(stages, state, instruction));
     const result =

@@ -7,6 +7,7 @@ import { allNodes, isRaceNode } from "../../../dsl/projection/script.ts";
 import { blockIn, blocksOf, lostStep, RaceLost, RaceWon, wonStep } from "../../event/race.ts";
 import { membersOf } from "../../event/session.ts";
 import { delaysOf } from "../../interpreter/amount.ts";
+import { isEndless } from "../../interpreter/endless.ts";
 import type {
   Ending,
   Instruction,
@@ -24,11 +25,12 @@ import { Notifier } from "../../time/notifier.ts";
 import { nowOf } from "../../time/time-source.ts";
 import { abortWatch, startAgain } from "../../wait/aborts.ts";
 import type { SessionWait } from "../../wait/aborts.ts";
-import { waitFor } from "../../wait/watch.ts";
+import { isDue, waitFor } from "../../wait/watch.ts";
 import type { Watch } from "../../wait/watch.ts";
 import { isServer } from "../finish/served.ts";
 import { hasLost, lostKey } from "../journal/lost-blocks.ts";
 import { RaceBlock } from "../role/race-block.ts";
+import type { Occasion } from "../role/race-block.ts";
 import { blockAt } from "../role/role-env.ts";
 import type { Track } from "./perform.ts";
 import { RaceTurns } from "./race-turns.ts";
@@ -51,6 +53,9 @@ interface Lane extends Track {
 
 /** Epochs for a record's causal past to arrive, and for peers to show that they have another record. */
 const RECORD_WITHIN = 60;
+
+/** Epochs for a record that is under way. A step often fails because its block has lost, which must not end the session. */
+const ABORT_DELAY = 2;
 
 /** Seconds that the steps of a block that has lost wait for its running action, which is to be undone first. */
 const ACTION_WITHIN = 30;
@@ -133,7 +138,7 @@ export class Race {
   }
 
   #openLane(name: string): Lane {
-    const [{ env, options }, { node, wanted }, turns] = [this.#stages, this.#race, this.#turns];
+    const [{ env, options }, { node, wanted }] = [this.#stages, this.#race];
     const block = new RaceBlock({
       id: {
         session: env.session.id,
@@ -143,7 +148,8 @@ export class Race {
         arbiter: this.#arbiter,
       },
       outer: blockAt(env, node.label),
-      awaitTurn: turns && (() => turns.awaitTurn(name)),
+      isArbiter: this.#turns !== undefined,
+      awaitTurn: (occasion) => this.#awaitTurn(lane, occasion),
       suspend: (timeout, awaited = []) => this.#suspend(lane, timeout, awaited),
     });
     const labels = allNodes(node.blocks[name] ?? []).flatMap((each) =>
@@ -182,6 +188,31 @@ export class Race {
       pause.until(wake);
     };
     return { ...pause, until };
+  }
+
+  *#awaitTurn(lane: Lane, occasion: Occasion): Task<void> {
+    const [{ name, block }, turns] = [lane, this.#turns];
+    if (turns === undefined) {
+      if (occasion === "abort") yield* this.#delayAbort(lane);
+    } else if (occasion === "sleep") {
+      const earlier = (): readonly string[] =>
+        this.#lanes.flatMap((other) => (other.block.epoch < block.epoch ? other.name : []));
+      yield* turns.awaitEarlier(name, block.epoch, earlier);
+    } else yield* turns.awaitTurn(name);
+  }
+
+  /** The wait shows no deadline, so that a server keeps the role, and with it the error, in memory. */
+  *#delayAbort(lane: Lane): Task<void> {
+    const { time, backlog } = this.#wait;
+    const deadline = nowOf(time) + ABORT_DELAY;
+    const cancel = time.at(deadline, () => this.#changes.notify());
+    try {
+      yield* waitFor(
+        this.#watch(() => lane === this.#winner || isDue({ time, backlog, deadline })),
+      );
+    } finally {
+      cancel();
+    }
   }
 
   #finish(lane: Lane, { state, instruction }: BlockEnd): void {
@@ -270,10 +301,10 @@ export class Race {
   /** Returns false if every block has timed out. */
   *#arbitrate(turns: RaceTurns): Task<boolean> {
     while (!this.#isRecorded()) {
-      if (this.#earliest() !== undefined) yield* turns.awaitRest();
+      if (this.#earliest() !== undefined) yield* turns.awaitDecision();
       const error = abortWatch(this.#wait).check();
       if (error !== undefined) throw error;
-      const [open, winner] = [this.#open(), this.#earliest()];
+      const [open, winner] = [this.#isHopeless() ? [] : this.#open(), this.#earliest()];
       const losers = this.#lanes.filter((lane) =>
         winner ? lane !== winner : !open.includes(lane),
       );
@@ -287,6 +318,15 @@ export class Race {
       );
     }
     return true;
+  }
+
+  /** Whether timeouts have left only streams without an exit. The arbiter has a step in every other block. */
+  #isHopeless(): boolean {
+    const bodies = this.#open().map(({ name }) => this.#race.node.blocks[name]);
+    return (
+      bodies.length < this.#lanes.length &&
+      bodies.every((body) => body === undefined || isEndless(body))
+    );
   }
 
   /** Of the blocks that have ended. */

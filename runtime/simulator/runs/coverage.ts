@@ -8,7 +8,7 @@ import type { ScriptsByRole } from "../../monitor/local-types.ts";
 import type { Notice } from "../../session/observe/notices.ts";
 import { isPromise } from "../../task.ts";
 import { readCbor } from "../../value/cbor.ts";
-import { winnersAt } from "../../verify/endless.ts";
+import { winnersAt } from "../../interpreter/endless.ts";
 
 type Waiting = Extract<Notice, { readonly kind: "waiting" }>;
 

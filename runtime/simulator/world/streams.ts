@@ -5,7 +5,7 @@ import type { Script, ScriptBody, ScriptNode } from "../../../dsl/projection/scr
 import { UNTIL_CANCELLED } from "../../../dsl/stream.ts";
 import { sessionOn } from "../../session/journal/erase.ts";
 import type { RoleOptions } from "../../session/run/options.ts";
-import { endlessLoops } from "../../verify/endless.ts";
+import { endlessLoops } from "../../interpreter/endless.ts";
 import { simulatedWork } from "./real-work.ts";
 
 type Role = RoleOptions & { readonly signal: AbortSignal };

@@ -2,11 +2,13 @@ import { describe, expect, it } from "vitest";
 import { ask, rejected } from "../../../index.ts";
 import { agent } from "../../contracts/races/generated/agent.protocol.ts";
 import { approval } from "../../contracts/races/generated/approval.protocol.ts";
+import { deposit } from "../../contracts/races/generated/deposit.protocol.ts";
 import { invoice } from "../../contracts/races/generated/invoice.protocol.ts";
 import { pickup } from "../../contracts/races/generated/pickup.protocol.ts";
 import { quiz } from "../../contracts/races/generated/quiz.protocol.ts";
 import { ride } from "../../contracts/races/generated/ride.protocol.ts";
 import { search } from "../../contracts/races/generated/search.protocol.ts";
+import { supply } from "../../contracts/races/generated/supply.protocol.ts";
 import { ticker } from "../../contracts/races/generated/ticker.protocol.ts";
 import { effects, open } from "./world.ts";
 
@@ -245,6 +247,46 @@ describe.each(["peers", "server"] as const)("under the rule of the %s", (rule) =
     expect(Object.values(world.ends)).toEqual([score, score, score]);
   });
 
+  it.each([
+    ["23h", "booked"],
+    ["25h", "expired"],
+  ] as const)("after an outage, takes a payment at %s for %s", async (time, status) => {
+    let book = (_: string): void => undefined;
+    const Book = ({ signal }: Values) => new Promise((resolve) => ((book = resolve), signal));
+    const world = await open(rule, deposit, {
+      shop: { Book, Status: (known: Values) => known["Book"] ?? "expired" },
+      buyer: { Pay: ask },
+    });
+    await world.devices.stop("shop");
+    await world.devices.skip(time);
+    await world.answer("Pay", 5);
+    await world.devices.skip("5h");
+    await world.devices.restart("shop");
+    await world.devices.skip(5);
+    book("booked");
+    await world.devices.skip(5);
+    expect(world.ends).toEqual({ shop: status, buyer: status });
+  });
+
+  it.each([
+    [true, "done"],
+    [false, "ActionFailed"],
+  ])("if an action throws and its block has lost (%s), ends with %s", async (hasLost, end) => {
+    let fail = (_: Error): void => undefined;
+    const Cancel = ({ signal }: Values) => new Promise((_, reject) => ((fail = reject), signal));
+    const world = await open(rule, pickup, {
+      dispatch: { Reserve: () => "", Fuel: () => "", Arrived: ask },
+      rider: { Fee: () => "", Cancel },
+    });
+    await world.devices.offline("rider");
+    if (hasLost) await world.answer("Arrived", "here");
+    fail(new Error("the car is here"));
+    await world.devices.skip(1);
+    await world.devices.online("rider");
+    await world.devices.skip(20);
+    expect(world.ends).toEqual({ dispatch: end, rider: end });
+  });
+
   it("aborts in a block, unless another has ended first", async () => {
     const unpaid = await open(rule, invoice, { shop: {}, buyer: { Pay: ask } });
     await unpaid.devices.skip("25h");
@@ -276,6 +318,36 @@ describe.each(["peers", "server"] as const)("under the rule of the %s", (rule) =
     for (const step of steps) await world.answer(step, step);
     expect([world.asked(), log, world.errors()]).toEqual([[], ["room", ...undone], []]);
     expect(Object.values(world.ends)).toEqual([result, result, result]);
+  });
+
+  it.each([
+    [true, ["undo stock"]],
+    [false, ["undo stock", "undo flour"]],
+  ])(
+    "makes only the winner final at a later commit point (reached: %s)",
+    async (commits, undone) => {
+      const { log, effect } = effects();
+      const world = await open(rule, supply, {
+        broker: { Stock: effect("stock"), Ship: ask },
+        mill: { Fresh: { ...effect("flour"), run: ask } },
+        buyer: { Offer: ask, Deal: ask },
+      });
+      await world.answer("Fresh", "flour");
+      if (commits) await world.answer("Deal", "yes");
+      world.runs["broker"]?.cancel();
+      await world.devices.skip(20);
+      expect([log, world.orphans(), world.ends["mill"]]).toEqual([
+        ["stock", ...undone],
+        [],
+        "Cancelled",
+      ]);
+    },
+  );
+
+  it("times out once only an endless stream is left", async () => {
+    const world = await open(rule, ticker, { feed: { Price: () => 1 }, viewer: { Close: ask } });
+    await world.devices.skip(125);
+    expect(world.ends).toEqual({ feed: "Timeout", viewer: "Timeout" });
   });
 
   it("ends a stream", async () => {

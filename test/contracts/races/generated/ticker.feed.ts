@@ -11,7 +11,7 @@ interface ScriptOfToday extends ScriptOf<typeof ticker, "feed"> {}
 export const feed = {
   protocol: "ticker",
   role: "feed",
-  digest: "426edffcdd3795bef01beca9b5065ff5cd1eee83e0484976e3aec982cdc94ae6",
+  digest: "6b06430e5404e80b385d2e6b5c2e287e31d7c2a3188652aee9f1762215311ed0",
   format: 2,
   abort: stepEvents.abort,
   steps: [
@@ -50,7 +50,7 @@ export const feed = {
             label: "Close",
             from: "viewer",
             event: stepEvents.Close,
-            within: "1d",
+            within: "2m",
           },
         ],
       },

@@ -11,7 +11,7 @@ interface ScriptOfToday extends ScriptOf<typeof ticker, "viewer"> {}
 export const viewer = {
   protocol: "ticker",
   role: "viewer",
-  digest: "426edffcdd3795bef01beca9b5065ff5cd1eee83e0484976e3aec982cdc94ae6",
+  digest: "6b06430e5404e80b385d2e6b5c2e287e31d7c2a3188652aee9f1762215311ed0",
   format: 2,
   abort: stepEvents.abort,
   steps: [
@@ -21,7 +21,7 @@ export const viewer = {
       label: "Price || Close",
       first: "feed",
       stride: 65536,
-      delays: { Close: { sum: ["1d", "1m"] } },
+      delays: { Close: { sum: ["2m", "1m"] } },
       blocks: {
         Price: [
           // Live: repeat until cancelled.

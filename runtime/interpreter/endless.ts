@@ -19,10 +19,19 @@ export function endlessLoops({ steps }: Script): ReadonlySet<string> {
   );
 }
 
+/** Whether the steps lead into a stream without an exit, also through calls. */
+export function isEndless(body: ScriptBody): boolean {
+  return body.some((node) =>
+    node.instruction === "RunSubProtocol"
+      ? (node.onAbort ?? node.each) === undefined && isEndless(node.script.steps)
+      : node.instruction === "Loop" && node.atMost === UNTIL_CANCELLED && !canEnd(node.steps),
+  );
+}
+
 /** The blocks that can win a race, if the role is its arbiter. */
 export function winnersAt({ first, blocks }: RaceNode, role: string): readonly string[] {
   return Object.entries(blocks).flatMap(([name, body]) =>
-    first === role && canEnd(body) ? name : [],
+    first === role && canEnd(body) && !isEndless(body) ? name : [],
   );
 }
 
