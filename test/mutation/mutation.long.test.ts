@@ -28,6 +28,8 @@ const everyNth = <T>(n: number, items: readonly T[]) =>
 /** A contract whose step has another author is a valid contract: only the roles' actions, in other files, refuse it. */
 const inline = ["protocols", "examples", "test/fixtures/protocols"]
   .flatMap(findChoreographies)
+  // Its results are `unknown` and its deadlines have defaults, so many of its mutants are valid programs.
+  .filter((path) => !path.endsWith("saga/optional.ts"))
   .filter(
     (path) => !path.startsWith("examples/") || readFileSync(path, "utf8").includes("payload:"),
   );
