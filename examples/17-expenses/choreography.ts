@@ -67,7 +67,10 @@ export const expense = choreography("expense", {
       Outcome: (b) =>
         b.local("Outcome", {
           at: everyone,
-          action: ({ Reject, Deny }) => ({ isPaid: false, detail: (Reject ?? Deny)?.reason ?? "" }),
+          action: ({ Reject, Deny }) => ({
+            isPaid: false,
+            detail: (Reject ?? Deny)?.reason ?? "",
+          }),
         }),
     },
   })

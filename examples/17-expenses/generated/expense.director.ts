@@ -135,7 +135,10 @@ export const director = {
           {
             instruction: "Compute",
             label: "Outcome",
-            action: ({ Reject, Deny }) => ({ isPaid: false, detail: (Reject ?? Deny)?.reason ?? "" }),
+            action: ({ Reject, Deny }) => ({
+              isPaid: false,
+              detail: (Reject ?? Deny)?.reason ?? "",
+            }),
             given: ["Approve", "Reject", "Grant", "Deny"],
           },
         ],

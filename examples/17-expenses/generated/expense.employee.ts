@@ -129,7 +129,10 @@ export const employee = {
           {
             instruction: "Compute",
             label: "Outcome",
-            action: ({ Reject, Deny }) => ({ isPaid: false, detail: (Reject ?? Deny)?.reason ?? "" }),
+            action: ({ Reject, Deny }) => ({
+              isPaid: false,
+              detail: (Reject ?? Deny)?.reason ?? "",
+            }),
             given: ["Approve", "Reject", "Grant", "Deny"],
           },
         ],

@@ -144,7 +144,10 @@ export const finance = {
           {
             instruction: "Compute",
             label: "Outcome",
-            action: ({ Reject, Deny }) => ({ isPaid: false, detail: (Reject ?? Deny)?.reason ?? "" }),
+            action: ({ Reject, Deny }) => ({
+              isPaid: false,
+              detail: (Reject ?? Deny)?.reason ?? "",
+            }),
             given: ["Approve", "Reject", "Grant", "Deny"],
           },
         ],

@@ -128,7 +128,10 @@ export const manager = {
           {
             instruction: "Compute",
             label: "Outcome",
-            action: ({ Reject, Deny }) => ({ isPaid: false, detail: (Reject ?? Deny)?.reason ?? "" }),
+            action: ({ Reject, Deny }) => ({
+              isPaid: false,
+              detail: (Reject ?? Deny)?.reason ?? "",
+            }),
             given: ["Approve", "Reject", "Grant", "Deny"],
           },
         ],

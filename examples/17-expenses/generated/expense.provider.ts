@@ -136,7 +136,10 @@ export const provider = {
           {
             instruction: "Compute",
             label: "Outcome",
-            action: ({ Reject, Deny }) => ({ isPaid: false, detail: (Reject ?? Deny)?.reason ?? "" }),
+            action: ({ Reject, Deny }) => ({
+              isPaid: false,
+              detail: (Reject ?? Deny)?.reason ?? "",
+            }),
             given: ["Approve", "Reject", "Grant", "Deny"],
           },
         ],

@@ -251,7 +251,7 @@ describe.each(["peers", "server"] as const)("under the rule of the %s", (rule) =
     ["23h", "booked"],
     ["25h", "expired"],
   ] as const)("after an outage, takes a payment at %s for %s", async (time, status) => {
-    let book = (_: string): void => undefined;
+    let book: (value: string) => void = () => undefined;
     const Book = ({ signal }: Values) => new Promise((resolve) => ((book = resolve), signal));
     const world = await open(rule, deposit, {
       shop: { Book, Status: (known: Values) => known["Book"] ?? "expired" },
@@ -272,7 +272,7 @@ describe.each(["peers", "server"] as const)("under the rule of the %s", (rule) =
     [true, "done"],
     [false, "ActionFailed"],
   ])("if an action throws and its block has lost (%s), ends with %s", async (hasLost, end) => {
-    let fail = (_: Error): void => undefined;
+    let fail: (error: Error) => void = () => undefined;
     const Cancel = ({ signal }: Values) => new Promise((_, reject) => ((fail = reject), signal));
     const world = await open(rule, pickup, {
       dispatch: { Reserve: () => "", Fuel: () => "", Arrived: ask },
