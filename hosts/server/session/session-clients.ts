@@ -3,6 +3,7 @@ import type { WebSocket } from "ws";
 import { present } from "../../../dsl/present.ts";
 import { fromHex } from "../../../runtime/crypto/hash.ts";
 import { peerText } from "../../../runtime/event/peer-text.ts";
+import { hasCommitPoint } from "../../../runtime/monitor/local-types.ts";
 import { LinkBacklog } from "../../wire/link-backlog.ts";
 import { SEAT_LOST, ended, refuse } from "../refusals.ts";
 import type { Refusal } from "../refusals.ts";
@@ -83,6 +84,9 @@ export class SessionClients {
     const { context, log } = this.#options;
     const [{ head }, now] = [log, context.time.epoch()];
     const progress = this.#progress(head);
+    const needsAbort = needsAbortRecord(head, context);
+    const isAborting = needsAbort && !head.isDone && head.stall === undefined;
+    const sendsAll = needsAbort || context.opening !== undefined;
     // All seats are renewed by one write.
     const isRenewalDue = log.draft.seats.some(
       ({ id, awayAt = Infinity }) =>
@@ -90,11 +94,13 @@ export class SessionClients {
     );
     for (const [id, link] of this.#links) {
       const seat = head.seats.find((each) => each.id === id);
-      const refusal = this.#options.refusal(seat?.ending) ?? (seat ? undefined : SEAT_LOST);
-      const isStored = context.opening !== undefined;
-      if (seat !== undefined && (isStored || refusal === undefined))
+      const refusal =
+        isAborting && seat !== undefined && seat.ending === undefined
+          ? undefined
+          : (this.#options.refusal(seat?.ending) ?? (seat ? undefined : SEAT_LOST));
+      if (seat !== undefined && (sendsAll || refusal === undefined))
         link.update(log.events, progress);
-      if (refusal !== undefined) link.refuse(refusal, isStored && head.isOpened === true);
+      if (refusal !== undefined) link.refuse(refusal, sendsAll && head.isOpened === true);
       else if (link.silentSince + RESUME_SECONDS <= now) this.#disconnect(id, link);
       else if (link.isConnected) this.#markPresent(id, now, isRenewalDue);
       if (seat === undefined) this.#links.delete(id);
@@ -201,6 +207,15 @@ export class SessionClients {
       }),
     };
   }
+}
+
+/** With commit points, clients learn only from the server's last records which of their steps a cancellation undoes. */
+function needsAbortRecord({ ending, isOpened }: Head, { protocol }: SessionContext): boolean {
+  return (
+    ending?.reason === "Cancelled" &&
+    isOpened === true &&
+    Object.values(protocol?.scripts ?? {}).some(hasCommitPoint)
+  );
 }
 
 function isOpen(link: ClientLink): boolean {
