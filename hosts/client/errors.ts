@@ -108,3 +108,12 @@ export function resumable({ code, reason, what, todo, cause }: ProtocolError): P
   const advice = [CONNECT_AGAIN, CHECK_FIRST].includes(todo) ? RESUME : `${todo}. ${RESUME}`;
   return new ProtocolError({ code, reason, what, todo: advice, cause });
 }
+
+export function undelivered(): ProtocolError {
+  return new ProtocolError({
+    code: "Aborted",
+    reason: "Disconnected",
+    what: "this client has ended the stream, but the server has not heard of it and goes on",
+    todo: "Check the connection",
+  });
+}

@@ -12,6 +12,7 @@ import type { AnyProtocol } from "../../runtime/session/parties/requirements.ts"
 import type { Receipt } from "../../runtime/receipt/receipt.ts";
 import type { Notice } from "../../runtime/session/observe/notices.ts";
 import type { RunConnection } from "../../runtime/session/observe/progress.ts";
+import { isScheduled } from "../../runtime/session/role/scheduled.ts";
 import { cancelRun } from "../../runtime/session/run/cancel.ts";
 import { epochsOf } from "../../runtime/time/durations.ts";
 import { Notifier } from "../../runtime/time/notifier.ts";
@@ -20,7 +21,15 @@ import { sameValue } from "../../runtime/value/canonical.ts";
 import { secondAfter } from "../wire/seconds.ts";
 import { applicantFor, isOutdated, versionOf } from "./applicant.ts";
 import type { Applicant } from "./applicant.ts";
-import { cancelled, finalError, invalid, invalidMessage, noRooms, otherVersion } from "./errors.ts";
+import {
+  cancelled,
+  finalError,
+  invalid,
+  invalidMessage,
+  noRooms,
+  otherVersion,
+  undelivered,
+} from "./errors.ts";
 import { lockedOut, noStore, paused, refused, resumable, slowHandshake } from "./errors.ts";
 import { requireNewParams } from "./options.ts";
 import type { ClientOptions } from "./options.ts";
@@ -113,7 +122,9 @@ export class ClientSession {
       await this.#handshake();
       return await this.#play();
     } catch (thrown) {
-      throw this.#pausing.signal.reason ?? this.#errorFor(thrown);
+      const error = this.#errorFor(thrown);
+      if (this.#mustDeliverEnd()) await this.#deliverEnd();
+      throw this.#pausing.signal.reason ?? error;
     } finally {
       this.#isEnded = true;
       this.#cancelTimer?.();
@@ -330,6 +341,28 @@ export class ClientSession {
     if (mayHaveActed && this.#isLockedOut && this.#failure) return lockedOut(this.#failure);
     const isExplained = this.#cancelTimer !== undefined;
     return finalError(isExplained ? thrown : (this.#failure ?? thrown), mayHaveActed);
+  }
+
+  /** A scheduled stream goes on without its client, so no deadline makes up for a lost cancellation. */
+  #mustDeliverEnd(): boolean {
+    const { participants = {} } = this.#roles?.session ?? {};
+    const served = Object.values(this.#protocol.scripts).filter(
+      ({ role }) => participants[role] === SERVER,
+    );
+    return (
+      this.#stored !== undefined &&
+      this.#link.isDone &&
+      this.#welcome?.isDurable === true &&
+      isScheduled(served)
+    );
+  }
+
+  /** Leaves the session in the folder, if the server does not get its abort in time. */
+  async #deliverEnd(): Promise<void> {
+    const isKnown = (): boolean =>
+      this.#link.isDelivered || this.#roles?.aborted.includes(SERVER) === true;
+    if (!(await this.#until(isKnown, undefined, this.#options.time.epoch() + FAREWELL_SECONDS)))
+      this.#pause(resumable(undelivered()));
   }
 
   /** The connection stays until the server has the abort. A lost one is restored only if someone depends on it. */

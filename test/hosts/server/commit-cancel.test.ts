@@ -21,7 +21,6 @@ it.each([
     role: ["agency", "bank"],
     actions,
     onOrphan: () => undefined,
-    
   } as Options;
   const cluster = await Cluster.of(store, relayed, options);
   const { service } = cluster.first;

@@ -85,3 +85,20 @@ it("outlives a page without a folder, until the server cancels", async () => {
     [],
   ]);
 }, 120_000);
+
+it("keeps a cancellation that was made offline, and delivers it at the next visit", async () => {
+  const { cluster, seen, visit, skip } = await open();
+  const folder = temporaryFolder();
+  const offline = await visit({ folder });
+  await cluster.first.close();
+  offline.run.cancel();
+  await cluster.pass(15);
+  expect(offline.error).toMatchObject({ reason: "Disconnected" });
+  const { service } = await cluster.start();
+  await skip(1);
+  expect((await visit({ folder })).error).toMatchObject({ reason: "Cancelled" });
+  await skip(2);
+  expect([seen.charged, seen.refunded, await service.list()]).toEqual([[0, 1], [], []]);
+  await (await visit({ folder })).run.close();
+  expect(seen.charged).toEqual([0, 1, 0]);
+}, 60_000);
