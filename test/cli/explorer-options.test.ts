@@ -108,3 +108,19 @@ it("gives a stream no bound", async () => {
     expect.arrayContaining([{ name: "feed", endsWithin: null }]),
   );
 });
+
+describe("races and commit points", () => {
+  it("shows a race's blocks and its arbiter", () => {
+    const { lines, states, step } = shown("contracts/races", "ride");
+    expect(lines).toContain("Note over dispatch: records the winner, and the other blocks stop");
+    expect(states).toContain("dispatch records the first");
+    expect(step("Arrived || Cancel")?.says).toBe(
+      "these blocks race, and dispatch records the first to end",
+    );
+  });
+
+  it("marks a commit point", () => {
+    const { lines } = shown("fixtures/protocols/commits", "pay");
+    expect(lines).toContain("payer->>payee: Paid (commit point)");
+  });
+});

@@ -25,7 +25,7 @@ const sequenceRules = [
 const stateRules = [
   new RegExp(String.raw`^s\d+ : ${text}$`),
   new RegExp(String.raw`^(?:s\d+|\[\*\]) --> (?:s\d+|\[\*\])(?: : ${text})?$`),
-  /^state s\d+ <<(?:fork|join)>>$/,
+  /^state s\d+ <<(?:fork|join|choice)>>$/,
 ];
 
 /** Blocks that end too early or never, and parts outside a block of their kind. */
