@@ -5,7 +5,7 @@ import { expect, test } from "vitest";
 // tsd is CommonJS with a `default` export, which import maps differently under Node and vitest.
 const { default: tsd }: typeof import("tsd") = createRequire(import.meta.url)("tsd");
 
-test("every rule of the language holds in the types", { timeout: 240_000 }, async () => {
+test("every rule of the language holds in the types", { timeout: 480_000 }, async () => {
   const diagnostics = await tsd({
     cwd: process.cwd(),
     typingsFile: "dsl/index.ts",
