@@ -76,7 +76,7 @@ export const tracking = choreography("tracking", {
   session: "rec Next { Scan . Note . Ack . Next }",
   within: "7d",
 })
-  .rec("Next", { until: "cancelled" }, (loop) =>
+  .rec("Next", /* @allow AURA1431 */ { until: "cancelled" }, (loop) =>
     loop
       .send("Scan", { by: "carrier", to: "shop", schema: z.int() })
       .local("Note", { at: "shop", result: type<number>(), once: true })
