@@ -140,6 +140,9 @@ export function fleet(...devices: readonly string[]): Record<keyof Fleet, unknow
   };
 }
 
+/** After this epoch, replicas stop comparing their ledgers, so that a sleep of a month takes no work. */
+const HEARTBEATS_UNTIL = 10_000;
+
 async function play(
   devices: readonly string[],
   protocol: AnyProtocol,
@@ -159,6 +162,8 @@ async function play(
   });
   simulation.addAccountWithDevices(devices);
   const roles = await simulation.start(trial);
+  const early = await simulation.run(roles, HEARTBEATS_UNTIL);
+  if (early.length < roles.length && !simulation.scheduler.isIdle) simulation.perfect();
   const ends = await simulation.run(roles);
   const errors = ends.flatMap(({ error }) => error ?? []);
   if (errors[0] !== undefined) throw withOrigin(errors[0], errors);
