@@ -1,18 +1,15 @@
 /** Names a block of a race, so that the ledger can tell whether its steps count, also for a role that is not replayed. */
-import * as v from "valibot";
 import { blockIn, lostStep, wonStep } from "../../event/race.ts";
 import type { Ledger } from "../../ledger/ledger.ts";
 
-export const blockIdShape = v.object({
-  session: v.string(),
-  race: v.string(),
-  iteration: v.number(),
-  block: v.string(),
+export interface BlockId {
+  readonly session: string;
+  readonly race: string;
+  readonly iteration: number;
+  readonly block: string;
   /** Its device. */
-  arbiter: v.string(),
-});
-
-export type BlockId = Readonly<v.InferOutput<typeof blockIdShape>>;
+  readonly arbiter: string;
+}
 
 /** The key of the journal's entry for a block that has lost. */
 export function lostKey({ session, race, iteration, block }: BlockId): string {

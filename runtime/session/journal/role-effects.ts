@@ -12,7 +12,7 @@ import { Counts, LATER_STEPS } from "./counting.ts";
 import type { Effects, TrackedRole } from "./effects.ts";
 import type { Finality } from "./finality.ts";
 import type { Journal } from "./journal.ts";
-import { blockIdShape, lostKey } from "./lost-blocks.ts";
+import { lostKey } from "./lost-blocks.ts";
 import type { BlockId } from "./lost-blocks.ts";
 import { reportOrphan } from "./orphan.ts";
 import type { ActionEnd, Orphan, OrphanHandlers } from "./orphan.ts";
@@ -54,7 +54,17 @@ const entryShape = v.object({
   step: v.string(),
   idempotencyKey: v.string(),
   undo: v.optional(v.string()),
-  blocks: v.optional(v.array(blockIdShape)),
+  blocks: v.optional(
+    v.array(
+      v.object({
+        session: v.string(),
+        race: v.string(),
+        iteration: v.number(),
+        block: v.string(),
+        arbiter: v.string(),
+      }),
+    ),
+  ),
   /** Set between two attempts. */
   threw: v.optional(v.object({ isRepeat: v.boolean() })),
 });
