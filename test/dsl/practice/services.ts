@@ -34,6 +34,7 @@ export const instrument = choreography("instrument", {
                 Command: (c) =>
                   c
                     .send("Command", {
+                      // @allow AURA1632
                       by: "user",
                       to: "agent",
                       event: Said,
@@ -58,6 +59,7 @@ export const instrument = choreography("instrument", {
                 Release: (c) =>
                   c
                     .send("Release", {
+                      // @allow AURA1632
                       by: "user",
                       to: "agent",
                       event: Done,
