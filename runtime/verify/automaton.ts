@@ -112,9 +112,10 @@ export class Automaton {
   #work(state: DeviceState, name: string): readonly Move[] {
     const { place, written, heard } = state;
     if (place === undefined) return [];
-    const plans = new Planner(this.#setting, name).plansIn(place, new Set(written));
+    const { isMinimal = false } = this.#options;
+    const plans = new Planner(this.#setting, name).plansIn(place, new Set(written), isMinimal);
     const all = plans.map((plan) => this.#move(plan, place, state, name));
-    const moves = this.#options.isMinimal === true ? withoutRedundant(all) : all;
+    const moves = isMinimal ? withoutRedundant(all) : all;
     const crashes = this.#options.canCrash ? this.#crashes(state, place) : [];
     if (this.#options.isLazy) return [...moves, ...crashes];
     return [

@@ -9,7 +9,7 @@ import type { InstructionResult, RaceRun, Wanted } from "../interpreter/instruct
 import { authorsOf, majorityOf, quorumOf } from "../interpreter/wait-rule.ts";
 import type { Condition } from "./condition.ts";
 import { callQuorum } from "./each.ts";
-import { activePlaces, allPlaces } from "./place.ts";
+import { activePlaces, allPlaces, followedBlocks } from "./place.ts";
 import type { Pending, Place, PlacePath, Standing } from "./place.ts";
 import { shortConditions } from "./short-wait.ts";
 import { abortSlot, eventSlot, heldSlot, playersOf, toldBy, voteSlot } from "./stride.ts";
@@ -22,6 +22,8 @@ export interface PlannedMove {
   readonly when: readonly Condition[];
   /** Only when nothing else can happen. */
   readonly isLate?: true;
+  /** A required wait fails at its deadline. */
+  readonly isTimeout?: true;
   readonly act?: Act;
   /** The branch that is taken, by its choice. */
   readonly branch?: string;
@@ -41,9 +43,17 @@ export class Planner {
     this.#self = self;
   }
 
-  /** What can be done next, wherever this device stands. */
-  plansIn(place: Place, written: ReadonlySet<string>): readonly PlannedMove[] {
-    return allPlaces(place).flatMap((standing) => {
+  /**
+   * What can be done next, wherever this device stands.
+   *
+   * @param isMinimal whether to leave out the timeouts that only suspend a block of a race. If a wait can fail at any
+   *   moment, the role can as well leave that block alone, and time out at the race or once the block has won.
+   */
+  plansIn(place: Place, written: ReadonlySet<string>, isMinimal: boolean): readonly PlannedMove[] {
+    const all = allPlaces(place);
+    const isReduced = isMinimal && this.#setting.timeouts === "any";
+    const followed = isReduced ? all.flatMap((each) => followedBlocks(each.place)) : [];
+    return all.flatMap((standing) => {
       const {
         inner,
         winner,
@@ -52,7 +62,10 @@ export class Planner {
       if (pending?.kind === "Fork" && pending.race && winner === undefined)
         return this.#racing(standing, pending.race);
       if (inner.length > 0) return this.#leaving(standing);
-      return this.#plansAt(standing, written);
+      const plans = this.#plansAt(standing, written);
+      return followed.includes(standing.place)
+        ? plans.filter((plan) => plan.isTimeout !== true)
+        : plans;
     });
   }
 
@@ -432,7 +445,9 @@ export class Planner {
   /** Ways to end a wait for nothing. */
   #givingUp(standing: Standing, pending?: Waiting): readonly PlannedMove[] {
     if (pending?.onTimeout !== undefined) return this.#ended(standing, pending);
-    const late = this.#late([this.#fails(standing, [], "Timeout", "times out")]);
+    const late = this.#late([
+      { ...this.#fails(standing, [], "Timeout", "times out"), isTimeout: true },
+    ]);
     return [...this.#ended(standing, pending), ...late];
   }
 

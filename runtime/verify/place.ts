@@ -35,6 +35,16 @@ export function activePlaces(place: Place): readonly Standing[] {
   );
 }
 
+/** The blocks of the race at this place, while the device waits for another role to name the winner. */
+export function followedBlocks({
+  state: { pending, script },
+  inner,
+  winner,
+}: Place): readonly Place[] {
+  const arbiter = pending?.kind === "Fork" ? pending.race?.node.first : undefined;
+  return arbiter === undefined || arbiter === script.role || winner !== undefined ? [] : inner;
+}
+
 export type Pending<Kind extends Instruction["kind"]> = Extract<
   Instruction,
   { readonly kind: Kind }

@@ -75,3 +75,14 @@ it("has the same outcomes without its reductions", () => {
     verify(scripts, options).outcomes,
   );
 });
+
+it.each(["approval", "pickup", "search"] as const)(
+  "%s has the same outcomes if every role can time out in every block",
+  (name) => {
+    const { scripts } = trials[name];
+    const reduced = verify(scripts, world);
+    const whole = verify(scripts, { ...world, reductions: { dead: false } });
+    expect([whole.isExhaustive, whole.outcomes]).toEqual([true, reduced.outcomes]);
+    expect(reduced.states).toBeLessThan(whole.states);
+  },
+);
