@@ -30,7 +30,7 @@ export const commitRules = /* @__PURE__ */ Object.freeze({
 } as const);
 
 /** These steps, with those of the choreographies that they call. */
-export function stepsWithin(steps: Steps<unknown>): Steps<unknown> {
+function stepsWithin(steps: Steps<unknown>): Steps<unknown> {
   return [steps, ...calleesIn(steps).map((callee) => callee.steps)].flatMap(allSteps);
 }
 

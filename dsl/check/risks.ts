@@ -16,7 +16,8 @@ export const riskRules = /* @__PURE__ */ Object.freeze({
     explanation:
       "A cancellation or one failed step ends a stream, and then undoes or reports the side " +
       "effects of its earlier iterations too. Steps with an undo also stay in memory until then. " +
-      "Give the message that completes an iteration commits: true.",
+      "Give the message that completes an iteration commits: true. It covers another role's side " +
+      "effects only if that role's messages lead to it.",
   },
   AURA1530: {
     rule: "warning",

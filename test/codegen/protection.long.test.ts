@@ -324,3 +324,37 @@ it(
     expect({ code, errors }).toEqual({ code: 0, errors: [] });
   },
 );
+
+describe("a stream's commit point", () => {
+  const stream = (session: string, steps: readonly string[], more = "") =>
+    warned(
+      `rec Next { Tick . ${session} . Next }`,
+      [
+        '.rec("Next", { until: "cancelled" }, (l) => l.broadcast("Tick", { by: "chair", commits: true })',
+        ...steps,
+        '.again("Next"))',
+      ],
+      more,
+    );
+  const charge = (at: string) => `.local("Charge", { at: ${at}, action: () => 1, once: true })`;
+
+  it("covers its sender, and not a role that only receives", () => {
+    expect(stream("Charge", [charge('"chair"')])).toEqual([]);
+    expect(stream("Charge", [charge('"clerk"')])).toEqual(["Next AURA1431"]);
+  });
+
+  it("covers a role from which messages lead to its sender", () => {
+    const toVoters = [charge('"clerk"'), tell("clerk", "voter")];
+    const reply = '.collect("Reply", { by: "voter", atLeast: "all" })';
+    expect(stream("Charge . Tell", [charge('"clerk"'), tell("clerk", "chair")])).toEqual([]);
+    expect(stream("Charge . Tell", toVoters)).toEqual(["Next AURA1431"]);
+    expect(stream("Charge . Tell . Reply*", [...toVoters, reply])).toEqual([]);
+  });
+
+  it("follows roles into a call", () => {
+    const inner = callee("inner", "Charge . Tell", charge('"holder"'), tell("holder", "voter"));
+    const byChair = call("Bill", "inner");
+    expect(stream("Bill", [byChair], inner)).toEqual([]);
+    expect(stream("Bill", [byChair.replace("chair", "clerk")], inner)).toEqual(["Next AURA1431"]);
+  });
+});
