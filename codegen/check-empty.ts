@@ -1,6 +1,7 @@
 /** Finds empty messages that seem to be their sender's decision, although without an action they are always sent. */
-import { allSteps, isEventStep, isRace, ownerOf, partsOf } from "../dsl/global.ts";
+import { allSteps, isEventStep, ownerOf, partsOf } from "../dsl/global.ts";
 import type { GlobalStep, GlobalType, Steps } from "../dsl/global.ts";
+import { isRace } from "../dsl/races.ts";
 import type { SourceCode } from "./read/source.ts";
 import type { Risk } from "./risks.ts";
 

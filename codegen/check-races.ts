@@ -1,7 +1,8 @@
 /** Finds blocks of a race that time out, or win, when their author would not expect it. */
 import { amountText, numberOf } from "../dsl/code.ts";
-import { allSteps, canBeMissing, isEventStep, isRace, partsOf } from "../dsl/global.ts";
+import { allSteps, canBeMissing, isEventStep, partsOf } from "../dsl/global.ts";
 import type { Branch, GlobalType, Race, Steps } from "../dsl/global.ts";
+import { isRace } from "../dsl/races.ts";
 import type { Risk } from "./risks.ts";
 
 export function raceRisks({ steps }: GlobalType<unknown>): readonly Risk[] {

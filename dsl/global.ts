@@ -164,10 +164,6 @@ export interface Race<Code> extends Parallel<Code> {
   readonly first: string;
 }
 
-export function isRace<Code>(step: GlobalStep<Code>): step is Race<Code> {
-  return step.verb === "parallel" && step.first !== undefined;
-}
-
 /**
  * What must be known of a nested choreography to check its call: its steps too, for the time that
  * they take and the locks that they use.
@@ -359,7 +355,9 @@ export function goesOn<Code>(step: GlobalStep<Code>): boolean {
     case "rec":
       return step.steps.every(goesOn);
     case "parallel":
-      return step.blocks[isRace(step) ? "some" : "every"]((block) => block.steps.every(goesOn));
+      return step.blocks[step.first === undefined ? "every" : "some"]((block) =>
+        block.steps.every(goesOn),
+      );
     default:
       return true;
   }
@@ -391,51 +389,4 @@ export type RolesOf = Pick<GlobalType<unknown>, "name" | "roles">;
 /** The kind of a declared role; names that objects have are no roles. */
 export function roleKind(role: string, { roles }: RolesOf): "one" | "many" | undefined {
   return Object.hasOwn(roles, role) ? roles[role] : undefined;
-}
-
-/** @param inside the loops whose `again` is not a step of the role */
-export function takesPart<Code>(
-  steps: readonly GlobalStep<Code>[],
-  role: string,
-  inside: readonly string[],
-): boolean {
-  return steps.some((step) => {
-    switch (step.verb) {
-      case "broadcast":
-        return true;
-      case "send":
-        return step.by === role || step.to === role;
-      case "collect":
-        return true;
-      case "distribute":
-        return step.by === role || step.to === role;
-      case "local":
-      case "wait":
-      case "check":
-        return step.at === role || step.at === everyone;
-      case "choice":
-        return (
-          step.by === role ||
-          step.by === everyone ||
-          step.branches.some((branch) => takesPart(branch.steps, role, inside))
-        );
-      case "rec":
-        return takesPart(step.steps, role, [...inside, step.label]);
-      case "again":
-        return !inside.includes(step.label);
-      case "parallel":
-        return step.blocks.some((block) => takesPart(block.steps, role, inside));
-      case "call":
-      case "acquire":
-      case "release":
-        return Object.values(step.roles).includes(role);
-      case "abort":
-        return true;
-    }
-  });
-}
-
-/** The roles that wait for a race's record, or write it. */
-export function rolesIn<Code>(race: Race<Code>, roles: readonly string[]): readonly string[] {
-  return roles.filter((role) => takesPart([race], role, []));
 }

@@ -1,7 +1,8 @@
 /** Who plays what in a run, also inside the choreographies that run inside. */
 import type { ProtocolError } from "../../dsl/errors.ts";
-import { allNodes, isRaceNode } from "../../dsl/projection/script.ts";
+import { allNodes } from "../../dsl/projection/script.ts";
 import type { Script } from "../../dsl/projection/script.ts";
+import { isRaceNode } from "../../dsl/projection/race-node.ts";
 import { blocksOf } from "../../runtime/event/race.ts";
 import { doubtOf } from "../../runtime/session/journal/doubt.ts";
 import type { Notice } from "../../runtime/session/observe/notices.ts";

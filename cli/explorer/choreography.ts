@@ -10,14 +10,13 @@ import {
   allSteps,
   canBeMissing,
   isEventStep,
-  isRace,
   ownerOf,
   partsOf,
   receiversOf,
   rolesAt,
-  rolesIn,
 } from "../../dsl/global.ts";
 import type { Branch, GlobalStep } from "../../dsl/global.ts";
+import { isRace, rolesIn } from "../../dsl/races.ts";
 import { knowledgeIn } from "../../dsl/knowledge.ts";
 import type { KnownWhere } from "../../dsl/knowledge.ts";
 import { isUnbounded, lengthOf, lengthUntil } from "../../dsl/length.ts";

@@ -1,7 +1,8 @@
 /** Whether what a step looks for, combines or returns is known there, and to whom it must be. */
 import { sameCode } from "../code.ts";
-import { allSteps, canBeMissing, isEventStep, isRace, receiversOf } from "../global.ts";
+import { allSteps, canBeMissing, isEventStep, receiversOf } from "../global.ts";
 import type { Broadcast, Check, GlobalStep, GlobalType, Local, Steps } from "../global.ts";
+import { isRace } from "../races.ts";
 import { knowledgeIn } from "../knowledge.ts";
 import type { KnownFacts } from "../knowledge.ts";
 import { everyone } from "../role.ts";

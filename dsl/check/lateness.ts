@@ -6,12 +6,10 @@ import {
   allSteps,
   calleesIn,
   collectorsOf,
-  isRace,
   ownerOf,
   partsOf,
   receiversOf,
   rolesAt,
-  rolesIn,
 } from "../global.ts";
 import type {
   Abort,
@@ -24,6 +22,7 @@ import type {
   Release,
   Steps,
 } from "../global.ts";
+import { isRace, rolesIn } from "../races.ts";
 import { earliestEnds } from "./earliest.ts";
 import { Lags } from "./lags.ts";
 import { problemAt } from "./problem.ts";

@@ -1,6 +1,7 @@
 /** The rules of races: one arbiter sees each block end, and any block can be stopped. */
-import { allSteps, calleesIn, goesOn, isRace, partsOf, roleKind, takesPart } from "../global.ts";
+import { allSteps, calleesIn, goesOn, partsOf, roleKind } from "../global.ts";
 import type { GlobalStep, GlobalType, Parallel, Race, Steps } from "../global.ts";
+import { isRace, takesPart } from "../races.ts";
 import { strideOf } from "../projection/race.ts";
 import { problemAt } from "./problem.ts";
 import type { Fault, Problem } from "./problem.ts";

@@ -7,11 +7,9 @@ import {
   calleesIn,
   collectorsOf,
   isEventStep,
-  isRace,
   partsOf,
   receiversOf,
   rolesAt,
-  rolesIn,
 } from "../global.ts";
 import type {
   AmountCode,
@@ -24,6 +22,7 @@ import type {
   Rec,
   Steps,
 } from "../global.ts";
+import { isRace, rolesIn } from "../races.ts";
 import { Drift } from "./drift.ts";
 import { afterEvent, afterFailure } from "./event.ts";
 import type { Timed } from "./event.ts";

@@ -33,7 +33,7 @@ import { sameCode } from "../code.ts";
 import type { SameCode } from "../code.ts";
 import { ProtocolError } from "../errors.ts";
 import type { GlobalStep, GlobalType, Parallel, Rec } from "../global.ts";
-import { takesPart, isRace } from "../global.ts";
+import { takesPart, isRace } from "../races.ts";
 import { knowledgeIn } from "../knowledge.ts";
 
 import { projectChoice } from "./choice.ts";

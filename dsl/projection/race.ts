@@ -1,6 +1,7 @@
 /** What a role's script says about a race beside its blocks. */
-import { isEventStep, isRace, ownerOf, partsOf, receiversOf } from "../global.ts";
+import { isEventStep, ownerOf, partsOf, receiversOf } from "../global.ts";
 import type { GlobalStep, Race, RolesOf, Steps } from "../global.ts";
+import { isRace } from "../races.ts";
 import type { RaceFields } from "./script.ts";
 
 /** A device writes at most this many events in one session. */

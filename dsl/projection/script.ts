@@ -203,10 +203,6 @@ export interface RaceFields<Arbiter extends string, Amount> {
 
 export type RaceNode = ForkNode<string, ScriptBranches> & RaceFields<string, AnyAmount>;
 
-export function isRaceNode(node: ScriptNode | undefined): node is RaceNode {
-  return node?.instruction === "Fork" && node.first !== undefined;
-}
-
 /** Run a nested choreography, as one of its roles. */
 export interface CallNode<L extends string, S, Players, Params, Context, Amount = AnyAmount> {
   readonly instruction: "RunSubProtocol";

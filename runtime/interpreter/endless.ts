@@ -1,6 +1,7 @@
 /** Finds the streams of a script that only a cancellation can end. */
-import { allNodes, bodiesIn, isRaceNode } from "../../dsl/projection/script.ts";
+import { allNodes, bodiesIn } from "../../dsl/projection/script.ts";
 import type { RaceNode, Script, ScriptBody, ScriptNode } from "../../dsl/projection/script.ts";
+import { isRaceNode } from "../../dsl/projection/race-node.ts";
 import { UNTIL_CANCELLED } from "../../dsl/stream.ts";
 import { blocksOf } from "../event/race.ts";
 

@@ -8,7 +8,7 @@
  */
 import { present } from "../../dsl/present.ts";
 import type { Script, ScriptNode } from "../../dsl/projection/script.ts";
-import { isRaceNode } from "../../dsl/projection/script.ts";
+import { isRaceNode } from "../../dsl/projection/race-node.ts";
 import { fromFormat0 } from "../compat/format0/script.ts";
 import { detached } from "../event/detached.ts";
 import { counted, iterationOf } from "./counts.ts";

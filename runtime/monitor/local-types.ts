@@ -1,7 +1,8 @@
 /** The local types of a session, as the monitor asks for them: who may write what at which step. */
 import { isPassed } from "../../dsl/contract.ts";
-import { allNodes, isRaceNode } from "../../dsl/projection/script.ts";
+import { allNodes } from "../../dsl/projection/script.ts";
 import type { Script, ScriptNode } from "../../dsl/projection/script.ts";
+import { isRaceNode } from "../../dsl/projection/race-node.ts";
 import { rolesPlayedBy } from "../event/session.ts";
 import { getOrMake } from "../get-or-make.ts";
 import type { Participants } from "../../dsl/role.ts";

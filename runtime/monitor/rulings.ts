@@ -1,6 +1,7 @@
 /** Checks the records of a race's arbiter. Which of two ended blocks was first, and when one timed out, only the arbiter knows. */
-import { allNodes, isRaceNode } from "../../dsl/projection/script.ts";
+import { allNodes } from "../../dsl/projection/script.ts";
 import type { RaceNode, Script } from "../../dsl/projection/script.ts";
+import { isRaceNode } from "../../dsl/projection/race-node.ts";
 import type { SignedEvent } from "../event/envelope.ts";
 import {
   blockIn,

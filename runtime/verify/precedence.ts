@@ -1,6 +1,7 @@
 /** Where one device's next moves are the same whatever the others do first, it alone may go first. */
-import { allNodes, isRaceNode } from "../../dsl/projection/script.ts";
+import { allNodes } from "../../dsl/projection/script.ts";
 import type { ScriptBody, ScriptNode } from "../../dsl/projection/script.ts";
+import { isRaceNode } from "../../dsl/projection/race-node.ts";
 import { wonStep } from "../event/race.ts";
 import type { Automaton, DeviceState, Move } from "./automaton.ts";
 import type { Condition } from "./condition.ts";

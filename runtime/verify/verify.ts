@@ -3,8 +3,9 @@
  * devices run, with all orders, crashes and timeouts. The actions of the author's are not run: a value is
  * known by where it comes from.
  */
-import { allNodes, isRaceNode } from "../../dsl/projection/script.ts";
+import { allNodes } from "../../dsl/projection/script.ts";
 import type { Script, ScriptNode } from "../../dsl/projection/script.ts";
+import { isRaceNode } from "../../dsl/projection/race-node.ts";
 import { hasUndoSteps } from "../monitor/local-types.ts";
 import { StateSearch, claims } from "./search.ts";
 import type { Claim, Reductions, SearchOptions } from "./search.ts";

@@ -1,5 +1,6 @@
 /** Runs a choreography on the simulated world, and compares with what it means. */
-import { allSteps, isRace } from "../../dsl/global.ts";
+import { allSteps } from "../../dsl/global.ts";
+import { isRace } from "../../dsl/races.ts";
 import type { Global } from "./steps.ts";
 import { Pinned } from "../../dsl/pinned.ts";
 import type { ProjectedBody } from "../../dsl/projection/local.ts";

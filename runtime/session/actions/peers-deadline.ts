@@ -3,14 +3,9 @@
  * wrote or received, so the deadline follows from the scripts and the ledger. It is thus the same for a choice and the
  * message that follows it, and after a restart. A peer that was busy or offline began later, and waits longer.
  */
-import {
-  allNodes,
-  bodiesIn,
-  isEventWait,
-  isEventWrite,
-  isRaceNode,
-} from "../../../dsl/projection/script.ts";
+import { allNodes, bodiesIn, isEventWait, isEventWrite } from "../../../dsl/projection/script.ts";
 import type { ScriptBody, ScriptNode } from "../../../dsl/projection/script.ts";
+import { isRaceNode } from "../../../dsl/projection/race-node.ts";
 import { labelOf } from "../../event/addressed.ts";
 import { wonStep, messageLabel } from "../../event/race.ts";
 import { openedStep } from "../../event/record.ts";

@@ -4,7 +4,8 @@
  * each role writes a confirmation and waits for those of its peers.
  */
 import type { Contribution } from "../../../dsl/action.ts";
-import { allNodes, isEventWait, isRaceNode } from "../../../dsl/projection/script.ts";
+import { allNodes, isEventWait } from "../../../dsl/projection/script.ts";
+import { isRaceNode } from "../../../dsl/projection/race-node.ts";
 import type { SignedEvent } from "../../event/envelope.ts";
 import { wonStep } from "../../event/race.ts";
 import { abortedStep, completedStep, openedStep } from "../../event/record.ts";

@@ -1,6 +1,7 @@
 /** What a role has left to do after the last message that it is known to have sent, read from its script alone. The peers' table uses this. */
-import { bodiesIn, isRaceNode } from "../../../dsl/projection/script.ts";
+import { bodiesIn } from "../../../dsl/projection/script.ts";
 import type { RaceNode, Script, ScriptBody, ScriptNode } from "../../../dsl/projection/script.ts";
+import { isRaceNode } from "../../../dsl/projection/race-node.ts";
 import { wonStep } from "../../event/race.ts";
 
 export interface Remaining {

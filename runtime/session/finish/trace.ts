@@ -11,7 +11,8 @@ import type {
   ScriptBody,
   ScriptNode,
 } from "../../../dsl/projection/script.ts";
-import { allNodes, isEventWait, isEventWrite, isRaceNode } from "../../../dsl/projection/script.ts";
+import { allNodes, isEventWait, isEventWrite } from "../../../dsl/projection/script.ts";
+import { isRaceNode } from "../../../dsl/projection/race-node.ts";
 import { isStep } from "../../../dsl/projection/turns.ts";
 import { UNTIL_CANCELLED } from "../../../dsl/stream.ts";
 import type { SignedEvent } from "../../event/envelope.ts";

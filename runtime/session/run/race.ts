@@ -3,7 +3,8 @@
  * Every role stops the other blocks as soon as it has such a record, and leaves once it has finished its part of the winner.
  */
 import { ProtocolError } from "../../../dsl/errors.ts";
-import { allNodes, isRaceNode } from "../../../dsl/projection/script.ts";
+import { allNodes } from "../../../dsl/projection/script.ts";
+import { isRaceNode } from "../../../dsl/projection/race-node.ts";
 import { blockIn, blocksOf, lostStep, RaceLost, RaceWon, wonStep } from "../../event/race.ts";
 import { membersOf } from "../../event/session.ts";
 import { delaysOf } from "../../interpreter/amount.ts";

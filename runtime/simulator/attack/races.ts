@@ -1,6 +1,7 @@
 /** Mutations of an arbiter: it names a winner too early, or names two. */
-import { allNodes, isRaceNode } from "../../../dsl/projection/script.ts";
+import { allNodes } from "../../../dsl/projection/script.ts";
 import type { RaceNode, Script } from "../../../dsl/projection/script.ts";
+import { isRaceNode } from "../../../dsl/projection/race-node.ts";
 import { blockIn, blocksOf, RaceWon, wonStep } from "../../event/race.ts";
 import { aside, pause, replaced } from "../edit.ts";
 import { secondHalf } from "./liar.ts";

@@ -1,7 +1,8 @@
 /** The branches and timeouts of a protocol, and which of them a run has reached. */
 import * as v from "valibot";
-import { allNodes, changedBody, isEventWait, isRaceNode } from "../../../dsl/projection/script.ts";
+import { allNodes, changedBody, isEventWait } from "../../../dsl/projection/script.ts";
 import type { Script, ScriptNode } from "../../../dsl/projection/script.ts";
+import { isRaceNode } from "../../../dsl/projection/race-node.ts";
 import type { SignedEvent } from "../../event/envelope.ts";
 import { readRecord } from "../../event/record.ts";
 import type { ScriptsByRole } from "../../monitor/local-types.ts";

@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { isRaceNode } from "../../../dsl/projection/script.ts";
+import { isRaceNode } from "../../../dsl/projection/race-node.ts";
 
 import { verify } from "../../../runtime/verify/verify.ts";
 import type { VerifyOptions } from "../../../runtime/verify/verify.ts";

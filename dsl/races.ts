@@ -1,0 +1,54 @@
+/** Queries about races. They are not in `global.ts`, whose exports are all public. */
+import type { GlobalStep, Race } from "./global.ts";
+import { everyone } from "./role.ts";
+
+export function isRace<Code>(step: GlobalStep<Code>): step is Race<Code> {
+  return step.verb === "parallel" && step.first !== undefined;
+}
+
+/** @param inside the loops whose `again` is not a step of the role */
+export function takesPart<Code>(
+  steps: readonly GlobalStep<Code>[],
+  role: string,
+  inside: readonly string[],
+): boolean {
+  return steps.some((step) => {
+    switch (step.verb) {
+      case "broadcast":
+        return true;
+      case "send":
+        return step.by === role || step.to === role;
+      case "collect":
+        return true;
+      case "distribute":
+        return step.by === role || step.to === role;
+      case "local":
+      case "wait":
+      case "check":
+        return step.at === role || step.at === everyone;
+      case "choice":
+        return (
+          step.by === role ||
+          step.by === everyone ||
+          step.branches.some((branch) => takesPart(branch.steps, role, inside))
+        );
+      case "rec":
+        return takesPart(step.steps, role, [...inside, step.label]);
+      case "again":
+        return !inside.includes(step.label);
+      case "parallel":
+        return step.blocks.some((block) => takesPart(block.steps, role, inside));
+      case "call":
+      case "acquire":
+      case "release":
+        return Object.values(step.roles).includes(role);
+      case "abort":
+        return true;
+    }
+  });
+}
+
+/** The roles that wait for a race's record, or write it. */
+export function rolesIn<Code>(race: Race<Code>, roles: readonly string[]): readonly string[] {
+  return roles.filter((role) => takesPart([race], role, []));
+}
