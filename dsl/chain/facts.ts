@@ -195,7 +195,7 @@ export type LabelOfResult<
   Views extends string,
   Shared,
   L extends string,
-  Declared,
+  Declared = unknown,
 > = Rest extends Ended
   ? [L] extends [Nothing]
     ? L

@@ -254,14 +254,18 @@ interface Passer<G, Role extends string> extends Contract<G> {
   readonly passed: LabelIfPassed<SitesOf<G>, Role>;
 }
 
-interface AnyPasser {
+/** What a context is cut from. */
+interface RoleFacts {
   readonly name: string;
   readonly own: unknown;
   readonly parts: unknown;
   readonly declared: unknown;
   readonly role: string;
-  readonly contract: unknown;
   readonly uncounted: unknown;
+}
+
+interface AnyPasser extends RoleFacts {
+  readonly contract: unknown;
   readonly byLabel: { readonly [label: string]: AnySite };
   readonly passed: unknown;
 }
@@ -271,11 +275,11 @@ type SiteAt<L, P extends AnyPasser> = P["byLabel"][L & string];
 
 /** The actions of one role of `G`, by label. */
 export type ActionsOfRole<Role extends string, G> = {
-  readonly [L in keyof Passer<G, Role>["labels"]]: Action<Role, L, G>;
+  readonly [L in keyof Passer<G, Role>["labels"]]: ActionAt<Role, L, G>;
 };
 
 /** A role's entry for one step. */
-export type Action<Role extends string, L, G> =
+export type ActionAt<Role extends string, L, G> =
   Passer<G, Role> extends infer P extends AnyPasser
     ? SiteAt<L, P> extends infer S extends AnySite
       ? S["step"]["verb"] extends "call"
@@ -323,9 +327,9 @@ type OtherEntry<S extends AnySite, Role extends string, L, G> = [
   ?
       | BeforeEmpty<ValuesKnownTo<Role, L, G>>
       | ActionParts<unknown, Role, L, G>
-      | (IsReceiver<S["step"], Role> extends true ? OnlyCheck<"", Role, L, G> : never)
+      | (IsReceiver<S["step"], Role> extends true ? AcceptOnly<"", Role, L, G> : never)
   : IsReceiver<S["step"], Role> extends true
-    ? OnlyCheck<
+    ? AcceptOnly<
         `${WhyNoAction<S["step"], Role>}: remove this action, or write { accept }`,
         Role,
         L,
@@ -344,7 +348,7 @@ type WhyNoAction<Step extends AnyStep, Role> = Step["by"] extends Role | Everyon
   : `'${Step["label"]}' is a step of ${Step["by"] & string}`;
 
 /** A role's entry for a step at which it only receives. */
-export interface OnlyCheck<_Sentence extends string, Role extends string, L, G> {
+export interface AcceptOnly<_Sentence extends string, Role extends string, L, G> {
   /** This role's private check of each event that it receives at this step. */
   readonly accept: CheckAt<Role, L, G>;
   readonly run?: never;
@@ -445,21 +449,21 @@ type Absent<Labels extends PropertyKey> = { readonly [L in Labels]?: undefined }
 
 type KeysIn<All> = All extends unknown ? keyof All : never;
 
-type FactsAt<S, P extends AnyPasser> = S extends AnySite
+type FactsAt<S, P extends RoleFacts> = S extends AnySite
   ? KnownBefore<S["scope"]["part"], P, S["before"] & keyof KnownIn<S["scope"]["part"], P>>
   : never;
 
 /** As `Pick`, without the facts themselves as an argument. */
-type KnownBefore<Part, P extends AnyPasser, Labels extends keyof KnownIn<Part, P>> = {
+type KnownBefore<Part, P extends RoleFacts, Labels extends keyof KnownIn<Part, P>> = {
   readonly [L in Labels]: KnownIn<Part, P>[L];
 };
 
-type KnownIn<Part, P extends AnyPasser> = At<At<P["parts"], Part>, P["role"]>;
+type KnownIn<Part, P extends RoleFacts> = At<At<P["parts"], Part>, P["role"]>;
 
 /** From any entry of a role's actions, what the role knows at the end of each chain. */
 export type KnownByEntry<Entry> = Entry extends
   | ActionParts<infer _Answer, infer Role, infer _Label, infer G>
-  | OnlyCheck<string, infer Role, infer _Label, infer G>
+  | AcceptOnly<string, infer Role, infer _Label, infer G>
   ? KnownInParts<Passer<G, Role>>
   : never;
 
@@ -469,7 +473,7 @@ type KnownInParts<P extends AnyPasser> = {
 
 type Earlier<Values, Before> = Pick<Values, Before & keyof Values>;
 
-type TurnAt<In extends AnyScope, P extends AnyPasser> = [In["loop"]] extends [never]
+type TurnAt<In extends AnyScope, P extends RoleFacts> = [In["loop"]] extends [never]
   ? unknown
   : [`${P["name"]} ${P["role"]} ${In["loop"] & string}` & P["uncounted"]] extends [never]
     ? ToldOf<In["turn"], keyof At<At<P["declared"], "~inner">, P["role"]>>
@@ -494,3 +498,31 @@ type AnswerAt<Step extends AnyStep, Declared> = Step extends {
 
 type FirstLabels<Parts> =
   Parts extends Snoc<infer Init, { readonly label: infer L }> ? L | FirstLabels<Init> : never;
+
+/** `ActionReturning` as release 0.2 wrote it, for the programs and declaration files that name it. */
+export type Action<
+  _Sentence extends string,
+  Context,
+  Answer,
+  S extends AnySite,
+  P extends RoleFacts,
+> =
+  | Run<Context, Answer>
+  | {
+      readonly run: Run<Context, Answer>;
+      readonly accept?: IsReceiver<S["step"], P["role"]> extends true
+        ? OnlyCheck<"", S, P>["accept"]
+        : `${P["role"]} receives nothing at '${S["step"]["label"]}': leave accept out`;
+      readonly undo?: (answer: Answer, call: Undone) => unknown;
+    };
+
+/** The same for `AcceptOnly`. */
+export interface OnlyCheck<_Sentence extends string, S extends AnySite, P extends RoleFacts> {
+  readonly accept: CheckOf<
+    At<P["declared"], S["step"]["label"]>,
+    S["step"]["label"],
+    P["own"] & TurnAt<S["scope"], P> & FactsAt<S, P>
+  >;
+  readonly run?: never;
+  readonly undo?: never;
+}
