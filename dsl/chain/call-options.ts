@@ -4,13 +4,15 @@ import type { WithMember } from "../call-marks.ts";
 import type { AnyFacts, HeadType } from "../global-type.ts";
 import type { SessionRest } from "../session/expect-type.ts";
 
-/** `Players` are the caller's roles that take part. */
-export interface EachOptions<H extends HeadType, Rest extends SessionRest, Players, Each> {
+/** `Players` are the caller's roles that take part. `Fault` is why the callee allows no `each`, or `never`. */
+export interface EachOptions<H extends HeadType, Rest extends SessionRest, Players, Each, Fault> {
   /** A family in `roles`. Each of its members gets a session of its own, and all of those run concurrently. */
   readonly each?: Each extends Players & H["families"]
     ? [Players] extends [Each]
       ? `no other role collects the sessions of '${Each}': give the callee one, or leave each out`
-      : Each
+      : [Fault] extends [never]
+        ? Each
+        : Fault
     : `each names a family in roles, and '${Each & string}' is none`;
   /** With `each`: how many of the sessions must complete. The others are then aborted. */
   readonly atLeast?: OnlyWithEach<Each, H["amount"] | "all">;

@@ -17,6 +17,7 @@ import type { Everyone } from "../role.ts";
 import type { SessionRest } from "../session/expect-type.ts";
 import type { EachOptions, InputsOption, MemberResults } from "./call-options.ts";
 import type { Chain, ExpectedLabel } from "./chain.ts";
+import type { CommitMark } from "./commits.ts";
 import type { AgreedContext, Audience, Nothing } from "./facts.ts";
 import type { Halted } from "./halted.ts";
 import type { CallOptions, LockOptions, OptionsOf } from "./options.ts";
@@ -137,6 +138,12 @@ type Undeclared<Here, There> = {
       : K;
 }[keyof There];
 
+/** Why `G` cannot be called with `onAbort` or `each`; `never` if it can. */
+type CommitFault<G> =
+  "commits" extends CommitMark<G>
+    ? `the session can continue without this call, so '${HeadOf<G>["name"]}' cannot commit: move commits to a message after the call`
+    : never;
+
 /** The label of a call, where what is called finds its locks free and its devices fit; otherwise what to do. */
 type CallLabel<
   H extends HeadType,
@@ -205,10 +212,12 @@ export interface CallVerb<
         ParamsOf<G>,
         PlayersContext<H, Facts, Views, M> & WithMember<Each>,
         [Each] extends [never]
-          ? Rest["late"]
+          ? Rest["late"] extends "absent"
+            ? FaultOr<CommitFault<G>, "absent">
+            : Rest["late"]
           : "a call with each already continues without a session that fails: leave onAbort out"
       > &
-      EachOptions<H, Rest, M[keyof M], Each> &
+      EachOptions<H, Rest, M[keyof M], Each, CommitFault<G>> &
       InputsOption<H, Facts, M[keyof M], Brought<HeadOf<G>["own"]>, Each, Fed, Inputs>,
   ): L extends Rest[[Each] extends [never] ? "called" : "star"]
     ? Chain<
@@ -221,7 +230,7 @@ export interface CallVerb<
         Views | ([Each] extends [never] ? Rest["missing"] : L),
         StepAfter<
           Steps,
-          CallStep<L, HeadOf<G>, M, Rest["option"] | CallMarks<Each, Fed, Inputs>>,
+          CallStep<L, HeadOf<G>, M, Rest["option"] | CallMarks<Each, Fed, Inputs> | CommitMark<G>>,
           IfContract<G>
         >,
         Declared &
@@ -272,7 +281,7 @@ export interface AcquireVerb<
         Rest["next"],
         Facts & Fact<Audience<H, M[keyof M]>, LabelOfCall<G, L>, ResultOf<G>>,
         Views,
-        StepAfter<Steps, CallStep<L, HeadOf<G>, M, never>, IfContract<G>>,
+        StepAfter<Steps, CallStep<L, HeadOf<G>, M, CommitMark<G>>, IfContract<G>>,
         Declared & Known<L, ResultOf<G>> & LocksCalled<Open, DeclaredOf<G>> & LockUse<Open, Lock>,
         Open | HeldLock<Lock> | LockHolder<Lock, Single<HolderOf<G, M> & H["ones"]>>
       >
@@ -319,7 +328,7 @@ export interface ReleaseVerb<
         Rest["next"],
         Facts & Fact<Audience<H, M[keyof M]>, LabelOfCall<G, L>, ResultOf<G>>,
         Views,
-        StepAfter<Steps, CallStep<L, HeadOf<G>, M, never>, IfContract<G>>,
+        StepAfter<Steps, CallStep<L, HeadOf<G>, M, CommitMark<G>>, IfContract<G>>,
         Declared & Known<L, ResultOf<G>> & LocksCalled<Open, DeclaredOf<G>> & LockUse<never, Lock>,
         Exclude<Open, HeldLock<Lock> | LockHolder<Lock, string>>
       >

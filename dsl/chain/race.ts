@@ -1,7 +1,8 @@
 /** Type level: the rules of races, which `check/races.ts` applies by value. */
-import type { SimpleStep, Snoc, StepsPart } from "../global-type.ts";
+import type { SimpleStep, Snoc } from "../global-type.ts";
 import type { ActsIn } from "../projection/project-type.ts";
 import type { SessionRest } from "../session/expect-type.ts";
+import type { BodiesOf, CommitLabels } from "./commits.ts";
 import type { UsedLock } from "./locks.ts";
 import type { DeclaredIn, StepsIn } from "./parts.ts";
 
@@ -55,16 +56,6 @@ type LastSteps<Steps> =
       : LastSteps<BodiesOf<Last>>
     : never;
 
-/** The lists of steps directly inside a step, as a union. */
-type BodiesOf<Step> = Step extends { readonly steps: infer Body }
-  ? Body
-  : Step extends { readonly branches: infer Parts } | { readonly blocks: infer Parts }
-    ? PartBodies<Parts>
-    : never;
-
-type PartBodies<Parts> =
-  Parts extends Snoc<infer Init, StepsPart<string, infer Steps>> ? Steps | PartBodies<Init> : never;
-
 type Locking<Declared> = Declared extends unknown ? LockFault<keyof Declared> : never;
 
 type LockFault<Name> =
@@ -72,19 +63,5 @@ type LockFault<Name> =
     ? `a block that can lose its race uses the lock '${Lock}': take it before or after the race`
     : never;
 
-type Committing<Steps, Found = never> =
-  Steps extends Snoc<infer Init, infer Step>
-    ? Committing<
-        Init,
-        Found | (Step extends SimpleStep ? CommitFault<Steps> : Committing<BodiesOf<Step>>)
-      >
-    : Found;
-
-type CommitFault<Steps> = Steps extends {
-  readonly beside: infer Given extends string;
-  readonly last: { readonly label: infer L extends string };
-}
-  ? "commits" extends Given
-    ? `'${L}' commits in a block that can lose its race: move it before or after the race`
-    : never
-  : never;
+type Committing<Steps> =
+  `'${CommitLabels<Steps>}' commits in a block that can lose its race: move it before or after the race`;
