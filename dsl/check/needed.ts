@@ -6,7 +6,8 @@ const ofEvent = {
   to: "to, the role that receives",
   atLeast: "atLeast, the number of members to wait for",
   within: "within, its deadline, or give the head a within for all steps",
-  payload: "a schema or an event, as the type of its payload",
+  payload:
+    "a schema or an event, as the type of its payload (payload takes a function, not a schema)",
   onTimeout: "onTimeout: 'absent', since the session marks the step with '?'",
 } as const;
 

@@ -35,7 +35,7 @@ const inContract: readonly Edit[] = [
     "schema-as-payload",
     "schema: z.object({ cents",
     "payload: z.object({ cents",
-    "add a schema or an event",
+    "add a schema or an event, as the type of its payload (payload takes a function",
     '.broadcast("Quote"',
   ],
   ["by-for-at", 'at: "bank"', 'by: "bank"', "'by' is not an option of local: write at"],
