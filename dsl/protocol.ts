@@ -68,8 +68,9 @@ export type ProtocolOf<G, Uncounted extends string = never> = ProtocolWith<
 /**
  * What `returns` gives. A call that gets it in place of its protocol is refused, and still infers the protocol's types,
  * so that the functions in its options give no further errors. `in out` spares the compiler from comparing those types.
+ * The name begins that error, long before its advice.
  */
-export interface WholeChoreography<
+export interface ChoreographyNotProtocol<
   in out H extends HeadType,
   in out Facts,
   in out Steps,

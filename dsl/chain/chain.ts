@@ -27,7 +27,7 @@ import type {
 } from "../global-type.ts";
 import type { LackingOf, SharedWithout } from "../check/needed.ts";
 import type { AnySchema } from "../hints.ts";
-import type { WholeChoreography } from "../protocol.ts";
+import type { ChoreographyNotProtocol } from "../protocol.ts";
 import type { Everyone } from "../role.ts";
 import type { SessionRest } from "../session/expect-type.ts";
 import type { AcquireVerb, CallVerb, ReleaseVerb } from "./call-verbs.ts";
@@ -475,5 +475,5 @@ export interface Chain<
           ? Offered<Facts, Views>
           : LastLabel<Steps, H, Open, LabelOfResult<Rest, Views, Facts[Everyone], L, Declared>>)
       | (L & null),
-  ): WholeChoreography<H, Facts, Steps, Declared, L>;
+  ): ChoreographyNotProtocol<H, Facts, Steps, Declared, L>;
 }
