@@ -1,5 +1,5 @@
 /** Hosts with one outcome rule end a story in the same way. */
-import { chargesOf } from "./bank.ts";
+import { chargesOf, lossesOf } from "./bank.ts";
 import type { History } from "./history.ts";
 import type { Rule } from "./stages/stage.ts";
 import { clientsOf, devicesOf, isServerLate, rolesOf } from "./story.ts";
@@ -70,7 +70,7 @@ function outcomeOf(story: Story, history: History): ReadonlyMap<string, string> 
     const end = history.has("completed", device) ? "completed" : "failed";
     outcome.set(device, history.isWaiting(device) ? "waiting" : end);
   }
-  for (const { name, device, state } of chargesOf(story, history))
+  for (const { name, device, state } of [...chargesOf(story, history), ...lossesOf(story, history)])
     if (device !== gone) outcome.set(name, state);
   return outcome;
 }

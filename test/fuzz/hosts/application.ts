@@ -5,7 +5,7 @@ import type { Prompt } from "../../../index.ts";
 import { doubtOf } from "../../../runtime/index.ts";
 import type { Notice, Orphan } from "../../../runtime/index.ts";
 import type { Step } from "./contract.ts";
-import { isRival, withRivals } from "./contract.ts";
+import { isRival, lostSteps, pathOf, withRivals } from "./contract.ts";
 import { History, answerOf } from "./history.ts";
 import type { Fact } from "./history.ts";
 import { RETRY_DELAY, hasEffect, isDirected } from "./story.ts";
@@ -55,6 +55,11 @@ export class Application {
     this.story = story;
   }
 
+  isLosingRival(step: Step): boolean {
+    const { contract } = this.story;
+    return isRival(contract, step) && !pathOf(contract).includes(step);
+  }
+
   /** The option `actions` for these roles. */
   actions(roles: readonly string[], processOf: (self: string) => Process): object {
     const { contract, asked, undone, flaky } = this.story;
@@ -76,7 +81,7 @@ export class Application {
     });
     const entries = (role: string) =>
       withRivals(contract)
-        .filter((step) => step.by === role || (step.to.includes(role) && !isRival(contract, step)))
+        .filter((step) => step.by === role || (step.to.includes(role) && !this.isLosingRival(step)))
         .map((step) => [step.label, step.by === role ? own(step) : check(step, role)]);
     return Object.fromEntries(roles.map((role) => [role, Object.fromEntries(entries(role))]));
   }
@@ -166,13 +171,16 @@ export class Process {
         this.record({ kind: "stumbled", step });
         throw new Error("busy");
       }
-      const throws = this.#isFault("throws", step);
+      const upset = story.contract.race?.upset;
+      const throws =
+        this.#isFault("throws", step) || (upset?.at === step && upset.action === "throws");
       this.record({ kind: throws ? "threw" : "answered", step });
       if (throws) throw new Error("out of stock");
       return answer;
     };
-    if (isRival(story.contract, step))
-      return step.once ? finish() : this.#hold(step, context.signal);
+    if (isRival(story.contract, step) && step.once) return finish();
+    this.#watch(step, context.signal);
+    if (this.#app.isLosingRival(step)) return new Promise(() => undefined);
     const turn = () => new Promise<void>((resolve) => this.#await(step, resolve)).then(finish);
     const fetched = story.fetching.includes(step) ? this.#fetch(step, context.signal) : undefined;
     if (isDirected(story, step)) return fetched?.then(turn) ?? turn();
@@ -195,9 +203,13 @@ export class Process {
   }
 
   /** Until something that depends on an answer is sent, a crash may lose it, and the next call is no replay. */
-  #hasSentSince({ label }: Step, role: string): boolean {
+  #hasSentSince(since: Step, role: string): boolean {
+    const { contract } = this.#app.story;
+    const follows = (step: Step): boolean =>
+      step.label >= since.label &&
+      !(isRival(contract, step) && lostSteps(contract).includes(since));
     const sent = this.#app.history.all("delivered", this.#device);
-    return sent.some(({ step }) => step?.by === role && step.label >= label);
+    return sent.some(({ step }) => step?.by === role && follows(step));
   }
 
   #replay(same: unknown, other: unknown): unknown {
@@ -224,7 +236,8 @@ export class Process {
   show(prompt: Prompt): void {
     const step = this.#step(prompt.step);
     this.record({ kind: "started", step, key: (prompt.context as Context).idempotencyKey });
-    if (isRival(this.#app.story.contract, step)) return void this.#hold(step, prompt.signal);
+    this.#watch(step, prompt.signal);
+    if (this.#app.isLosingRival(step)) return;
     const answer = (): void =>
       void prompt.answer(answerOf(this.#device, step)).then(
         () => this.record({ kind: "answered", step }),
@@ -235,11 +248,13 @@ export class Process {
     prompt.signal.addEventListener("abort", () => this.#app.calls.delete(call));
   }
 
-  /** Never answers. */
-  #hold(step: Step, signal: AbortSignal): Promise<never> {
+  /** Records the signal of the step at which a block loses. */
+  #watch(step: Step, signal: AbortSignal): void {
+    const { race } = this.#app.story.contract;
+    if (step !== (race?.upset?.at ?? race?.rival[1])) return;
     const record = (): void => this.record({ kind: "interrupted", step });
     if (signal.aborted) record();
-    return new Promise(() => signal.addEventListener("abort", record));
+    signal.addEventListener("abort", record);
   }
 
   #await(step: Step, finish: () => void): Call {

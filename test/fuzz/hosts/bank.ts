@@ -1,5 +1,5 @@
 /** A bank's view of a history: each `once` action is a charge, which stands unless it is refunded or reported. */
-import { FAMILY, isDispensable, precedes } from "./contract.ts";
+import { FAMILY, isDispensable, lostSteps, pathOf, precedes } from "./contract.ts";
 import type { Step } from "./contract.ts";
 import type { History } from "./history.ts";
 import type { Rule } from "./stages/stage.ts";
@@ -32,19 +32,37 @@ export interface Play {
   readonly history: History;
   readonly rule: Rule;
   readonly charges: readonly Charge[];
+  /** The charges of a main block that lost. */
+  readonly losses: readonly Charge[];
   /** The devices that have not left for good. */
   readonly present: readonly string[];
 }
 
 export const SETTLEMENTS = ["undone", "orphaned", "kept elsewhere"] as const;
 
-export function chargesOf(story: Story, history: History): readonly Charge[] {
+export function lossesOf(story: Story, history: History): readonly Charge[] {
+  return chargesOf(story, history, lostSteps(story.contract));
+}
+
+/** When the arbiter had the rival's message, if it ever did. */
+export function upsetTime({ contract: { race } }: Story, history: History): number | undefined {
+  if (race === undefined) return undefined;
+  const [, message] = race.rival;
+  return history.all(message.by === race.arbiter ? "answered" : "delivered", undefined, message)[0]
+    ?.time;
+}
+
+export function chargesOf(
+  story: Story,
+  history: History,
+  steps = pathOf(story.contract),
+): readonly Charge[] {
   const isCharged = (device: string, step: Step): boolean =>
     history.has("answered", device, step) ||
     (history.has("started", device, step) &&
       !story.asked.includes(step) &&
       !history.has("threw", device, step));
-  return story.contract.steps
+  return steps
     .filter((step) => hasEffect(story, step))
     .flatMap((step) => playersOf(story, step.by).map((device) => ({ device, step })))
     .filter(({ device, step }) => isCharged(device, step))
@@ -64,6 +82,7 @@ function stateOf(story: Story, history: History, device: string, step: Step): Ch
   const mayBeFinal = story.contract.steps.some(
     (point) =>
       point.commits === true &&
+      !lostSteps(story.contract).includes(step) &&
       history.has("answered", undefined, point) &&
       precedes(story.contract, step, point, false),
   );
@@ -87,7 +106,7 @@ export function mayFailInPart(story: Story, device: string): boolean {
 
 /** A message that the session needs and that was never written: the goods did not come. */
 export function missingGoods(story: Story, history: History): Step | undefined {
-  return story.contract.steps.find((step) => {
+  return pathOf(story.contract).find((step) => {
     const sent = playersOf(story, step.by).map((device) => history.has("answered", device, step));
     if (step.isOptional) return step.verb === "collect" && !sent.some(Boolean);
     return step.verb !== "local" && !sent.every(Boolean);

@@ -27,12 +27,36 @@ export interface Contract {
   readonly race?: Race;
 }
 
-/** Some of the contract's steps race against a rival block, which has a side effect and then a message that is never sent. */
+/** Some of the contract's steps race against a rival block, which has a side effect and then a message. Only an upset sends that. */
 interface Race {
   readonly arbiter: string;
-  readonly winner: readonly Step[];
-  readonly rival: readonly [effect: Step, unsent: Step];
+  readonly main: readonly Step[];
+  readonly rival: readonly [effect: Step, message: Step];
   readonly isRivalFirst: boolean;
+  /** A story adds it. The contract's text does not depend on it. */
+  readonly upset?: Upset;
+}
+
+/** The rival wins while this step of the main block has its action running, or its prompt open. */
+export interface Upset {
+  readonly at: Step;
+  /** What that action does once it has lost. One that lingers answers when its role no longer waits to undo it first. */
+  readonly action: "answers" | "lingers" | "throws";
+}
+
+/** The main block, if it loses. */
+export function lostSteps({ race }: Contract): readonly Step[] {
+  return race?.upset === undefined ? [] : race.main;
+}
+
+/** The steps that a completed session has continued with. */
+export function pathOf(contract: Contract): readonly Step[] {
+  return playedSteps(contract).filter((step) => !lostSteps(contract).includes(step));
+}
+
+function playedSteps({ steps, race }: Contract): readonly Step[] {
+  if (race?.upset === undefined) return steps;
+  return steps.flatMap((step) => (step === race.main.at(-1) ? [step, ...race.rival] : step));
 }
 
 export function isRival({ race }: Contract, step: Step): boolean {
@@ -81,30 +105,29 @@ function withRace(contract: Contract): Contract {
       steps
         .slice(0, end + 1)
         .flatMap((_, start) =>
-          seeing(last).map((arbiter) => ({ arbiter, winner: steps.slice(start, end + 1) })),
+          seeing(last).map((arbiter) => ({ arbiter, main: steps.slice(start, end + 1) })),
         ),
     )
-    .filter(({ winner }) =>
-      winner.every(({ commits, isOptional }) => commits !== true && !isOptional),
-    );
+    .filter(({ main }) => main.every(({ commits, isOptional }) => commits !== true && !isOptional));
   if (![2, 3].includes(seed % 7) || required.length < 2 || ways.length === 0) return contract;
-  const { arbiter, winner } = pick(chance, ways);
+  const { arbiter, main } = pick(chance, ways);
   const other = pick(
     chance,
     required.filter((role) => role !== arbiter),
   );
-  const message = (label: string, by: string): Step => ({
-    label,
+  // Labels give the order of steps.
+  const message = (suffix: string, by: string): Step => ({
+    label: `${main.at(-1)?.label}${suffix}`,
     verb: "send",
     by,
     to: [by === other ? arbiter : other],
     once: false,
     isOptional: false,
   });
-  const first = { ...message("X", pick(chance, [arbiter, other])), once: true };
+  const first = { ...message("x", pick(chance, [arbiter, other])), once: true };
   const effect: Step = chance.happens(0.5) ? first : { ...first, verb: "local", to: [] };
-  const rival = [effect, message("Y", pick(chance, [effect.by, ...effect.to]))] as const;
-  return { ...contract, race: { arbiter, winner, rival, isRivalFirst: chance.happens(0.5) } };
+  const rival = [effect, message("y", pick(chance, [effect.by, ...effect.to]))] as const;
+  return { ...contract, race: { arbiter, main, rival, isRivalFirst: chance.happens(0.5) } };
 }
 
 /** For two contracts in seven. It has its own `Chance`, so the other draws of a seed do not depend on it. */
@@ -121,20 +144,26 @@ function withCommits(seed: number, steps: readonly Step[]): readonly Step[] {
 /**
  * Whether a chain of messages leads from the first step to the second, or they are the same.
  *
- * @param isCertain whether the chain must do without optional messages
+ * @param isCertain whether the chain must do without optional messages, and those of a block that lost
  */
 export function precedes(
-  { steps, race }: Contract,
+  contract: Contract,
   first: Step,
   second: Step,
   isCertain: boolean,
 ): boolean {
+  const { race } = contract;
+  const cut = race?.upset?.at.label ?? "";
+  const steps = playedSteps(contract).filter(
+    (step) => !lostSteps(contract).includes(step) || (!isCertain && step.label < cut),
+  );
+  const last = (race?.upset === undefined ? race?.main : race.rival)?.at(-1);
   const informed = new Set([first.by]);
   for (const step of steps.slice(steps.indexOf(first), steps.indexOf(second))) {
     if (informed.has(step.by) && !(isCertain && step.isOptional))
       for (const role of step.to) informed.add(role);
-    if (race?.winner.at(-1) !== step || !informed.has(race.arbiter)) continue;
-    for (const { by, to } of [...race.winner, ...race.rival])
+    if (race === undefined || step !== last || !informed.has(race.arbiter)) continue;
+    for (const { by, to } of [...race.main, ...race.rival])
       for (const role of [by, ...to]) informed.add(role);
   }
   return first.label <= second.label && informed.has(second.by);
@@ -157,7 +186,7 @@ function nextStep(chance: Chance, roles: readonly string[], before: readonly Ste
 /** The step whose payload is the result, if there is one. */
 export function resultStep({ steps, race }: Contract): Step | undefined {
   return steps.findLast(
-    (step) => step.verb === "broadcast" && !step.isOptional && race?.winner.includes(step) !== true,
+    (step) => step.verb === "broadcast" && !step.isOptional && race?.main.includes(step) !== true,
   );
 }
 
@@ -192,11 +221,11 @@ function partsOf({ steps, race }: Contract): readonly (readonly [string, string]
   const callOf = (step: Step): string =>
     `.${step.verb}("${step.label}", { ${optionsOf(step, steps).join(", ")} })`;
   return steps.flatMap((step) => {
-    if (race?.winner.includes(step) !== true) return [[notationOf(step), callOf(step)] as const];
-    if (step !== race.winner[0]) return [];
+    if (race?.main.includes(step) !== true) return [[notationOf(step), callOf(step)] as const];
+    if (step !== race.main[0]) return [];
     const blocks: (readonly Step[])[] = race.isRivalFirst
-      ? [race.rival, race.winner]
-      : [race.winner, race.rival];
+      ? [race.rival, race.main]
+      : [race.main, race.rival];
     const bodies = blocks.map(
       (block) => `${block[0]?.label}: (b) => b${block.map(callOf).join("")}`,
     );

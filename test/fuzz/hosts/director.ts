@@ -4,8 +4,10 @@
  */
 import { Application } from "./application.ts";
 import type { Call } from "./application.ts";
+import { upsetTime } from "./bank.ts";
 import type { Deal } from "./compile.ts";
-import { WITHIN } from "./contract.ts";
+import { WITHIN, pathOf } from "./contract.ts";
+import type { Step } from "./contract.ts";
 import type { History } from "./history.ts";
 import type { Host, Stage } from "./stages/stage.ts";
 import { RETRY_DELAY, SERVER, clientsOf, devicesOf, incidentsOf, isServerLate } from "./story.ts";
@@ -16,6 +18,10 @@ const RECONNECT = 6;
 const GRACE = 25;
 const LONGEST_STALL = 610;
 const ALL_DEADLINES = 8 * WITHIN;
+/** Longer than a role waits for a running action before it undoes earlier steps. */
+const LINGER = 45;
+/** For a stored session that wakes: it may wait for its old lease, or ten seconds for replayed functions. */
+const CATCH_UP = 12;
 
 export async function play(story: Story, protocol: Deal, host: Host): Promise<History> {
   const app = new Application(story);
@@ -57,7 +63,7 @@ class Director {
   async #playOut(): Promise<void> {
     const { story, history } = this.#app;
     await this.#answerCalls(GRACE, () => this.#waiting().length === 0);
-    if (story.isImpatient && history.has("answered", undefined, story.contract.steps.at(-1)))
+    if (story.isImpatient && history.has("answered", undefined, pathOf(story.contract).at(-1)))
       for (const device of this.#waiting())
         if (clientsOf(story).includes(device)) await this.#cancel(device);
     await this.#answerCalls(ALL_DEADLINES, () => this.#waiting().length === 0);
@@ -67,10 +73,18 @@ class Director {
   /** Until no call has come for so many seconds, or the condition holds. */
   async #answerCalls(seconds: number, until = () => false): Promise<void> {
     for (;;) {
-      await this.#pass(seconds, () => this.#nextCall() !== undefined || until());
+      // A stage's clock jumps from timer to timer, and a lingering action has none.
+      const due = this.#lingersUntil();
+      await this.#pass(
+        due === undefined ? seconds : due - this.#stage.now(),
+        () => this.#nextCall() !== undefined || this.#lingersUntil() !== due || until(),
+      );
       const call = this.#nextCall();
+      if (call === undefined && this.#lingersUntil() !== due) continue;
       if (call === undefined) return;
-      const incident = [...this.#incidents].find(({ at }) => at === call.step);
+      const { race } = this.#app.story.contract;
+      const isWinning = call.step === race?.rival[1];
+      const [incident] = this.#incidentsAt(isWinning ? race.upset?.at : call.step);
       const { flaky } = this.#app.story;
       const failures = this.#app.history.all("stumbled", call.device, call.step).length;
       const stumbles = flaky?.step === call.step && failures < flaky.failures;
@@ -81,7 +95,36 @@ class Director {
       this.#app.calls.delete(call);
       call.finish();
       if (stumbles) await this.#passPause(RETRY_DELAY * 2 ** failures, incident);
+      if (isWinning) await this.#causeAfter(call.step);
     }
+  }
+
+  async #causeAfter(step: Step): Promise<void> {
+    const { story, history } = this.#app;
+    await this.#pass(story.onReplay === "hangs" || history.has("resumed", SERVER) ? CATCH_UP : 0);
+    for (const incident of this.#incidentsAt(step)) await this.#cause(incident);
+  }
+
+  #incidentsAt(step: Step | undefined): readonly Incident[] {
+    return [...this.#incidents].filter(({ at }) => at === step);
+  }
+
+  /** The rival's message waits until the main block has reached the upset. That step waits until it has lost, or its run is over. */
+  #isHeld({ device, step }: Call): boolean {
+    const { story, history } = this.#app;
+    const { race } = story.contract;
+    if (race?.upset === undefined) return false;
+    if (step === race.rival[1]) return !history.has("started", undefined, race.upset.at);
+    if (step !== race.upset.at) return false;
+    if (upsetTime(story, history) === undefined) return history.isWaiting(device);
+    return this.#lingersUntil() !== undefined;
+  }
+
+  #lingersUntil(): number | undefined {
+    const { story, history } = this.#app;
+    if (story.contract.race?.upset?.action !== "lingers") return undefined;
+    const end = (upsetTime(story, history) ?? -Infinity) + LINGER;
+    return end > this.#stage.now() ? end : undefined;
   }
 
   /** No other action answers before the next attempt has started. */
@@ -96,6 +139,7 @@ class Director {
     const order = ({ step, device }: Call): string => step.label + device;
     return [...this.#app.calls]
       .filter(({ device, step }) => device !== this.#delay?.device || step !== this.#delay.at)
+      .filter((call) => !this.#isHeld(call))
       .toSorted((a, b) => order(a).localeCompare(order(b)))[0];
   }
 

@@ -1,6 +1,6 @@
 /** Where the product promises less than the model's laws. `docs/side-effects.md` states each of these limits. */
 import type { Charge, Play } from "./bank.ts";
-import { FAMILY, isDispensable, isRequired } from "./contract.ts";
+import { FAMILY, isDispensable, isRequired, withRivals } from "./contract.ts";
 import type { Step } from "./contract.ts";
 import { SERVER, devicesOf, playersOf, rolesOf } from "./story.ts";
 
@@ -50,7 +50,7 @@ export function awaitsTheDecision(play: Play, device: string, absent: string): b
 /** A server cannot see an `undo` that a client passes. Without a `once` step or an effect of its own, it saves at once. */
 export function isHiddenFromTheServer({ story, history, rule, charges }: Play): boolean {
   const isVisible =
-    story.contract.steps.some(({ once }) => once) ||
+    withRivals(story.contract).some(({ once }) => once) ||
     charges.some(({ device }) => device === SERVER);
   return rule === "server" && !isVisible && history.has("saved", SERVER);
 }

@@ -1,8 +1,15 @@
 /** Which histories a story allows. It shares no code with the runtime. Each law yields its violations. */
 import { isDeepStrictEqual } from "node:util";
-import { SETTLEMENTS, chargesOf, mayFailInPart, missingGoods } from "./bank.ts";
+import {
+  SETTLEMENTS,
+  chargesOf,
+  lossesOf,
+  mayFailInPart,
+  missingGoods,
+  upsetTime,
+} from "./bank.ts";
 import type { Charge, Play } from "./bank.ts";
-import { precedes, resultStep } from "./contract.ts";
+import { pathOf, precedes, resultStep } from "./contract.ts";
 import { answerOf } from "./history.ts";
 import type { History } from "./history.ts";
 import {
@@ -16,6 +23,11 @@ import type { Rule } from "./stages/stage.ts";
 import { RETRY_DELAY, SERVER, devicesOf, playersOf, rolesOf } from "./story.ts";
 import type { Story } from "./story.ts";
 
+/** Seconds: more than an action lingers, and less than a deadline. */
+const AT_ONCE = 75;
+/** Seconds that earlier steps wait for a running action. */
+const ACTION_WITHIN = 30;
+
 const laws = [
   eachEffectHasOneState,
   eachDeviceHasOneOutcome,
@@ -23,7 +35,10 @@ const laws = [
   nobodyPaysForAnUnusedMessage,
   allOrNothing,
   commitPointsHold,
+  losersStop,
   losersAreTakenBack,
+  anUpsetTakesTheMainBlockBack,
+  lossesAreUndoneInReverse,
   theServerDecides,
   reportsHaveTheAnswer,
   thePastStands,
@@ -34,12 +49,19 @@ const laws = [
 
 export function violations(story: Story, history: History, rule: Rule): readonly string[] {
   const present = devicesOf(story).filter((device) => !history.isAway(device));
-  const play = { story, history, rule, present, charges: chargesOf(story, history) };
+  const play = {
+    story,
+    history,
+    rule,
+    present,
+    charges: chargesOf(story, history),
+    losses: lossesOf(story, history),
+  };
   return laws.flatMap((law) => [...law(play)].map((violation) => `${law.name}: ${violation}`));
 }
 
-function* eachEffectHasOneState({ history, charges }: Play): Iterable<string> {
-  for (const { name, device, step, state } of charges) {
+function* eachEffectHasOneState({ history, charges, losses }: Play): Iterable<string> {
+  for (const { name, device, step, state } of [...charges, ...losses]) {
     if (state === "lost") yield `${name} is in no result, and was neither undone nor reported`;
     const settlements = SETTLEMENTS.flatMap((kind) => history.all(kind, device, step));
     // An action that is still running is reported again when it answers.
@@ -149,8 +171,8 @@ function* theServerDecides({ story, history, rule, charges }: Play): Iterable<st
   }
 }
 
-function* reportsHaveTheAnswer({ history, charges }: Play): Iterable<string> {
-  for (const { name, device, step } of charges)
+function* reportsHaveTheAnswer({ history, charges, losses }: Play): Iterable<string> {
+  for (const { name, device, step } of [...charges, ...losses])
     for (const kind of SETTLEMENTS) {
       const report = history.all(kind, device, step).at(-1);
       if (report === undefined || !history.has("answered", device, step)) continue;
@@ -186,17 +208,23 @@ function* nobodyWaitsForAnIdleClient(play: Play): Iterable<string> {
   const { fault, contract } = story;
   if (rule !== "server" || (fault?.kind !== "leaves" && fault?.kind !== "returns late")) return;
   if (fault.device === SERVER) return;
-  const left = contract.steps.slice(contract.steps.indexOf(fault.at));
   const { race } = contract;
+  const left = pathOf(contract).filter(
+    (step) =>
+      step.label >= fault.at.label &&
+      step !== race?.rival[0] &&
+      !(step === fault.at && step === race?.rival[1]),
+  );
   if (
-    race?.winner.some((step) => left.includes(step)) === true &&
+    race !== undefined &&
+    [...race.main, ...race.rival].some((step) => left.includes(step)) &&
     playersOf(story, race.arbiter).includes(fault.device)
   )
     return;
   if (left.some(({ by }) => rolesOf(story, fault.device).includes(by))) return;
   // A server that loads the session again waits up to ten seconds for replayed functions.
   const slack = story.onReplay === "hangs" ? 12 : 2;
-  const over = history.all("answered", undefined, contract.steps.at(-1)).at(-1)?.time ?? 0;
+  const over = history.all("answered", undefined, pathOf(contract).at(-1)).at(-1)?.time ?? 0;
   for (const device of devicesOf(story).filter((each) => each !== fault.device)) {
     if (awaitsTheDecision(play, device, fault.device)) continue;
     const [end] = history.all("completed", device);
@@ -247,11 +275,17 @@ function* retriesKeepTheirTerms({ story, history }: Play): Iterable<string> {
   }
 }
 
-/** However the session ends, the rival block has stopped, and its side effect is undone or reported once. */
-function* losersAreTakenBack({ story, history, present }: Play): Iterable<string> {
-  if (story.contract.race === undefined) return;
-  const [effect, unsent] = story.contract.race.rival;
+/** However the session ends, the losing block's last action is interrupted, and no later one starts. */
+function* losersStop({ story, history, present }: Play): Iterable<string> {
+  const { race } = story.contract;
+  if (race === undefined) return;
+  const unsent = race.upset?.at ?? race.rival[1];
+  for (const step of race.main.filter(({ label }) => label > unsent.label))
+    if (history.has("started", undefined, step)) yield `${step.label} started in a block that lost`;
   for (const device of present.filter((each) => !history.isWaiting(each))) {
+    // An action that a crash cut off runs again, only to be undone.
+    if (story.undone.includes(unsent) && history.all("started", device, unsent).length > 1)
+      continue;
     const lastOf = (kind: "started" | "interrupted"): number =>
       history.all(kind, device, unsent).at(-1)?.index ?? -1;
     if (
@@ -259,6 +293,55 @@ function* losersAreTakenBack({ story, history, present }: Play): Iterable<string
       Math.max(lastOf("interrupted"), history.all("stopped", device).at(-1)?.index ?? -1)
     )
       yield `${unsent.label} of ${device} was not interrupted`;
+  }
+}
+
+/** It happens at once, without waiting for the session's end. */
+function* anUpsetTakesTheMainBlockBack({
+  story,
+  history,
+  losses,
+  present,
+}: Play): Iterable<string> {
+  const lostAt = upsetTime(story, history);
+  for (const { name, device, step, state } of losses) {
+    if (!present.includes(device)) continue;
+    const isUndecided = lostAt === undefined && present.length < devicesOf(story).length;
+    if (isUndecided && (state === "open" || state === "in doubt")) continue;
+    const hasStayed = lostAt !== undefined && !history.has("stopped", device);
+    const isSure =
+      story.undone.includes(step) &&
+      history.has("answered", device, step) &&
+      (hasStayed || history.has("completed", device));
+    if (state !== "undone" && (isSure || state !== "orphaned")) yield `${name} was ${state}`;
+    else if (hasStayed && (history.all(state, device, step)[0]?.time ?? 0) > lostAt + AT_ONCE)
+      yield `${name} was ${state} long after its block had lost`;
+  }
+}
+
+function* lossesAreUndoneInReverse({ story, history, losses }: Play): Iterable<string> {
+  const limit = (upsetTime(story, history) ?? Infinity) + ACTION_WITHIN;
+  const undone = losses.filter(
+    ({ state, device, step }) =>
+      state === "undone" && history.all("answered", device, step).every(({ time }) => time < limit),
+  );
+  const indexOf = ({ device, step }: Charge) => history.all("undone", device, step)[0]?.index ?? 0;
+  for (const [at, early] of undone.entries())
+    for (const late of undone.slice(at + 1))
+      if (
+        early.device === late.device &&
+        early.step.by === late.step.by &&
+        indexOf(early) < indexOf(late)
+      )
+        yield `${early.name} was undone before ${late.name}`;
+}
+
+/** However the session ends, the side effect of a rival that does not win is undone or reported once. */
+function* losersAreTakenBack({ story, history, present }: Play): Iterable<string> {
+  const { race } = story.contract;
+  if (race === undefined || race.upset !== undefined) return;
+  const [effect] = race.rival;
+  for (const device of present.filter((each) => !history.isWaiting(each))) {
     const { length } = history.all("answered", device, effect);
     const ends = SETTLEMENTS.flatMap((kind) =>
       history.all(kind, device, effect).map(() => kind),

@@ -1,6 +1,6 @@
 /** Plays stories on all hosts, and judges them. */
 import { differences } from "./agreement.ts";
-import { chargesOf } from "./bank.ts";
+import { chargesOf, lossesOf, upsetTime } from "./bank.ts";
 import { compile } from "./compile.ts";
 import type { Deal } from "./compile.ts";
 import { play } from "./director.ts";
@@ -12,8 +12,9 @@ import { homes } from "./stages/homes.ts";
 import { served } from "./stages/served.ts";
 import type { Host } from "./stages/stage.ts";
 import { started } from "./stages/started.ts";
-import { randomStory, storyText } from "./story.ts";
+import { incidentsOf, storyText } from "./story.ts";
 import type { Story } from "./story.ts";
+import { storyOf } from "./upset.ts";
 
 /** The others are compared with the first of their rule and their version of the story. */
 export const HOSTS: readonly Host[] = [
@@ -34,6 +35,11 @@ export const HOSTS: readonly Host[] = [
 /** Stories whose contracts share a call of the generator. */
 const BATCH = 100;
 
+/** The states that show a rival to have won after side effects, also of devices that restarted or closed their pages. */
+export const UPSETS = ["undone", "orphaned", "restarts", "returns late"].map(
+  (each) => `upset, ${each}`,
+);
+
 export interface Verdict {
   readonly seed: number;
   /** The story, what is wrong, and the histories that show it. */
@@ -44,7 +50,7 @@ export interface Verdict {
 
 export async function* verdicts(seeds: readonly number[], hosts = HOSTS): AsyncIterable<Verdict> {
   for (let first = 0; first < seeds.length; first += BATCH) {
-    const stories = seeds.slice(first, first + BATCH).map(randomStory);
+    const stories = seeds.slice(first, first + BATCH).map(storyOf);
     const protocols = await compile(stories.map(({ contract }) => contract));
     for (const [seed, protocol] of protocols)
       for (const story of stories.filter(({ contract }) => contract.seed === seed))
@@ -85,8 +91,24 @@ async function judge(story: Story, protocol: Deal, hosts: readonly Host[]): Prom
   return {
     seed,
     failure: found.length === 0 ? undefined : [title, ...found, ...evidence].join("\n"),
-    states: plays.flatMap(({ history }) => chargesOf(story, history).map(({ state }) => state)),
+    states: plays.flatMap(({ history }) => statesOf(story, history)),
   };
+}
+
+/** The finished steps of a main block that lost count apart, and again for each way in which their device stopped. */
+function statesOf(story: Story, history: History): readonly string[] {
+  const losses = upsetTime(story, history) === undefined ? [] : lossesOf(story, history);
+  const stops = (device: string): readonly string[] =>
+    incidentsOf(story)
+      .filter((each) => each.device === device && history.has("resumed", device))
+      .filter(({ kind }) => kind === "restarts" || kind === "returns late")
+      .map(({ kind }) => `upset, ${kind}`);
+  return [
+    ...chargesOf(story, history).map(({ state }) => state),
+    ...losses
+      .filter(({ step }) => step !== story.contract.race?.upset?.at)
+      .flatMap(({ state, device }) => [`upset, ${state}`, ...stops(device)]),
+  ];
 }
 
 /** Prints each failure at once. `states` counts the effects by their end. */

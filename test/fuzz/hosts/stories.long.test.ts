@@ -4,7 +4,7 @@
  */
 import { expect, it } from "vitest";
 import { seedOfRun, sized } from "../../seed.ts";
-import { playAll, seedsFrom } from "./run.ts";
+import { UPSETS, playAll, seedsFrom } from "./run.ts";
 
 /** A test holds on to its servers until it ends. */
 const PER_TEST = 100;
@@ -22,6 +22,9 @@ it.for(offsets)(
     expect(failed).toEqual([]);
     for (const state of ["kept", "undone", "orphaned"])
       expect(states[state] ?? 0, state).toBeGreaterThanOrEqual(count - 20);
+    // Few contracts have a race with a long main block, so another range may lack some of these.
+    if (first + offset === 1 && count >= 80)
+      expect(Object.keys(states)).toEqual(expect.arrayContaining(UPSETS));
   },
 );
 

@@ -10,7 +10,7 @@ export const DEVICES = [SERVER, "ann", "bob", "cy"];
 export const RETRY_DELAY = 2;
 const STORIES_PER_CONTRACT = 5;
 
-/** It happens while the action of step `at` runs, or its prompt is open. */
+/** It happens while the action of step `at` runs, or its prompt is open. At a rival's message, it happens just after that is sent. */
 export interface Incident {
   readonly kind:
     | "throws"
@@ -71,13 +71,13 @@ export function randomStory(seed: number): Story {
 
 function withRival(story: Story): Story {
   if (story.contract.race === undefined) return story;
-  const [chance, [effect, unsent]] = [new Chance(story.seed, "rival"), story.contract.race.rival];
+  const [chance, [effect, message]] = [new Chance(story.seed, "rival"), story.contract.race.rival];
   return {
     ...story,
     undone: chance.happens(0.6) ? [...story.undone, effect] : story.undone,
     asked:
-      chance.happens(0.6) && !playersOf(story, unsent.by).includes(SERVER)
-        ? [...story.asked, unsent]
+      chance.happens(0.6) && !playersOf(story, message.by).includes(SERVER)
+        ? [...story.asked, message]
         : story.asked,
   };
 }
@@ -151,8 +151,11 @@ function randomCast(chance: Chance, contract: Contract): Story["cast"] {
   }
 }
 
-function randomFault(chance: Chance, setting: Setting): Incident {
-  const { steps } = setting.contract;
+export function randomFault(
+  chance: Chance,
+  setting: Setting,
+  steps = setting.contract.steps,
+): Incident {
   const devices = devicesOf(setting);
   const clients = devices.filter((device) => device !== SERVER);
   for (;;) {
@@ -207,6 +210,8 @@ export function incidentsOf({ restarts, fault }: Story): readonly Incident[] {
 
 /** Whether the step's actions and prompts wait for the director. */
 export function isDirected(story: Story, step: Step): boolean {
+  const { race } = story.contract;
+  if (step === race?.upset?.at || step === race?.rival[1]) return true;
   const outside = incidentsOf(story).filter(({ kind }) => kind !== "throws" && kind !== "rejects");
   return !story.hasRaces || story.flaky?.step === step || outside.some(({ at }) => at === step);
 }
@@ -227,6 +232,8 @@ export function storyText(story: Story): string {
     const { step, failures, isHitInPause } = story.flaky;
     plot.push(`${step.label} has ${failures} failures${isHitInPause ? ", hit in a pause" : ""}`);
   }
+  const upset = story.contract.race?.upset;
+  if (upset !== undefined) plot.push(`the rival wins at ${upset.at.label}, which ${upset.action}`);
   if (story.isImpatient) plot.push("waiting clients cancel at the end");
   if (story.defect !== undefined) plot.push(`an absent device ${story.defect}`);
   if (story.failsToResume === true) plot.push("each first resume fails");
