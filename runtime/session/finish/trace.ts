@@ -278,7 +278,11 @@ class Tracer {
         );
         return remainingAfter({ ...this.#script, steps }, sent);
       });
-    return followedBy(next, perhaps(both(left)));
+    // Also in a block that lost. Each earlier run of the race has used at most `stride` iterations.
+    const hasWritten = allNodes<ScriptNode>([node])
+      .filter(isEventWrite)
+      .some(({ label }) => this.#course.iterations(label, this.#device) > iteration * node.stride);
+    return followedBy(next, perhaps(both(left)), record !== undefined && hasWritten);
   }
 
   /** An event in one block says nothing about the steps of another. */
