@@ -175,6 +175,7 @@ export function connect(protocol: AnyProtocol, options: GivenOptions): Connected
     close: async () => {
       if (session?.pause() === false) cancelling.abort();
       await failure;
+      session?.reportUnanswered();
     },
     roster: async () => orFailure(await session?.roster()),
     receipt: async () => {

@@ -150,6 +150,11 @@ export class ClientSession {
     return folder !== undefined;
   }
 
+  /** Call once a run that was closed has ended. */
+  reportUnanswered(): void {
+    void this.#roles?.host.settlement.reportUnanswered();
+  }
+
   /** Returns nothing if the run ends before its session begins. */
   async roster(): Promise<ClientRoster | undefined> {
     await waitUntil(() => this.#roles?.run !== undefined || this.#isEnded, this.#changes);

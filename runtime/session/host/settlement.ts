@@ -4,10 +4,12 @@ import { rolesPlayedBy } from "../../event/session.ts";
 import { recentSessions } from "../../ledger/live.ts";
 import type { Task } from "../../task.ts";
 import { drive } from "../../task.ts";
+import { epochsIn } from "../../time/durations.ts";
 import type { Notifier } from "../../time/notifier.ts";
 import type { WaitOptions } from "../../time/wait-until.ts";
 import { waitUntil } from "../../time/wait-until.ts";
 import type { Callbacks } from "../../wait/callbacks.ts";
+import { ACTION_WITHIN } from "../journal/effects.ts";
 import type { Effects, TrackedRole } from "../journal/effects.ts";
 import type { Eraser } from "../journal/erase.ts";
 import { eraseLeftOver, eraseRole, hasStoredUndo, isOverFor } from "../journal/erase.ts";
@@ -153,6 +155,15 @@ export class Settlement {
   /** Reports the running `once` actions as unknown, for a process that may exit now. A later answer is reported too. */
   abandon(): void {
     for (const role of this.#effects.roles) role.abandon();
+  }
+
+  /** For a host that has closed in a process that goes on. Reports the actions that do not answer in time, and lets the undoing continue. */
+  async reportUnanswered(): Promise<void> {
+    if (this.#effects.keepsJournals) return;
+    const { time } = this.#owner;
+    const deadline = { time, epoch: time.epoch() + epochsIn(ACTION_WITHIN, time) };
+    await waitUntil(() => !this.isBusy, { watch: this.watch, deadline });
+    for (const role of this.#effects.roles) role.reportRunning?.();
   }
 
   /**

@@ -7,6 +7,9 @@ import type { Hosting } from "./hosting.ts";
 import { deviceHosting } from "./hosting.ts";
 import type { OrphanHandlers } from "./orphan.ts";
 
+/** Seconds that a running action gets to answer, once its role has ended or its block has lost. */
+export const ACTION_WITHIN = 30;
+
 /** What the device knows of one role's effects. */
 export interface TrackedRole {
   readonly options: { readonly session: Pick<Session, "id" | "protocol">; readonly role: string };
@@ -17,6 +20,7 @@ export interface TrackedRole {
   readonly undoer?: { readonly isPending: boolean; readonly isUnfinished: boolean } | undefined;
   readonly awaitsRecords?: boolean;
   abandon(): void;
+  reportRunning?(): void;
   review?(): void;
 }
 

@@ -356,14 +356,18 @@ export class RoleEffects implements TrackedRole {
 
   abandon(): void {
     if (this.#save === "running") [this.#save, this.#wasSaveCutOff] = ["abandoned", true];
+    this.reportRunning();
+    this.undoer?.abandon();
+    this.#mayHold &&= this.device.keepsJournals;
+    this.review();
+  }
+
+  reportRunning(): void {
     for (const effect of this.#effects.values()) {
       if (effect.end !== undefined || effect.isAbandoned) continue;
       effect.isAbandoned = true;
       this.#report(effect.call, { status: "unknown" }, true, "running");
     }
-    this.undoer?.abandon();
-    this.#mayHold &&= this.device.keepsJournals;
-    this.review();
   }
 
   isCommitted(key: string): boolean {

@@ -29,6 +29,7 @@ import type { SessionWait } from "../../wait/aborts.ts";
 import { isDue, waitFor } from "../../wait/watch.ts";
 import type { Watch } from "../../wait/watch.ts";
 import { isServer } from "../finish/served.ts";
+import { ACTION_WITHIN } from "../journal/effects.ts";
 import { hasLost, lostKey } from "../journal/lost-blocks.ts";
 import { RaceBlock } from "../role/race-block.ts";
 import type { Occasion } from "../role/race-block.ts";
@@ -57,9 +58,6 @@ const RECORD_WITHIN = 60;
 
 /** Epochs for a record that is under way. A step often fails because its block has lost, which must not end the session. */
 const ABORT_DELAY = 2;
-
-/** Seconds that the steps of a block that has lost wait for its running action, which is to be undone first. */
-const ACTION_WITHIN = 30;
 
 /** Suspends a block whose step has timed out. Returns true if the wait is to be repeated. */
 export function* outlivesTimeout(

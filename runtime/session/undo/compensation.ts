@@ -15,6 +15,7 @@ import type { Finishing } from "../finish/complete.ts";
 import { isServer, serverState } from "../finish/served.ts";
 import { keepAnswer } from "../journal/answers.ts";
 import type { Doubt } from "../journal/doubt.ts";
+import { ACTION_WITHIN } from "../journal/effects.ts";
 import { tellError } from "../journal/orphan.ts";
 import type { Orphan } from "../journal/orphan.ts";
 import { actionOf } from "../journal/undo.ts";
@@ -33,8 +34,8 @@ import {
 import { Sites } from "./sites.ts";
 import type { UndoableStep } from "./steps.ts";
 
-/** Seconds: for a running action to answer, and the longest pause between attempts. */
-const [ACTION_WITHIN, MAX_PAUSE] = [30, 3600];
+/** Seconds: the longest pause between attempts. */
+const MAX_PAUSE = 3600;
 /** Seconds: for an `undo` or a repeated action to answer, and for a server that shuts down to undo. */
 const [UNDO_WITHIN, SHUTDOWN_WITHIN] = [600, 1];
 
