@@ -54,3 +54,28 @@ export function isHiddenFromTheServer({ story, history, rule, charges }: Play): 
     charges.some(({ device }) => device === SERVER);
   return rule === "server" && !isVisible && history.has("saved", SERVER);
 }
+
+/** Only a later message shows that a client's `local` is done. If that message's block loses first, a role with an `undo` waits for the client. */
+export function hasUnseenLocal({ story, history, charges, losses }: Play, absent: string): boolean {
+  const { steps, race } = story.contract;
+  if (race?.upset === undefined) return false;
+  const left = history.all("stopped", absent).at(-1)?.index ?? Infinity;
+  const sent = history
+    .all("answered", absent)
+    .flatMap(({ step, index }) => (step && step.verb !== "local" && index < left ? step : []));
+  const isUnseen = ({ verb, by, label }: Step): boolean =>
+    verb === "local" &&
+    playersOf(story, by).includes(absent) &&
+    !sent.some((each) => each.by === by && each.label > label);
+  return (
+    [...charges, ...losses].some(
+      ({ device, step }) => device !== absent && story.undone.includes(step),
+    ) &&
+    steps
+      .slice(
+        0,
+        steps.findIndex((step) => race.main.includes(step)),
+      )
+      .some(isUnseen)
+  );
+}

@@ -14,6 +14,7 @@ import { answerOf } from "./history.ts";
 import type { History } from "./history.ts";
 import {
   awaitsTheDecision,
+  hasUnseenLocal,
   isHiddenFromTheServer,
   isLeftBehind,
   isNobodyLeftToAbort,
@@ -207,7 +208,7 @@ function* nobodyWaitsForAnIdleClient(play: Play): Iterable<string> {
   const { story, history, rule } = play;
   const { fault, contract } = story;
   if (rule !== "server" || (fault?.kind !== "leaves" && fault?.kind !== "returns late")) return;
-  if (fault.device === SERVER) return;
+  if (fault.device === SERVER || hasUnseenLocal(play, fault.device)) return;
   const { race } = contract;
   const left = pathOf(contract).filter(
     (step) =>
