@@ -89,7 +89,7 @@ export const protectionCases = [
     text: polling("rec Next { Tick . Next }", [
       `.rec("Next", { until: "cancelled" }, (l) => l.broadcast("Tick", { by: "chair", once: true }).again("Next"))`,
     ]),
-    says: "warning: poll.ts:7:6: step Next: the stream has no commit point, so a cancellation or failure undoes or reports 'Tick' of earlier iterations too. Give the message that completes an iteration commits: true. (AURA1431)",
+    says: "warning: poll.ts:7:6: step Next: the stream repeats without a commit point, so a cancellation or failure undoes or reports 'Tick' of earlier iterations too. Give the message that completes an iteration commits: true. (AURA1431)",
   },
   {
     code: "AURA1630",

@@ -351,6 +351,28 @@ describe("a stream's commit point", () => {
     expect(stream("Charge . Tell . Reply*", [...toVoters, reply])).toEqual([]);
   });
 
+  it("covers a family only through a message of each member", () => {
+    const selected = tell("voter", "chair", "only: ({ participants }) => participants.voter[0]");
+    const all = '.collect("Tell", { by: "voter", atLeast: "all" })';
+    expect(stream("Charge . Tell", [charge('"voter"'), selected])).toEqual(["Next AURA1431"]);
+    expect(stream("Charge . Tell*", [charge('"voter"'), all])).toEqual([]);
+  });
+
+  it("counts only in a branch that repeats", () => {
+    const commit = tell("chair", "clerk", "commits: true");
+    const exiting = (session: string, yes: string, no: string) =>
+      warned(`rec Next { Charge . ${session} }`, [
+        `.rec("Next", { until: "cancelled" }, (l) => l${charge('"chair"')}${choice(`${yes}.again("Next")`, no)})`,
+      ]);
+    expect(exiting("{ Yes . Next | No . Tell }", "", commit)).toEqual(["Next AURA1431"]);
+    expect(exiting("{ Yes . Tell . Next | No }", commit, "")).toEqual([]);
+  });
+
+  it("covers an arbiter through its record", () => {
+    const race = `.parallel("Tell || Due", { Tell: (b) => b${tell("chair", "clerk", "/* @allow AURA1631 */")}, Due: (b) => b.wait("Due", { at: "clerk", epochs: 1 }) }, { first: "clerk" })`;
+    expect(stream("Charge . first ( Tell || Due )", [charge('"clerk"'), race])).toEqual([]);
+  });
+
   it("follows roles into a call", () => {
     const inner = callee("inner", "Charge . Tell", charge('"holder"'), tell("holder", "voter"));
     const byChair = call("Bill", "inner");
