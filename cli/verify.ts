@@ -7,7 +7,7 @@ import { existing, noChoreography } from "../codegen/generate.ts";
 import { onDisk } from "../codegen/text-file.ts";
 import { errorOf, withFiles } from "../codegen/problem.ts";
 import { promelaOf } from "../runtime/verify/promela.ts";
-import { verify } from "../runtime/verify/verify.ts";
+import { verifierOf } from "../runtime/verify/verify.ts";
 import type { Verification, VerifyOptions } from "../runtime/verify/verify.ts";
 import { WorldSetting, badWorld } from "../runtime/verify/world.ts";
 import type { Timeouts } from "../runtime/verify/world.ts";
@@ -33,6 +33,8 @@ interface VerifyCommandOptions {
   readonly force?: boolean;
   readonly json?: boolean;
 }
+
+type World = Omit<VerifyOptions, "faults">;
 
 /** A choreography in one world. */
 interface CheckedWorld extends Verification {
@@ -85,7 +87,7 @@ export const addVerify: AddCommand = (program, host, exit) => {
       if (options.promela !== undefined) {
         const target = options.promela;
         const text = worlds(first).map((world) =>
-          promelaOf(new WorldSetting(first.scripts, world), world.faults),
+          promelaOf(new WorldSetting(first.scripts, world), options.faults[0] ?? 0),
         );
         writeOutput(target, text[0] ?? "", {
           cwd: host.cwd,
@@ -98,14 +100,14 @@ export const addVerify: AddCommand = (program, host, exit) => {
       const models = servedAmong(protocols, options).flatMap((one) =>
         worlds(one).map((world) => ({ one, world })),
       );
-      const results = await withProgress(host.status, (progress) => checkAll(models, progress));
+      const results = await withProgress(host.status, (progress) =>
+        checkAll(models, options.faults, progress),
+      );
       for (const line of options.json === true ? [jsonOf(results)] : tableOf(results, file))
         host.out(line);
       if (results.some(({ holds }) => !holds)) exit(1);
       else if (results.some(({ isExhaustive }) => !isExhaustive)) {
-        host.error(
-          `Not verified: the search stopped at ${options.limit} states. Raise --limit, or lower --devices, --faults or --turns.`,
-        );
+        host.error(limitError(results, options.limit));
         exit(3);
       }
     });
@@ -136,36 +138,49 @@ function worldsOf(
   { families }: SymbolicProtocol,
   { meaning }: SymbolicScripts,
   options: VerifyCommandOptions,
-): readonly VerifyOptions[] {
-  const { devices, faults, timeouts, turns, limit, server, param: params } = options;
+): readonly World[] {
+  const { devices, timeouts, turns, limit, server, param: params } = options;
   const counts = families.length === 0 ? devices.slice(0, 1) : devices;
-  return counts.flatMap((each) =>
-    faults.map((crashes) => ({
-      devices: Object.fromEntries(families.map((family) => [family, each] as const)),
-      faults: crashes,
-      timeouts,
-      turns,
-      limit,
-      params,
-      meaning,
-      server,
-    })),
-  );
+  return counts.map((each) => ({
+    devices: Object.fromEntries(families.map((family) => [family, each] as const)),
+    timeouts,
+    turns,
+    limit,
+    params,
+    meaning,
+    server,
+  }));
 }
 
 function checkAll(
-  models: readonly { readonly one: SymbolicProtocol; readonly world: VerifyOptions }[],
+  models: readonly { readonly one: SymbolicProtocol; readonly world: World }[],
+  crashes: readonly number[],
   progress: ProgressLine,
 ): readonly CheckedWorld[] {
-  return models.map(({ one: { name, scripts }, world }, index) => {
+  const results: CheckedWorld[] = [];
+  const total = models.length * crashes.length;
+  for (const { one, world } of models) {
     let states = 0;
     const onState = (): void => {
       states += 1;
-      progress.show(`Model ${index + 1} of ${models.length} (${name}): ${states} states explored`);
+      progress.show(
+        `Model ${results.length + 1} of ${total} (${one.name}): ${states} states explored`,
+      );
     };
-    const { devices, faults, timeouts } = world;
-    return { protocol: name, devices, faults, timeouts, ...verify(scripts, { ...world, onState }) };
-  });
+    const { devices, timeouts } = world;
+    const verify = verifierOf(one.scripts, { ...world, onState });
+    for (const faults of crashes) {
+      results.push({ protocol: one.name, devices, faults, timeouts, ...verify(faults) });
+      states = 0;
+    }
+  }
+  return results;
+}
+
+function limitError(results: readonly CheckedWorld[], limit: number): string {
+  return results.every(({ isExhaustive, unfinished }) => isExhaustive || unfinished !== undefined)
+    ? `Not verified: the check of compensation stopped at ${limit} states. The other properties hold. Raise --limit, or test undo with aura simulate.`
+    : `Not verified: the search stopped at ${limit} states. Raise --limit, or lower --devices, --faults or --turns.`;
 }
 
 function jsonOf(results: readonly CheckedWorld[]): string {

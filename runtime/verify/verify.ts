@@ -47,6 +47,8 @@ export interface Verification {
   readonly ends: number;
   /** Whether that was all of them. */
   readonly isExhaustive: boolean;
+  /** Set if only the check of compensation stopped at the limit. */
+  readonly unfinished?: "compensation";
   readonly counterexamples: readonly Counterexample[];
   /** What never happens though it should be possible: a branch, or a run in which every device completes. */
   readonly unreached: readonly string[];
@@ -65,17 +67,44 @@ export function verify(
   scripts: Readonly<Record<string, Script>>,
   options: VerifyOptions,
 ): Verification {
-  const { faults, reductions = {}, limit = defaultLimit, onState } = options;
-  const searching = { faults, reductions, limit, onState };
+  return verifierOf(scripts, options)(options.faults);
+}
+
+/** As `verify`, for several numbers of crashes. The check of compensation does not depend on them, and runs once. */
+export function verifierOf(
+  scripts: Readonly<Record<string, Script>>,
+  options: Omit<VerifyOptions, "faults">,
+): (faults: number) => Verification {
+  const { reductions = {}, limit = defaultLimit, onState } = options;
+  const searching = { faults: 0, reductions, limit, onState };
   const setting = new WorldSetting(scripts, options);
-  const search = new StateSearch(setting, searching);
   const undo = Object.values(scripts).some(hasUndoSteps)
     ? new UndoSearch(new WorldSetting(scripts, { ...options, timeouts: "any" }), searching)
     : undefined;
-  const isExhaustive = [search.run(), undo?.run() ?? true].every(Boolean);
+  const isExhaustive = undo?.run() ?? true;
+  const compensation = {
+    isExhaustive,
+    states: undo?.size ?? 0,
+    violations: [...(undo?.violations ?? [])],
+  };
+  return (faults) => check(scripts, setting, { ...searching, faults }, compensation);
+}
+
+interface CompensationCheck extends Pick<Verification, "isExhaustive" | "states"> {
+  readonly violations: readonly (readonly [Claim, readonly TraceStep[]])[];
+}
+
+function check(
+  scripts: Readonly<Record<string, Script>>,
+  setting: WorldSetting,
+  searching: SearchOptions,
+  compensation: CompensationCheck,
+): Verification {
+  const search = new StateSearch(setting, searching);
+  const isExhaustive = search.run();
   const counterexamples = [
     ...shortest(search, setting, searching),
-    ...[...(undo?.violations ?? [])].map(([property, trace]) =>
+    ...compensation.violations.map(([property, trace]) =>
       counterexampleOf(property, trace, search.names),
     ),
   ];
@@ -88,9 +117,10 @@ export function verify(
   ];
   return {
     holds: counterexamples.length === 0 && (unreached.length === 0 || !isExhaustive),
-    states: search.size + (undo?.size ?? 0),
+    states: search.size + compensation.states,
     ends: search.ends.length,
-    isExhaustive,
+    isExhaustive: isExhaustive && compensation.isExhaustive,
+    ...(isExhaustive && !compensation.isExhaustive && { unfinished: "compensation" }),
     counterexamples,
     unreached: isExhaustive ? unreached : [],
     outcomes: [...search.outcomes].sort(),

@@ -48,6 +48,11 @@ describe("aura verify", () => {
     });
   });
 
+  it("says if only the check of compensation has reached the limit", async () => {
+    const { code, errors } = await verify("test/fixtures/protocols/saga", "--limit", "200");
+    expect([code, errors]).toEqual([3, [expect.stringContaining("The other properties hold")]]);
+  });
+
   it("says what it did not look at, and what never happens", async () => {
     const partly = await verify("test/fixtures/protocols/adder", "--faults", "0", "--limit", "10");
     expect(partly.out[1]).toMatch(/not exhaustive: stopped after 1\d states$/);
