@@ -1,5 +1,5 @@
 /** What a role has left to do after the last message that it is known to have sent, read from its script alone. The peers' table uses this. */
-import { bodiesIn } from "../../../dsl/projection/script.ts";
+import { allNodes, bodiesIn, isEventWrite } from "../../../dsl/projection/script.ts";
 import type { RaceNode, Script, ScriptBody, ScriptNode } from "../../../dsl/projection/script.ts";
 import { isRaceNode } from "../../../dsl/projection/race-node.ts";
 import { wonStep } from "../../event/race.ts";
@@ -27,7 +27,7 @@ export const SENDING: Remaining = { mayAct: true, maySend: true, mustAct: true, 
 export const NO_PATH: Remaining = { ...NOTHING, mustAct: true, mustSend: true };
 
 /**
- * @param sent the labels of the role's messages, oldest first
+ * @param sent the `progressMarks` that the role has sent, oldest first
  * @param over the messages that do not count
  */
 export function remainingAfter(
@@ -85,6 +85,8 @@ class Walk {
       }
       case "Fork":
         if (!isRaceNode(node)) return this.#fork(Object.values(node.blocks), next, loops);
+        if (raceMarks(node, this.#role).includes(this.#sent.at(-1) ?? ""))
+          this.afterLast.push(next);
         if (node.first !== this.#role)
           return this.#fork(trailingBlocks(node), next, loops, perhaps);
         if (wonStep(node.label) === this.#sent.at(-1)) this.afterLast.push(next);
@@ -102,7 +104,7 @@ class Walk {
     weaken = (left: Remaining): Remaining => left,
   ): Remaining {
     const parts = blocks.map((block) => {
-      const labels = new Set<string | undefined>(messagesIn(block, this.#role));
+      const labels = new Set<string | undefined>(progressMarks(block, this.#role));
       const walk = new Walk(
         this.#role,
         this.#sent.filter((label) => labels.has(label)),
@@ -124,14 +126,31 @@ export function isAction(node: ScriptNode): boolean {
 }
 
 /** The labels of a role's messages. In a race, the arbiter's record stands for those that it waits for. */
-export function messagesIn(body: ScriptBody, role: string): readonly string[] {
+export function messagesIn(
+  body: ScriptBody,
+  role: string,
+  more: typeof raceMarks = () => [],
+): readonly string[] {
   return body.flatMap((node) => {
     if (node.instruction === "WriteToLedger") return node.label;
-    if (!isRaceNode(node)) return messagesIn(bodiesIn<ScriptNode>(node).flat(), role);
+    if (!isRaceNode(node)) return messagesIn(bodiesIn<ScriptNode>(node).flat(), role, more);
     return node.first === role
       ? wonStep(node.label)
-      : messagesIn(trailingBlocks(node).flat(), role);
+      : [...messagesIn(trailingBlocks(node).flat(), role, more), ...more(node, role)];
   });
+}
+
+/** The labels of the messages that show how far a role has come. */
+export function progressMarks(body: ScriptBody, role: string): readonly string[] {
+  return messagesIn(body, role, raceMarks);
+}
+
+/** Nobody waits for these messages after the race, but each shows that the role's steps before the race are done. */
+function raceMarks(node: RaceNode, role: string): readonly string[] {
+  if (node.first === role || trailingBlocks(node).length > 0) return [];
+  return allNodes<ScriptNode>([node])
+    .filter(isEventWrite)
+    .map(({ label }) => label);
 }
 
 function trailingBlocks({ blocks, trailing = [] }: RaceNode): readonly ScriptBody[] {

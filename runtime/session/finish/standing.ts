@@ -15,7 +15,7 @@ import { abortCauseOf } from "./abort-record.ts";
 import type { Confirmation } from "./confirmation.ts";
 import { courseOf } from "./course.ts";
 import type { Course, Reader } from "./course.ts";
-import { messagesIn, remainingAfter } from "./remaining.ts";
+import { messagesIn, progressMarks, remainingAfter } from "./remaining.ts";
 import { trace } from "./trace.ts";
 import type { Counted } from "./trace.ts";
 
@@ -81,15 +81,17 @@ export function standingOf(
     };
   const writes = allNodes(script.steps).filter(isEventWrite);
   const labels = new Set(messagesIn(script.steps, role));
-  const sent = ledger
+  const marks = new Set(progressMarks(script.steps, role));
+  const progress = ledger
     .events(own)
-    .filter((event) => labels.has(messageLabel(event.step)) && past.isComplete(event));
+    .filter((event) => marks.has(messageLabel(event.step)) && past.isComplete(event));
+  const sent = progress.filter(({ step }) => labels.has(messageLabel(step)));
   const traced = course && trace(course, script, device, counted);
   const { mayAct, maySend, mustAct, mustSend } =
     traced?.left ??
     remainingAfter(
       script,
-      sent.map(({ step }) => messageLabel(step)),
+      progress.map(({ step }) => messageLabel(step)),
       course?.over,
     );
   // A `send` to a family has an event for each member.

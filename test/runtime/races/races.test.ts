@@ -4,6 +4,7 @@ import { agent } from "../../contracts/races/generated/agent.protocol.ts";
 import { approval } from "../../contracts/races/generated/approval.protocol.ts";
 import { deposit } from "../../contracts/races/generated/deposit.protocol.ts";
 import { invoice } from "../../contracts/races/generated/invoice.protocol.ts";
+import { parcel } from "../../contracts/races/generated/parcel.protocol.ts";
 import { pickup } from "../../contracts/races/generated/pickup.protocol.ts";
 import { quiz } from "../../contracts/races/generated/quiz.protocol.ts";
 import { ride } from "../../contracts/races/generated/ride.protocol.ts";
@@ -82,6 +83,21 @@ describe.each(["peers", "server"] as const)("under the rule of the %s", (rule) =
     await world.devices.skip(20);
     expect([world.log.toSorted(), world.ends]).toEqual([["car", "fee", "fuel", "undo fee"], done]);
   });
+
+  it.each(["Load", "Full"])(
+    "completes with %s, although a role has left after its message in the race",
+    async (step) => {
+      const { log, effect } = effects();
+      const world = await open(rule, parcel, {
+        depot: { Book: effect("van"), Load: ask, Full: ask },
+        sender: { Pack: () => "box", Ready: () => "now" },
+      });
+      await world.devices.stop("sender");
+      await world.answer(step, "now");
+      await world.devices.skip(20);
+      expect([world.ends, log]).toEqual([{ depot: "done" }, ["van"]]);
+    },
+  );
 
   it("stops a block that times out, while the other goes on", async () => {
     const world = await pickUp();

@@ -3,6 +3,7 @@ import { accepted, rejected } from "../../../dsl/index.ts";
 import { trialOf } from "../../../runtime/simulator/index.ts";
 import { agent } from "../../contracts/races/generated/agent.protocol.ts";
 import { approval } from "../../contracts/races/generated/approval.protocol.ts";
+import { parcel } from "../../contracts/races/generated/parcel.protocol.ts";
 import { pickup } from "../../contracts/races/generated/pickup.protocol.ts";
 import { quiz } from "../../contracts/races/generated/quiz.protocol.ts";
 import { ride } from "../../contracts/races/generated/ride.protocol.ts";
@@ -61,6 +62,13 @@ export const trials = {
         Token: text,
         Call: text,
       },
+    },
+  }),
+  parcel: trialOf({
+    scripts: parcel.scripts,
+    actions: {
+      depot: { Book: effect, Load: text, Full: perhaps("full") },
+      sender: { Pack: effect, Ready: text },
     },
   }),
   pickup: trialOf({

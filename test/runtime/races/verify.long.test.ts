@@ -36,8 +36,11 @@ it.each(Object.entries({ ...trials, invoice, ticker }))(
   },
 );
 
-it("keeps or undoes alike under a server", () => {
-  expect(verify(trials.pickup.scripts, { ...world, server: ["dispatch"] })).toMatchObject({
+it.each([
+  ["pickup", "dispatch"],
+  ["parcel", "depot"],
+] as const)("%s keeps or undoes alike under a server", (name, server) => {
+  expect(verify(trials[name].scripts, { ...world, server: [server] })).toMatchObject({
     holds: true,
     isExhaustive: true,
   });
