@@ -87,7 +87,8 @@ function findChain(name: Expression): FoundChain | string {
   const isPackaged = specifier === protocolsModule;
   const from = name.getSourceFile();
   const file = isPackaged ? protocolsFile(from) : moduleFile(from, specifier);
-  if (file === undefined) return `there is no source of "${specifier}" beside this file`;
+  if (file === undefined)
+    return `there is no source of "${specifier}" beside this file (the generator needs a relative path to its TypeScript file)`;
   const imported = Node.isImportSpecifier(declaration) ? declaration.getName() : undefined;
   const variable = imported === undefined ? undefined : exportedDeclaration(file, imported);
   const extension = specifier.endsWith(".js") ? ".js" : moduleExtension(from.getFilePath());

@@ -226,9 +226,13 @@ describe("a nested choreography is refused", () => {
     [
       "from a module that is not there",
       "../nowhere.ts",
-      'there is no source of "../nowhere.ts" beside this file',
+      'there is no source of "../nowhere.ts" beside this file (the generator needs a relative path to its TypeScript file)',
     ],
-    ["from a package", "some-package", 'there is no source of "some-package" beside this file'],
+    [
+      "from a package",
+      "some-package",
+      'there is no source of "some-package" beside this file (the generator needs a relative path to its TypeScript file)',
+    ],
     ["from a module without it", "./empty.ts", "\"./empty.ts\" exports no choreography 'locking'"],
     [
       "from a module with something else of its name",
