@@ -50,6 +50,7 @@ export class Application {
   readonly calls = new Set<Call>();
   /** Waits on the real clock. */
   readonly fetches = new Set<Promise<unknown>>();
+  endedFetches = 0;
 
   constructor(story: Story) {
     this.story = story;
@@ -230,6 +231,7 @@ export class Process {
       throw error;
     } finally {
       fetches.delete(fetching);
+      this.#app.endedFetches += 1;
     }
   }
 

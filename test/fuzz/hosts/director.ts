@@ -191,14 +191,15 @@ class Director {
     await this.#stage.resume(device);
   }
 
-  /** A wait on the real clock takes none of the stage's time. */
+  /** A wait on the real clock takes none of the stage's time. It can end just as the stage comes to rest, which must then settle again. */
   async #pass(seconds: number, until = () => false): Promise<void> {
     const { fetches } = this.#app;
     const end = this.#stage.now() + seconds;
-    const isInterrupted = (): boolean => fetches.size > 0 || until();
     for (;;) {
-      await this.#stage.pass(Math.max(0, end - this.#stage.now()), isInterrupted);
-      if (fetches.size === 0) return;
+      const { endedFetches } = this.#app;
+      const hasFetched = (): boolean => fetches.size > 0 || this.#app.endedFetches > endedFetches;
+      await this.#stage.pass(Math.max(0, end - this.#stage.now()), () => hasFetched() || until());
+      if (!hasFetched()) return;
       await Promise.allSettled(fetches);
     }
   }
