@@ -1,22 +1,26 @@
 /** The exported way to run one script directly, or one instruction at a time. No stage imports this file. */
-import type { Blame, ProtocolError } from "../../../dsl/errors.ts";
+import { ProtocolError } from "../../../dsl/errors.ts";
+import type { Blame } from "../../../dsl/errors.ts";
 import type { Script } from "../../../dsl/projection/script.ts";
 import type { InstructionResult, InterpreterState } from "../../interpreter/instruction.ts";
 import { drive } from "../../task.ts";
 import type { Task } from "../../task.ts";
+import { anySignal } from "../../time/signals.ts";
 import type { Aborts } from "../../wait/aborts.ts";
 import type { Calls } from "../calls/calls.ts";
 import type { RoleSecret } from "../journal/secret.ts";
 import { renewKey } from "../sealing/one-time-keys.ts";
-import { scriptTask } from "./driver.ts";
+import { beginRole, openRole, scriptTask, standalone, thenErase } from "./driver.ts";
 import { guard } from "./guards.ts";
 import type { Request } from "./guards.ts";
 import type { RoleOptions } from "./options.ts";
 import type { Outcome } from "./outcome-type.ts";
 import { perform, performReturn } from "./perform.ts";
 import type { Performable } from "./perform.ts";
-import { closeStages, openStages } from "./stages.ts";
+import { closeStages } from "./stages.ts";
 import type { Stages } from "./stages.ts";
+import { Stepper } from "./stepper.ts";
+import type { ExecutedInstruction } from "./stepper.ts";
 
 export interface ContextOptions extends RoleOptions {
   /** The context of the calling session. Its abort also ends this one. */
@@ -32,7 +36,11 @@ interface Guards extends Pick<Calls, "locks" | "callee"> {
   ): Task<InstructionResult>;
 }
 
-const stagesOf = new WeakMap<ProtocolContext, Stages>();
+const stagesOf = new WeakMap<object, Stages>();
+
+function callerOf({ around }: ContextOptions): Stages | undefined {
+  return around && stagesOf.get(around);
+}
 
 /**
  * Runs a role's script to its end. After a crash, running it again resumes from the ledger and the journal.
@@ -43,23 +51,49 @@ const stagesOf = new WeakMap<ProtocolContext, Stages>();
 export function runScript<const S extends Script>(
   options: ContextOptions & { readonly script: S },
 ): Promise<Outcome<S>> {
-  return drive(
-    scriptTask<S>({ ...options, renewKey }, options.around && stagesOf.get(options.around)),
-  );
+  return drive(scriptTask<S>({ ...options, renewKey }, callerOf(options)));
 }
 
-/** Performs the instructions of one role, for a program that drives `start` and `proceed` itself. */
-export class ProtocolContext {
+/** One role in one session: performs its script's instructions on a ledger and a clock. See docs/reference/runtime.md. */
+export class ProtocolContext<Result = Outcome> {
   readonly options: ContextOptions & { readonly secret: RoleSecret };
   readonly guards: Guards;
   readonly #stages: Stages;
+  readonly #stepper: Stepper<Result>;
+  readonly #closed = new AbortController();
 
+  /**
+   * Makes a context from the options of `runScript`. It stores the role's secret, or loads it after a restart, and
+   * performs no instruction yet.
+   *
+   * @throws ProtocolError `InvalidInput` for a script of another choreography, or a role without a device
+   */
+  static async open<const S extends Script>(
+    given: ContextOptions & { readonly script: S },
+  ): Promise<ProtocolContext<Outcome<S>>> {
+    const role = beginRole(standalone({ ...given, renewKey }), callerOf(given));
+    const { options, secret } = await drive(role);
+    return new ProtocolContext({ ...options, secret });
+  }
+
+  /** Use {@link ProtocolContext.open}, which makes the `secret`. */
   constructor(options: ProtocolContext["options"]) {
-    const stages = openStages(
-      options,
-      options.secret,
-      options.around && stagesOf.get(options.around),
-    );
+    if (!Object.hasOwn(options, "secret"))
+      throw new ProtocolError({
+        code: "InvalidInput",
+        what: "a ProtocolContext needs its role's secret, which is loaded asynchronously",
+        todo: "Use await ProtocolContext.open(options), with the same options",
+      });
+    const off = anySignal([this.#closed.signal, ...(options.off ? [options.off] : [])]);
+    const role = openRole<Result>({ ...options, off }, options.secret, callerOf(options));
+    const { stages } = role;
+    this.#stepper = new Stepper((after) => thenErase(options, role.play(after)), off);
+    // A role that is stopped between two steps ends without another call.
+    const finish = (): void => this.#stepper.release();
+    for (const signal of stages.abort.signals) {
+      signal.addEventListener("abort", finish);
+      stages.stops.push(() => signal.removeEventListener("abort", finish));
+    }
     stagesOf.set(this, stages);
     this.#stages = stages;
     this.options = { ...options, time: stages.env.time };
@@ -75,7 +109,26 @@ export class ProtocolContext {
     };
   }
 
-  /** Performs one instruction. An error becomes the result `Failed`. */
+  /**
+   * Runs the rest of the script, as `runScript` does. Every call gives the same outcome.
+   *
+   * @throws ProtocolError like `runScript`
+   */
+  run(): Promise<Result> {
+    return this.#stepper.run();
+  }
+
+  /**
+   * Performs the script's next instruction. A call or a group of parallel blocks is one instruction.
+   *
+   * @returns `undefined` once the role has completed. `run` then has its outcome
+   * @throws ProtocolError like `runScript`
+   */
+  step(): Promise<ExecutedInstruction | undefined> {
+    return this.#stepper.step();
+  }
+
+  /** For a driver that replaces `run` and `step`: performs one instruction. An error becomes the result `Failed`. */
   perform(instruction: Performable): Task<InstructionResult> {
     return perform(this.#stages, instruction);
   }
@@ -124,8 +177,15 @@ export class ProtocolContext {
     return this.#stages.abort.sessions;
   }
 
-  /** Unsubscribes from the ledger. A completed nested session does so with its caller. */
+  /**
+   * Unsubscribes from the ledger. A completed nested session does so with its caller. An unfinished role pauses without
+   * a record, so a new context can resume it.
+   */
   close(): void {
-    closeStages(this.#stages);
+    const { state } = this.#stepper;
+    if (state === "ended") return;
+    if (state === "new") closeStages(this.#stages);
+    else this.#stages.abort.interrupt();
+    this.#closed.abort();
   }
 }

@@ -46,27 +46,40 @@ import { requireRunnable } from "./preconditions.ts";
 import { outlivesTimeout, Race } from "./race.ts";
 import { closeStages, forgetCallee, openStages } from "./stages.ts";
 import type { Stages } from "./stages.ts";
+import type { AfterInstruction } from "./stepper.ts";
 import { StreamRun } from "./stream-run.ts";
+
+type OptionsFor<S extends Script> = DriverOptions & { readonly script: S };
 
 /** Runs a script of any format to its end, and then erases the role's secrets. */
 export function* scriptTask<const S extends Script>(
-  given: DriverOptions & { readonly script: S },
+  given: OptionsFor<S>,
   caller?: Stages,
 ): Task<Outcome<S>> {
-  const options = { effects: new Effects({ off: given.off }), ...given };
-  const { digest } = options.session;
-  const script = scriptUnder<S>(options.script, digest);
-  const all = options.scripts && { scripts: scriptsUnder(options.scripts, digest) };
-  let outcome: Outcome<S>;
+  const options = standalone<S>(given);
+  return yield* thenErase(options, roleTask<S>(options, caller));
+}
+
+/** Completes the options as a host would: with a tracker of side effects, and the scripts in the session's format. */
+export function standalone<S extends Script>(given: OptionsFor<S>): OptionsFor<S> {
+  const { digest } = given.session;
+  const script = scriptUnder<S>(given.script, digest);
+  const all = given.scripts && { scripts: scriptsUnder(given.scripts, digest) };
+  return { effects: new Effects({ off: given.off }), ...given, ...all, script };
+}
+
+/** Runs a role's task, and erases its secrets if the role has ended. */
+export function* thenErase<Result>(options: DriverOptions, task: Task<Result>): Task<Result> {
+  let result: Result;
   // Not `finally`, which would also run when a shutdown drops the task.
   try {
-    outcome = yield* roleTask<S>({ ...options, ...all, script }, caller);
+    result = yield* task;
   } catch (error) {
     yield* eraseRoleSecrets(options);
     throw error;
   }
   yield* eraseRoleSecrets(options);
-  return outcome;
+  return result;
 }
 
 /** Erases the secret, the journal and the sealing keys of a role that has ended. */
@@ -79,9 +92,18 @@ export function* eraseRoleSecrets(options: DriverOptions): Task<void> {
 
 /** Runs a role to its end, or resumes it from the ledger and its journal. Its secrets stay, for the caller to erase. */
 export function* roleTask<const S extends Script>(
-  options: DriverOptions & { readonly script: S },
+  given: OptionsFor<S>,
   caller?: Stages,
 ): Task<Outcome<S>> {
+  const { options, secret } = yield* beginRole(given, caller);
+  return yield* openRole<Outcome<S>>(options, secret, caller).play();
+}
+
+/** Checks that the role can run, and creates or loads its secret. The returned options have its parsed params and its stored inputs. */
+export function* beginRole(
+  options: DriverOptions,
+  caller?: Stages,
+): Task<{ readonly options: DriverOptions; readonly secret: RoleSecret }> {
   const { script, scripts = {} } = options;
   let session = caller === undefined ? withParsedParams(options.session, script) : options.session;
   requireRunnable([script, ...Object.values(scripts)], session);
@@ -91,29 +113,47 @@ export function* roleTask<const S extends Script>(
     session = withParsedParams(session, script, new Readings(secret, session.id).at(PARAMS));
     yield* secret.journal.flush();
   }
-  const own = { ...options, session, inputs: secret.inputs };
-  // The interpreter is untyped: the script's type says what it has learnt.
-  return (yield* caller === undefined && options.isDeclined !== true && hasUndoSteps(script)
-    ? playUndoable(own, secret)
-    : play(openStages(own, secret, caller))) as Outcome<S>;
+  return { options: { ...options, session, inputs: secret.inputs }, secret };
 }
 
-function* playUndoable(options: DriverOptions, secret: RoleSecret): Task<unknown> {
-  const named = nameSteps(options.script);
-  const stages = openStages({ ...options, script: named.script }, secret);
-  return yield* withUndo(stages, named, options.off, (error) => play(stages, error));
+interface OpenRole<Result> {
+  readonly stages: Stages;
+  /** Runs the script, with compensation if it has steps to undo. Call it once. */
+  readonly play: (after?: AfterInstruction) => Task<Result>;
+}
+
+/** Builds a role's stages, which subscribe to the ledger. */
+export function openRole<Result>(
+  options: DriverOptions,
+  secret: RoleSecret,
+  caller?: Stages,
+): OpenRole<Result> {
+  const { script, isDeclined, off } = options;
+  const isUndoable = caller === undefined && isDeclined !== true && hasUndoSteps(script);
+  const named = isUndoable ? nameSteps(script) : undefined;
+  const stages = openStages(named ? { ...options, script: named.script } : options, secret, caller);
+  const task = (after?: AfterInstruction): Task<unknown> =>
+    named === undefined
+      ? play(stages, undefined, { after })
+      : withUndo(stages, named, off, (error) => play(stages, error, { after }));
+  // The interpreter is untyped: the script's type says what it has learnt.
+  return { stages, play: (after) => task(after) as Task<Result> };
+}
+
+interface Playing extends Pick<Track, "thread"> {
+  readonly after?: AfterInstruction | undefined;
 }
 
 /** @param error ends the role before its first step */
 function* play(
   stages: Stages,
-  error?: ProtocolError,
-  thread = stages.commits && new Thread(stages.commits, stages.env),
+  error: ProtocolError | undefined,
+  { after, thread = stages.commits && new Thread(stages.commits, stages.env) }: Playing,
 ): Task<Outcome> {
   try {
     if (error !== undefined) throw stages.abort.abort(error);
     yield* prepare(stages);
-    return yield* runToEnd(stages, thread);
+    return yield* runToEnd(stages, { thread, after });
   } finally {
     if (stages.env.call?.block?.isLost === true)
       stages.abort.abort(callOver(placeOf(stages.env, stages.step)));
@@ -136,10 +176,10 @@ function* prepare({ options, env, abort, caller, stops }: Stages): Task<void> {
   if (options.renewKey !== undefined) yield* options.renewKey(options, session);
 }
 
-function* runToEnd(stages: Stages, thread?: Thread): Task<Outcome> {
+function* runToEnd(stages: Stages, { thread, after }: Playing): Task<Outcome> {
   const { script, session, device } = stages.env;
   const first = start(script, { ...session, self: device.id });
-  const { state, instruction } = yield* runSteps(stages, first, { thread });
+  const { state, instruction } = yield* runSteps(stages, first, { thread }, after);
   if (instruction.kind === "Abort") throw stages.abort.abort(instruction.error);
   if (instruction.kind === "EndOfBlock") throw new TypeError("a script ended with EndOfBlock");
   yield* performReturn(stages, instruction.result, instruction.label);
@@ -151,6 +191,7 @@ function* runSteps(
   base: Stages,
   first: Step,
   track: Track,
+  after?: AfterInstruction,
 ): Task<Step & { readonly instruction: Ending }> {
   const { thread, block } = track;
   const stream = hasStream(base.env.script) ? new StreamRun(base, thread) : undefined;
@@ -179,6 +220,8 @@ function* runSteps(
           block?.isLost === true || progress.learn(nodeOf(state.frames)?.label ?? "", fact.value),
       );
     next = proceed(state, result);
+    if (after !== undefined && next.instruction.kind !== "Abort")
+      yield* syncAtPause(journal, after({ instruction, result }));
   }
 }
 
@@ -280,7 +323,7 @@ function* runCallee(stages: Stages, call: CallPlan, thread?: Thread): Task<Instr
     id = session.id;
     stages.onCall?.(own, call);
     call.onOpen?.(own.abort);
-    const { result } = yield* play(own, own.abort.failure, thread);
+    const { result } = yield* play(own, own.abort.failure, { thread });
     env.blocks.get(call.label)?.onLoss(() => forgetCallee(stages, own));
     calls.locks.record(session, result);
     return { kind: "SubProtocol", result };

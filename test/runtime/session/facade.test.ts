@@ -1,5 +1,5 @@
-/** `ProtocolContext`, driven by a program with `start` and `proceed`. */
-import { expect, it } from "vitest";
+/** `ProtocolContext`, run whole, step by step, or by a program that calls `start` and `proceed`. */
+import { expect, it, vi } from "vitest";
 import { ProtocolError } from "../../../dsl/errors.ts";
 import type { Script } from "../../../dsl/projection/script.ts";
 import {
@@ -9,26 +9,28 @@ import {
   runScript,
   start,
 } from "../../../runtime/index.ts";
-import { beginSecret } from "../../../runtime/session/journal/secret.ts";
+import { memorySecrets } from "../../../runtime/event/erasable.ts";
+import { roleSecretName } from "../../../runtime/session/journal/secret.ts";
 import { drive } from "../../../runtime/task.ts";
-import { hear, say, scriptOf, sessionOf } from "../scripts.ts";
+import { compute, fork, giveUp, hear, say, scriptOf, sessionOf } from "../scripts.ts";
 import { outcomeOf, stageOf } from "../stage.ts";
 
-async function contextOf(script: Script) {
+async function contextOf(script: Script, peers: object = { crowd: "bob" }) {
   const stage = stageOf(2);
-  const session = sessionOf(stage.roster, { leader: "alice", crowd: "bob" });
+  const session = sessionOf(stage.roster, { leader: "alice", ...peers });
   const options = {
     session,
     script,
-    device: stage.device("alice"),
+    device: { ...stage.device("alice"), erasable: memorySecrets() },
     ledger: stage.ledger("alice"),
     time: stage.clock,
     inputs: undefined,
   };
-  const context = new ProtocolContext({ ...options, secret: await drive(beginSecret(options)) });
+  const context = await ProtocolContext.open(options);
   const steps = (id = session.id) =>
     options.ledger.events({ session: id, authors: ["alice"] }).map(({ step }) => step);
-  return { stage, session, options, context, steps };
+  const secret = async () => options.device.erasable.load(roleSecretName(session.id, script.role));
+  return { stage, session, options, context, steps, secret };
 }
 
 it("performs a script instruction by instruction, and completes", async () => {
@@ -75,4 +77,97 @@ it("aborts once, and ends a script that runs inside it", async () => {
   expect(context.givenUp().map(({ aborted }) => aborted)).toEqual([true]);
   expect(await nested).toMatchObject({ code: "Aborted" });
   expect([steps(), steps(child.id)]).toEqual([["aborted.leader"], ["aborted.leader"]]);
+});
+
+const twoMessages = scriptOf("leader", say("One", "1"), say("Two", "2"));
+
+it("runs a script once, and erases the role's secret", async () => {
+  const { context, steps, secret } = await contextOf(twoMessages);
+  expect([steps(), await secret()]).toEqual([[], expect.any(Uint8Array)]);
+  const [first, second] = await Promise.all([context.run(), context.run()]);
+  expect(first.result).toEqual({ text: "2" });
+  expect(second).toBe(first);
+  expect([steps(), await secret()]).toEqual([["One", "Two", "completed.leader"], undefined]);
+});
+
+it("performs one instruction for each step, also if the calls overlap", async () => {
+  const { stage, context, steps } = await contextOf(twoMessages);
+  expect(await Promise.all([context.step(), context.step()])).toMatchObject([
+    { instruction: { kind: "Compute", label: "One" }, result: { kind: "Computed" } },
+    { instruction: { kind: "WriteToLedger" }, result: { kind: "Written", payload: { text: "1" } } },
+  ]);
+  await stage.settle();
+  expect(steps()).toEqual(["One"]);
+  expect((await context.run()).result).toEqual({ text: "2" });
+  expect(await context.step()).toBeUndefined();
+});
+
+it("takes parallel blocks as one step, and completes in the last", async () => {
+  const blocks = fork({ A: [say("A", "a")], B: [say("B", "b")] });
+  const { context, steps } = await contextOf(
+    scriptOf(
+      "leader",
+      blocks,
+      compute("Sum", () => 1),
+    ),
+  );
+  expect((await context.step())?.result.kind).toBe("Joined");
+  expect((await context.step())?.result).toEqual({ kind: "Computed", value: 1 });
+  expect(await context.step()).toBeUndefined();
+  expect(steps()).toEqual(["A", "B", "completed.leader"]);
+});
+
+it("rejects the step at which the role aborts, and writes the record", async () => {
+  const script = scriptOf(
+    "leader",
+    compute("Look", () => 1),
+    giveUp("too dear"),
+  );
+  const { context, steps, secret } = await contextOf(script);
+  await expect(context.step()).rejects.toThrow("too dear");
+  await expect(context.run()).rejects.toThrow("too dear");
+  expect([steps(), await secret()]).toEqual([["aborted.leader"], undefined]);
+});
+
+it("undoes its steps without another call, if it is aborted between two steps", async () => {
+  const undo = vi.fn<() => void>();
+  const charge = { instruction: "Compute", label: "Charge", action: () => 5, undo } as const;
+  const { context, steps } = await contextOf(scriptOf("leader", charge, say("Paid", "5")), {});
+  await context.step();
+  const error = new ProtocolError({ code: "Aborted", what: "sold out", todo: "Try later" });
+  context.abort(error);
+  await expect.poll(() => undo).toHaveBeenCalledOnce();
+  await expect(context.run()).rejects.toBe(error);
+  expect(steps()).not.toContain("Paid");
+});
+
+it.each([0, 1, 2, 3])("resumes in a new context after it is closed at step %i", async (count) => {
+  const action = vi.fn<() => number>(() => 5);
+  const charge = { instruction: "Compute", label: "Charge", action, once: true } as const;
+  const { context, options, steps } = await contextOf(scriptOf("leader", charge, say("Paid", "5")));
+  for (let step = 0; step < count; step += 1) await context.step();
+  const written = steps();
+  context.close();
+  await expect(context.step()).rejects.toMatchObject({ code: "Aborted", reason: "Paused" });
+  expect(steps()).toEqual(written);
+  expect((await (await ProtocolContext.open(options)).run()).result).toEqual({ text: "5" });
+  expect(action).toHaveBeenCalledOnce();
+});
+
+it("ends a wait when it is closed", async () => {
+  const { stage, context, steps } = await contextOf(scriptOf("leader", hear("Pong", "crowd")));
+  const running = context.run();
+  await stage.settle();
+  context.close();
+  await expect(running).rejects.toMatchObject({ reason: "Paused" });
+  expect(steps()).toEqual([]);
+});
+
+it("refuses another choreography's script, and points the constructor's caller to open", async () => {
+  const { options } = await contextOf(twoMessages);
+  const script = { ...twoMessages, protocol: "other" };
+  await expect(ProtocolContext.open({ ...options, script })).rejects.toMatchObject({
+    code: "InvalidInput",
+  });
+  expect(() => new ProtocolContext(options as never)).toThrow("ProtocolContext.open");
 });
