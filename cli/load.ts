@@ -13,6 +13,7 @@ import { fileError } from "../dsl/file-error.ts";
 import { ProtocolError } from "../dsl/index.ts";
 import { byName } from "../runtime/event/by-name.ts";
 import type { Trial } from "../runtime/simulator/trial.ts";
+import { builtInFolder, isBuiltIn } from "./built-in.ts";
 import { byRole, isProtocol, outermost, scriptsIn, trialIn } from "./exported.ts";
 import type { Exports } from "./exported.ts";
 import { actionsIn, completed } from "./passed.ts";
@@ -104,11 +105,12 @@ async function trialInFolder(folder: string, cwd: string): Promise<FoundTrial | 
  * The trial of a protocol.
  *
  * @param path a module that exports a `trial`, or a folder: its `trial.ts`, or where there is none, the
- *   scripts that were generated there. A file with a choreography stands for its folder
+ *   scripts that were generated there. A file with a choreography stands for its folder, and so does `builtin:NAME`
  * @param cwd what `path` is relative to
  * @throws ProtocolError `InvalidInput` where there is nothing to run, or where it cannot be loaded
  */
 export async function findTrial(path: string, cwd: string): Promise<FoundTrial> {
+  if (isBuiltIn(path)) return findTrial(builtInFolder(path), cwd);
   const place = resolve(cwd, path);
   const found = lookUp(path, cwd);
   if (found === undefined) {

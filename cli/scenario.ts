@@ -9,6 +9,7 @@ import { DEVICE_ID } from "../runtime/event/envelope.ts";
 import { faultKinds, healthyIn, strategyNames } from "../runtime/simulator/index.ts";
 import type { RunScenario, Scenario, Trial } from "../runtime/simulator/index.ts";
 import { writtenSteps } from "../runtime/simulator/runs/aims.ts";
+import { isBuiltIn } from "./built-in.ts";
 import { MAX_DEVICES, MAX_RUNS } from "./flags.ts";
 
 const MAX_EPOCH = 100_000_000;
@@ -128,7 +129,8 @@ export function readScenario(path: string, cwd: string): ScenarioFile {
   const misfit = misfitIn(read, read.expect.blamed);
   if (misfit !== "") throw malformed(`${path}: ${misfit}`);
   const protocol = read.protocol.replaceAll("\\", "/");
-  return { ...read, protocol: isAbsolute(protocol) ? protocol : join(dirname(path), protocol) };
+  const isRelative = !isAbsolute(protocol) && !isBuiltIn(protocol);
+  return { ...read, protocol: isRelative ? join(dirname(path), protocol) : protocol };
 }
 
 /**

@@ -34,7 +34,10 @@ interface SimulateOptions extends SwarmLimits, TrialFlags {
 export const addSimulate: AddCommand = (program, host, exit) => {
   const { faultKinds, strategyNames } = simulator;
   addTrialFlags(program.command("simulate"))
-    .argument("<protocol>", "a protocol's folder, a simulation fixture (trial), or a TOML scenario")
+    .argument(
+      "<protocol>",
+      "a protocol's folder, a simulation fixture (trial), builtin:NAME, or a TOML scenario",
+    )
     .option(
       "--runs <count>",
       `number of random scenarios, up to ${MAX_RUNS}`,

@@ -163,6 +163,15 @@ describe("a scenario in a file", () => {
     expect(code).toBe(0);
   });
 
+  it.each(["builtin:dkg", "builtin:", "builtin:../examples/09-lottery"])(
+    "lists the built-in protocols for %s",
+    async (name) => {
+      const { code, errors } = await simulate(name);
+      expect(code).not.toBe(0);
+      expect(errors.join("\n")).toMatch(/is not a built-in protocol.* one of counters, dkd, /);
+    },
+  );
+
   it("names a step that is written, where a fault begins with one", async () => {
     const protocol = JSON.stringify(relative(bench.folder, bug("own-view")));
     bench.write(
