@@ -5,6 +5,7 @@ import { expect, it } from "vitest";
 import { diagnostics } from "../../dsl/check/diagnostics.ts";
 import { REASONS } from "../../dsl/reasons.ts";
 import manifest from "../../package.json" with { type: "json" };
+import { answers } from "../../runtime/interpreter/interpreter.ts";
 import { rules } from "../../runtime/monitor/rules.ts";
 import { sourceFolders } from "../tidy/source.ts";
 
@@ -93,6 +94,20 @@ it("docs/reference/api.md lists exactly the entry points", () => {
     name.startsWith(manifest.name),
   );
   expect(listed).toEqual(entries.toSorted());
+});
+
+it("docs/reference/runtime.md lists each instruction with its result", () => {
+  const text = section("docs/reference/runtime.md", "Instructions");
+  const rows = [...text.matchAll(/^\| `(\w+)` \|.*\| `(\w+)`[^|]*\|$/gm)];
+  expect(Object.fromEntries(rows.map(([, kind, result]) => [kind, result]))).toEqual(answers);
+});
+
+it("docs/reference/runtime.md lists exactly the wake conditions and the keys of a filter", () => {
+  const listed = (heading: string) => rowNames(section("docs/reference/runtime.md", heading));
+  const [kinds = ""] = captures(readFileSync("runtime/task.ts", "utf8"), /readonly kind: (.*);/g);
+  expect(listed("Wake conditions")).toEqual(captures(kinds, /"(\w+)"/g).toSorted());
+  const keys = captures(readFileSync("runtime/ledger/filter.ts", "utf8"), /^ {2}readonly (\w+)/gm);
+  expect(listed("Event filters")).toEqual(keys.toSorted());
 });
 
 it("lists every reason of an error", () => {

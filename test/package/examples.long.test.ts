@@ -68,6 +68,20 @@ const outputs: Readonly<Record<string, RegExp>> = {
   ),
   "19-subscription":
     /charges month 3 for 2 seats\.\nThe shop refunds month 3\.\nThe subscription has ended\.\n$/,
+  "20-runtime": lines(
+    "Seed 42: alice (\\w{8}), bob \\1, carol \\1",
+    "Seed 42: alice \\1, bob \\1, carol \\1",
+    "Seed 7: alice (?!\\1)(\\w{8}), bob \\2, carol \\2",
+    "Production: alice (\\w{8}), bob \\3, carol \\3",
+    "GetCurrentEpoch -> CurrentEpoch",
+    "GetLedgerState -> LedgerState",
+    "AwaitEvent -> Event",
+    "WriteToLedger -> Written",
+    "AwaitThreshold -> CollectedEvents",
+    "WaitEpochs -> Acknowledged",
+    "CheckForEvent -> CollectedEvents",
+    "RunSubProtocol -> SubProtocol",
+  ),
 };
 
 function lines(...patterns: readonly string[]): RegExp {
@@ -114,6 +128,14 @@ it.each(lessons)("%s imports only its own files, and packages that the guide nam
 
 it.each(scripts)("a copy of %s prints its point", async (lesson) => {
   expect(await outputOf(lesson, project)).toMatch(outputs[lesson] ?? "an entry in `outputs`");
+});
+
+it("the packaged scenario for DKD runs where it is installed", () => {
+  const installed = "node_modules/aura-choreography";
+  const scenario = `${installed}/examples/scenarios/dkd-honest.toml`;
+  const simulated = run(project, `${installed}/aura.js`, "simulate", scenario);
+  expect(simulated).toMatchObject({ status: 0, stderr: "" });
+  expect(simulated.stdout).toMatch(/1 run\. The roles ended with\n +6 {2}a result\n$/);
 });
 
 it("the same command works in a clone", async () => {
