@@ -5,12 +5,13 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, it, onTestFinished } from "vitest";
+import { dkd, giveLock, recovery, resharing, takeLock } from "../../protocols/index.ts";
 import { freePort } from "../hosts/server/http.ts";
 import { readmeBlock } from "../bench/readme.ts";
 import { aura } from "../codegen/workbench.ts";
 import { versions } from "../messages/compilers.ts";
 import { root } from "../tidy/source.ts";
-import { install, run, tsc, tsx } from "./project.ts";
+import { install, run, tsc, tsx, unwrapped } from "./project.ts";
 
 const readme = readFileSync(join(root, "README.md"), "utf8");
 const block = (info: string): string => readmeBlock(root, info);
@@ -19,7 +20,7 @@ const project = mkdtempSync(join(tmpdir(), "aura-readme-"));
 const write = (file: string, text: string): void => writeFileSync(join(project, file), text);
 
 beforeAll(async () => {
-  install(project, "zod", "tsx");
+  install(project, "zod", "tsx", "tsd");
   init(versions["7.0"]);
   write("sale.ts", block("ts"));
   for (const file of programs) write(file, block(`mts ${file}`));
@@ -51,7 +52,7 @@ it("opens with a short contract, its refusal, and the commands for a clone", () 
 
 it("has no program that these tests leave out", () => {
   const fences = readme.match(/(?<=^```)m?ts.*/gm);
-  expect(fences).toEqual(["ts", ...programs.map((file) => `mts ${file}`)]);
+  expect(fences).toEqual(["ts", "mts order.test-d.ts", ...programs.map((file) => `mts ${file}`)]);
 });
 
 it.each(Object.entries(versions))(
@@ -62,6 +63,33 @@ it.each(Object.entries(versions))(
     write("wrong-backend.ts", block("mts backend.ts").replace("params, Paid", "params, Paid, Pay"));
     const refusals = tsc(compiler, project).replaceAll(/^wrong-/gm, "");
     expect(refusals).toBe(block("text unseen") + block("text swapped"));
+  },
+);
+
+it("quotes the shop's generated script", () => {
+  const script = readFileSync(join(project, "generated/sale.shop.ts"), "utf8");
+  expect(unwrapped(script)).toContain(unwrapped(block("js generated/sale.shop.ts")));
+});
+
+it("has a type test that tsd passes", () => {
+  write(
+    "package.json",
+    '{ "type": "module", "tsd": { "compilerOptions": { "module": "nodenext" } } }',
+  );
+  write("order.test-d.ts", block("mts order.test-d.ts"));
+  onTestFinished(() => rmSync(join(project, "order.test-d.ts")));
+  const files = ["--typings", "order.test-d.ts", "--files", "order.test-d.ts"];
+  expect(run(project, "node_modules/tsd/dist/cli.js", ...files)).toMatchObject({
+    status: 0,
+    stderr: "",
+  });
+});
+
+it.each([dkd, resharing, recovery, takeLock, giveLock])(
+  "has the session type of $name",
+  ({ session }) => {
+    const withoutRoles = session.replaceAll(/\{p ∈ .*?\}/g, "*").replaceAll(/\b\{.*?\}/g, "");
+    expect(readme.replaceAll("\\|", "|")).toContain(`\`${unwrapped(withoutRoles).trim()}\``);
   },
 );
 
