@@ -16,6 +16,7 @@ export { withVersions } from "./session/open/versions.ts";
 export type { Invitation, Invitations } from "./session/open/invitations.ts";
 export { ProtocolContext } from "./session/run/context.ts";
 export type { ContextOptions } from "./session/run/context.ts";
+export type { ExecutedInstruction } from "./session/run/stepper.ts";
 export { deviceOf, drawDeviceSecrets, publicSide } from "./event/device.ts";
 export type { Device, DeviceSecrets } from "./event/device.ts";
 export type { ErasableSecrets } from "./event/erasable.ts";

@@ -9,7 +9,10 @@ import { anySignal } from "../../time/signals.ts";
 import type { Aborts } from "../../wait/aborts.ts";
 import type { Calls } from "../calls/calls.ts";
 import type { RoleSecret } from "../journal/secret.ts";
+import { placeOf } from "../role/role-env.ts";
 import { renewKey } from "../sealing/one-time-keys.ts";
+import { cancelled } from "./cancel.ts";
+import { claimRole, requirePlayable, requireUnfinished } from "./context-checks.ts";
 import { beginRole, openRole, scriptTask, standalone, thenErase } from "./driver.ts";
 import { guard } from "./guards.ts";
 import type { Request } from "./guards.ts";
@@ -17,7 +20,6 @@ import type { RoleOptions } from "./options.ts";
 import type { Outcome } from "./outcome-type.ts";
 import { perform, performReturn } from "./perform.ts";
 import type { Performable } from "./perform.ts";
-import { closeStages } from "./stages.ts";
 import type { Stages } from "./stages.ts";
 import { Stepper } from "./stepper.ts";
 import type { ExecutedInstruction } from "./stepper.ts";
@@ -66,14 +68,27 @@ export class ProtocolContext<Result = Outcome> {
    * Makes a context from the options of `runScript`. It stores the role's secret, or loads it after a restart, and
    * performs no instruction yet.
    *
-   * @throws ProtocolError `InvalidInput` for a script of another choreography, or a role without a device
+   * @throws ProtocolError `InvalidInput` for a script that this device cannot play in the session; `InvalidState` if the
+   *   role has another context, or has completed
    */
   static async open<const S extends Script>(
     given: ContextOptions & { readonly script: S },
   ): Promise<ProtocolContext<Outcome<S>>> {
-    const role = beginRole(standalone({ ...given, renewKey }), callerOf(given));
-    const { options, secret } = await drive(role);
-    return new ProtocolContext({ ...options, secret });
+    requirePlayable(given);
+    let stages: Stages | undefined;
+    const release = claimRole(given, () => stages?.options.off?.aborted === true);
+    try {
+      const role = beginRole(standalone({ ...given, renewKey }), callerOf(given));
+      const { options, secret } = await drive(role);
+      requireUnfinished(options, secret);
+      const context = new ProtocolContext<Outcome<S>>({ ...options, secret });
+      stages = context.#stages;
+      stages.stops.push(release);
+      return context;
+    } catch (error) {
+      release();
+      throw error;
+    }
   }
 
   /** Use {@link ProtocolContext.open}, which makes the `secret`. */
@@ -84,13 +99,15 @@ export class ProtocolContext<Result = Outcome> {
         what: "a ProtocolContext needs its role's secret, which is loaded asynchronously",
         todo: "Use await ProtocolContext.open(options), with the same options",
       });
-    const off = anySignal([this.#closed.signal, ...(options.off ? [options.off] : [])]);
-    const role = openRole<Result>({ ...options, off }, options.secret, callerOf(options));
-    const { stages } = role;
-    this.#stepper = new Stepper((after) => thenErase(options, role.play(after)), off);
+    const caller = callerOf(options);
+    const signals = [this.#closed.signal, options.off, caller?.options.off];
+    const off = anySignal(signals.filter((signal) => signal !== undefined));
+    const { stages, play } = openRole<Result>({ ...options, off }, options.secret, caller);
+    this.#stepper = new Stepper((breakpoint) => thenErase(options, play(breakpoint)), off);
     // A role that is stopped between two steps ends without another call.
-    const finish = (): void => this.#stepper.release();
+    const finish = (): void => void this.#stepper.run();
     for (const signal of stages.abort.signals) {
+      if (signal.aborted) finish();
       signal.addEventListener("abort", finish);
       stages.stops.push(() => signal.removeEventListener("abort", finish));
     }
@@ -146,10 +163,22 @@ export class ProtocolContext<Result = Outcome> {
   /**
    * Writes the abort record, with the error and the blame so far.
    *
+   * @param error anything but a `ProtocolError` cancels the role, as the reason of its `signal` would
    * @returns the role's first error
+   * @throws ProtocolError `InvalidState` after `close`
    */
-  abort(error: ProtocolError): ProtocolError {
-    return this.#stages.abort.abort(error);
+  abort(error: ProtocolError | Error | string): ProtocolError {
+    const { abort, options, step } = this.#stages;
+    // A paused role could not undo its steps.
+    if (options.off?.aborted === true && abort.failure === undefined)
+      throw new ProtocolError({
+        code: "InvalidState",
+        what: "the context is closed",
+        todo: "Open a new context for the role, and abort that",
+      });
+    return abort.abort(
+      error instanceof ProtocolError ? error : cancelled(error, placeOf(abort.env, step)),
+    );
   }
 
   /**
@@ -178,14 +207,13 @@ export class ProtocolContext<Result = Outcome> {
   }
 
   /**
-   * Unsubscribes from the ledger. A completed nested session does so with its caller. An unfinished role pauses without
-   * a record, so a new context can resume it.
+   * Pauses an unfinished role without a record, and unsubscribes from the ledger. A new context can resume the role. One
+   * that has aborted still undoes its steps.
    */
   close(): void {
-    const { state } = this.#stepper;
-    if (state === "ended") return;
-    if (state === "new") closeStages(this.#stages);
-    else this.#stages.abort.interrupt();
+    const { abort } = this.#stages;
+    if (this.#stepper.hasEnded || abort.failure !== undefined) return;
     this.#closed.abort();
+    abort.interrupt();
   }
 }

@@ -46,7 +46,7 @@ import { requireRunnable } from "./preconditions.ts";
 import { outlivesTimeout, Race } from "./race.ts";
 import { closeStages, forgetCallee, openStages } from "./stages.ts";
 import type { Stages } from "./stages.ts";
-import type { AfterInstruction } from "./stepper.ts";
+import type { Breakpoint } from "./stepper.ts";
 import { StreamRun } from "./stream-run.ts";
 
 type OptionsFor<S extends Script> = DriverOptions & { readonly script: S };
@@ -119,7 +119,7 @@ export function* beginRole(
 interface OpenRole<Result> {
   readonly stages: Stages;
   /** Runs the script, with compensation if it has steps to undo. Call it once. */
-  readonly play: (after?: AfterInstruction) => Task<Result>;
+  readonly play: (breakpoint?: Breakpoint) => Task<Result>;
 }
 
 /** Builds a role's stages, which subscribe to the ledger. */
@@ -132,28 +132,28 @@ export function openRole<Result>(
   const isUndoable = caller === undefined && isDeclined !== true && hasUndoSteps(script);
   const named = isUndoable ? nameSteps(script) : undefined;
   const stages = openStages(named ? { ...options, script: named.script } : options, secret, caller);
-  const task = (after?: AfterInstruction): Task<unknown> =>
+  const task = (breakpoint?: Breakpoint): Task<unknown> =>
     named === undefined
-      ? play(stages, undefined, { after })
-      : withUndo(stages, named, off, (error) => play(stages, error, { after }));
+      ? play(stages, undefined, { breakpoint })
+      : withUndo(stages, named, off, (error) => play(stages, error, { breakpoint }));
   // The interpreter is untyped: the script's type says what it has learnt.
-  return { stages, play: (after) => task(after) as Task<Result> };
+  return { stages, play: (breakpoint) => task(breakpoint) as Task<Result> };
 }
 
 interface Playing extends Pick<Track, "thread"> {
-  readonly after?: AfterInstruction | undefined;
+  readonly breakpoint?: Breakpoint | undefined;
 }
 
 /** @param error ends the role before its first step */
 function* play(
   stages: Stages,
   error: ProtocolError | undefined,
-  { after, thread = stages.commits && new Thread(stages.commits, stages.env) }: Playing,
+  { breakpoint, thread = stages.commits && new Thread(stages.commits, stages.env) }: Playing,
 ): Task<Outcome> {
   try {
     if (error !== undefined) throw stages.abort.abort(error);
     yield* prepare(stages);
-    return yield* runToEnd(stages, { thread, after });
+    return yield* runToEnd(stages, { thread, breakpoint });
   } finally {
     if (stages.env.call?.block?.isLost === true)
       stages.abort.abort(callOver(placeOf(stages.env, stages.step)));
@@ -176,10 +176,11 @@ function* prepare({ options, env, abort, caller, stops }: Stages): Task<void> {
   if (options.renewKey !== undefined) yield* options.renewKey(options, session);
 }
 
-function* runToEnd(stages: Stages, { thread, after }: Playing): Task<Outcome> {
+function* runToEnd(stages: Stages, { thread, breakpoint }: Playing): Task<Outcome> {
   const { script, session, device } = stages.env;
   const first = start(script, { ...session, self: device.id });
-  const { state, instruction } = yield* runSteps(stages, first, { thread }, after);
+  if (breakpoint !== undefined) yield* breakpoint();
+  const { state, instruction } = yield* runSteps(stages, first, { thread }, breakpoint);
   if (instruction.kind === "Abort") throw stages.abort.abort(instruction.error);
   if (instruction.kind === "EndOfBlock") throw new TypeError("a script ended with EndOfBlock");
   yield* performReturn(stages, instruction.result, instruction.label);
@@ -191,7 +192,7 @@ function* runSteps(
   base: Stages,
   first: Step,
   track: Track,
-  after?: AfterInstruction,
+  breakpoint?: Breakpoint,
 ): Task<Step & { readonly instruction: Ending }> {
   const { thread, block } = track;
   const stream = hasStream(base.env.script) ? new StreamRun(base, thread) : undefined;
@@ -220,8 +221,8 @@ function* runSteps(
           block?.isLost === true || progress.learn(nodeOf(state.frames)?.label ?? "", fact.value),
       );
     next = proceed(state, result);
-    if (after !== undefined && next.instruction.kind !== "Abort")
-      yield* syncAtPause(journal, after({ instruction, result }));
+    if (breakpoint !== undefined && result.kind !== "Failed")
+      yield* syncAtPause(journal, breakpoint({ instruction, result }));
   }
 }
 

@@ -10,69 +10,54 @@ export interface ExecutedInstruction {
   readonly result: InstructionResult;
 }
 
-/** Runs after each instruction of the outermost script, unless the role aborts there. The role continues when it ends. */
-export type AfterInstruction = (executed: ExecutedInstruction) => Task<void>;
+/** Runs before the outermost script's first instruction, and after each that succeeds. The role continues when it ends. */
+export type Breakpoint = (executed?: ExecutedInstruction) => Task<void>;
 
-type State = "new" | "stepping" | "running" | "ended";
 type Reply = (executed: ExecutedInstruction | Promise<undefined>) => void;
 
 export class Stepper<Result> {
-  #state: State = "new";
-  #result: Promise<Result> | undefined;
+  #state: "stepping" | "running" | "ended" = "stepping";
   #resume = (): void => undefined;
-  readonly #play: (after: AfterInstruction) => Task<Result>;
+  readonly #result: Promise<Result>;
   readonly #off: AbortSignal;
   /** The unanswered calls of `step`, oldest first. */
   readonly #requests: Reply[] = [];
 
   /** @param off drops the role's task, as in `drive` */
-  constructor(play: (after: AfterInstruction) => Task<Result>, off: AbortSignal) {
-    this.#play = play;
+  constructor(play: (breakpoint: Breakpoint) => Task<Result>, off: AbortSignal) {
     this.#off = off;
+    this.#result = drive(
+      play((executed) => this.#hold(executed)),
+      off,
+    );
+    const end = (): void => {
+      this.#state = "ended";
+      for (const reply of this.#requests.splice(0)) reply(this.#result.then(() => undefined));
+    };
+    this.#result.then(end, end);
   }
 
-  get state(): State {
-    return this.#state;
+  get hasEnded(): boolean {
+    return this.#state === "ended";
   }
 
   step(): Promise<ExecutedInstruction | undefined> {
-    if (this.#state === "new") this.#state = "stepping";
-    const result = this.#advance();
-    if (this.#state === "ended") return result.then(() => undefined);
+    if (this.hasEnded) return this.#result.then(() => undefined);
+    this.#resume();
     return new Promise((reply) => this.#requests.push(reply));
   }
 
   run(): Promise<Result> {
-    if (this.#state !== "ended") this.#state = "running";
-    return this.#advance();
-  }
-
-  /** Lets a role that has begun run to its end. */
-  release(): void {
-    if (this.#state === "stepping") void this.run();
-  }
-
-  #advance(): Promise<Result> {
+    if (!this.hasEnded) this.#state = "running";
     this.#resume();
-    if (this.#result !== undefined) return this.#result;
-    const result = drive(this.#task(), this.#off);
-    const end = (): void => {
-      this.#state = "ended";
-      for (const reply of this.#requests.splice(0)) reply(result.then(() => undefined));
-    };
-    result.then(end, end);
-    return (this.#result = result);
+    return this.#result;
   }
 
-  *#task(): Task<Result> {
-    // `drive` obeys `off` only after a pause, and a closed role must not begin.
-    yield* settled(Promise.resolve());
-    return yield* this.#play((executed) => this.#hold(executed));
-  }
-
-  *#hold(executed: ExecutedInstruction): Task<void> {
-    this.#requests.shift()?.(executed);
-    if (this.#state === "stepping" && this.#requests.length === 0)
+  *#hold(executed: ExecutedInstruction | undefined): Task<void> {
+    if (executed !== undefined) this.#requests.shift()?.(executed);
+    // `drive` drops a task only after a pause.
+    if (this.#off.aborted) yield* settled(Promise.resolve());
+    else if (this.#state === "stepping" && this.#requests.length === 0)
       yield* settled(new Promise<void>((resume) => (this.#resume = resume)));
   }
 }

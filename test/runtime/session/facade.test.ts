@@ -1,5 +1,6 @@
 /** `ProtocolContext`, run whole, step by step, or by a program that calls `start` and `proceed`. */
 import { expect, it, vi } from "vitest";
+import { passedAction } from "../../../dsl/index.ts";
 import { ProtocolError } from "../../../dsl/errors.ts";
 import type { Script } from "../../../dsl/projection/script.ts";
 import {
@@ -124,21 +125,57 @@ it("rejects the step at which the role aborts, and writes the record", async () 
     giveUp("too dear"),
   );
   const { context, steps, secret } = await contextOf(script);
+  expect((await context.step())?.result.kind).toBe("Computed");
   await expect(context.step()).rejects.toThrow("too dear");
   await expect(context.run()).rejects.toThrow("too dear");
   expect([steps(), await secret()]).toEqual([["aborted.leader"], undefined]);
 });
 
-it("undoes its steps without another call, if it is aborted between two steps", async () => {
-  const undo = vi.fn<() => void>();
-  const charge = { instruction: "Compute", label: "Charge", action: () => 5, undo } as const;
-  const { context, steps } = await contextOf(scriptOf("leader", charge, say("Paid", "5")), {});
-  await context.step();
-  const error = new ProtocolError({ code: "Aborted", what: "sold out", todo: "Try later" });
-  context.abort(error);
-  await expect.poll(() => undo).toHaveBeenCalledOnce();
-  await expect(context.run()).rejects.toBe(error);
-  expect(steps()).not.toContain("Paid");
+it.each(["between two steps", "and closed", "after a restart"])(
+  "undoes its steps without another call, if it is aborted %s",
+  async (when) => {
+    const undo = vi.fn<() => void>();
+    const charge = {
+      instruction: "Compute",
+      label: "Charge",
+      action: () => 5,
+      once: true,
+      undo,
+    } as const;
+    const {
+      context: first,
+      options,
+      steps,
+      secret,
+    } = await contextOf(scriptOf("leader", charge, say("Paid", "5")), {});
+    await first.step();
+    if (when === "after a restart") first.close();
+    const context = when === "after a restart" ? await ProtocolContext.open(options) : first;
+    const error = new ProtocolError({ code: "Aborted", what: "sold out", todo: "Try later" });
+    context.abort(error);
+    if (when === "and closed") context.close();
+    await expect.poll(() => undo).toHaveBeenCalledOnce();
+    await expect.poll(secret).toBeUndefined();
+    await expect(context.run()).rejects.toBe(error);
+    expect(steps()).not.toContain("Paid");
+  },
+);
+
+it("pauses a context inside it when it is closed", async () => {
+  const { session, options, context, steps } = await contextOf(twoMessages);
+  const call = {
+    label: "Sub",
+    iteration: 0,
+    script: twoMessages,
+    roles: { leader: "leader" },
+    params: {},
+  };
+  const child = childSession(session, call);
+  const nested = await ProtocolContext.open({ ...options, session: child, around: context });
+  await nested.step();
+  context.close();
+  await expect(nested.run()).rejects.toMatchObject({ reason: "Paused" });
+  expect(steps(child.id)).toEqual([]);
 });
 
 it.each([0, 1, 2, 3])("resumes in a new context after it is closed at step %i", async (count) => {
@@ -164,10 +201,43 @@ it("ends a wait when it is closed", async () => {
 });
 
 it("refuses another choreography's script, and points the constructor's caller to open", async () => {
-  const { options } = await contextOf(twoMessages);
+  const { options, context } = await contextOf(twoMessages);
+  context.close();
   const script = { ...twoMessages, protocol: "other" };
   await expect(ProtocolContext.open({ ...options, script })).rejects.toMatchObject({
     code: "InvalidInput",
   });
   expect(() => new ProtocolContext(options as never)).toThrow("ProtocolContext.open");
+});
+
+it.each([
+  ["does not play this role", { script: scriptOf("crowd", say("One", "1")) }],
+  ["lacks its actions", { script: scriptOf("leader", say("One", passedAction)) }],
+  ["the option time is missing", { time: undefined as never }],
+  ["another context is running", {}],
+])("refuses to open with the error: %s", async (text, change) => {
+  const { options, steps } = await contextOf(twoMessages);
+  await expect(ProtocolContext.open({ ...options, ...change })).rejects.toThrow(text);
+  expect(steps()).toEqual([]);
+});
+
+it("refuses to open a role that has completed, each time", async () => {
+  const { options, context } = await contextOf(twoMessages);
+  await context.run();
+  for (const _ of [1, 2])
+    await expect(ProtocolContext.open(options)).rejects.toThrow("already completed");
+});
+
+it.each([
+  ["sold out", "sold out"],
+  [new Error("private"), undefined],
+])("cancels for %s, but not after it is closed", async (reason, detail) => {
+  const { options, context: closed, steps } = await contextOf(twoMessages);
+  closed.close();
+  expect(() => closed.abort(reason)).toThrow("the context is closed");
+  const context = await ProtocolContext.open(options);
+  const error = context.abort(reason);
+  expect([error.reason, error.detail]).toEqual(["Cancelled", detail]);
+  await expect(context.run()).rejects.toBe(error);
+  expect(steps()).toEqual(["aborted.leader"]);
 });
