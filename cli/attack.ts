@@ -19,10 +19,7 @@ interface AttackFlags extends AttackOptions, TrialFlags {
 /** Exits with 1 where an attack harms honest devices. */
 export const addAttack: AddCommand = (program, host, exit) => {
   addTrialFlags(program.command("attack"))
-    .argument(
-      "<protocol>",
-      "a protocol's folder, or a file that exports a simulation fixture (trial)",
-    )
+    .argument("<protocol>", "a protocol's folder, a simulation fixture (trial), or builtin:NAME")
     .option("--devices <count>", "number of devices", deviceCount, 3)
     .option("--threshold <count>", "signing threshold (default: a majority)", deviceCount)
     .option("--seed <seed>", "random seed", "1")

@@ -116,7 +116,7 @@ export async function findTrial(path: string, cwd: string): Promise<FoundTrial> 
   if (found === undefined) {
     throw unusable(
       `${path} does not exist`,
-      "Name the folder of a protocol, or a file with a trial",
+      "Name the folder of a protocol, or a file with a trial. A built-in protocol has a name such as builtin:dkd",
     );
   }
   const isFolder = found === "folder";

@@ -110,6 +110,11 @@ it("docs/reference/runtime.md lists exactly the wake conditions and the keys of 
   expect(listed("Event filters")).toEqual(keys.toSorted());
 });
 
+it("docs/reference/testing.md quotes a scenario that is run", () => {
+  const scenario = readFileSync("examples/scenarios/dkd-corrupt.toml", "utf8");
+  expect(readFileSync("docs/reference/testing.md", "utf8")).toContain(scenario);
+});
+
 it("lists every reason of an error", () => {
   expect(rowNames(section("docs/reference/errors.md", "Reasons"))).toEqual(REASONS.toSorted());
 });
