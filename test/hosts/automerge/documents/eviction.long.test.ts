@@ -1,6 +1,6 @@
 /** A full quota, after the user has removed the last of twelve documents. */
 import assert from "node:assert/strict";
-import { describe, expect, it } from "vitest";
+import { describe, expect, it, onTestFinished, vi } from "vitest";
 import { sampled } from "../../../seed.ts";
 import { appOn, guarded, noise, recoverOn, reopen } from "./apps.ts";
 import type { Note } from "./apps.ts";
@@ -78,11 +78,16 @@ it("two devices that both lack space get it", async () => {
 
 it("a device that is lost in the middle takes few notes with it if their edits are interleaved", async () => {
   const { world, app } = await guarded();
+  // With this many documents open, a change arrives by the Repo's own timer, which the world's clock does not drive.
+  vi.useFakeTimers({ toFake: ["Date", "setTimeout", "clearTimeout"] });
+  onTestFinished(() => void vi.useRealTimers());
   const handles = Array.from({ length: 40 }, () => app.repo.create<Note>({}));
   world.relay.pageBytes = 64 * 1024;
   for (let round = 0; round < 6; round += 1)
-    for (const [at, { url }] of handles.entries())
+    for (const [at, { url }] of handles.entries()) {
       await app.edit(url, { [round]: noise(4096, 100 * round + at) });
+      await vi.advanceTimersByTimeAsync(100);
+    }
   await world.pass(60);
   world.relay.quota = world.relay.storedBytes() + 5000;
   app.repo.create({ blob: noise(20_000) });
