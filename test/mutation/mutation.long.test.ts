@@ -33,8 +33,19 @@ const inline = ["protocols", "examples", "test/fixtures/protocols"]
   .filter(
     (path) => !path.startsWith("examples/") || readFileSync(path, "utf8").includes("payload:"),
   );
+/** Named, so that a new choreography elsewhere does not change which ones CI judges. */
+const IN_CI = [
+  "protocols/dkd/choreography.ts",
+  "protocols/signing/choreography.ts",
+  "test/fixtures/protocols/battleships/choreography.ts",
+  "test/fixtures/protocols/escalation/choreography.ts",
+  "test/fixtures/protocols/map-reduce/choreography.ts",
+  "test/fixtures/protocols/ping-pong/choreography.ts",
+  "test/fixtures/protocols/sealed-ballot/choreography.ts",
+  "test/fixtures/protocols/two-phase-commit/choreography.ts",
+];
 const everySpecimen = specimens(
-  [...everyNth(sized(8, 1), inline), ...readdirSync(programs).map((name) => `${programs}/${name}`)],
+  [...sized(IN_CI, inline), ...readdirSync(programs).map((name) => `${programs}/${name}`)],
   cases,
 );
 const all = everySpecimen.map((specimen) => ({
