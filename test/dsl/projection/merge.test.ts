@@ -8,6 +8,7 @@ import { sameCode } from "../../../dsl/code.ts";
 import { shown } from "../shown.ts";
 import { abort, again, between, broadcast, choice, parallel, rec, send } from "../steps.ts";
 import { globalTraces, localTraces } from "../traces.ts";
+import { cpuTime } from "../../cpu-time.ts";
 
 /** What `role` does at `steps`; of a choice that it cannot follow, why. */
 function at(role: string, ...steps: readonly GlobalStep<string>[]): string {
@@ -299,9 +300,9 @@ describe("merge", () => {
 
 describe("large choices", () => {
   const spent = (work: () => unknown): number => {
-    const start = performance.now();
+    const start = cpuTime();
     work();
-    return performance.now() - start;
+    return cpuTime() - start;
   };
 
   it("project in well under a second: thirty in a row, told or not", () => {

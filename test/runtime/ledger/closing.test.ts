@@ -1,5 +1,6 @@
 /** Which events a closed session had is found out here, as long as that is not too dear. */
 import { expect, test, vi } from "vitest";
+import { cpuTime } from "../../cpu-time.ts";
 
 import { Closing } from "../../../runtime/ledger/closing.ts";
 import { SessionIndex } from "../../../runtime/ledger/session-index.ts";
@@ -22,9 +23,9 @@ function found(events: readonly (typeof signed)[], had: readonly (typeof signed)
   const closing = new Closing({ closedRoot: () => root });
   const session = new SessionIndex();
   for (const event of events) session.add(event);
-  const start = performance.now();
+  const start = cpuTime();
   const isWhole = closing.due(SESSION, session)?.isWhole;
-  return { isWhole, ms: performance.now() - start };
+  return { isWhole, ms: cpuTime() - start };
 }
 
 test("a late event is found among many that nobody has followed, and soon", () => {

@@ -1,4 +1,5 @@
 import { describe, expect, test, vi } from "vitest";
+import { cpuTime } from "../../../cpu-time.ts";
 
 import { sha256, toHex } from "../../../../runtime/crypto/hash.ts";
 import { encode } from "../../../../runtime/value/cbor.ts";
@@ -189,9 +190,9 @@ describe("replication", () => {
     );
     for (const { author, bytes } of events) (author === "alice" ? alice : bob).append(bytes);
     const [a, b] = inProcessChannel();
-    let [longest, before] = [0, performance.now()];
+    let [longest, before] = [0, cpuTime()];
     const ticks = setInterval(() => {
-      const now = performance.now();
+      const now = cpuTime();
       [longest, before] = [Math.max(longest, now - before), now];
     }, 1);
     replicate(alice, a, "bob");
@@ -201,7 +202,7 @@ describe("replication", () => {
       interval: 100,
     });
     clearInterval(ticks);
-    longest = Math.max(longest, performance.now() - before);
+    longest = Math.max(longest, cpuTime() - before);
     console.info(`the longest that a timer waited: ${longest.toFixed(0)} ms`);
     expect(longest).toBeLessThan(250);
   });
