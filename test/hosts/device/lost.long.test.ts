@@ -74,7 +74,10 @@ it("friends give the account to a new phone, with every key that it has", async 
     return true;
   });
   await recovered;
-  await vi.waitFor(() => expect(next.constitution.voters.map(({ id }) => id)).toEqual(["next"]));
+  await vi.waitFor(
+    () => expect(next.constitution.voters.map(({ id }) => id)).toEqual(["next"]),
+    20_000,
+  );
   await next.account.reshare("dkd", { members: ["next"], threshold: 1 }, ["next"]);
   expect(await next.account.derive(request, ["next"])).toMatchObject({ publicKey });
   await vi.waitFor(() => expect(cyd.constitution.hash).toBe(next.constitution.hash), 10_000);

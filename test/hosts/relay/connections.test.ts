@@ -1,7 +1,6 @@
 /** Slow, silent and refused connections, on virtual clocks. */
 import { once } from "node:events";
 import { readFileSync } from "node:fs";
-import { setTimeout as sleep } from "node:timers/promises";
 import { expect, it } from "vitest";
 import { WebSocket } from "ws";
 import { encodeFrame } from "../../../hosts/wire/log-frames.ts";
@@ -28,7 +27,7 @@ async function throughProxy() {
       proxy.carry(bytesPerSecond);
       time.advance(1);
       clock.advance(1000);
-      await sleep(1);
+      await proxy.settle();
     }
   };
   return { relay, proxy, client, time, clock, pass };
@@ -79,8 +78,11 @@ it("delivers a last message at close, although its connection is dead", async ()
 });
 
 it("keeps a client whose timers do not fire", async () => {
-  const { client, time } = await throughProxy();
-  for (let checks = 0; checks < 60; checks += 1) await sleep(1, time.advance(10));
+  const { proxy, client, time } = await throughProxy();
+  for (let checks = 0; checks < 60; checks += 1) {
+    time.advance(10);
+    await proxy.settle();
+  }
   expect(client.isConnected()).toBe(true);
 });
 

@@ -9,11 +9,13 @@ import {
   writeFileSync,
 } from "node:fs";
 import { join } from "node:path";
-import { setTimeout as sleep } from "node:timers/promises";
 import Sqlite from "libsql";
-import { describe, expect, it } from "vitest";
+import { describe, expect, it, onTestFinished, vi } from "vitest";
 import { hashToken } from "../../../hosts/relay/credentials.ts";
+import { DatabaseWatch } from "../../../hosts/relay/database-watch.ts";
+import * as accounts from "../../../hosts/relay/store/accounts.ts";
 import { virtualClock } from "../../../runtime/index.ts";
+import type { VirtualClock } from "../../../runtime/index.ts";
 import { aura } from "../../codegen/workbench.ts";
 import { bytesOf, clientOf, eventually, readAll, relayWith, temporaryFolder } from "./harness.ts";
 
@@ -46,6 +48,15 @@ async function backedUp() {
     start: () => relayWith({ folder, port, time }),
     command: (...args: string[]) => aura(folder, ["relay", ...args, "--folder", folder]),
   };
+}
+
+/** Runs the relay's periodic check of its database, and any purge that the check begins. */
+async function checkDatabase(time: VirtualClock): Promise<void> {
+  const spies = [vi.spyOn(DatabaseWatch.prototype, "check"), vi.spyOn(accounts, "repeatPurge")];
+  onTestFinished(() => spies.forEach((spy) => spy.mockRestore()));
+  time.advance(2);
+  expect(spies[0]).toHaveBeenCalled();
+  for (const { mock } of spies) for (const { value } of mock.results) await value;
 }
 
 const CHANGED = [
@@ -206,14 +217,12 @@ describe("a repeated purge", () => {
     const next = await start();
     const ada = clientOf(new URL("again", next.url).href);
     await ada.append("c", bytesOf("new"));
-    time.advance(2);
-    await sleep(200);
+    await checkDatabase(time);
     expect((await readAll(ada, "c")).texts).toEqual(["new"]);
     await next.credentials.revoke("ada");
     await next.close();
     const last = await start();
-    time.advance(2);
-    await sleep(200);
+    await checkDatabase(time);
     expect((await last.credentials.list())[0]?.usedBytes).toBeGreaterThan(0);
   });
 

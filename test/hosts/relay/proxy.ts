@@ -2,6 +2,7 @@
 import { once } from "node:events";
 import { connect, createServer } from "node:net";
 import type { Socket } from "node:net";
+import { setImmediate as nextTurn } from "node:timers/promises";
 import { onTestFinished } from "vitest";
 
 export async function proxyTo(target: string) {
@@ -28,6 +29,14 @@ export async function proxyTo(target: string) {
   return {
     url: url.href,
     connections: () => directions.length / 2,
+    /** Waits until no more bytes arrive. Both ends are in this process, so each hop takes a turn of its event loop. */
+    settle: async () => {
+      const received = () => directions.reduce((sum, [from]) => sum + from.bytesRead, 0);
+      for (let before = -1; before !== received();) {
+        before = received();
+        for (let hop = 0; hop < 4; hop += 1) await nextTurn();
+      }
+    },
     /** The present connections stay open and carry nothing. */
     stall: () => directions.forEach(([from]) => from.unpipe().pause()),
     /** Carries up to this many bytes in each direction. */

@@ -15,12 +15,22 @@ async function paying(more: object = { server: "app" }, devices = fleet("ann", "
   return { devices, log, ...(await devices.start(order, { participants, actions, ...more })) };
 }
 
+/** Waits for as long as another fleet takes to reach the deadline twice. `skip(0)` would itself hold the time still. */
+async function allowTimeToMove(): Promise<void> {
+  for (const _ of [1, 2]) {
+    const { devices, runs } = await paying();
+    await devices.offline("ann");
+    await (await promptOf(runs.ann)).answer("4242");
+    expect(await endOf(runs.app)).toBe("Timeout");
+  }
+}
+
 it("keeps time still while a prompt is open, although the test waits for a result", async () => {
   const { devices, runs } = await paying();
   const end = endOf(runs.app);
-  await delay(50);
+  await allowTimeToMove();
   await devices.stop("ann");
-  await delay(50);
+  await allowTimeToMove();
   await devices.restart("ann");
   await (await promptOf(runs.ann)).answer("4242");
   expect(await end).toBe("done");
@@ -30,7 +40,7 @@ it("otherwise moves time only while the test waits for a run", async () => {
   const { devices, runs } = await paying();
   await devices.offline("ann");
   await (await promptOf(runs.ann)).answer("4242");
-  await delay(50);
+  await allowTimeToMove();
   expect(runs.app.latest()?.kind).toBe("waiting");
   expect(await endOf(runs.app)).toBe("Timeout");
 });

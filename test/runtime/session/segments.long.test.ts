@@ -1,4 +1,5 @@
 /** Streams that pass several segments, in the simulator and between `localAgents`. */
+import { setImmediate as nextTurn } from "node:timers/promises";
 import { expect, it, vi } from "vitest";
 import { changedBody } from "../../../dsl/projection/script.ts";
 import type { Script, ScriptNode } from "../../../dsl/projection/script.ts";
@@ -15,6 +16,7 @@ import { rooms } from "../../fixtures/protocols/feed/generated/rooms.protocol.ts
 import { ticks } from "../../fixtures/protocols/feed/generated/ticks.protocol.ts";
 import { total } from "../../fixtures/protocols/feed/generated/total.protocol.ts";
 import { withSegmentsOf } from "../../fixtures/protocols/feed/short.ts";
+import { idleClock } from "../../idle-clock.ts";
 import { seedOfRun, sized } from "../../seed.ts";
 
 const first = seedOfRun();
@@ -170,7 +172,7 @@ it("holds a sender that never waits two segments ahead of its receiver", async (
     ann.ledger.state
       .sessions()
       .flatMap(({ id }) => ann.ledger.events({ session: id, step: "Tick" }));
-  await vi.waitFor(() => expect(run.latest()).toMatchObject({ kind: "waiting", from: ["ben"] }));
+  await expect.poll(() => run.latest()).toMatchObject({ kind: "waiting", from: ["ben"] });
   expect(written()).toHaveLength(8);
   const joined = ben.join(await ben.invitations(protocol).next(), {});
   let received = 0;
@@ -179,8 +181,17 @@ it("holds a sender that never waits two segments ahead of its receiver", async (
   expect(received).toBeGreaterThanOrEqual(40);
 });
 
+/** `localAgents` whose epochs are short, because a stream waits ten of them for a member that lags. */
+function monitorAndNodes() {
+  const time = idleClock(20);
+  const quick = ({ device, ledger }: DeviceAgent) =>
+    new DeviceAgent({ device, ledger, time: { ...time, epochMs: 1000 } });
+  const [m, a, b, c] = localAgents("m", "a", "b", "c");
+  return [quick(m), quick(a), quick(b), quick(c)] as const;
+}
+
 it("continues without a member, and tells it when it has fallen too far behind", async () => {
-  const [monitor, ...nodes] = localAgents("m", "a", "b", "c");
+  const [monitor, ...nodes] = monitorAndNodes();
   const protocol = withSegmentsOf(1, pulse);
   let turns = 0;
   const inputs = { store: (turn: number) => (turns = turn) };
@@ -201,7 +212,7 @@ it("continues without a member, and tells it when it has fallen too far behind",
 }, 120_000);
 
 it("tells a slow member that it was left behind, and not that its peers are silent", async () => {
-  const [monitor, ...nodes] = localAgents("m", "a", "b", "c");
+  const [monitor, ...nodes] = monitorAndNodes();
   const protocol = withSegmentsOf(1, pulse);
   let turns = 0;
   const inputs = { store: (turn: number) => (turns = turn) };
@@ -247,7 +258,7 @@ it("continues without a single device whose steps are all optional, and forgets"
     agent.start(hasty, { participants: { agency: "ann", hotel: "ben" }, inputs }).result,
   );
   while (!run.isOver) {
-    await new Promise((resolve) => setTimeout(resolve, 5));
+    await nextTurn();
     time.advanceTo(time.epoch() + 1);
   }
   expect(run.error).toBeUndefined();
@@ -268,8 +279,13 @@ it("blames a step that is out of order in a later segment", async () => {
         ]
       : [node],
   );
-  const charge = (value: number) =>
-    new Promise<number>((resolve) => setTimeout(resolve, value < 3 ? 0 : 2500, value));
+  const countOf = (step: string) =>
+    ben.ledger.state.sessions().flatMap(({ id }) => ben.ledger.events({ session: id, step }))
+      .length;
+  const charge = async (value: number) => {
+    if (value === 3) await expect.poll(() => countOf("More") - countOf("Sum")).toBeGreaterThan(0);
+    return value;
+  };
   const inputs = { count: 9, charge };
   const run = ann.start(hasty, {
     participants: { source: "ann", sink: "ben", auditor: "ben" },

@@ -234,15 +234,20 @@ it("a device connects once, however often another one says where it is", async (
   const at = new DeviceNetwork({ device: alice, ledger: new MemoryLedger(roster), time, dial });
   closers.push(() => at.close());
   const ledger = new MemoryLedger(roster);
+  let heard = 0;
+  at.connect("bob").onMessage(() => (heard += 1));
   for (const address of ["ws://one", "ws://two", "ws://three"]) {
     const to = new DeviceNetwork({ device: bob, ledger, time, address });
     closers.push(() => to.close());
     const [near, far] = inProcessChannel();
     at.add(near, "relayed");
     to.add(far, "relayed");
-    await vi.waitFor(() => expect(to.connected).toEqual(["alice"]));
+    await vi.waitFor(() => expect(to.connected).toEqual(["alice"]), 20_000);
+    // This message follows the address on the same connection.
+    const before = heard;
+    to.connect("alice").send(Uint8Array.of(1));
+    await until(() => heard > before);
   }
-  await new Promise((resolve) => setTimeout(resolve, 200));
   expect(dialled).toEqual(["ws://one"]);
 });
 

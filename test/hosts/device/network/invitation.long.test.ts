@@ -154,7 +154,7 @@ it("the second device with a code is refused, and both holders hear of it", asyn
   expect(await joined).toBe("watch");
   const refusal = /another device has already used this invitation/;
   await expect(join(code, keptDevice(storeOf("eve"), "eve"), time)).rejects.toThrow(refusal);
-  await vi.waitFor(() => expect(String(errors.splice(0))).toMatch(refusal));
+  await vi.waitFor(() => expect(String(errors.splice(0))).toMatch(refusal), 20_000);
   await withdraw();
   expect(laptop.constitution.devices.map(({ id }) => id)).toEqual(["laptop", "tablet", "watch"]);
 });

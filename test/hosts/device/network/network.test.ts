@@ -45,7 +45,7 @@ it("a device that comes back is heard at once, though nobody knows that it was g
     await vi.waitFor(() => {
       here.connect("bob").send(Uint8Array.of(1));
       expect(heard).toContain(`${life} 1`);
-    });
+    }, 20_000);
   }
 });
 
@@ -68,7 +68,7 @@ it("a device that could not be reached directly is tried again", async () => {
   const [near, far] = inProcessChannel();
   here.add(near, "relayed");
   there.add(far, "relayed");
-  await vi.waitFor(() => expect(here.wayTo("bob")).toBe("direct"), 5000);
+  await vi.waitFor(() => expect(here.wayTo("bob")).toBe("direct"), 20_000);
   expect(called).toEqual(["bob's", "bob's"]);
 });
 

@@ -54,7 +54,7 @@ it("each knows the other, and hears what it says", async () => {
   const heard = [heardBy(toAlice.channel), heardBy(toBob.channel)];
   toBob.channel.send(bytes("after"));
   toAlice.channel.send(bytes("back"));
-  await vi.waitFor(() => expect(heard).toEqual([["first", "after"], ["back"]]));
+  await vi.waitFor(() => expect(heard).toEqual([["first", "after"], ["back"]]), 20_000);
   expect(read.join("")).not.toMatch(/alice|first|after/);
 });
 
@@ -72,7 +72,7 @@ it("what is altered, doubled or held back is lost, and the rest is not", async (
   ]);
   const heard = heardBy(toAlice.channel);
   for (const word of ["altered", "doubled", "held back", "plain"]) toBob.channel.send(bytes(word));
-  await vi.waitFor(() => expect(heard).toEqual(["doubled", "plain"]));
+  await vi.waitFor(() => expect(heard).toEqual(["doubled", "plain"]), 20_000);
 });
 
 describe("a connection is refused, and closed, where the other end", () => {

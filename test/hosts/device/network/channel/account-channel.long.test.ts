@@ -82,8 +82,6 @@ function writes({ account: { agent } }: Home, serial: number): string {
 const has = ({ account: { agent } }: Home, news: string): boolean =>
   agent.ledger.events({ session: agent.ledger.account }).some(({ hash }) => hash === news);
 
-const pause = (epochs: number) => new Promise((resolve) => setTimeout(resolve, epochs * 50));
-
 it("who has left hears no more, and who was off for long finds the others' letters", async () => {
   const relay = await startRelay({ host: "127.0.0.1", port: 0, folder: `${root}/relay` });
   closers.push(relay.close);
@@ -104,7 +102,7 @@ it("who has left hears no more, and who was off for long finds the others' lette
   await vi.waitFor(() => expect(secretOf("phone")).toBe(secretOf("laptop")), 20_000);
   await vi.waitFor(() => expect(laptop.network.connected).toEqual(["phone"]), 20_000);
   const news = writes(laptop, 90);
-  await pause(40);
+  await expect.poll(() => has(phone, news)).toBe(true);
   await laptop.close();
   await phone.close();
 
@@ -121,7 +119,10 @@ it("who has left hears no more, and who was off for long finds the others' lette
   closers.push(() => late.close());
   await vi.waitFor(() => expect(has(late, news)).toBe(true), 20_000);
   expect(secretOf("tablet")).toBe(secretOf("laptop"));
-  await pause(20);
+  // Closing posts all that a device still has to post.
+  await late.close();
+  spy.check();
+  await expect.poll(() => spy.accountChannel.mailboxes.isBehind()).toBe(false);
   expect(reading.find(news)).toBeUndefined();
   await spy.leave();
   expect(errors).toEqual([]);
