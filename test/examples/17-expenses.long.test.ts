@@ -73,9 +73,10 @@ async function press(page: Page, button: string, fields: object = {}): Promise<v
 
 async function shows(page: Page, text: string, shot?: string): Promise<void> {
   expect(await page.getByRole("main").innerText()).toContain(text);
-  if (shot === undefined) return;
+  const folder = process.env["SHOTS"];
+  if (shot === undefined || folder === undefined) return;
   await page.screenshot({
-    path: join(process.env["SHOTS"] ?? scratch, `expenses-${shot}.png`),
+    path: join(folder, `expenses-${shot}.png`),
     fullPage: true,
   });
 }

@@ -91,8 +91,9 @@ async function meet(...flags: string[]) {
 
 async function shows(page: Page, text: string | RegExp, shot?: string): Promise<void> {
   await page.getByText(text).waitFor();
-  if (shot !== undefined)
-    await page.screenshot({ path: join(process.env["SHOTS"] ?? scratch, `escrow-${shot}.png`) });
+  const folder = process.env["SHOTS"];
+  if (shot !== undefined && folder !== undefined)
+    await page.screenshot({ path: join(folder, `escrow-${shot}.png`) });
 }
 
 async function answer(page: Page, button: string, fields: object = {}): Promise<void> {
@@ -150,7 +151,7 @@ it("settles a sale across an invalid answer, reloads and a killed server", async
 
 for (const buyerLeaves of sampled(1, [true, false]))
   it(`settles a sale when the seller ${buyerLeaves ? "and the buyer close" : "closes"} the page after their last step`, async () => {
-    const { seller, buyer, reopen, restart, bank, errors } = await meet();
+    const { seller, buyer, reopen, restart, bank, errors } = await meet("--built");
     await answer(seller, "Make the offer", { Item: "Teapot", Price: 45 });
     await answer(buyer, "Buy");
     await answer(buyer, "Send the address", { Address: ADDRESS });
