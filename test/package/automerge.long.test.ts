@@ -54,7 +54,9 @@ beforeAll(() => {
 
 function watched(program: string) {
   writeFileSync(join(project, "program.js"), program);
-  const { stdout, stderr } = run(project, "--import", "./watch.js", "program.js");
+  // automerge-repo causes this warning on Node 24: see docs/reference/platforms.md.
+  const quiet = "--disable-warning=TimeoutNegativeWarning";
+  const { stdout, stderr } = run(project, quiet, "--import", "./watch.js", "program.js");
   expect(stderr).toBe("");
   const lines = stdout.trim().split("\n");
   return {

@@ -103,7 +103,9 @@ afterAll(() => rmSync(project, { recursive: true, force: true }));
 async function outputOf(lesson: string, cwd: string): Promise<string> {
   const command = commands.get(lesson);
   if (command === undefined) throw new Error(`examples/README.md has no command for ${lesson}`);
-  const { stdout, stderr } = await promisify(exec)(command, { cwd, timeout: 150_000 });
+  // npx may warn about the machine's own npm settings.
+  const env = { ...process.env, npm_config_loglevel: "error" };
+  const { stdout, stderr } = await promisify(exec)(command, { cwd, env, timeout: 150_000 });
   expect(stderr).toBe("");
   return stdout;
 }
