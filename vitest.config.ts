@@ -1,32 +1,24 @@
+import { availableParallelism } from "node:os";
 import { fileURLToPath } from "node:url";
 import { defineConfig } from "vitest/config";
-import type { Plugin } from "vitest/config";
 import { BaseSequencer } from "vitest/node";
 import type { TestSpecification } from "vitest/node";
 import manifest from "./package.json" with { type: "json" };
+import { cachedKeys, fastXWing, xWing } from "./test/fast-crypto/plugin.ts";
+import { FAST_GC } from "./test/node-flags.ts";
+import { SummaryReporter } from "./test/summary-reporter.ts";
 
 /** The slow test files. `npm test` leaves them to `npm run test:long`, and CI runs both. */
 const long = ["test/**/*.long.test.ts"];
-const timeout = process.env["SOAK"] === undefined ? 180_000 : 0;
+const isSoak = process.env["SOAK"] !== undefined;
+const timeout = isSoak ? 0 : 180_000;
 const install = ["test/install/*.test.ts"];
 
 const sourceOf = (built: string): string =>
   fileURLToPath(new URL(built.replace(/^\.\/dist\/(.*)\.js$/, "./$1.ts"), import.meta.url));
 
-const xWing = "@hpke/hybridkem-x-wing";
-
-/** `npm test`, the soak run and every child process keep the library's own X25519. */
-const nativeX25519: Plugin = {
-  name: "native-x25519",
-  enforce: "pre",
-  resolveId: (id, importer) =>
-    id === "@hpke/common" && importer?.includes(xWing) === true && process.env["SOAK"] === undefined
-      ? fileURLToPath(new URL("test/native-x25519.ts", import.meta.url))
-      : undefined,
-};
-
 /** Vitest starts large files first. These are small and slow, and would leave a core idle at the end. */
-const slow = /fuzz\/hosts\/|older-compilers|types\/types\.test|lives\/lives\.test/;
+const slow = /fuzz\/hosts\/|older-compilers|types\/(?:types|budgets)\.|lives\/lives\.test/;
 
 class SlowFirst extends BaseSequencer {
   override async sort(files: TestSpecification[]): Promise<TestSpecification[]> {
@@ -36,6 +28,7 @@ class SlowFirst extends BaseSequencer {
 }
 
 export default defineConfig({
+  plugins: isSoak ? [] : [cachedKeys],
   resolve: {
     // The package's own name leads to its sources, so that a test loads no second copy from dist/.
     alias: Object.entries(manifest.exports).flatMap(([subpath, target]) =>
@@ -55,11 +48,20 @@ export default defineConfig({
       },
       {
         extends: true,
-        plugins: [nativeX25519],
-        test: { name: "long", include: long, server: { deps: { inline: [xWing] } } },
+        plugins: isSoak ? [] : [fastXWing],
+        test: {
+          name: "long",
+          include: long,
+          // Many of these tests wait for other processes, so one more worker keeps the cores busy.
+          maxWorkers: availableParallelism() + 1,
+          sequence: { groupOrder: 1 },
+          server: { deps: { inline: [xWing] } },
+        },
       },
-      { extends: true, test: { name: "install", include: install } },
+      { extends: true, test: { name: "install", include: install, sequence: { groupOrder: 2 } } },
     ],
+    globalSetup: "test/run-folder.ts",
+    reporters: ["default", new SummaryReporter()],
     sequence: { sequencer: SlowFirst },
     testTimeout: timeout,
     hookTimeout: timeout,
@@ -69,6 +71,7 @@ export default defineConfig({
     isolate: false,
     // The default leaves one core idle.
     maxWorkers: "100%",
+    execArgv: FAST_GC,
     // The compiler that is a Go program spends a third of its time on collecting garbage, else.
     env: { GOGC: "400" },
   },

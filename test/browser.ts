@@ -1,11 +1,8 @@
 /** Chromium, from `CHROMIUM` or the path. */
 import type { Browser, BrowserContext, BrowserType } from "playwright-core";
-import { findProgram, testWith } from "./tools.ts";
+import { testWith, tools } from "./tools.ts";
 
-const executablePath =
-  process.env["CHROMIUM"] ?? findProgram("chromium", "chromium-browser", "google-chrome");
-
-export const browserTest = testWith(executablePath);
+export const browserTest = testWith("Chromium");
 
 export async function openBrowser(): Promise<Browser> {
   return (await browserType()).launch({ executablePath: requirePath() });
@@ -22,6 +19,6 @@ async function browserType(): Promise<BrowserType> {
 }
 
 function requirePath(): string {
-  if (executablePath !== undefined) return executablePath;
+  if (tools.Chromium !== undefined) return tools.Chromium;
   throw new Error("Install chromium, or set CHROMIUM to its path");
 }

@@ -7,7 +7,7 @@ import { readJson } from "../../cli/run/json.ts";
 import { selfSigned } from "../hosts/relay/certificate.ts";
 import { relayWith, temporaryFolder } from "../hosts/relay/harness.ts";
 import { aura } from "../codegen/workbench.ts";
-import { findProgram, testWith } from "../tools.ts";
+import { testWith } from "../tools.ts";
 
 afterEach(() => (vi.restoreAllMocks(), vi.unstubAllEnvs()));
 
@@ -48,7 +48,7 @@ it("JSON after an @ is not repeated as a file's name", () => {
   );
 });
 
-testWith(findProgram("openssl"))("a TLS key in place of its file is not repeated", async () => {
+testWith("openssl")("a TLS key in place of its file is not repeated", async () => {
   const { cert, key } = await selfSigned(temporaryFolder());
   const body = readFileSync(key, "utf8")
     .replaceAll(/-----.*\n/g, "")

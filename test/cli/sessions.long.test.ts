@@ -10,7 +10,6 @@ import { browserTest as test, openBrowser } from "../browser.ts";
 import { aura } from "../codegen/workbench.ts";
 import { useDatabases } from "../hosts/database/stores.ts";
 import { temporaryFolder } from "../hosts/relay/harness.ts";
-import { postgresBin } from "../hosts/relay/postgres.ts";
 import { root } from "../tidy/source.ts";
 import { testWith } from "../tools.ts";
 import { frontOffice, mia, office, params, patiently, reviewed } from "./expense/office.ts";
@@ -47,7 +46,7 @@ async function seen(name: string, ...args: string[]) {
   return { summary, lanes, arrows };
 }
 
-testWith(postgresBin)("reads a schema in PostgreSQL as a user who may only select", async () => {
+testWith("PostgreSQL")("reads a schema in PostgreSQL as a user who may only select", async () => {
   const { url, sql } = await database();
   const said = async (...args: string[]) => {
     const { out, errors } = await aura(cwd, ["sessions", ...args]);

@@ -5,10 +5,10 @@ import { join } from "node:path";
 import express from "express";
 import { expect, onTestFinished } from "vitest";
 import { freePort } from "../hosts/database/pgbouncer.ts";
-import { findProgram } from "../tools.ts";
+import { tools } from "../tools.ts";
 import { start } from "./processes.ts";
 
-export const firefox = process.env["FIREFOX"] ?? findProgram("firefox-esr", "firefox");
+const firefox = tools.Firefox;
 
 /** Turns background requests off. Any that remain go to the page's server as their proxy, and end there. */
 const preferences = (port: number): object => ({

@@ -17,7 +17,7 @@ import { startRelay } from "../../hosts/relay/index.ts";
 import { browserTest, openBrowser } from "../browser.ts";
 import { freePort } from "../hosts/database/pgbouncer.ts";
 import { testWith } from "../tools.ts";
-import { firefox, reportsInFirefox } from "./firefox.ts";
+import { reportsInFirefox } from "./firefox.ts";
 import { run, start } from "./processes.ts";
 import type { Started } from "./processes.ts";
 import { createProjects } from "./projects.ts";
@@ -142,7 +142,7 @@ describe("Next.js", () => {
   );
 });
 
-testWith(node24)("Node 24", async () => {
+testWith("Node 24")("Node 24", async () => {
   if (node24 === undefined) throw new Error("Set NODE_24 to the path of Node 24");
   expect(await run(plain, node24, "--version")).toMatch(/^v24\./);
   await expectProgramsToRun(node24, "--import", "tsx");
@@ -172,7 +172,7 @@ it("Jest", async () => {
   expect(JSON.parse(report)).toMatchObject({ numPassedTests: 3 });
 });
 
-testWith(firefox)("Firefox", async () => {
+testWith("Firefox")("Firefox", async () => {
   const relay = await startRelay({ host: "127.0.0.1", port: 0, folder: join(scratch, "relay") });
   onTestFinished(() => relay.close());
   await startServer();

@@ -3,6 +3,7 @@ import { cpSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from "nod
 import { dirname, join } from "node:path";
 import manifest from "../../package.json" with { type: "json" };
 import { readmeBlock } from "../bench/readme.ts";
+import { tarball } from "../package/project.ts";
 import { run } from "./processes.ts";
 
 const CREATE_NEXT_APP = "create-next-app@16.4.3";
@@ -42,15 +43,6 @@ function write(folder: string, files: Files, edit: (text: string) => string): vo
 /** @param port replaces the manual's 8080 */
 export async function createProjects(next: string, plain: string, port: number): Promise<void> {
   const scratch = dirname(next);
-  const tarball = await run(
-    ".",
-    "npm",
-    "pack",
-    "--silent",
-    "--ignore-scripts",
-    "--pack-destination",
-    scratch,
-  );
   const template = [
     "--yes",
     "--empty",
@@ -60,15 +52,7 @@ export async function createProjects(next: string, plain: string, port: number):
     "--skip-install",
   ];
   await run(scratch, "npx", "--yes", CREATE_NEXT_APP, next, ...template);
-  await run(
-    next,
-    "npm",
-    "add",
-    "--prefer-offline",
-    "--no-audit",
-    join(scratch, tarball.trim()),
-    ...TOOLS,
-  );
+  await run(next, "npm", "add", "--prefer-offline", "--no-audit", tarball(), ...TOOLS);
 
   const withPort = (text: string): string => text.replaceAll("8080", String(port));
   cpSync("test/install/programs/next", next, { recursive: true });

@@ -1,6 +1,7 @@
 /** The compilers that the types must hold on, and what they say of a folder of programs. */
 import { execFile } from "node:child_process";
 import { promisify } from "node:util";
+import { FAST_GC } from "../node-flags.ts";
 
 /** tsd's, ts-morph's, and the one that builds. */
 export const versions = { "5.9": "typescript-5.9", "6.0": "typescript-6.0", "7.0": "typescript" };
@@ -30,7 +31,7 @@ const run = promisify(execFile);
 export async function complaints(version: Version, project: string): Promise<readonly Complaint[]> {
   const compiler = `node_modules/${versions[version]}/bin/tsc`;
   const options = ["-p", project, "--pretty", "false", ...sparing(versions[version])];
-  const { stdout } = await run(process.execPath, [compiler, ...options], {
+  const { stdout } = await run(process.execPath, [...FAST_GC, compiler, ...options], {
     maxBuffer: 64 * 1024 * 1024,
   }).catch((failure: { readonly stdout?: string; readonly stderr?: string }) => {
     if (typeof failure.stdout === "string") return { stdout: failure.stdout };

@@ -8,6 +8,7 @@ import { compile, openProject } from "../../codegen/compile.ts";
 import { findChoreographies } from "../../codegen/generate.ts";
 import manifest from "../../package.json" with { type: "json" };
 import { publishedFolders, root } from "../tidy/source.ts";
+import { tarball } from "./project.ts";
 
 /** Output of Node, run in the repository; a failure throws with what it wrote. */
 function node(...args: readonly string[]): string {
@@ -86,15 +87,12 @@ describe("the built package", () => {
   });
 
   it("brings its build, its licence and its documents, and nothing else", () => {
-    const packing = execFileSync("npm", ["pack", "--dry-run", "--json", "--ignore-scripts"], {
-      cwd: root,
-      encoding: "utf8",
-      stdio: ["ignore", "pipe", "ignore"],
-    });
-    const [{ files }]: [{ files: readonly { path: string }[] }] = JSON.parse(packing);
-    const tops = files.map(({ path }) =>
-      path.split("/").slice(0, path.startsWith("dist/") ? 2 : 1),
-    );
+    const listing = execFileSync("tar", ["-tzf", tarball()], { encoding: "utf8" });
+    const files = listing
+      .replaceAll(/^package\//gm, "")
+      .trim()
+      .split("\n");
+    const tops = files.map((path) => path.split("/").slice(0, path.startsWith("dist/") ? 2 : 1));
     expect(new Set(tops.map((top) => top.join("/")))).toEqual(
       new Set([
         ...[

@@ -1,30 +1,25 @@
 /** Somebody's project, with the built package in it. Reads dist/, which `npm run build` makes. */
 import { execFileSync, spawnSync } from "node:child_process";
-import { mkdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
+import { mkdirSync, symlinkSync, writeFileSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
 import { sparing } from "../messages/compilers.ts";
+import { madeOnce } from "../run-folder.ts";
 import { root } from "../tidy/source.ts";
 import manifest from "../../package.json" with { type: "json" };
 
-/** Packing takes seconds, so a worker does it once for all its files. */
-let tarball: Buffer | undefined;
-
-function pack(folder: string): Buffer {
-  const flags = ["--ignore-scripts", "--pack-destination", folder];
-  const name = execFileSync("npm", ["pack", ...flags], {
-    cwd: root,
-    encoding: "utf8",
-    stdio: "pipe",
+/** The path of the built package, packed as it is published. */
+export function tarball(): string {
+  return madeOnce(`${manifest.name}-${manifest.version}.tgz`, (folder) => {
+    const flags = ["--ignore-scripts", "--pack-destination", folder];
+    execFileSync("npm", ["pack", ...flags], { cwd: root, stdio: "pipe" });
   });
-  return readFileSync(join(folder, name.trim()));
 }
 
-/** Packs the built package as it is published, and installs it in `folder` with what it depends on, and `more`. */
+/** Installs the tarball in `folder` with what it depends on, and `more`. */
 export function install(folder: string, ...more: readonly string[]): void {
   const installed = join(folder, "node_modules", manifest.name);
   mkdirSync(installed, { recursive: true });
-  tarball ??= pack(folder);
-  execFileSync("tar", ["-xzf", "-", "-C", installed, "--strip-components=1"], { input: tarball });
+  execFileSync("tar", ["-xzf", tarball(), "-C", installed, "--strip-components=1"]);
   writeFileSync(join(folder, "package.json"), '{ "type": "module" }');
   const ofNode = ["@types/node", "undici-types"];
   for (const name of [...Object.keys(manifest.dependencies), ...ofNode, ...more]) {

@@ -18,18 +18,17 @@ import {
   relayWith,
   temporaryFolder,
 } from "../hosts/relay/harness.ts";
-import { Postgres, postgresBin } from "../hosts/relay/postgres.ts";
-import { mount } from "../hosts/relay/small-disk.ts";
-import { findProgram, testWith } from "../tools.ts";
+import { Postgres } from "../hosts/relay/postgres.ts";
+import { testWith } from "../tools.ts";
 
 let cluster: Promise<Postgres> | undefined;
 afterAll(async () => (await cluster)?.remove());
 
 const stores = [
-  ["SQLite", findProgram("sqlite3"), onSqlite],
+  ["SQLite", "sqlite3", onSqlite],
   [
     "PostgreSQL",
-    postgresBin,
+    "PostgreSQL",
     async (hasSmallDisk: boolean) =>
       onPostgres(await (cluster ??= Postgres.create()), hasSmallDisk),
   ],
@@ -60,6 +59,22 @@ function operate({ folder, database, relays }: Deployment) {
     issue: async (name: string) => new URL((await aura("issue", name)).trim(), urls[0]).href,
     health: () => Promise.all(urls.map(async (url) => (await health(url)).status)),
   };
+}
+
+/**
+ * Waits until each relay has seen the commands so far, which it shows by acting on a later revocation. It takes two,
+ * because the relay's less frequent check of its connections may act on one.
+ */
+async function untilNoticed(deployment: Deployment): Promise<void> {
+  const { aura, urls, issue } = operate(deployment);
+  for (const name of ["probe-1", "probe-2"]) {
+    const { pathname } = new URL(await issue(name));
+    const clients = urls.map((url) => clientOf(new URL(pathname, url).href));
+    const connected = () => clients.map((client) => client.isConnected());
+    await eventually(connected).toEqual([true, true]);
+    await aura("revoke", name);
+    await eventually(connected).toEqual([false, false]);
+  }
 }
 
 /** A client at each relay that appends without pause, and reads what all append. */
@@ -150,48 +165,52 @@ const FAULTS = [
 
 describe.each(stores)("a relay on %s", (store, program, deploy) => {
   for (const [name, fault, cause] of FAULTS)
-    testWith(program, fault === "fill" ? mount : "")(`recovers from ${name}`, async () => {
-      const deployment = await deploy(fault === "fill");
-      const { aura, urls, issue, health } = operate(deployment);
-      const [before, during, after] = await Promise.all([issue("a"), issue("b"), issue("c")]);
-      await aura("revoke", "a");
-      const writers = keepWriting(urls);
-      await eventually(writers.progress()).toBe(true);
-      const mostConnections = countConnections(deployment);
+    testWith(program, ...(fault === "fill" ? (["mount as root"] as const) : []))(
+      `recovers from ${name}`,
+      async () => {
+        const deployment = await deploy(fault === "fill");
+        const { aura, urls, issue, health } = operate(deployment);
+        const [before, during, after] = await Promise.all([issue("a"), issue("b"), issue("c")]);
+        await aura("revoke", "a");
+        const writers = keepWriting(urls);
+        await eventually(writers.progress()).toBe(true);
+        const mostConnections = countConnections(deployment);
 
-      const end = await deployment[fault]();
-      const revoked = aura("revoke", "b").catch((error: Error) => error);
-      if (store === "SQLite" && fault === "silence") await sleep(6000);
-      else {
-        for (const { errors } of deployment.relays) await eventually(errors).toMatch(cause);
-        await eventually(health).toEqual([503, 503]);
-      }
-      const revocation = await revoked;
-      await end();
+        const end = await deployment[fault]();
+        const revoked = aura("revoke", "b").catch((error: Error) => error);
+        // A stopped process shows nothing to wait for. The stop outlasts its deadline for the database.
+        if (store === "SQLite" && fault === "silence") await sleep(6000);
+        else {
+          for (const { errors } of deployment.relays) await eventually(errors).toMatch(cause);
+          await eventually(health).toEqual([503, 503]);
+        }
+        const revocation = await revoked;
+        await end();
 
-      const hasProgressed = writers.progress();
-      await withinTenSeconds(async () => [hasProgressed(), ...(await health())]).toEqual([
-        true,
-        200,
-        200,
-      ]);
-      await aura("revoke", "c");
-      const acknowledged = await writers.stop();
-      for (const seen of writers.live)
-        await eventually(() => namesOf(seen).toSorted()).toEqual(acknowledged.toSorted());
-      const connections = await mostConnections();
-      expect(connections).toBeGreaterThanOrEqual(store === "SQLite" ? 0 : 2);
-      expect(connections).toBeLessThanOrEqual(2 * 7);
-      if (revocation instanceof Error) expect(revocation.message).toMatch(cause);
+        const hasProgressed = writers.progress();
+        await withinTenSeconds(async () => [hasProgressed(), ...(await health())]).toEqual([
+          true,
+          200,
+          200,
+        ]);
+        await aura("revoke", "c");
+        const acknowledged = await writers.stop();
+        for (const seen of writers.live)
+          await eventually(() => namesOf(seen).toSorted()).toEqual(acknowledged.toSorted());
+        const connections = await mostConnections();
+        expect(connections).toBeGreaterThanOrEqual(store === "SQLite" ? 0 : 2);
+        expect(connections).toBeLessThanOrEqual(2 * 7);
+        if (revocation instanceof Error) expect(revocation.message).toMatch(cause);
 
-      await Promise.all(deployment.relays.map(({ kill }) => kill()));
-      const { folder, database } = deployment;
-      const { url } = await relayWith({ folder, database, port: Number(new URL(before).port) });
-      const { texts } = await readAll(clientOf(url), "log");
-      expect(namesOf(texts).toSorted()).toEqual(acknowledged.toSorted());
-      for (const token of [before, after, ...(revocation instanceof Error ? [] : [during])])
-        expect(await statusOf(token)).toBe(401);
-    });
+        await Promise.all(deployment.relays.map(({ kill }) => kill()));
+        const { folder, database } = deployment;
+        const { url } = await relayWith({ folder, database, port: Number(new URL(before).port) });
+        const { texts } = await readAll(clientOf(url), "log");
+        expect(namesOf(texts).toSorted()).toEqual(acknowledged.toSorted());
+        for (const token of [before, after, ...(revocation instanceof Error ? [] : [during])])
+          expect(await statusOf(token)).toBe(401);
+      },
+    );
 
   testWith(program)("recovers from a restore, with its credentials and messages", async () => {
     const deployment = await deploy(false);
@@ -206,8 +225,7 @@ describe.each(stores)("a relay on %s", (store, program, deploy) => {
         aura("revoke", "a", "--purge"),
         aura("quota", "b", "5MB"),
       ]);
-      // A relay looks for the changes of commands every two seconds.
-      await sleep(3000);
+      await untilNoticed(deployment);
     };
     const order = await ordered(shops, changeAfterBackup, () => aura("list"));
     const writers = keepWriting(urls);
@@ -228,7 +246,7 @@ describe.each(stores)("a relay on %s", (store, program, deploy) => {
   });
 });
 
-testWith(postgresBin)(
+testWith("PostgreSQL")(
   "a relay reports a silent PostgreSQL quickly, and stops on SIGTERM",
   async () => {
     const deployment = await stores[1][2](false);

@@ -19,10 +19,10 @@ import {
   temporaryFolder,
 } from "../hosts/relay/harness.ts";
 import { selfSigned } from "../hosts/relay/certificate.ts";
-import { Postgres, postgresBin } from "../hosts/relay/postgres.ts";
+import { Postgres } from "../hosts/relay/postgres.ts";
 import { relayProcess } from "../hosts/relay/process.ts";
 import { sized } from "../seed.ts";
-import { findProgram, testWith } from "../tools.ts";
+import { testWith } from "../tools.ts";
 
 const run = promisify(execFile);
 
@@ -108,7 +108,7 @@ async function survives(kills: number, postgres?: Postgres): Promise<void> {
 
 test("a killed relay on SQLite loses no acknowledged message", () => survives(sized(1, 20)));
 
-testWith(postgresBin)("two relays on PostgreSQL survive kills and database crashes", async () => {
+testWith("PostgreSQL")("two relays on PostgreSQL survive kills and database crashes", async () => {
   const postgres = await Postgres.create();
   onTestFinished(() => postgres.remove());
   await survives(sized(2, 100), postgres);
@@ -125,28 +125,25 @@ test("connections that load Automerge at the same time initialise it once", asyn
   );
 });
 
-testWith(findProgram("openssl"))(
-  "serves an issued token over TLS, and stops gracefully",
-  async () => {
-    const folder = temporaryFolder();
-    const { cert, key } = await selfSigned(folder);
-    const { url, kill } = await relayProcess([
-      "--folder",
-      folder,
-      "--tls-cert",
-      cert,
-      "--tls-key",
-      key,
-      "--retention",
-      "12h",
-    ]);
-    const aura = async (...args: string[]) =>
-      (await run(process.execPath, ["aura.js", "relay", ...args, "--folder", folder])).stdout;
-    const token = await aura("issue", "ada@example.org", "--quota", "1.5GB");
-    expect(await aura("list")).toMatch(/ada@example.org +active +0 MB +1500 MB/);
-    const socket = new WebSocket(new URL(token.trim(), url), { ca: readFileSync(cert) });
-    await once(socket, "open");
-    const [[code], exit] = await Promise.all([once(socket, "close"), kill("SIGTERM")]);
-    expect([code, exit]).toEqual([1001, [0, null]]);
-  },
-);
+testWith("openssl")("serves an issued token over TLS, and stops gracefully", async () => {
+  const folder = temporaryFolder();
+  const { cert, key } = await selfSigned(folder);
+  const { url, kill } = await relayProcess([
+    "--folder",
+    folder,
+    "--tls-cert",
+    cert,
+    "--tls-key",
+    key,
+    "--retention",
+    "12h",
+  ]);
+  const aura = async (...args: string[]) =>
+    (await run(process.execPath, ["aura.js", "relay", ...args, "--folder", folder])).stdout;
+  const token = await aura("issue", "ada@example.org", "--quota", "1.5GB");
+  expect(await aura("list")).toMatch(/ada@example.org +active +0 MB +1500 MB/);
+  const socket = new WebSocket(new URL(token.trim(), url), { ca: readFileSync(cert) });
+  await once(socket, "open");
+  const [[code], exit] = await Promise.all([once(socket, "close"), kill("SIGTERM")]);
+  expect([code, exit]).toEqual([1001, [0, null]]);
+});

@@ -1,11 +1,11 @@
 /** Stored sessions survive the death and the pause of real server processes. Needs a build. */
 import { setTimeout as sleep } from "node:timers/promises";
 import { expect, onTestFinished, test } from "vitest";
-import { pgbouncer, pooledStore } from "../hosts/database/pgbouncer.ts";
+import { pooledStore } from "../hosts/database/pgbouncer.ts";
 import { Deployment } from "../hosts/server/crashes/deployment.ts";
 import { violations } from "../hosts/server/crashes/evidence.ts";
 import { temporaryFolder } from "../hosts/relay/harness.ts";
-import { Postgres, postgresBin } from "../hosts/relay/postgres.ts";
+import { Postgres } from "../hosts/relay/postgres.ts";
 import { sized } from "../seed.ts";
 import { testWith } from "../tools.ts";
 
@@ -65,10 +65,10 @@ async function expectPromisesKept(deployment: Deployment, kills: number): Promis
 }
 
 const SHARED = [
-  ["on PostgreSQL", testWith(postgresBin), (postgres: Postgres) => postgres.fresh(), sized(8, 50)],
+  ["on PostgreSQL", testWith("PostgreSQL"), (postgres: Postgres) => postgres.fresh(), sized(8, 50)],
   [
     "behind PgBouncer in transaction mode",
-    testWith(postgresBin, pgbouncer),
+    testWith("PostgreSQL", "PgBouncer"),
     pooledStore,
     sized(6, 50),
   ],

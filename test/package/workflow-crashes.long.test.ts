@@ -1,7 +1,7 @@
 /** Sessions whose roles all run on the server survive the death of real processes, and repeated requests. Needs a build. */
 import { setTimeout as sleep } from "node:timers/promises";
 import { expect, onTestFinished } from "vitest";
-import { Postgres, postgresBin } from "../hosts/relay/postgres.ts";
+import { Postgres } from "../hosts/relay/postgres.ts";
 import { Claim, PEOPLE, expectPrivate, usersOf } from "../hosts/server/crashes/claim.ts";
 import { Office } from "../hosts/server/crashes/claims-office.ts";
 import { sized } from "../seed.ts";
@@ -47,7 +47,7 @@ async function audit(office: Office, claims: readonly Claim[]): Promise<void> {
   expect([await office.get("list"), await office.get("prompts")]).toEqual([[], []]);
 }
 
-testWith(postgresBin)(
+testWith("PostgreSQL")(
   "three processes on PostgreSQL count each answer once, and show it to no other role, through kills",
   async () => {
     const postgres = await Postgres.create();

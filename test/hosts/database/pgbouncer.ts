@@ -1,16 +1,16 @@
 /** A throwaway PgBouncer on a loopback port, in front of a throwaway cluster. */
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { existsSync, writeFileSync } from "node:fs";
+import { writeFileSync } from "node:fs";
 import { createServer } from "node:net";
 import { dirname, join } from "node:path";
 import { Client } from "pg";
 import { onTestFinished } from "vitest";
-import { findProgram } from "../../tools.ts";
+import { tools } from "../../tools.ts";
 import { eventually } from "../relay/harness.ts";
 import type { Postgres } from "../relay/postgres.ts";
 
-export const pgbouncer = findProgram("pgbouncer") ?? ["/usr/sbin/pgbouncer"].find(existsSync);
+const pgbouncer = tools.PgBouncer;
 
 export async function freePort(): Promise<number> {
   const server = createServer().listen(0, "127.0.0.1");

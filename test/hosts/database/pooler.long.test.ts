@@ -18,10 +18,10 @@ import {
   temporaryFolder,
 } from "../relay/harness.ts";
 import { postgresBin } from "../relay/postgres.ts";
-import { connectTo, pgbouncer, sqlAt, startPooler } from "./pgbouncer.ts";
+import { connectTo, sqlAt, startPooler } from "./pgbouncer.ts";
 import { asGuest, sessionsAt, topicAt, useDatabases } from "./stores.ts";
 
-const it = testWith(postgresBin, pgbouncer);
+const it = testWith("PostgreSQL", "PgBouncer");
 const fresh = useDatabases();
 const clock = wallClock({ epochMs: 1 });
 const STATE = `

@@ -6,11 +6,10 @@ import { serve } from "../../../hosts/server/index.ts";
 import { pingPong } from "../../fixtures/protocols/ping-pong/generated/ping-pong.protocol.ts";
 import { testWith } from "../../tools.ts";
 import { bytesOf, clientOf, eventually, readAll, relayWith } from "../relay/harness.ts";
-import { postgresBin } from "../relay/postgres.ts";
 import { connectTo } from "./pgbouncer.ts";
 import { adviceOf, asGuest, sessionsAt, topicAt, useDatabases } from "./stores.ts";
 
-const it = testWith(postgresBin);
+const it = testWith("PostgreSQL");
 const fresh = useDatabases();
 const ALL =
   "aura_sessions, aura_session_log, aura_session_seats, aura_session_settings, aura_accounts, aura_messages, aura_settings";

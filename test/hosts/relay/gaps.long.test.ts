@@ -4,7 +4,7 @@ import { Heartbeats } from "../../../hosts/relay/heartbeats.ts";
 import { virtualClock } from "../../../runtime/index.ts";
 import { testWith } from "../../tools.ts";
 import { clientOf, eventually, readAll, relayWith } from "./harness.ts";
-import { Postgres, postgresBin } from "./postgres.ts";
+import { Postgres } from "./postgres.ts";
 import { proxyTo } from "./proxy.ts";
 
 const notice = Uint8Array.of(1);
@@ -22,7 +22,7 @@ async function listenAt(url: string, address: string) {
   return { topic, sync, lengths, gaps: () => lengths.filter((length) => length === 0).length };
 }
 
-testWith(postgresBin)("within 8 s of the end of another process", async () => {
+testWith("PostgreSQL")("within 8 s of the end of another process", async () => {
   const server = await Postgres.create();
   onTestFinished(() => server.remove());
   const [database, time] = [await server.fresh(), virtualClock()];

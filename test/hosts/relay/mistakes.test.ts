@@ -4,7 +4,7 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { expect, it } from "vitest";
-import { findProgram, testWith } from "../../tools.ts";
+import { testWith } from "../../tools.ts";
 import { selfSigned } from "./certificate.ts";
 import { clientOf, eventually, relayWith, temporaryFolder } from "./harness.ts";
 
@@ -19,7 +19,7 @@ it("a file URL or the database's file as the folder", async () => {
   ).rejects.toThrow("use fileURLToPath");
 });
 
-testWith(findProgram("openssl"))("a TLS key or certificate that cannot serve", async () => {
+testWith("openssl")("a TLS key or certificate that cannot serve", async () => {
   const files = await selfSigned(temporaryFolder());
   const [cert, key] = [readFileSync(files.cert), readFileSync(files.key)];
   const other = generateKeyPairSync("ec", { namedCurve: "P-256" }).privateKey;

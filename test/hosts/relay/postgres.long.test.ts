@@ -4,11 +4,11 @@ import { inspect } from "node:util";
 import { afterAll, expect, onTestFinished, test } from "vitest";
 import { openDatabase } from "../../../hosts/relay/store/open.ts";
 import { wallClock } from "../../../runtime/index.ts";
-import { findProgram, testWith } from "../../tools.ts";
+import { testWith } from "../../tools.ts";
 import { freePort } from "../database/pgbouncer.ts";
 import { selfSigned } from "./certificate.ts";
 import { bytesOf, clientOf, readAll, relayWith, temporaryFolder } from "./harness.ts";
-import { Postgres, postgresBin } from "./postgres.ts";
+import { Postgres } from "./postgres.ts";
 
 let cluster: Promise<Postgres> | undefined;
 afterAll(async () => (await cluster)?.remove());
@@ -37,7 +37,7 @@ test.each(["sec#ret", "sec/ret", "sec?ret", "12#secret", "12/secret", "x@sec#ret
   },
 );
 
-testWith(postgresBin)("a failed start names the server and the cause", async () => {
+testWith("PostgreSQL")("a failed start names the server and the cause", async () => {
   const url = await (await postgres()).fresh();
   const port = await freePort();
   await (await postgres()).query("CREATE ROLE guest LOGIN");
@@ -56,14 +56,14 @@ testWith(postgresBin)("a failed start names the server and the cause", async () 
     expect(await failureOf(database)).toMatch(new RegExp(said));
 });
 
-testWith(postgresBin)("every session has server-side deadlines, and durable commits", async () => {
+testWith("PostgreSQL")("every session has server-side deadlines, and durable commits", async () => {
   const url = `${await (await postgres()).fresh()}${encodeURIComponent(" -c synchronous_commit=off")}`;
   const settings = `SELECT current_setting('statement_timeout') AS statement, current_setting('synchronous_commit') AS sync,
     current_setting('idle_in_transaction_session_timeout') AS idle`;
   expect(await ask(url, settings)).toEqual({ statement: "4s", idle: "5s", sync: "on" });
 });
 
-testWith(postgresBin)("a lookup uses its index even while the table is nearly empty", async () => {
+testWith("PostgreSQL")("a lookup uses its index even while the table is nearly empty", async () => {
   const url = await (await postgres()).fresh();
   await clientOf((await relayWith({ database: url })).url).append("c", bytesOf("one"));
   await ask(url, "VACUUM ANALYZE aura_messages");
@@ -72,7 +72,7 @@ testWith(postgresBin)("a lookup uses its index even while the table is nearly em
   });
 });
 
-testWith(postgresBin)("a running relay writes its credentials into emptied tables", async () => {
+testWith("PostgreSQL")("a running relay writes its credentials into emptied tables", async () => {
   const database = await (await postgres()).fresh();
   const { url, issue, credentials } = await relayWith({ database });
   const [ada] = await Promise.all([issue("ada"), issue("bob")]);
@@ -84,7 +84,7 @@ testWith(postgresBin)("a running relay writes its credentials into emptied table
   expect(new URL((await relayWith({ database })).url).pathname).toBe(new URL(url).pathname);
 });
 
-testWith(postgresBin, findProgram("openssl"))("sslmode works as documented", async () => {
+testWith("PostgreSQL", "openssl")("sslmode works as documented", async () => {
   const [server, port] = [await Postgres.create(), await freePort()];
   onTestFinished(() => server.remove());
   const { cert, key } = await selfSigned(temporaryFolder(), "DNS:localhost");
@@ -112,7 +112,7 @@ testWith(postgresBin, findProgram("openssl"))("sslmode works as documented", asy
   expect(relay.errors).toEqual([]);
 });
 
-testWith(postgresBin)("tells listeners when broadcasts may have been lost", async () => {
+testWith("PostgreSQL")("tells listeners when broadcasts may have been lost", async () => {
   const server = await postgres();
   const { url } = await relayWith({ database: await server.fresh() });
   const [client, lengths] = [clientOf(url), new Array<number>()];

@@ -1,16 +1,9 @@
 /** A small file system that a test can fill. Mounting one takes Linux and root. */
-import { execFileSync, spawnSync } from "node:child_process";
+import { execFileSync } from "node:child_process";
 import { chmodSync, mkdtempSync, rmSync, statfsSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished } from "vitest";
-import { findProgram } from "../../tools.ts";
-
-/** For `testWith`: the program, if this user may mount with it. */
-export const mount: string | undefined =
-  spawnSync("unshare", ["--mount", "mount", "-t", "tmpfs", "tmpfs", tmpdir()]).status === 0
-    ? findProgram("mount")
-    : undefined;
 
 export function smallDisk(megabytes: number) {
   const folder = mkdtempSync(join(tmpdir(), "aura-disk-"));

@@ -2,18 +2,17 @@
 import { execFileSync } from "node:child_process";
 import { cpSync, mkdirSync, renameSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { setTimeout as sleep } from "node:timers/promises";
 import Sqlite from "libsql";
-import { describe, expect, it, onTestFinished } from "vitest";
+import { describe, expect, it, onTestFinished, vi } from "vitest";
 import { credentialsIn } from "../../../hosts/relay/credentials.ts";
 import { newMessage } from "../../../hosts/relay/store/messages.ts";
 import { openDatabase } from "../../../hosts/relay/store/open.ts";
 import { systemEntropy } from "../../../runtime/crypto/system-entropy.ts";
 import { virtualClock, wallClock } from "../../../runtime/index.ts";
 import { aura } from "../../codegen/workbench.ts";
-import { findProgram, testWith } from "../../tools.ts";
+import { testWith } from "../../tools.ts";
 import { bytesOf, clientOf, eventually, readAll, relayWith, temporaryFolder } from "./harness.ts";
-import { mount, smallDisk } from "./small-disk.ts";
+import { smallDisk } from "./small-disk.ts";
 
 const clock = wallClock({ epochMs: 1 });
 const sizeOf = (folder: string): number =>
@@ -99,7 +98,7 @@ describe("the file shrinks", () => {
 
 describe("on a full disk", () => {
   for (const bytes of [10, 30_000, 1_000_000])
-    testWith(mount)(`a purge makes space after messages of ${bytes} bytes`, async () => {
+    testWith("mount as root")(`a purge makes space after messages of ${bytes} bytes`, async () => {
       const { folder } = smallDisk(10);
       const { issue, url } = await relayWith({ folder });
       await issue("big");
@@ -116,7 +115,7 @@ describe("on a full disk", () => {
       await clientOf(url).append("c", new Uint8Array(500_000));
     });
 
-  testWith(mount)(
+  testWith("mount as root")(
     "it stores again once a long reader that held the log back has ended",
     async () => {
       const { folder } = smallDisk(60);
@@ -135,7 +134,7 @@ describe("on a full disk", () => {
     },
   );
 
-  testWith(mount)("list leaves the reserve of a stopped relay alone", async () => {
+  testWith("mount as root")("list leaves the reserve of a stopped relay alone", async () => {
     const { folder } = await stoppedOnFullDisk(["token", "relay.db", "relay.db.reserve"]);
     const admin = await manage(folder);
     expect(await admin.list()).toHaveLength(2);
@@ -155,7 +154,7 @@ describe("on a full disk", () => {
     return disk;
   }
 
-  testWith(mount)(
+  testWith("mount as root")(
     "a stopped relay starts and purges, when another program has filled it",
     async () => {
       const { folder, freeBytes } = await stoppedOnFullDisk([
@@ -170,14 +169,17 @@ describe("on a full disk", () => {
     },
   );
 
-  testWith(mount)("without the reserve, list works and a change says what to do", async () => {
-    const { folder, empty } = await stoppedOnFullDisk(["token", "relay.db"]);
-    const admin = await manage(folder);
-    expect(await admin.list()).toHaveLength(2);
-    await expect(admin.revoke("big")).rejects.toThrow("the disk is full. Free 4 MB");
-    empty();
-    await admin.revoke("big");
-  });
+  testWith("mount as root")(
+    "without the reserve, list works and a change says what to do",
+    async () => {
+      const { folder, empty } = await stoppedOnFullDisk(["token", "relay.db"]);
+      const admin = await manage(folder);
+      expect(await admin.list()).toHaveLength(2);
+      await expect(admin.revoke("big")).rejects.toThrow("the disk is full. Free 4 MB");
+      empty();
+      await admin.revoke("big");
+    },
+  );
 });
 
 describe("a restore under a running relay", () => {
@@ -191,7 +193,7 @@ describe("a restore under a running relay", () => {
     return { ...relay, time, backup, restore: () => sqlite3(`.restore ${backup}`) };
   }
 
-  testWith(findProgram("sqlite3"))(
+  testWith("sqlite3")(
     "keeps a revocation and a new default token, even if the relay stops at once",
     async () => {
       const { folder, close, restore, time } = await backedUp();
@@ -210,45 +212,38 @@ describe("a restore under a running relay", () => {
     },
   );
 
-  testWith(findProgram("sqlite3"))(
-    "is handled before the next change of a credential",
-    async () => {
-      const { credentials, restore } = await backedUp();
-      await credentials.revoke("ada");
-      restore();
-      await credentials.setQuota("ada", 5);
-      expect((await credentials.list())[0]).toMatchObject({ revoked: true, quotaBytes: 5 });
-    },
-  );
+  testWith("sqlite3")("is handled before the next change of a credential", async () => {
+    const { credentials, restore } = await backedUp();
+    await credentials.revoke("ada");
+    restore();
+    await credentials.setQuota("ada", 5);
+    expect((await credentials.list())[0]).toMatchObject({ revoked: true, quotaBytes: 5 });
+  });
 
-  testWith(findProgram("sqlite3"))(
-    "keeps a command's change that the relay has not seen",
-    async () => {
-      const { folder, credentials, restore, time } = await backedUp();
-      await aura(folder, ["relay", "revoke", "ada", "--folder", folder]);
-      restore();
-      time.advance(2);
-      await eventually(async () => (await credentials.list())[0]?.revoked).toBe(true);
-    },
-  );
+  testWith("sqlite3")("keeps a command's change that the relay has not seen", async () => {
+    const { folder, credentials, restore, time } = await backedUp();
+    await aura(folder, ["relay", "revoke", "ada", "--folder", folder]);
+    restore();
+    time.advance(2);
+    await eventually(async () => (await credentials.list())[0]?.revoked).toBe(true);
+  });
 
-  testWith(findProgram("sqlite3"))(
-    "is handled by a change that was waiting for its lock",
-    async () => {
-      const { folder, credentials, restore } = await backedUp();
-      await credentials.revoke("ada");
-      const other = new Sqlite(join(folder, "relay.db"));
-      other.exec("BEGIN IMMEDIATE");
-      const changed = credentials.setQuota("ada", 5);
-      await sleep(50);
-      other.exec("ROLLBACK");
-      restore();
-      await changed;
-      expect((await credentials.list())[0]).toMatchObject({ revoked: true, quotaBytes: 5 });
-    },
-  );
+  testWith("sqlite3")("is handled by a change that was waiting for its lock", async () => {
+    const { folder, credentials, restore } = await backedUp();
+    await credentials.revoke("ada");
+    const other = new Sqlite(join(folder, "relay.db"));
+    other.exec("BEGIN IMMEDIATE");
+    const exec = vi.spyOn(Sqlite.prototype, "exec");
+    onTestFinished(() => exec.mockRestore());
+    const changed = credentials.setQuota("ada", 5);
+    await eventually(() => exec).toHaveBeenCalledWith("BEGIN IMMEDIATE");
+    other.exec("ROLLBACK");
+    restore();
+    await changed;
+    expect((await credentials.list())[0]).toMatchObject({ revoked: true, quotaBytes: 5 });
+  });
 
-  testWith(findProgram("sqlite3"))("leaves another relay's database as it is", async () => {
+  testWith("sqlite3")("leaves another relay's database as it is", async () => {
     const [{ folder, credentials, issue }, other] = [await backedUp(), await backedUp()];
     await credentials.revoke("ada", { purge: true });
     await issue("eve");
@@ -260,18 +255,15 @@ describe("a restore under a running relay", () => {
     ]);
   });
 
-  testWith(findProgram("sqlite3"))(
-    "repeats the purge of a name that was issued again",
-    async () => {
-      const { credentials, issue, restore } = await backedUp();
-      await credentials.revoke("ada", { purge: true });
-      const url = await issue("ada");
-      restore();
-      const ada = clientOf(url);
-      await ada.append("c", bytesOf("new"));
-      await eventually(async () => (await readAll(ada, "c")).texts).toEqual(["new"]);
-    },
-  );
+  testWith("sqlite3")("repeats the purge of a name that was issued again", async () => {
+    const { credentials, issue, restore } = await backedUp();
+    await credentials.revoke("ada", { purge: true });
+    const url = await issue("ada");
+    restore();
+    const ada = clientOf(url);
+    await ada.append("c", bytesOf("new"));
+    await eventually(async () => (await readAll(ada, "c")).texts).toEqual(["new"]);
+  });
 });
 
 describe("a relay's folder", () => {

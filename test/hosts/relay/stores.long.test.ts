@@ -7,10 +7,10 @@ import { newMessage } from "../../../hosts/relay/store/messages.ts";
 import { openDatabase } from "../../../hosts/relay/store/open.ts";
 import { virtualClock, wallClock } from "../../../runtime/index.ts";
 import { testWith } from "../../tools.ts";
-import { pgbouncer, pooledStore } from "../database/pgbouncer.ts";
+import { pooledStore } from "../database/pgbouncer.ts";
 import { about, visit } from "../device/network/wire.ts";
 import { bytesOf, clientOf, eventually, follow, readAll, relayWith, textOf } from "./harness.ts";
-import { Postgres, postgresBin } from "./postgres.ts";
+import { Postgres } from "./postgres.ts";
 import { inboxChannel, inboxUrl, refusalChannel } from "../../../hosts/wire/inbox-address.ts";
 
 const clock = wallClock({ epochMs: 1 });
@@ -31,8 +31,8 @@ async function deploy(store: string, options: RelayServerOptions = {}) {
 
 const stores = [
   ["SQLite", test],
-  ["PostgreSQL", testWith(postgresBin)],
-  ["PgBouncer", testWith(postgresBin, pgbouncer)],
+  ["PostgreSQL", testWith("PostgreSQL")],
+  ["PgBouncer", testWith("PostgreSQL", "PgBouncer")],
 ] as const;
 
 describe.each(stores)("logs on %s", (store, it) => {

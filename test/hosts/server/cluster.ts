@@ -15,6 +15,7 @@ import type { Protocol } from "../../../dsl/protocol.ts";
 import type { Participants } from "../../../dsl/role.ts";
 import { virtualClock } from "../../../runtime/index.ts";
 import type { Orphan } from "../../../runtime/index.ts";
+import { sized } from "../../seed.ts";
 import { testWith } from "../../tools.ts";
 import { temporaryFolder } from "../relay/harness.ts";
 import { Postgres, postgresBin } from "../relay/postgres.ts";
@@ -29,8 +30,11 @@ export type StoreName = "memory" | "SQLite" | "PostgreSQL";
 
 export const STORES = [
   ["SQLite", test],
-  ["PostgreSQL", testWith(postgresBin)],
+  ["PostgreSQL", testWith("PostgreSQL")],
 ] as const;
+
+/** For behaviour that needs a store, but does not depend on its database. */
+export const ANY_STORE = STORES.slice(0, sized(1, STORES.length));
 
 const { openSessionTables } = tables;
 let postgres: Postgres | undefined;

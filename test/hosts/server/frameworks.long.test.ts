@@ -18,7 +18,7 @@ import { connect } from "../../../hosts/client/index.ts";
 import { serve } from "../../../hosts/server/index.ts";
 import type { Service } from "../../../hosts/server/index.ts";
 import type { HttpServer } from "../../../hosts/server/upgrades.ts";
-import { findProgram, testWith } from "../../tools.ts";
+import { testWith } from "../../tools.ts";
 import { selfSigned } from "../relay/certificate.ts";
 import { temporaryFolder } from "../relay/harness.ts";
 import { localServer } from "./http.ts";
@@ -192,7 +192,7 @@ it("lets a listener of the application refuse a client, unless it is exclusive",
   await closerOf(server)();
 });
 
-testWith(findProgram("openssl"))("serves on an HTTP/2 server that allows HTTP/1", async () => {
+testWith("openssl")("serves on an HTTP/2 server that allows HTTP/1", async () => {
   const files = await selfSigned(temporaryFolder());
   const [cert, key] = [readFileSync(files.cert), readFileSync(files.key)];
   const app = fastify({ http2: true, https: { cert, key, allowHTTP1: true } });

@@ -13,7 +13,7 @@ import type { TimeSource } from "../../../runtime/index.ts";
 import { lockFolder } from "../../../runtime/platform/node/index.ts";
 import { testWith } from "../../tools.ts";
 import { eventually, temporaryFolder } from "../relay/harness.ts";
-import { Postgres, postgresBin } from "../relay/postgres.ts";
+import { Postgres } from "../relay/postgres.ts";
 
 let cluster: Promise<Postgres> | undefined;
 afterAll(async () => (await cluster)?.remove());
@@ -62,7 +62,7 @@ async function sql(store: string, text: string): Promise<void> {
 
 const stores = [
   ["SQLite", test],
-  ["PostgreSQL", testWith(postgresBin)],
+  ["PostgreSQL", testWith("PostgreSQL")],
 ] as const;
 
 describe.each(stores)("index keys on %s", (name, it) => {
@@ -342,7 +342,7 @@ describe("SQLite", () => {
 });
 
 describe("PostgreSQL", () => {
-  const it = testWith(postgresBin);
+  const it = testWith("PostgreSQL");
 
   it("reconnects after a crash, and says that writes may have been missed", async () => {
     const store = await fresh("PostgreSQL");

@@ -9,11 +9,11 @@ import { promelaOf } from "../../../runtime/verify/promela.ts";
 import { verify } from "../../../runtime/verify/verify.ts";
 import type { VerifyOptions } from "../../../runtime/verify/verify.ts";
 import { WorldSetting } from "../../../runtime/verify/world.ts";
-import { findProgram, testWith } from "../../tools.ts";
+import { testWith } from "../../tools.ts";
 import { withOptions } from "./fixtures.ts";
 import { calm, offer, worlds } from "./worlds.ts";
 
-const test = testWith(findProgram("spin"), findProgram("gcc"));
+const test = testWith("SPIN", "gcc");
 
 /** Runs SPIN over a model: how many states it stored, and whether it found a violation. */
 async function spin(model: string) {

@@ -1,9 +1,8 @@
 /** Which changes to a folder on a real disk count as a restore. */
 import { execFileSync } from "node:child_process";
-import { mkdtempSync, readFileSync, rmSync, statSync } from "node:fs";
+import { mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { setTimeout as sleep } from "node:timers/promises";
-import { describe, expect, it, onTestFinished } from "vitest";
+import { describe, expect, it, onTestFinished, vi } from "vitest";
 import type { HomeFolder } from "../../../../hosts/device/home/folder.ts";
 import { nodeInode } from "../../../../hosts/device/home/inodes.ts";
 import { PLATFORM, platformOf } from "../../../../hosts/device/home/platform.ts";
@@ -13,10 +12,7 @@ import { Home, createAccount } from "../../../../hosts/device/index.ts";
 import { accepted } from "../../../../dsl/index.ts";
 import { writeWhole } from "../../../../runtime/platform/files.ts";
 import { nodeFiles } from "../../../../runtime/platform/node-files.ts";
-import { findProgram, testWith } from "../../../tools.ts";
-
-/** Longer than a tick of the file system's clock. */
-const TICK_MS = 25;
+import { testWith } from "../../../tools.ts";
 
 /** A device's folder, `home`, in a temporary directory. */
 class Machine {
@@ -35,9 +31,21 @@ class Machine {
   }
 
   async shell(command: string): Promise<void> {
-    await sleep(TICK_MS);
+    await this.#nextTick();
     execFileSync("sh", ["-ec", command], { cwd: this.root });
-    await sleep(TICK_MS);
+    await this.#nextTick();
+  }
+
+  /** Waits until the file system's clock has moved on. */
+  async #nextTick(): Promise<void> {
+    const probe = `${this.root}/clock`;
+    const now = (): number => {
+      rmSync(probe, { force: true });
+      writeFileSync(probe, "");
+      return statSync(probe).birthtimeMs;
+    };
+    const start = now();
+    await vi.waitUntil(() => now() > start + 1, { interval: 1, timeout: 20_000 });
   }
 
   /** The same folder on a file system that reports inodes differently. */
@@ -82,15 +90,7 @@ const RESTORES = [
   ["cp -al home backup", "cp -alf backup/. home"],
 ] as const;
 
-function recordsBirthTimes(): boolean {
-  const probe = mkdtempSync(`${tmpdir()}/aura-stamp-`);
-  const { birthtimeMs } = statSync(probe);
-  rmSync(probe, { recursive: true });
-  return birthtimeMs > 0;
-}
-
-const isSupported = process.platform === "linux" && recordsBirthTimes();
-const test = testWith(isSupported ? findProgram("tar") : undefined);
+const test = testWith("tar on Linux with file birth times");
 
 describe.each(Object.entries(releases))("a folder stamped by %s", (_, open) => {
   test.each(HARMLESS)("is current after `%s`", async (command) => {

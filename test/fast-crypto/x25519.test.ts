@@ -2,8 +2,8 @@
 import { x25519 as library } from "@hpke/common";
 import fc from "fast-check";
 import { expect, it } from "vitest";
-import { x25519 } from "./native-x25519.ts";
-import { seedOfRun } from "./seed.ts";
+import { x25519 } from "./x25519.ts";
+import { seedOfRun } from "../seed.ts";
 
 it("gives the library's keys and secrets, and refuses a point of small order", () => {
   const bytes = fc.uint8Array({ minLength: 32, maxLength: 32 });

@@ -1,5 +1,5 @@
 /**
- * `@hpke/common` with OpenSSL's X25519, which gives the same bytes. `vitest.config.ts` hands it to X-Wing in the long
+ * `@hpke/common` with OpenSSL's X25519, which gives the same bytes. `plugin.ts` hands it to X-Wing in the long
  * tests, where the library's JavaScript takes a quarter of a simulated account's time.
  */
 import { createPrivateKey, createPublicKey, diffieHellman } from "node:crypto";
