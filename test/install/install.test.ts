@@ -3,28 +3,30 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
-import { afterAll, beforeAll, expect, it } from "vitest";
+import { afterAll, expect, it } from "vitest";
 import manifest from "../../package.json" with { type: "json" };
+import { tarball } from "../package/project.ts";
+import { sized } from "../seed.ts";
 import { run } from "./processes.ts";
 
 const scratch = mkdtempSync(join(tmpdir(), "aura-install-"));
 const sources = {
   git: `git+${pathToFileURL(process.cwd()).href}`,
-  tarball: join(scratch, `${manifest.name}-${manifest.version}.tgz`),
+  // It has the existing build. The installations from git show that the package builds itself.
+  tarball: tarball(),
 };
 
-// It packs the existing build. The installations from git show that the package builds itself.
-beforeAll(async () => {
-  await run(".", "npm", "pack", "--ignore-scripts", "--pack-destination", scratch);
-});
 afterAll(() => rmSync(scratch, { recursive: true }));
 
-it.concurrent.each([
+/** The first two have each manager, source and module type. `platforms.test.ts` also installs the tarball with npm. */
+const INSTALLATIONS = [
   ["npm", "git", "commonjs"],
+  ["pnpm", "tarball", "module"],
   ["npm", "tarball", "module"],
-  ["pnpm", "git", "module"],
-  ["pnpm", "tarball", "commonjs"],
-] as const)(
+  ["pnpm", "git", "commonjs"],
+] as const;
+
+it.concurrent.each(INSTALLATIONS.slice(0, sized(2, INSTALLATIONS.length)))(
   "%s installs from %s into an empty %s project",
   { timeout: 900_000 },
   async (manager, source, type) => {

@@ -8,8 +8,9 @@ import { ticks } from "../../fixtures/protocols/feed/generated/ticks.protocol.ts
 import { total } from "../../fixtures/protocols/feed/generated/total.protocol.ts";
 import { withSegmentsOf } from "../../fixtures/protocols/feed/short.ts";
 import { loop, protocolOf, scriptOf, sleep } from "../../runtime/scripts.ts";
+import { sized } from "../../seed.ts";
 import { watched } from "../server/shop.ts";
-import { Cluster, STORES, usePostgres } from "../server/cluster.ts";
+import { ANY_STORE, Cluster, STORES, usePostgres } from "../server/cluster.ts";
 import type { AnyProtocol, Options, StoreName } from "../server/cluster.ts";
 import { Machine } from "../server/machine.ts";
 import { temporaryFolder } from "../relay/harness.ts";
@@ -27,10 +28,12 @@ const ticking = withSegmentsOf(4, {
   scripts: { ...ticks.scripts, clock: { ...clock, steps } },
 }) as AnyProtocol;
 
-async function open(store: StoreName, protocol: AnyProtocol, options: Options) {
+async function open(store: StoreName, protocol: AnyProtocol, options: Options, chargeSeconds = 1) {
   const seen = { starts: 0, ticks: 0 };
   const charge = (value: number) =>
-    new Promise((resolve) => cluster.time.at(cluster.time.epoch() + 1, () => resolve(value)));
+    new Promise((resolve) =>
+      cluster.time.at(cluster.time.epoch() + chargeSeconds, () => resolve(value)),
+    );
   const cluster = await Cluster.of(store, protocol, {
     inputs: () => ((seen.starts += 1), { charge }),
     observe: (notice) => (seen.ticks += Number(notice.kind === "wrote" && notice.step === "Tick")),
@@ -113,7 +116,7 @@ describe.each(STORES)("%s", (store, it) => {
   }, 120_000);
 });
 
-describe.each([["memory", test], ...STORES] as const)("a room in %s", (store, it) => {
+describe.each([["memory", test], ...ANY_STORE] as const)("a room in %s", (store, it) => {
   it("ends when a required client is gone, and tells the other", async () => {
     const { cluster, join, waiting } = await open(store, ticking, { role: [] });
     const [sender, listener] = [
@@ -143,11 +146,16 @@ describe.each([["memory", test], ...STORES] as const)("a room in %s", (store, it
 
   it("keeps a connected client that only waits for the result", async () => {
     const protocol = withSegmentsOf(4, total) as AnyProtocol;
-    const { cluster, join } = await open(store, protocol, { role: "sink" });
-    const inRoom = { room: "a", inputs: { count: 700 } };
+    // The stream takes 700 seconds, and so outlasts a step's ten minutes.
+    const count = sized(70, 700);
+    const { cluster, join } = await open(store, protocol, { role: "sink" }, 700 / count);
+    const inRoom = { room: "a", inputs: { count } };
     const [auditor] = [await join("auditor", inRoom), await join("source", inRoom)];
     await cluster.pass(720);
-    expect([auditor.error, auditor.value]).toEqual([undefined, { value: 244_650 }]);
+    expect([auditor.error, auditor.value]).toEqual([
+      undefined,
+      { value: (count * (count - 1)) / 2 },
+    ]);
   }, 120_000);
 
   it("continues for a family until its last member is gone", async () => {

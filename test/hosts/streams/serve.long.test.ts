@@ -5,7 +5,7 @@ import { connect } from "../../../hosts/client/index.ts";
 import { total } from "../../fixtures/protocols/feed/generated/total.protocol.ts";
 import { withSegmentsOf } from "../../fixtures/protocols/feed/short.ts";
 import { watched } from "../server/shop.ts";
-import { Cluster, STORES, usePostgres } from "../server/cluster.ts";
+import { ANY_STORE, Cluster, STORES, usePostgres } from "../server/cluster.ts";
 import type { StoreName } from "../server/cluster.ts";
 import { temporaryFolder } from "../relay/harness.ts";
 
@@ -38,7 +38,7 @@ async function open(store: StoreName, count: number, sessionBytes = 4 << 20) {
   return { cluster, charged, join, until };
 }
 
-describe.each([["memory", test], ...STORES] as const)("%s", (store, it) => {
+describe.each([["memory", test], ...ANY_STORE] as const)("%s", (store, it) => {
   it("runs beyond the limit on a client's bytes, and across lost connections", async () => {
     const { cluster, charged, join, until } = await open(store, 120, 60_000);
     const client = join();
