@@ -15,6 +15,7 @@ import { changedByHand, codeOf } from "../../../runtime/index.ts";
 import type { AccountRoster, Constitution } from "../../../runtime/index.ts";
 import { fits } from "../../../runtime/schema.ts";
 import type { AccountContext } from "./context.ts";
+import { includeResharing } from "./nested-resharing.ts";
 import type { Sharing } from "./options.ts";
 import type { Packages } from "./packages.ts";
 import { SessionLog, authorsOf } from "./session-log.ts";
@@ -47,6 +48,8 @@ export class RecoveryLog {
       protocol: recoveryProtocol.name,
       params: recoveryParams,
       leader: "sponsor",
+      onSession: (session, params) =>
+        includeResharing(packages.resharings, session, recoveryProtocol, params),
     });
   }
 
@@ -54,7 +57,7 @@ export class RecoveryLog {
   dealersOf(attempt: Attempt): readonly string[] {
     const { ledger } = this.#context;
     const dealt = new Set(
-      this.#resharingsOf(attempt).flatMap((child) =>
+      this.resharingsOf(attempt).flatMap((child) =>
         authorsOf(ledger, child, "dealer", "DistributeSubShare"),
       ),
     );
@@ -68,7 +71,7 @@ export class RecoveryLog {
     if (attempt.expires === undefined && ledger.state.session(attempt.id)?.status !== "Completed")
       return false;
     return (
-      this.#resharingsOf(attempt).some(
+      this.resharingsOf(attempt).some(
         (child) => authorsOf(ledger, child, "proposer", "Finalize").length > 0,
       ) && this.dealersOf(attempt).length >= attempt.params.threshold
     );
@@ -172,14 +175,14 @@ export class RecoveryLog {
 
   keysetOf(attempt: Attempt): string | undefined {
     const { ledger } = this.#context;
-    const [proposal] = this.#resharingsOf(attempt).flatMap(({ id }) =>
+    const [proposal] = this.resharingsOf(attempt).flatMap(({ id }) =>
       ledger.events({ session: id, step: "Propose", authors: [attempt.leader] }),
     );
     const payload = proposal?.payload;
     return fits(proposeResharing, payload) ? payload.keyset : undefined;
   }
 
-  #resharingsOf({ id, leader }: Attempt): readonly LoggedSession<ResharingParams>[] {
+  resharingsOf({ id, leader }: Attempt): readonly LoggedSession<ResharingParams>[] {
     return this.#packages.resharings
       .all()
       .filter((child) => child.caller === id && child.leader === leader);

@@ -9,7 +9,7 @@ import { onClose } from "./context.ts";
 import type { AccountContext } from "./context.ts";
 import { recentSessions } from "../../../runtime/ledger/live.ts";
 
-export interface LoggedSession<Params> extends Pick<Session, "id" | "participants" | "expires"> {
+export interface LoggedSession<Params> extends Session {
   readonly params: Params;
   /** The device in the leading role. */
   readonly leader: string;
@@ -22,6 +22,8 @@ interface Logged<Params> {
   readonly params: Schema<Params>;
   /** The role that opens such sessions. Sessions opened in its name by another device are ignored. */
   readonly leader: string;
+  /** Called once for each session. */
+  readonly onSession?: (session: Session, params: Params) => void;
 }
 
 export class SessionLog<Params> {
@@ -60,16 +62,25 @@ export class SessionLog<Params> {
     return status === "Pending" || status === "Active" || status === "Cooldown";
   }
 
+  /** Adds a session whose opening record this device may never admit. */
+  include(session: Session): void {
+    const { id, params, origin } = session;
+    if (!fits(this.#logged.params, params) || this.#sessions.has(id)) return;
+    const leader = this.#leaderOf(session);
+    this.#sessions.set(id, { ...session, params, leader, caller: callerOf(origin) });
+    this.#logged.onSession?.(session, params);
+  }
+
   #add(event: SignedEvent): void {
     const record = readRecord(event);
     if (record.kind !== "opened" || record.session.protocol !== this.#logged.protocol) return;
     const { session, origin } = record;
-    const { params } = session;
-    const [leader = ""] = membersOf(session.participants, this.#logged.leader);
-    const caller = callerOf(origin);
-    const isAuthentic = caller !== undefined || event.author === leader;
-    if (isAuthentic && fits(this.#logged.params, params) && !this.#sessions.has(session.id))
-      this.#sessions.set(session.id, { ...session, params, leader, caller });
+    if (origin.kind === "called" || event.author === this.#leaderOf(session))
+      this.include({ ...session, origin, account: event.account });
+  }
+
+  #leaderOf({ participants }: Cast): string {
+    return membersOf(participants, this.#logged.leader)[0] ?? "";
   }
 }
 

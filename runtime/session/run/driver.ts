@@ -28,7 +28,7 @@ import type { RoleSecret } from "../journal/secret.ts";
 import { blockAt, placeOf } from "../role/role-env.ts";
 import { isSealed } from "../sealing/offers.ts";
 import { eraseKeys, missingSealingKey } from "../sealing/one-time-keys.ts";
-import { announce } from "../send/write.ts";
+import { announceCall } from "../send/write.ts";
 import { Thread } from "../undo/commit-thread.ts";
 import { nameSteps } from "../undo/steps.ts";
 import { withUndo } from "../undo/undoing.ts";
@@ -300,7 +300,7 @@ function* runCallee(stages: Stages, call: CallPlan, thread?: Thread): Task<Instr
     const scripts = calledScripts(env.scripts, call.label);
     requireRunnable([script, ...Object.values(scripts)], session);
     if (mayVary(script.params)) yield* journal.flush();
-    announce({ ...env, session });
+    announceCall({ ...env, session });
     const delayAt = (path: string): number =>
       (call.delays?.get(path) ?? 0) + (env.call?.delayAt?.(`${call.label} ${path}`) ?? 0);
     const options = {

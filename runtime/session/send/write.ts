@@ -176,8 +176,29 @@ export function writeRecordAlone(
 
 /** Writes the record that opens the session, unless the ledger has one. Devices that start together may each write it. */
 export function announce(participant: Participant): void {
+  const { session, ledger } = participant;
+  if (ledger.events({ session: session.id, step: openedStep }).length === 0)
+    writeOpening(participant);
+}
+
+/**
+ * Announces a nested session. A device without a vote leaves that to a guardian that leads it: during a recovery, only
+ * the guardians admit that device's events.
+ */
+export function announceCall(participant: Participant): void {
   const { session, device, ledger } = participant;
-  if (ledger.events({ session: session.id, step: openedStep }).length > 0) return;
+  const self = ledger.state.member(device.id);
+  const isLeftToGuardian =
+    self?.kind === "device" &&
+    self.votingKey === undefined &&
+    Object.values(session.participants).some(
+      (player) => typeof player === "string" && ledger.state.member(player)?.kind === "guardian",
+    );
+  if (!isLeftToGuardian) announce(participant);
+}
+
+export function writeOpening(participant: Participant): void {
+  const { session, device } = participant;
   writeRecordAlone(participant, {
     step: openedStep,
     event: SessionOpened,

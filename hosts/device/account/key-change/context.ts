@@ -7,6 +7,7 @@ import type { KeyPlan } from "../../../../protocols/key-change/context.ts";
 import { keyChangeProtocol } from "../../../../protocols/key-change/index.ts";
 import { formatOf } from "../../../../runtime/ledger/format-support.ts";
 import type { AccountContext } from "../context.ts";
+import { includeResharing } from "../nested-resharing.ts";
 import { Packages } from "../packages.ts";
 import { RecoverySet } from "../recovery-set/recovery-set.ts";
 import { RecoveryLog } from "../recovery-log.ts";
@@ -41,6 +42,8 @@ export function keyContext(context: AccountContext): KeyContext {
     protocol: protectedResharingProtocol.name,
     params: protectedParams,
     leader: "proposer",
+    onSession: (session, { key }) =>
+      includeResharing(packages.resharings, session, protectedResharingProtocol, key),
   });
   return {
     ...context,

@@ -6,11 +6,13 @@ import { equalBytes } from "../../../../runtime/crypto/hash.ts";
 import { membersOf, rolesPlayedBy } from "../../../../runtime/event/session.ts";
 import { changedBack } from "../../../../runtime/index.ts";
 import type { AccountRoster, Constitution } from "../../../../runtime/index.ts";
+import { openedStep } from "../../../../runtime/event/record.ts";
+import { writeOpening } from "../../../../runtime/session/send/write.ts";
 import { onClose } from "../context.ts";
 import type { KeyContext } from "../key-change/context.ts";
 import type { DueWork } from "../reconcile.ts";
 import { beforeAdopting } from "../recovery-set/lost-history.ts";
-import { abortedBy } from "../session-log.ts";
+import { abortedBy, authorsOf } from "../session-log.ts";
 import { guardiansOf, idsOf, isSameSet } from "../sharing.ts";
 import type { Attempt } from "../recovery-log.ts";
 import { confirmRecovery } from "./release.ts";
@@ -34,6 +36,10 @@ export class RecoveryOutcomes {
     reconciler.add({
       kind: "endorse",
       due: () => this.#due((attempt) => this.#endorsement(attempt)),
+    });
+    reconciler.add({
+      kind: "record",
+      due: () => this.#due(async (attempt) => this.#opening(attempt)),
     });
     reconciler.add({
       kind: "recovery",
@@ -152,11 +158,10 @@ export class RecoveryOutcomes {
   }
 
   /** A device that has dealt or received a share in the session has checked the package itself. */
-  #hasTakenPart({ id: session }: Attempt): boolean {
-    const { ledger, packages, device } = this.#context;
-    return packages.resharings
-      .all()
-      .filter(({ caller }) => caller === session)
+  #hasTakenPart(attempt: Attempt): boolean {
+    const { ledger, recoveries, device } = this.#context;
+    return recoveries
+      .resharingsOf(attempt)
       .flatMap(({ id }) => ledger.events({ session: id, authors: [device.id] }))
       .some(({ step }) => ["DistributeSubShare", "Acknowledge", "Finalize"].includes(step));
   }
@@ -230,6 +235,22 @@ export class RecoveryOutcomes {
     // The mark goes once the rollback is stored, so that a retry with the same device is not rolled back too.
     if (recoveries.baseOf(attempt) === undefined) await device.erasable.erase(mark);
     return undefined;
+  }
+
+  /** Version 0.3 follows a recovery only if a member that it knows has opened the resharing. */
+  #opening(attempt: Attempt): DueWork["run"] {
+    const { recoveries, ledger, device } = this.#context;
+    const known = ["guardian", "owner"].flatMap((role) => membersOf(attempt.participants, role));
+    if (!known.includes(device.id) || ledger.state.member(device.id) === undefined)
+      return undefined;
+    const session = recoveries
+      .resharingsOf(attempt)
+      .find(
+        (child) =>
+          authorsOf(ledger, child, "proposer", "Propose").length > 0 &&
+          ledger.events({ session: child.id, step: openedStep, authors: known }).length === 0,
+      );
+    return session && (async () => writeOpening({ ...this.#context, session }));
   }
 
   /** Guardians endorse when they deal, so that they need not come online again for it. */
