@@ -4,6 +4,7 @@ import type { KeyContext } from "./key-change/context.ts";
 import { holdersOf, isLost, isStranded } from "./key-change/targets.ts";
 import type { Recoveries } from "./operations/recover.ts";
 import type { Sharing } from "./options.ts";
+import { awaitedIn, cooldownEnd, refusalsOf } from "./recovery/progress.ts";
 import type { PendingWork } from "./reconcile.ts";
 import { guardiansOf, withoutFormer } from "./sharing.ts";
 import { lacksShare } from "./key-change/missing-shares.ts";
@@ -52,6 +53,8 @@ export interface RecoveryStatus {
   readonly remove: readonly string[];
   /** Ids of the members whose next step it needs. Empty during the cooldown and after the session. */
   readonly waitingFor: readonly string[];
+  /** The epoch after which the guardians must come online again. Present in an open attempt that enough have approved. */
+  readonly cooldownEndsAt?: number;
   /** The guardians that have refused or left an open attempt, each with its reason in words. Absent if there are none. */
   readonly refusals?: readonly { readonly guardian: string; readonly why: string }[];
 }
@@ -138,21 +141,20 @@ async function keyStatus(context: KeyContext, keyset: string): Promise<KeyStatus
   };
 }
 
-function recoveryStatus(
-  { recoveries: log, time }: KeyContext,
-  recoveries: Recoveries,
-): readonly RecoveryStatus[] {
+function recoveryStatus(context: KeyContext, recoveries: Recoveries): readonly RecoveryStatus[] {
+  const { recoveries: log, ledger, time } = context;
   return log.sessions.all().map((attempt) => {
     const { sponsor, add, remove } = log.request(attempt);
     const about = { session: attempt.id, sponsor, add, remove, waitingFor: [] };
     if (log.adopted(attempt) !== undefined) return { ...about, state: "adopted" };
     if (recoveries.outcomes.isAuthentic(attempt)) return { ...about, state: "committed" };
     if (!log.sessions.isOpen(attempt, time.epoch())) return { ...about, state: "failed" };
-    const refusals = recoveries.refusalsOf(attempt);
+    const refusals = refusalsOf(ledger, attempt);
     return {
       ...about,
       state: "open",
-      waitingFor: recoveries.waitingFor(attempt),
+      waitingFor: awaitedIn(context, attempt),
+      ...present({ cooldownEndsAt: cooldownEnd(context, attempt) }),
       ...(refusals.length > 0 && { refusals }),
     };
   });

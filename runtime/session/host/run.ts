@@ -35,6 +35,8 @@ export type Joining<Inputs, Result, About = unknown, Actions = unknown> = {
    * lengthens no `wait` step. At the end, this device does not wait for devices that never took part.
    */
   readonly untilExpiry?: boolean;
+  /** The epoch from which a `wait` step counts, if that is before this device reaches it. @internal */
+  readonly sleepsSince?: () => number | undefined;
   /**
    * How long this device waits after its last step for its peers to confirm that they hold the same events and values. By
    * default, as long as those steps' `within`. If a peer is silent for longer, an equivocation can go unnoticed here.
@@ -50,7 +52,7 @@ export type Joining<Inputs, Result, About = unknown, Actions = unknown> = {
 
 export type RunOptions<Result> = Pick<
   Joining<unknown, Result>,
-  "signal" | "save" | "onOrphan" | "untilExpiry" | "confirmWithin"
+  "signal" | "save" | "onOrphan" | "untilExpiry" | "sleepsSince" | "confirmWithin"
 > & {
   readonly inputs?: unknown;
   readonly actions?: unknown;

@@ -104,6 +104,7 @@ export class SessionHost {
       readonly save?: (result: unknown) => Awaitable<void>;
       readonly onOrphan?: OrphanHandlers["onOrphan"];
       readonly waitUntil?: number | undefined;
+      readonly sleepsSince?: RunOptions<unknown>["sleepsSince"];
       readonly confirmWithin?: number | undefined;
       readonly isDeclined?: boolean;
     },
@@ -157,7 +158,7 @@ export class SessionHost {
   ): PromptingRun<Result, PromptsIn<Actions>, ValuesIn<Actions>>;
   // The implementation is untyped: every role returns the result of the protocol.
   play(protocol: Versioned, session: Session, options: RunOptions<unknown>): PromptingRun<unknown> {
-    const { inputs, signal, save, onOrphan, untilExpiry, actions } = options;
+    const { inputs, signal, save, onOrphan, untilExpiry, sleepsSince, actions } = options;
     const { scripts } = protocol;
     requireRunnable(Object.values(scripts), session);
     this.#requireFreeRole(session);
@@ -195,6 +196,7 @@ export class SessionHost {
         onOrphan,
         isDeclined,
         confirmWithin,
+        sleepsSince,
         signal: anySignal(signals),
         waitUntil: untilExpiry === true ? session.expires : undefined,
         // All of this device's roles have the same result, so it is saved once.

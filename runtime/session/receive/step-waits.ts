@@ -138,7 +138,7 @@ export class StepWaits {
 
   /** @throws ProtocolError `Aborted` if the session is aborted or vetoed meanwhile */
   *sleep({ label, epochs, veto: given }: Of<"WaitEpochs">): Task<void> {
-    const { time, session, secret } = this.#env;
+    const { time, session, secret, sleepsSince } = this.#env;
     const { waitAt, vetoes, notices } = this.#hooks;
     const counted = countedName(this.#env, label);
     const count = (this.#sleeps.get(counted) ?? 0) + 1;
@@ -146,7 +146,8 @@ export class StepWaits {
     this.#spent += epochs;
     // The end is stored, so that a restart does not begin the sleep again.
     const name = `${session.id} ${counted} ${count}`;
-    const deadline = yield* secret.pause(name, nowOf(time) + epochs);
+    const start = Math.min(nowOf(time), sleepsSince?.() ?? Infinity);
+    const deadline = yield* secret.pause(name, start + epochs);
     // A replay must not take a member who has left since for a veto.
     const veto = secret.journal.recovered(`slept ${name}`) === undefined ? given : undefined;
     const wait = { ...waitAt(label), ...(veto && { aborts: () => vetoes(label, veto.by) }) };

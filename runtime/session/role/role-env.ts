@@ -47,6 +47,8 @@ export interface RoleEnv {
   readonly time: TimeSource;
   /** Set by `untilExpiry`. No required wait times out before this epoch, and completion skips devices that never wrote. */
   readonly minDeadline: number | undefined;
+  /** See `Joining.sleepsSince`. */
+  readonly sleepsSince?: (() => number | undefined) | undefined;
   readonly keepDeadline: KeepDeadline;
   /** Set if another session called this one. */
   readonly call: CallSite | undefined;

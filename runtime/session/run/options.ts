@@ -51,6 +51,8 @@ export interface RoleOptions {
   readonly backlog?: Backlog | undefined;
   /** No required wait times out before this epoch: see `Joining.untilExpiry`. */
   readonly waitUntil?: number | undefined;
+  /** See `Joining.sleepsSince`. @internal */
+  readonly sleepsSince?: (() => number | undefined) | undefined;
   /** Epochs that a vetoer stays for an overdue sleeper. The simulator shortens it, since idle epochs cost heartbeats. */
   readonly maxVetoStay?: number;
   /** Epochs that the role waits at its end for its peers to confirm: see `Joining.confirmWithin`. */

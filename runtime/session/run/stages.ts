@@ -198,6 +198,7 @@ function roleEnv(options: DriverOptions, secret: RoleSecret, caller: RoleEnv | u
     // The clock may have gone back during a restart.
     time: clockFrom(options.time, lastEpoch(ledger, device.id, session.id)),
     minDeadline: options.waitUntil,
+    sleepsSince: options.sleepsSince,
     keepDeadline:
       hosting.settings.deadlines === "kept"
         ? journalledDeadlines(journal, session.id)

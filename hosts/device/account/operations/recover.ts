@@ -11,7 +11,6 @@ import {
 } from "../../../../protocols/index.ts";
 import type { KeyShare, RecoveryDevice } from "../../../../protocols/index.ts";
 import { abortReasons } from "../../../../protocols/recovery/account.ts";
-import { membersOf } from "../../../../runtime/event/session.ts";
 import { votingKeyMade } from "../../../../runtime/index.ts";
 import type { Invitation, SessionRun } from "../../../../runtime/index.ts";
 import { lossReports } from "../../../../runtime/membership/loss.ts";
@@ -27,6 +26,7 @@ import { cooldownOf, recoveryPolicyNote } from "../policy.ts";
 import { RecoveryCompletion } from "./complete-recovery.ts";
 import type { Attempt } from "../recovery-log.ts";
 import { RecoveryOutcomes } from "../recovery/outcome.ts";
+import { cooldownStart, remainingGuardians, watchDeadlines } from "../recovery/progress.ts";
 import { confirmRecovery } from "../recovery/release.ts";
 import { abortedBy, authorsOf } from "../session-log.ts";
 import { guardiansOf, idsOf } from "../sharing.ts";
@@ -55,46 +55,8 @@ export class Recoveries {
     this.admission = new SponsorAdmission(context);
     this.outcomes = new RecoveryOutcomes(context);
     this.completion = new RecoveryCompletion(context, resharings, rewrap);
+    watchDeadlines(context);
     respondTo(context, recoveryProtocol, (invitation) => this.#respond(invitation));
-  }
-
-  /** The members whose next step the session needs. */
-  waitingFor(attempt: Attempt): readonly string[] {
-    const { ledger, recoveries, packages } = this.#context;
-    const { threshold } = attempt.params;
-    const guardians = this.remainingGuardians(attempt);
-    const answered = authorsOf(ledger, attempt, "guardian", "CollectGuardianApproval").filter(
-      (id) => guardians.includes(id),
-    );
-    if (answered.length < threshold) return guardians.filter((id) => !answered.includes(id));
-    const child = packages.resharings.all().find(({ caller }) => caller === attempt.id);
-    if (child === undefined) return [];
-    const dealt = recoveries.dealersOf(attempt);
-    const isDealing =
-      authorsOf(ledger, child, "member", "Join").length > 0 && dealt.length < threshold;
-    return isDealing
-      ? answered.filter((id) => !dealt.includes(id))
-      : [attempt.leader, ...membersOf(attempt.participants, "seeker")];
-  }
-
-  refusalsOf(attempt: Attempt): readonly { readonly guardian: string; readonly why: string }[] {
-    const { ledger } = this.#context;
-    return abortedBy(ledger, attempt, "guardian").map((guardian) => {
-      const [reason = ""] = abortReasons(
-        ledger,
-        { id: attempt.id, participants: { guardian } },
-        "guardian",
-      );
-      return { guardian, why: readAbort(reason).sentence };
-    });
-  }
-
-  /** Leaving at the expiry is no refusal. */
-  remainingGuardians(attempt: Attempt): readonly string[] {
-    const { ledger, time } = this.#context;
-    const left =
-      time.epoch() < (attempt.expires ?? Infinity) ? abortedBy(ledger, attempt, "guardian") : [];
-    return membersOf(attempt.participants, "guardian").filter((id) => !left.includes(id));
   }
 
   #isSuperseded(attempt: Attempt): boolean {
@@ -151,7 +113,10 @@ export class Recoveries {
     );
     const check = (): void => {
       if (recoveries.isCommitted(attempt)) return;
-      const able = new Set([...this.remainingGuardians(attempt), ...recoveries.dealersOf(attempt)]);
+      const able = new Set([
+        ...remainingGuardians(this.#context, attempt),
+        ...recoveries.dealersOf(attempt),
+      ]);
       const role = able.size < attempt.params.threshold ? "guardian" : "seeker";
       const refusers = abortedBy(ledger, attempt, role);
       if (
@@ -217,7 +182,10 @@ export class Recoveries {
     }
     const inputs = await this.inputs(await shares.of(session.params.packageHash), () => session.id);
     if (signal.aborted) return;
-    const run = agent.join(invitation, { inputs, untilExpiry: true });
+    // An owner's device can veto only during its own cooldown, so that runs from when it hears of the approvals.
+    const sleepsSince = (): number | undefined =>
+      roles.includes("owner") ? undefined : cooldownStart(this.#context, attempt);
+    const run = agent.join(invitation, { inputs, untilExpiry: true, sleepsSince });
     const wake = (): void => reconciler.wake();
     if (attempt.leader === device.id && !recoveries.isCommitted(attempt))
       this.supervise(run, attempt);

@@ -12,6 +12,7 @@ import { CATCH_UP, WEEK } from "../key-change/context.ts";
 import type { KeyContext } from "../key-change/context.ts";
 import type { NewRecovery } from "../options.ts";
 import type { Attempt } from "../recovery-log.ts";
+import { awaitedIn, cooldownStart, remainingGuardians } from "../recovery/progress.ts";
 import { retiresReplacedKeys } from "../secret-records.ts";
 import { guardiansOf, idsOf, withoutFormer } from "../sharing.ts";
 import { hasApproved } from "../../../../protocols/recovery/account.ts";
@@ -71,14 +72,12 @@ export class Sponsor {
     const { threshold } = (await this.#share()).publicPackage;
     for (const attempt of recoveries.sessions.open(time.epoch())) {
       if (attempt.leader === device.id || recoveries.isCommitted(attempt)) continue;
-      const supporters = this.#recoveries
-        .remainingGuardians(attempt)
-        .filter(
-          (id) =>
-            id !== device.id &&
-            guardiansOf(ledger).includes(id) &&
-            hasApproved(ledger, attempt.id, id),
-        );
+      const supporters = remainingGuardians(this.#context, attempt).filter(
+        (id) =>
+          id !== device.id &&
+          guardiansOf(ledger).includes(id) &&
+          hasApproved(ledger, attempt.id, id),
+      );
       if (supporters.length < threshold) continue;
       throw keys.refused(
         `${supporters.join(", ")} support a recovery that ${attempt.leader} has started`,
@@ -108,10 +107,16 @@ export class Sponsor {
       inputs,
       expires,
       untilExpiry: true,
+      sleepsSince: () => cooldownStart(this.#context, attempt),
       ...present({ signal }),
     });
     id = run.session.id;
-    const attempt = { ...run.session, params: plan.params, leader: device.id, caller: undefined };
+    const attempt: Attempt = {
+      ...run.session,
+      params: plan.params,
+      leader: device.id,
+      caller: undefined,
+    };
     await this.#recoveries.outcomes.markAdmitted(id);
     return [run, attempt];
   }
@@ -189,7 +194,7 @@ export class Sponsor {
   }
 
   #expired(attempt: Attempt): ProtocolError {
-    const missing = this.#recoveries.waitingFor(attempt).filter((id) => id !== attempt.leader);
+    const missing = awaitedIn(this.#context, attempt).filter((id) => id !== attempt.leader);
     return new ProtocolError({
       code: "Timeout",
       reason: "Expired",

@@ -1,0 +1,117 @@
+/** How far an open recovery has come, and whom it needs next. */
+import { abortReasons, hasApproved } from "../../../../protocols/recovery/account.ts";
+import { membersOf } from "../../../../runtime/event/session.ts";
+import type { Ledger, SignedEvent } from "../../../../runtime/index.ts";
+import { readAbort } from "../../../../runtime/session/finish/abort-record.ts";
+import { onClose } from "../context.ts";
+import type { KeyContext } from "../key-change/context.ts";
+import type { Attempt } from "../recovery-log.ts";
+import { abortedBy } from "../session-log.ts";
+
+const APPROVAL = "CollectGuardianApproval";
+
+/** One for each guardian that has approved, oldest first. */
+function approvalsOf(ledger: Ledger, { id, participants }: Attempt): readonly SignedEvent[] {
+  return membersOf(participants, "guardian")
+    .filter((guardian) => hasApproved(ledger, id, guardian))
+    .flatMap(
+      (guardian) => ledger.events({ session: id, step: APPROVAL, authors: [guardian] })[0] ?? [],
+    )
+    .toSorted((a, b) => a.epoch - b.epoch);
+}
+
+/**
+ * The epoch after the approval that reached the threshold, so that the cooldown also runs while this device is closed. On a
+ * guardian it is never before its own approval: another's clock cannot shorten the owner's time to veto.
+ */
+export function cooldownStart(
+  { ledger, device }: KeyContext,
+  attempt: Attempt,
+): number | undefined {
+  const approvals = approvalsOf(ledger, attempt);
+  const decisive = approvals[attempt.params.threshold - 1];
+  const own = approvals.find(({ author }) => author === device.id);
+  return decisive && Math.max(decisive.epoch, own?.epoch ?? 0) + 1;
+}
+
+export function cooldownEnd(context: KeyContext, attempt: Attempt): number | undefined {
+  const start = cooldownStart(context, attempt);
+  return start === undefined ? undefined : start + attempt.params.cooldown;
+}
+
+/** The members whose next step the session needs. */
+export function awaitedIn(context: KeyContext, attempt: Attempt): readonly string[] {
+  const { ledger, recoveries, time } = context;
+  const { leader, params, participants } = attempt;
+  const guardians = remainingGuardians(context, attempt);
+  const approvers = guardians.filter((id) => hasApproved(ledger, attempt.id, id));
+  if (approvers.length < params.threshold) return guardians.filter((id) => !approvers.includes(id));
+  const lacking = (step: string, ids: readonly string[]): readonly string[] =>
+    ids.filter((id) =>
+      recoveries
+        .resharingsOf(attempt)
+        .every(({ id: session }) => ledger.events({ session, step, authors: [id] }).length === 0),
+    );
+  if (lacking("Propose", [leader]).length > 0)
+    return time.epoch() < (cooldownEnd(context, attempt) ?? 0) ? [] : [leader];
+  const seekers = membersOf(participants, "seeker");
+  const dealt = recoveries.dealersOf(attempt);
+  const dealers = dealt.length < params.threshold ? lacking("DistributeSubShare", approvers) : [];
+  // A member that has not admitted the new devices cannot see their steps.
+  const isBlind = seekers.some((id) => ledger.state.member(id) === undefined);
+  const turns = [
+    dealt.length > 0 ? [] : [...lacking("Join", seekers), ...(isBlind ? dealers : [])],
+    dealers,
+    lacking("PinDealers", [leader]),
+    [...lacking("Acknowledge", seekers), ...(isBlind ? [leader] : [])],
+  ];
+  return turns.find((ids) => ids.length > 0) ?? [leader];
+}
+
+export function refusalsOf(
+  ledger: Ledger,
+  attempt: Attempt,
+): readonly { readonly guardian: string; readonly why: string }[] {
+  return abortedBy(ledger, attempt, "guardian").map((guardian) => {
+    const [reason = ""] = abortReasons(
+      ledger,
+      { id: attempt.id, participants: { guardian } },
+      "guardian",
+    );
+    return { guardian, why: readAbort(reason).sentence };
+  });
+}
+
+/** Leaving at the expiry is no refusal. */
+export function remainingGuardians(
+  { ledger, time }: KeyContext,
+  attempt: Attempt,
+): readonly string[] {
+  const left =
+    time.epoch() < (attempt.expires ?? Infinity) ? abortedBy(ledger, attempt, "guardian") : [];
+  return membersOf(attempt.participants, "guardian").filter((id) => !left.includes(id));
+}
+
+/** Wakes the reconciler, and so the status, when a cooldown ends or an attempt expires. No event marks either. */
+export function watchDeadlines(context: KeyContext): void {
+  const { ledger, recoveries, reconciler, time, signal } = context;
+  let cancel: (() => void) | undefined;
+  const schedule = (): void => {
+    cancel?.();
+    const epochs = recoveries.sessions
+      .open(time.epoch())
+      .flatMap((attempt) => [cooldownEnd(context, attempt) ?? 0, attempt.expires ?? 0])
+      .filter((epoch) => epoch > time.epoch());
+    if (epochs.length === 0 || signal.aborted) return;
+    cancel = time.at(Math.min(...epochs), () => {
+      reconciler.wake();
+      schedule();
+    });
+  };
+  const stop = ledger.subscribe(({ session }) => recoveries.sessions.get(session) && schedule());
+  onClose(signal, () => {
+    stop();
+    cancel?.();
+  });
+  schedule();
+}
