@@ -26,6 +26,11 @@ interface Entry {
   readonly storedAt: number;
 }
 
+export interface RelayDump {
+  readonly logs: ReadonlyMap<string, readonly Entry[]>;
+  readonly count: number;
+}
+
 interface Reader {
   readonly key: string;
   readonly onPage: (page: LogPage) => void;
@@ -131,6 +136,16 @@ export class MemoryRelay {
       this.wipe(host);
       for (const [key, log] of copy) this.#logs.set(key, [...log]);
     };
+  }
+
+  /** The databases of all hosts as plain data. */
+  dump(): RelayDump {
+    return { logs: this.#logs, count: this.#count };
+  }
+
+  load({ logs, count }: RelayDump): void {
+    for (const [key, log] of logs) this.#logs.set(key, [...log]);
+    this.#count = count;
   }
 
   /** The number of open connections to a host. */
