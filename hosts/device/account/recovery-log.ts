@@ -100,6 +100,16 @@ export class RecoveryLog {
     return this.#adopted.get(attempt.id);
   }
 
+  /** All attempts, in the same order on every member. */
+  chronological(): readonly Attempt[] {
+    const height = ({ params }: Attempt): number => params.add[0]?.votingKey.from ?? 0;
+    // The expiry is a fixed time after the start and the cooldown.
+    const start = ({ expires = 0, params }: Attempt): number => expires - params.cooldown;
+    return this.sessions
+      .all()
+      .toSorted((a, b) => height(a) - height(b) || start(a) - start(b) || (a.id < b.id ? -1 : 1));
+  }
+
   latest(): AdoptedRecovery | undefined {
     const all = this.sessions.all().flatMap((attempt) => this.adopted(attempt) ?? []);
     return all.toSorted((a, b) => a.base.height - b.base.height).at(-1);

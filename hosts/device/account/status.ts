@@ -67,7 +67,7 @@ export interface AccountStatus {
   readonly recoverable: boolean;
   /** The guardians, and whether each has acknowledged the current recovery set. */
   readonly guardians: readonly GuardianStatus[];
-  /** The recovery attempts that this device knows of. */
+  /** The recovery attempts that this device knows of, oldest first. */
   readonly recoveries: readonly RecoveryStatus[];
   /** Unfinished follow-up work and waiting calls, each with the members that it waits for. */
   readonly pending: readonly PendingWork[];
@@ -143,7 +143,7 @@ async function keyStatus(context: KeyContext, keyset: string): Promise<KeyStatus
 
 function recoveryStatus(context: KeyContext, recoveries: Recoveries): readonly RecoveryStatus[] {
   const { recoveries: log, ledger, time } = context;
-  return log.sessions.all().map((attempt) => {
+  return log.chronological().map((attempt) => {
     const { sponsor, add, remove } = log.request(attempt);
     const about = { session: attempt.id, sponsor, add, remove, waitingFor: [] };
     if (log.adopted(attempt) !== undefined) return { ...about, state: "adopted" };

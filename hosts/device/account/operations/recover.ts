@@ -26,7 +26,7 @@ import { cooldownOf, recoveryPolicyNote } from "../policy.ts";
 import { RecoveryCompletion } from "./complete-recovery.ts";
 import type { Attempt } from "../recovery-log.ts";
 import { RecoveryOutcomes } from "../recovery/outcome.ts";
-import { cooldownStart, remainingGuardians, watchDeadlines } from "../recovery/progress.ts";
+import { cooldownStart, remainingGuardians } from "../recovery/progress.ts";
 import { confirmRecovery } from "../recovery/release.ts";
 import { abortedBy, authorsOf } from "../session-log.ts";
 import { guardiansOf, idsOf } from "../sharing.ts";
@@ -55,7 +55,6 @@ export class Recoveries {
     this.admission = new SponsorAdmission(context);
     this.outcomes = new RecoveryOutcomes(context);
     this.completion = new RecoveryCompletion(context, resharings, rewrap);
-    watchDeadlines(context);
     respondTo(context, recoveryProtocol, (invitation) => this.#respond(invitation));
   }
 
@@ -235,8 +234,8 @@ export class Recoveries {
       return false;
     }
     const isWanted = await this.#ask(invitation, attempt, false);
-    if (signal.aborted || recoveries.isCommitted(attempt)) return false;
-    if (isWanted !== true) {
+    if (isWanted === undefined || signal.aborted || recoveries.isCommitted(attempt)) return false;
+    if (!isWanted) {
       agent.decline(
         invitation,
         `this guardian does not approve of it${recoveryPolicyNote(this.#context)}`,

@@ -3,7 +3,6 @@ import { abortReasons, hasApproved } from "../../../../protocols/recovery/accoun
 import { membersOf } from "../../../../runtime/event/session.ts";
 import type { Ledger, SignedEvent } from "../../../../runtime/index.ts";
 import { readAbort } from "../../../../runtime/session/finish/abort-record.ts";
-import { onClose } from "../context.ts";
 import type { KeyContext } from "../key-change/context.ts";
 import type { Attempt } from "../recovery-log.ts";
 import { abortedBy } from "../session-log.ts";
@@ -90,28 +89,4 @@ export function remainingGuardians(
   const left =
     time.epoch() < (attempt.expires ?? Infinity) ? abortedBy(ledger, attempt, "guardian") : [];
   return membersOf(attempt.participants, "guardian").filter((id) => !left.includes(id));
-}
-
-/** Wakes the reconciler, and so the status, when a cooldown ends or an attempt expires. No event marks either. */
-export function watchDeadlines(context: KeyContext): void {
-  const { ledger, recoveries, reconciler, time, signal } = context;
-  let cancel: (() => void) | undefined;
-  const schedule = (): void => {
-    cancel?.();
-    const epochs = recoveries.sessions
-      .open(time.epoch())
-      .flatMap((attempt) => [cooldownEnd(context, attempt) ?? 0, attempt.expires ?? 0])
-      .filter((epoch) => epoch > time.epoch());
-    if (epochs.length === 0 || signal.aborted) return;
-    cancel = time.at(Math.min(...epochs), () => {
-      reconciler.wake();
-      schedule();
-    });
-  };
-  const stop = ledger.subscribe(({ session }) => recoveries.sessions.get(session) && schedule());
-  onClose(signal, () => {
-    stop();
-    cancel?.();
-  });
-  schedule();
 }
