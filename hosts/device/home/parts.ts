@@ -212,7 +212,7 @@ function recoveryContents({ ledger, store, isWhole }: Storage): RecoveryContents
       name: "recovery-set",
       isPermanent: false,
       events: () => recordEvents(ledger),
-      delayAfter,
+      delayAfter: (event) => delayAfter(ledger, event),
       position: positionStore(store, "recovery-set-position", setPosition, isWhole),
     },
   };

@@ -6,6 +6,7 @@ import { grouped } from "../../../../runtime/ledger/grouped.ts";
 import { copies } from "../../../../runtime/ledger/kept-notes.ts";
 import { recentEvents } from "../../../../runtime/ledger/live.ts";
 import { PACKAGES_SESSION } from "../packages.ts";
+import { decidesRecovery, recoveryEvents } from "../recovery/record.ts";
 import { SECRETS_SESSION, secretNotes } from "../secret-records.ts";
 import { guardiansOf } from "../sharing.ts";
 import { counterAndLockVotes } from "./lost-history.ts";
@@ -42,15 +43,20 @@ export function recordEvents(ledger: Ledger): readonly SignedEvent[] {
     ...acknowledgements.filter(({ payload }) => payload.events.length > 0),
     ...latest([...acknowledgements, ...offers, ...epochVotes]),
     ...recentlyUsed(ledger),
+    ...recoveryEvents(ledger),
   ];
   return [...new Set(events)].filter(({ author }) => state.member(author) !== undefined);
 }
 
 /** Epochs after which the relay should have the event's effect on the records. Frequent votes are collected for longer. */
-export function delayAfter({ account, session, type }: SignedEvent): number | undefined {
+export function delayAfter(
+  ledger: Ledger,
+  { account, session, type }: SignedEvent,
+): number | undefined {
   const sessions = [FORMAT_SESSION, SECRETS_SESSION, PACKAGES_SESSION, skipNotes.session];
   if (type === "AdoptConstitution" || [...sessions, copies.session].includes(session)) return 1;
-  return session === account ? 10 : undefined;
+  if (session === account) return 10;
+  return decidesRecovery(ledger, session) ? 1 : undefined;
 }
 
 /** Each author's last event of each step. */

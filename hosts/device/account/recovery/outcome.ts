@@ -73,7 +73,7 @@ export class RecoveryOutcomes {
   isAuthentic(attempt: Attempt): boolean {
     const { recoveries, packages, ledger } = this.#context;
     if (!recoveries.isCommitted(attempt)) return false;
-    const shared = packages.held(recoveries.keysetOf(attempt) ?? "");
+    const shared = packages.ofGuardians(recoveries.keysetOf(attempt) ?? "");
     if (shared === undefined) return false;
     // The package may have been refreshed since. The dealers must then be enough for the current one.
     const { packageHash } = attempt.params;
