@@ -11,6 +11,7 @@ import type { AccountContext } from "./context.ts";
 import { AWAIT_RECOVERY } from "./keys.ts";
 import type { DeviceChoice } from "./options.ts";
 import { isSameSet } from "./sharing.ts";
+import { warnOnce } from "../../../runtime/warning.ts";
 
 /** Options of a call that can be cancelled. */
 export interface CallOptions {
@@ -35,6 +36,22 @@ const ATTEMPTS = 3;
 export function unixClock(): TimeSource {
   const clock = wallClock({ epochMs: 1000 });
   return { epoch: () => clock.epoch(), at: (...timer) => clock.at(...timer) };
+}
+
+/** As Unix seconds, this is in the year 5138. As milliseconds, it is in 1973. */
+const MILLISECONDS_FROM = 1e11;
+
+/** Warns of a number that was probably not meant as a Unix time in seconds. */
+export function warnOfUnit(method: string, until: unknown): void {
+  if (typeof until !== "number") return;
+  const warn = (what: string): void =>
+    warnOnce(
+      `${method}: until ${what}. Pass a duration from now such as "10m", or a Unix time in seconds.`,
+    );
+  if (until >= MILLISECONDS_FROM)
+    warn("looks like milliseconds, so the signature is valid for thousands of years");
+  else if (until < unixClock().epoch())
+    warn("is in the past, so the signature has already expired");
 }
 
 /** One call of an operation. */

@@ -61,6 +61,7 @@ import type { AccountStatus } from "./status.ts";
 import { retentionOf, startRetention } from "./history/retention.ts";
 import { dueShareReports } from "./key-change/missing-shares.ts";
 import { startHighMarks } from "./recovery-set/lost-history.ts";
+import { warnOfUnit } from "./calls.ts";
 
 type Parts = KeyContext & { readonly dataKeys: DataKeys };
 
@@ -278,6 +279,7 @@ export class AccountDevice {
     statement: NewStatement,
     options?: readonly string[] | SignOptions,
   ): Promise<SignedStatement> {
+    warnOfUnit("sign", statement.until);
     return this.#signing.sign(statement, options);
   }
 

@@ -3,6 +3,7 @@ import type { Blame } from "../../../dsl/errors.ts";
 import { plainBlames } from "../../event/record.ts";
 import type { WakeCondition } from "../../task.ts";
 import type { RoleEnv } from "../role/role-env.ts";
+import { warnOnce } from "../../warning.ts";
 
 /** One thing that a role did on this device. Notices contain no payloads. */
 export type Notice = NoticePlace &
@@ -56,13 +57,6 @@ interface NoticesHooks {
   readonly onWaiting: () => void;
 }
 
-interface WarningHost {
-  readonly process?: { emitWarning?(text: string): void };
-  readonly console?: { warn(text: string): void };
-}
-
-const warnings = new Set<string>();
-
 export class Notices {
   readonly #env: RoleEnv;
   readonly #hooks: NoticesHooks;
@@ -90,11 +84,7 @@ export class Notices {
     const isComplete = uncompared.length === 0;
     this.tell(step, { kind: "returned", ...(!isComplete && { uncompared }) });
     const warning = `${script.protocol}: the values of ${uncompared.join(", ")} were not compared completely between devices. Use plain data or classes with toJSON, and the same release on all devices.`;
-    if (isComplete || warnings.has(warning)) return;
-    warnings.add(warning);
-    const host: WarningHost = globalThis;
-    if (host.process?.emitWarning === undefined) host.console?.warn(warning);
-    else host.process.emitWarning(warning);
+    if (!isComplete) warnOnce(warning);
   }
 
   /** Reports the missing devices before a wait pauses. */

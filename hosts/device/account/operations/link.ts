@@ -20,7 +20,7 @@ import { EVENT_LIMITS } from "../../../../runtime/event/envelope.ts";
 import type { Note } from "../../../../runtime/ledger/notes.ts";
 import { bytes, fits, record, text } from "../../../../runtime/schema.ts";
 import { deadlineOf } from "../../../../runtime/time/durations.ts";
-import { Call, unixClock, voterIds } from "../calls.ts";
+import { Call, unixClock, voterIds, warnOfUnit } from "../calls.ts";
 import type { ApprovalOptions, CallOptions } from "../calls.ts";
 import { readOnly, respondTo } from "../context.ts";
 import type { KeyContext } from "../key-change/context.ts";
@@ -98,6 +98,7 @@ export class Links {
   }
 
   async offer({ until: given = "1d", ...options }: LinkOfferOptions = {}): Promise<OfferedLink> {
+    warnOfUnit("offerLink", given);
     const until = deadlineOf("until", given, unixClock());
     const { device } = this.#context;
     const key = await ownShare(

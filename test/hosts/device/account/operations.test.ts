@@ -7,7 +7,7 @@ import { found } from "../../../runtime/stage.ts";
 import { teamOf } from "../team.ts";
 
 const names = ["alice", "bob", "carol"];
-const statement = { purpose: "invoice", message: Uint8Array.of(7), until: 2000 };
+const statement = { purpose: "invoice", message: Uint8Array.of(7), until: 4e9 };
 /** Of the questions that Carol leaves unanswered, while she is away. */
 let unanswered: AbortSignal[] | undefined;
 const team = await teamOf(names, (name): Policy => {

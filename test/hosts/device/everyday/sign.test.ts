@@ -1,4 +1,4 @@
-import { expect, it, vi } from "vitest";
+import { expect, it, onTestFinished, vi } from "vitest";
 import { verifyStatement } from "../../../../protocols/index.ts";
 import { Journal } from "../../../../runtime/session/journal/journal.ts";
 import { World } from "../world/world.ts";
@@ -28,4 +28,29 @@ it("journals no verdict of its checks, which give the same one after a restart",
   record.mockRestore();
   expect(kinds).toContain("action");
   expect(kinds).not.toContain("accepted");
+});
+
+it("warns once of each `until` that is not a Unix time in seconds, and still signs", async () => {
+  const world = new World();
+  const laptop = await world.account(["laptop"]);
+  for (const keyset of ["sig", "link"])
+    await world.run(laptop.makeKey(keyset, { members: ["laptop"], threshold: 1 }));
+  const warn = vi.spyOn(process, "emitWarning").mockReturnValue();
+  onTestFinished(() => warn.mockRestore());
+  const warningsFor = async (until: number | "1m"): Promise<readonly string[]> => {
+    warn.mockClear();
+    await world.run(laptop.sign({ purpose: "login", message: Uint8Array.of(1), until }));
+    await world.run(laptop.offerLink({ until }));
+    return warn.mock.calls.map(([text]) => String(text).replace(/,.*/, ""));
+  };
+  for (const until of ["1m", 4e9] as const) expect(await warningsFor(until)).toEqual([]);
+  expect(await warningsFor(60)).toEqual([
+    "sign: until is in the past",
+    "offerLink: until is in the past",
+  ]);
+  expect(await warningsFor(1.8e12)).toEqual([
+    "sign: until looks like milliseconds",
+    "offerLink: until looks like milliseconds",
+  ]);
+  expect(await warningsFor(90)).toEqual([]);
 });
