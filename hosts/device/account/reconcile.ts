@@ -21,13 +21,15 @@ export interface PendingWork {
   readonly subject: string;
   /** Ids of the members that must come online, answer or upgrade first. */
   readonly waitingFor: readonly string[];
-  /** Why this device's last attempt failed. */
+  /** Why the last attempt failed, or what else holds the work up. */
   readonly error?: string;
 }
 
 export interface DueWork extends Pick<PendingWork, "subject" | "waitingFor"> {
   /** Absent while the work cannot start, or is another device's. Retried with backoff for as long as it stays due. */
   readonly run?: (() => Promise<unknown>) | undefined;
+  /** A cause of failure that the ledger shows, so that every member can report it. */
+  readonly obstacle?: ProtocolError | undefined;
 }
 
 export interface FollowUp {
@@ -59,6 +61,8 @@ interface Attempts {
 
 /** Backoff, in epochs. */
 const RETRY = { first: 4, max: 86_400, factor: 4 };
+/** No event tells this device that another has corrected its clock. */
+const RETRY_AFTER_SKEW = { ...RETRY, max: 3600 };
 
 export class Reconciler {
   readonly #options: ReconcilerOptions;
@@ -159,8 +163,9 @@ export class Reconciler {
   }
 
   async pending(): Promise<readonly PendingWork[]> {
-    const due = [...(await this.#due())].map(([id, { kind, subject, waitingFor }]) => {
-      return { kind, subject, waitingFor, ...present({ error: this.#attempts.get(id)?.error }) };
+    const due = [...(await this.#due())].map(([id, { kind, subject, waitingFor, obstacle }]) => {
+      const error = obstacle?.message ?? this.#attempts.get(id)?.error;
+      return { kind, subject, waitingFor, ...present({ error }) };
     });
     return [...due, ...[...this.#shown].map((describe) => describe())];
   }
@@ -207,16 +212,18 @@ export class Reconciler {
 
   async #attempt(run: () => Promise<unknown>, attempts: Attempts): Promise<void> {
     attempts.isRunning = true;
+    let retry = RETRY;
     try {
       await run();
       delete attempts.error;
     } catch (error) {
       attempts.error = errorMessage(error);
+      if (error instanceof ProtocolError && error.reason === "ClockSkew") retry = RETRY_AFTER_SKEW;
       // A refusal or a timeout is ordinary and shows in `pending`.
       const isOrdinary = error instanceof ProtocolError && error.code !== "Storage";
       if (!isOrdinary) this.#report(error);
     }
-    const delay = backoff(attempts.count++, RETRY);
+    const delay = backoff(attempts.count++, retry);
     attempts.retryAt = this.#options.time.epoch() + delay;
     attempts.isRunning = false;
     this.wake();

@@ -64,6 +64,10 @@ export function generatesKey({ operation }: KeyPlan): boolean {
   return operation === "make" || operation === "replace";
 }
 
+export function takesLock({ keys, operation }: KeyPlan): boolean {
+  return keys.length > 0 && operation !== "make" && operation !== "entrust";
+}
+
 /** Gives the candidates ahead of this device time to do the work, so that one does it and none is indispensable. */
 export async function standBy(
   { reconciler, time, device }: AccountContext,

@@ -10,7 +10,7 @@ import { onlineMembers } from "../context.ts";
 import type { KeyChangeOptions } from "../options.ts";
 import { idsOf, requireSharing } from "../sharing.ts";
 import { isOutdated } from "../../../../protocols/key-change/checks.ts";
-import { ROUND_TRIP, WEEK, generatesKey, isUpgraded } from "./context.ts";
+import { ROUND_TRIP, WEEK, generatesKey, isUpgraded, takesLock } from "./context.ts";
 import type { KeyContext, Plan } from "./context.ts";
 import { answersTo, blockers, quorumsOf, refusersOf, remainingKeys } from "./quorums.ts";
 import { describePlan, planBlockers, readiness } from "./progress.ts";
@@ -65,7 +65,8 @@ export class PlanRunner {
     } catch (error) {
       if (this.#needingLeaver.delete(session.id)) return false;
       // A device that has removed itself cannot write the session's end record.
-      if (!params.remove.includes(device.id) || !this.#isDone(params)) throw error;
+      if (!params.remove.includes(device.id) || !this.#isDone(params))
+        throw skewBehind(error) ?? error;
     }
     return true;
   }
@@ -172,8 +173,7 @@ export class PlanRunner {
   async #apply(plan: Plan, signal: AbortSignal, call?: Proposing): Promise<void> {
     const { ledger, reconciler, time, device } = this.#context;
     const { state } = ledger;
-    const usesLock =
-      plan.params.keys.length > 0 && !["make", "entrust"].includes(plan.params.operation);
+    const usesLock = takesLock(plan.params);
     if (usesLock) await this.#awaitFormats(signal);
     for (let attempt = 1; ; attempt++) {
       if (usesLock) await this.#awaitLock(signal);
@@ -300,4 +300,10 @@ export class PlanRunner {
       where: { device: this.#context.device.id },
     });
   }
+}
+
+/** The plan's session reports the error of its action with the reason `ActionFailed`. */
+function skewBehind(error: unknown): ProtocolError | undefined {
+  if (!(error instanceof ProtocolError)) return undefined;
+  return error.reason === "ClockSkew" ? error : skewBehind(error.cause);
 }

@@ -3,12 +3,13 @@ import { keyChangeProtocol } from "../../../../protocols/key-change/index.ts";
 import { declineIfImpersonated, onlineMembers, respondTo } from "../context.ts";
 import type { DueWork } from "../reconcile.ts";
 import { idsOf } from "../sharing.ts";
-import { ROUND_TRIP } from "./context.ts";
+import { ROUND_TRIP, takesLock } from "./context.ts";
 import type { KeyContext } from "./context.ts";
 import { PlanRunner } from "./plan-runner.ts";
 import { hasConsented } from "./quorums.ts";
 import { describePlan, planBlockers, readiness } from "./progress.ts";
 import type { Draft, Execution, Proposing } from "./plan-runner.ts";
+import { keyLockSkew } from "../locks/refusal.ts";
 
 export class Proposer {
   readonly #context: KeyContext;
@@ -76,6 +77,8 @@ function pending(context: KeyContext): readonly DueWork[] {
     const waitingFor = [
       ...new Set([...planBlockers(context, plan, readiness(context, plan)), ...offline]),
     ];
-    return { subject: describePlan(plan.params), waitingFor };
+    const isAtLock = waitingFor.length === 0 && takesLock(plan.params);
+    const obstacle = isAtLock ? keyLockSkew(context, plan.leader) : undefined;
+    return { subject: describePlan(plan.params), waitingFor, obstacle };
   });
 }

@@ -1,6 +1,6 @@
 /** Finds out from the ledger why a lock was not granted. */
-import type { ProtocolError } from "../../../../dsl/index.ts";
-import { ShowGrant } from "../../../../protocols/index.ts";
+import { ProtocolError } from "../../../../dsl/index.ts";
+import { ShowGrant, lockParams, takeLockProtocol } from "../../../../protocols/index.ts";
 import type { LockParams } from "../../../../protocols/index.ts";
 import { grantsBy, isVoid, latestGrant } from "../../../../protocols/locking/rules.ts";
 import type { Grant } from "../../../../protocols/locking/rules.ts";
@@ -9,9 +9,16 @@ import { voterIds } from "../calls.ts";
 import type { AccountContext } from "../context.ts";
 import { unanswered } from "../helpers.ts";
 import { silentVoters } from "../voting.ts";
+import { RequestOperationLock, lockRequest } from "../../../../protocols/locking/events.ts";
+import { isOver } from "../../../../runtime/account/sessions.ts";
+import { openedStep, readRecord } from "../../../../runtime/event/record.ts";
+import { recentSessions } from "../../../../runtime/ledger/live.ts";
+import { fits } from "../../../../runtime/schema.ts";
 
 /** Smaller differences between event times may be network delay. */
 const NOTABLE_SKEW = 10;
+/** A running process follows the system clock forward, but not back. */
+const CORRECT_CLOCKS = "Correct the clocks, and restart the application where the clock was ahead";
 
 export function lockRefusal(
   context: AccountContext,
@@ -29,7 +36,6 @@ export function lockRefusal(
   const latest = latestGrant(ledger, operation);
   if (latest !== undefined && isLive(latest)) return busy(latest, "is held by");
   const voters = [ledger.state.session(session)?.participants["voter"] ?? []].flat();
-  const answers = ledger.events({ session, type: ShowGrant.name });
   const absent = silentVoters(context, session, ShowGrant.name);
   const rival = voterIds(context)
     .flatMap((id) => grantsBy(ledger, operation, id))
@@ -40,13 +46,8 @@ export function lockRefusal(
       !absent.includes(id) &&
       !grantsBy(ledger, operation, id).some((grant) => grant.session === session),
   );
-  const own = answers.findLast(({ author }) => author === device.id);
-  for (const { author, iteration, epoch } of answers) {
-    const ahead = iteration === own?.iteration ? own.epoch - epoch : 0;
-    if (Math.abs(ahead) <= NOTABLE_SKEW || !refusing.includes(author)) continue;
-    const what = `was refused: this device's clock is ${Math.abs(ahead)} epochs ${ahead > 0 ? "ahead of" : "behind"} the clock of ${author}`;
-    return call.aborted("ClockSkew", what, "Correct the clocks and try again");
-  }
+  const skew = skewIn(context, { session, operation, holder: device.id });
+  if (skew !== undefined) return call.aborted("ClockSkew", `was refused: ${skew}`, CORRECT_CLOCKS);
   if (refusing.length === 0 && absent.length > 0)
     return unanswered(context, call, "Aborted", absent, quorum);
   // A vote on a change erases the voter's key for the current constitution.
@@ -65,4 +66,60 @@ export function lockRefusal(
   const todo =
     "Try again: a competing request or lease has just ended. If it persists, check status() on these devices";
   return call.aborted("Conflict", what, todo, refusing);
+}
+
+/**
+ * The error for the latest finished request for the key changes' lock, if it failed because the clocks differ.
+ *
+ * @param holder considers only the requests of this device
+ */
+export function keyLockSkew(context: AccountContext, holder?: string): ProtocolError | undefined {
+  const { ledger, device } = context;
+  const operation = "resharing";
+  const isForKeys = (session: string): boolean => {
+    const [opened] = ledger.events({ session, step: openedStep }).map(readRecord);
+    const params = opened?.kind === "opened" ? opened.session.params : undefined;
+    return fits(lockParams, params) && params.operation === operation;
+  };
+  const last = recentSessions(ledger)
+    .filter(
+      (state) => state.protocol === takeLockProtocol.name && isOver(state) && isForKeys(state.id),
+    )
+    .flatMap(({ id }) => ledger.events({ session: id, type: RequestOperationLock.name }))
+    .filter(({ author }) => holder === undefined || author === holder)
+    .flatMap(({ session, author, payload }) =>
+      fits(lockRequest, payload)
+        ? { session, operation, holder: author, token: payload.token }
+        : [],
+    )
+    .toSorted((a, b) => a.token - b.token)
+    .at(-1);
+  if (last === undefined || ledger.state.session(last.session)?.status !== "Aborted")
+    return undefined;
+  const skew = skewIn(context, last);
+  if (skew === undefined) return undefined;
+  return new ProtocolError({
+    code: "Aborted",
+    reason: "ClockSkew",
+    what: `the lock "${operation}" was refused: ${skew}`,
+    todo: CORRECT_CLOCKS,
+    where: { device: device.id },
+  });
+}
+
+/** Describes the difference between the holder's clock and that of a voter which has refused it. */
+function skewIn(
+  { ledger, device }: AccountContext,
+  { session, operation, holder }: Pick<Grant, "session" | "operation" | "holder">,
+): string | undefined {
+  const answers = ledger.events({ session, type: ShowGrant.name });
+  const own = answers.findLast(({ author }) => author === holder);
+  for (const { author, iteration, epoch } of answers) {
+    const ahead = iteration === own?.iteration ? own.epoch - epoch : 0;
+    if (Math.abs(ahead) <= NOTABLE_SKEW) continue;
+    if (grantsBy(ledger, operation, author).some((grant) => grant.session === session)) continue;
+    const clock = holder === device.id ? "this device's clock" : `the clock of ${holder}`;
+    return `${clock} is ${Math.abs(ahead)} epochs ${ahead > 0 ? "ahead of" : "behind"} the clock of ${author}`;
+  }
+  return undefined;
 }

@@ -1,4 +1,5 @@
 /** Proposes resharings among devices, with or without the removal of members. */
+import { ProtocolError } from "../../../../dsl/errors.ts";
 import { present } from "../../../../dsl/present.ts";
 import { aboutKey, protectedResharingProtocol } from "../../../../protocols/index.ts";
 import type { KeyShare, ProtectedParams } from "../../../../protocols/index.ts";
@@ -14,6 +15,7 @@ import { lockTerms } from "../locks/locks.ts";
 import type { Sharing } from "../options.ts";
 import { idsOf } from "../sharing.ts";
 import type { Resharings } from "./reshare.ts";
+import { keyLockSkew } from "../locks/refusal.ts";
 
 interface RunOptions {
   readonly isReady: Test;
@@ -50,7 +52,7 @@ export class DeviceDealing {
     const { agent, ledger, device } = this.#context;
     const { isReady, remove = [], pace = 1, signal } = options;
     const share = await sourceShare(this.#context, keyset);
-    await agent.start(protectedResharingProtocol, {
+    const { result } = agent.start(protectedResharingProtocol, {
       participants: {
         proposer: device.id,
         member: members,
@@ -64,7 +66,11 @@ export class DeviceDealing {
       pace,
       inputs: { ...this.#resharings.inputs(share), remove },
       ...present({ signal }),
-    }).result;
+    });
+    await result.catch((error: unknown) => {
+      const isRefusal = error instanceof ProtocolError && error.reason === "AbortStep";
+      throw (isRefusal ? keyLockSkew(this.#context, device.id) : undefined) ?? error;
+    });
   }
 
   /**

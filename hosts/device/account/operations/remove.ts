@@ -11,6 +11,7 @@ import { beforeForcing } from "../lowered-threshold.ts";
 import type { DueWork } from "../reconcile.ts";
 import { idsOf } from "../sharing.ts";
 import type { DeviceDealing } from "./device-dealing.ts";
+import { keyLockSkew } from "../locks/refusal.ts";
 
 export class Removals {
   readonly #context: KeyContext;
@@ -27,14 +28,17 @@ export class Removals {
   /** Waits until no former member holds a share of a usable key. */
   async reshared(signal?: AbortSignal): Promise<void> {
     const { reconciler, time } = this.#context;
+    reconciler.retry();
     const isDone = async (): Promise<boolean> => (await this.#due()).length === 0;
     if (await reconciler.until(isDone, { deadline: time.epoch() + WEEK, signal })) return;
     const due = await this.#due();
     const missing = [...new Set(due.flatMap(({ waitingFor }) => waitingFor))];
+    const [obstacle] = due.flatMap((work) => work.obstacle ?? []);
+    const todo = obstacle?.todo ?? `Bring ${missing.join(", ") || "their holders"} online`;
     throw new ProtocolError({
       code: "Timeout",
-      what: `these keys are not reshared yet: ${due.map(({ subject }) => subject).join(", ")}`,
-      todo: `Bring ${missing.join(", ") || "their holders"} online; resharing then continues by itself`,
+      what: `these keys are not reshared yet: ${due.map(({ subject }) => subject).join(", ")}${obstacle === undefined ? "" : `, because ${obstacle.what}`}`,
+      todo: `${todo}; resharing then continues by itself`,
       missing,
     });
   }
@@ -67,6 +71,7 @@ export class Removals {
       work.push({
         subject: keyset,
         waitingFor,
+        obstacle: waitingFor.length === 0 ? keyLockSkew(this.#context) : undefined,
         run: canRun ? () => this.#reshare(keyset, leaders) : undefined,
       });
     }
