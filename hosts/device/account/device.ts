@@ -160,7 +160,7 @@ export class AccountDevice {
 
   /** Each key's holders, threshold and guardians, whether the account is recoverable, and what is pending. */
   status(): Promise<AccountStatus> {
-    return statusOf(this.#context, this.#recoveries, this.#rewrap);
+    return statusOf(this.#context, this.#recoveries, this.#rewrap, this.#keyChanges.entrusting);
   }
 
   /** Waits until the keys that a former member held have been reshared. */

@@ -36,6 +36,8 @@ export interface FollowUp {
   readonly kind: string;
   /** Derives the work from the ledger and the device's storage. Called often: it must be cheap and change nothing. */
   readonly due: () => Awaitable<readonly DueWork[]>;
+  /** The epochs at which work becomes due without an event. */
+  readonly dueAt?: () => readonly number[];
 }
 
 interface ReconcilerOptions {
@@ -198,7 +200,8 @@ export class Reconciler {
     for (const [id, { isRunning }] of this.#attempts) {
       if (!isRunning && !due.has(id)) this.#attempts.delete(id);
     }
-    let next = Infinity;
+    const timed = this.#followUps.flatMap(({ dueAt }) => dueAt?.() ?? []);
+    let next = Math.min(...timed.filter((epoch) => epoch > time.epoch()));
     for (const [id, { run }] of due) {
       const attempts = this.#attempts.get(id) ?? { count: 0, isRunning: false, retryAt: 0 };
       if (run === undefined || attempts.isRunning) continue;

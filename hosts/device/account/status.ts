@@ -11,6 +11,7 @@ import { lacksShare } from "./key-change/missing-shares.ts";
 import { loweredFrom } from "./lowered-threshold.ts";
 import type { Rewrap } from "./operations/rewrap.ts";
 import { pendingProposals, pendingSessions } from "./pending-calls.ts";
+import type { Entrusting } from "./operations/entrust.ts";
 
 /** The state of one threshold key. `members` are the holders that still belong to the account. */
 export interface KeyStatus extends Sharing {
@@ -33,7 +34,7 @@ export interface KeyStatus extends Sharing {
 interface GuardianStatus {
   /** The guardian's device id. */
   readonly id: string;
-  /** The epoch of the oldest change to the recovery set that it has not acknowledged. Absent if it is up to date. */
+  /** The epoch since which it has had to come online, to acknowledge a change or to get a share. Absent if it is up to date. */
   readonly behindSince?: number;
 }
 
@@ -65,7 +66,7 @@ export interface AccountStatus {
   readonly keys: readonly KeyStatus[];
   /** At least one key is entrusted, and the guardians can recover every entrusted key and all encrypted data. */
   readonly recoverable: boolean;
-  /** The guardians, and whether each has acknowledged the current recovery set. */
+  /** The guardians, and whether each has to come online. */
   readonly guardians: readonly GuardianStatus[];
   /** The recovery attempts that this device knows of, oldest first. */
   readonly recoveries: readonly RecoveryStatus[];
@@ -77,6 +78,7 @@ export async function statusOf(
   context: KeyContext,
   recoveries: Recoveries,
   rewrap: Rewrap,
+  entrusting: Entrusting,
 ): Promise<AccountStatus> {
   const { ledger, reconciler, device, recoverySet } = context;
   const keys = await Promise.all(
@@ -109,7 +111,7 @@ export async function statusOf(
     (await rewrap.isEscrowed());
   const guardians = guardiansOf(ledger).map((id) => ({
     id,
-    ...present({ behindSince: recoverySet.behindSince(id) }),
+    ...present({ behindSince: recoverySet.behindSince(id) ?? entrusting.neededSince(id) }),
   }));
   return { keys, recoverable, guardians, recoveries: attempts, pending };
 }

@@ -33,6 +33,8 @@ export interface Execution {
   readonly signal: AbortSignal;
 }
 
+/** An automatic dealing needs two visits of each guardian. `Entrusting` restarts one that makes no progress. */
+const AUTOMATIC_WAIT = 12 * WEEK;
 const ATTEMPTS = 4;
 /** A peer that failed for one of these may succeed in the next attempt. */
 const TRANSIENT_REASONS = new Set<ProtocolError["reason"]>(["Timeout", "Expired", "StaleKey"]);
@@ -81,7 +83,8 @@ export class PlanRunner {
         "Call this on one of the account's devices",
       );
     requirePace(keyChangeProtocol, pace);
-    const deadline = time.epoch() + Math.max(WEEK, 2 * ROUND_TRIP * pace);
+    const deadline =
+      time.epoch() + Math.max(automatic ? AUTOMATIC_WAIT : WEEK, 2 * ROUND_TRIP * pace);
     const plan = { ...draft, asked: [], height, deadline, pace, automatic };
     this.#requireCurrent(plan);
     const quorums = quorumsOf(this.#context, plan);

@@ -7,8 +7,15 @@ import { show } from "../../../../runtime/event/show.ts";
 import type { SignedEvent } from "../../../../runtime/index.ts";
 import { onlineMembers } from "../context.ts";
 import { isOutdated } from "../../../../protocols/key-change/checks.ts";
-import { ROUND_TRIP, generatesKey, isUpgraded, standBy } from "../key-change/context.ts";
-import type { KeyContext } from "../key-change/context.ts";
+import {
+  CATCH_UP,
+  ROUND_TRIP,
+  WEEK,
+  generatesKey,
+  isUpgraded,
+  standBy,
+} from "../key-change/context.ts";
+import type { KeyContext, Plan } from "../key-change/context.ts";
 import type { Draft } from "../key-change/plan-runner.ts";
 import type { Proposer } from "../key-change/proposer.ts";
 import { answersTo, blockers, refusersOf } from "../key-change/quorums.ts";
@@ -16,6 +23,7 @@ import { dueSharing, isStranded, sourceOf } from "../key-change/targets.ts";
 import type { Sharing } from "../options.ts";
 import type { DueWork } from "../reconcile.ts";
 import { authorsOf } from "../session-log.ts";
+import type { LoggedSession } from "../session-log.ts";
 import {
   filledUp,
   guardiansOf,
@@ -26,6 +34,11 @@ import {
 } from "../sharing.ts";
 import { sourceShare } from "./device-dealing.ts";
 import { postpone, postponedGuardians } from "../key-change/postponed.ts";
+import { openedStep } from "../../../../runtime/event/record.ts";
+import { waitUntil } from "../../../../runtime/time/wait-until.ts";
+
+/** Epochs without progress after which its leader restarts an automatic dealing, and after which another device does. */
+const [RESTART_AFTER, TAKE_OVER_AFTER] = [2 * WEEK, 3 * WEEK];
 
 export class Entrusting {
   readonly #context: KeyContext;
@@ -37,7 +50,32 @@ export class Entrusting {
     context.reconciler.add({
       kind: "guardians",
       due: () => [...this.#due(), ...this.#dueRestarts()],
+      dueAt: () => context.plans.open(context.time.epoch()).map((plan) => this.#stalledAt(plan)),
     });
+  }
+
+  /**
+   * The epoch since which the guardian has been needed for a dealing: it lacks a share that it is meant to have, or too
+   * few guardians have theirs.
+   */
+  neededSince(id: string): number | undefined {
+    const { ledger, packages, plans, recoverySet, time } = this.#context;
+    const epochs = ledger.state.constitution.keys.flatMap(({ keyset }) => {
+      const held = packages.recoverable(keyset);
+      if (held !== undefined && packages.holdersOf(held).includes(id)) return [];
+      const { before } = this.#planned(keyset, { members: [id], threshold: 1 });
+      const isForGuardian = (key: PlannedKey): boolean =>
+        key.keyset === keyset && key.members.includes(id) && show(key.before) === show(before);
+      const attempts = plans.all().filter(({ params }) => params.keys.some(isForGuardian));
+      const isNeeded =
+        this.#target(keyset)?.members.includes(id) === true ||
+        attempts.some((plan) => plans.isOpen(plan, time.epoch()));
+      if (!isNeeded) return [];
+      return attempts.length > 0
+        ? attempts.map((plan) => this.#openedAt(plan))
+        : recoverySet.lastAcknowledgedAt(id);
+    });
+    return epochs.length > 0 ? Math.min(...epochs, time.epoch()) : undefined;
   }
 
   async draft(keysets: readonly string[], guardians: Sharing): Promise<Draft> {
@@ -63,6 +101,8 @@ export class Entrusting {
   }
 
   async #refresh(keyset: string, leaders: readonly string[]): Promise<void> {
+    const { plans, time } = this.#context;
+    if (plans.open(time.epoch()).some((plan) => this.#isStalled(plan))) await this.#catchUp();
     await standBy(
       this.#context,
       leaders,
@@ -99,11 +139,11 @@ export class Entrusting {
     return isPossible ? first : target;
   }
 
-  /** The guardians' events in the step that the key's latest dealing has reached, oldest first. */
-  #lastAnswers(keyset: string, { members }: Sharing): readonly SignedEvent[] {
-    const { packages, keys, ledger } = this.#context;
-    const { packageHash } = keys.require(keyset);
-    const last = packages.resharings
+  #lastDealing(keyset: string, { members }: Sharing): LoggedSession<unknown> | undefined {
+    const { packages, keys } = this.#context;
+    const packageHash = keys.named(keyset)?.packageHash;
+    if (packageHash === undefined) return undefined;
+    return packages.resharings
       .all()
       .filter(
         ({ params, participants }) =>
@@ -112,21 +152,59 @@ export class Entrusting {
       )
       .toSorted((a, b) => (a.expires ?? 0) - (b.expires ?? 0))
       .at(-1);
+  }
+
+  #openedAt({ id }: Plan): number {
+    return this.#context.ledger.events({ session: id, step: openedStep })[0]?.epoch ?? 0;
+  }
+
+  /** The epoch from which this device stops waiting for the plan, unless its dealing makes progress. */
+  #stalledAt(plan: Plan): number {
+    const { ledger, device, packages } = this.#context;
+    if (!plan.params.automatic) return Infinity;
+    const steps = packages.resharings
+      .all()
+      .filter(
+        ({ leader, expires }) => leader === plan.leader && expires === plan.params.deadline + WEEK,
+      )
+      .flatMap(({ id }) => ledger.events({ session: id }));
+    const latest = Math.max(this.#openedAt(plan), ...steps.map(({ epoch }) => epoch));
+    const patience = plan.leader === device.id ? RESTART_AFTER : TAKE_OVER_AFTER;
+    return latest + patience;
+  }
+
+  #isStalled(plan: Plan): boolean {
+    return this.#context.time.epoch() >= this.#stalledAt(plan);
+  }
+
+  /** A dealing can look stalled until the device has read the relay, and has taken its own next step. */
+  async #catchUp(): Promise<void> {
+    const { backlog, reconciler, time, signal } = this.#context;
+    if (backlog !== undefined)
+      await waitUntil(() => !backlog.isUnread(), { watch: backlog.watch, signal });
+    await reconciler.until(() => false, { deadline: time.epoch() + CATCH_UP });
+  }
+
+  /** The guardians' events in the step that the key's latest dealing has reached, oldest first. */
+  #lastAnswers(keyset: string, guardians: Sharing): readonly SignedEvent[] {
+    const { ledger } = this.#context;
+    const last = this.#lastDealing(keyset, guardians);
     if (last === undefined) return [];
     const step =
       authorsOf(ledger, last, "member", "Acknowledge").length > 0 ? "Acknowledge" : "Join";
     return ledger
-      .events({ session: last.id, step, authors: members })
+      .events({ session: last.id, step, authors: guardians.members })
       .toSorted((a, b) => a.epoch - b.epoch);
   }
 
   /**
    * Starts a dealing again without the guardians that hold it up, once enough have answered and one of those is back.
-   * Any sooner, guardians that all visit in turn would need a further visit.
+   * Any sooner, guardians that all visit in turn would need a further visit. A stalled dealing starts again in any case.
    */
   #dueRestarts(): readonly DueWork[] {
     const { plans, agent, device, time } = this.#context;
-    return plans.open(time.epoch()).flatMap(({ id, leader, params }) => {
+    return plans.open(time.epoch()).flatMap((plan) => {
+      const { id, leader, params } = plan;
       const [key] = params.keys;
       if (key === undefined || !params.automatic || leader !== device.id) return [];
       const answers = this.#lastAnswers(key.keyset, key);
@@ -134,11 +212,16 @@ export class Entrusting {
       const isHeldUp =
         answers.length >= key.threshold &&
         answers.slice(0, -1).some(({ author }) => online.includes(author)) &&
-        this.#firstReceivers(key.keyset, key).members.length < key.members.length &&
-        this.#absentDealers(key.keyset).length === 0;
+        this.#firstReceivers(key.keyset, key).members.length < key.members.length;
+      const isDue =
+        (isHeldUp || this.#isStalled(plan)) && this.#absentDealers(key.keyset).length === 0;
       const playing = agent.playing.find(({ session }) => session.id === id);
-      if (!isHeldUp || playing === undefined) return [];
+      if (!isDue || playing === undefined) return [];
       const run = async (): Promise<void> => {
+        if (!isHeldUp) {
+          await this.#catchUp();
+          if (!this.#isStalled(plan)) return;
+        }
         playing.cancel("the key goes first to the guardians that have answered");
         await Promise.allSettled([playing.result]);
         await this.#refresh(key.keyset, [device.id]);
@@ -192,9 +275,10 @@ export class Entrusting {
   }
 
   #isUnderWay(keyset: string): boolean {
-    const { plans, time } = this.#context;
+    const { plans, time, device } = this.#context;
     return plans
       .open(time.epoch())
+      .filter((plan) => plan.leader === device.id || !this.#isStalled(plan))
       .some(
         ({ params }) =>
           params.operation === "entrust" && params.keys.some((key) => key.keyset === keyset),

@@ -31,13 +31,13 @@ export class KeyChanges {
   readonly consent: Consent;
   readonly resharings: Resharings;
   readonly removals: Removals;
+  readonly entrusting: Entrusting;
   readonly #context: KeyContext;
   readonly #rewrap: Rewrap;
   readonly #generation: KeyGeneration;
   readonly #guardianDealing: GuardianDealing;
   readonly #deviceDealing: DeviceDealing;
   readonly #proposer: Proposer;
-  readonly #entrusting: Entrusting;
 
   constructor(context: KeyContext, rewrap: Rewrap, locks: Locks) {
     this.#context = context;
@@ -51,7 +51,7 @@ export class KeyChanges {
     this.#proposer = new Proposer(context, (execution) => this.#execute(execution));
     this.#proposer.start();
     this.removals = new Removals(context, this.#proposer, this.#deviceDealing);
-    this.#entrusting = new Entrusting(context, this.#proposer);
+    this.entrusting = new Entrusting(context, this.#proposer);
   }
 
   async makeKey(keyset: string, key: NewKey): Promise<void> {
@@ -82,7 +82,7 @@ export class KeyChanges {
   ): Promise<void> {
     requireMembers(guardians);
     return this.#propose(
-      () => this.#entrusting.draft([keysets].flat(), guardians),
+      () => this.entrusting.draft([keysets].flat(), guardians),
       guardians,
       undefined,
       devices,
@@ -123,7 +123,7 @@ export class KeyChanges {
     }, options);
     if (ledger.state.member(device.id) === undefined) return;
     for (const { keyset } of changed) if (isChosen(keyset)) afterChoosing(this.#context, keyset);
-    await this.#entrusting.settle();
+    await this.entrusting.settle();
     await this.#rewrap.settle();
   }
 

@@ -101,10 +101,15 @@ export class RecoverySet {
     const records = this.#entries().filter(({ keepers }) => !keepers.has(id));
     const missed = known.length === 0 && votes.length > 0 ? votes : [...votes, ...records];
     // A manual override leaves no event.
-    const last = copies.read(ledger).filter(({ author }) => author === id);
-    const lastSeen = last.reduce((latest, { epoch }) => Math.max(latest, epoch), 0);
-    const epochs = missed.length > 0 ? missed.map(({ epoch }) => epoch) : [lastSeen];
+    const epochs =
+      missed.length > 0 ? missed.map(({ epoch }) => epoch) : [this.lastAcknowledgedAt(id)];
     return epochs.reduce((oldest, epoch) => Math.min(oldest, epoch), time.epoch());
+  }
+
+  /** The epoch of the guardian's latest acknowledgement, or 0. */
+  lastAcknowledgedAt(id: string): number {
+    const own = copies.read(this.#context.ledger).filter(({ author }) => author === id);
+    return own.reduce((latest, { epoch }) => Math.max(latest, epoch), 0);
   }
 
   /** Whether every guardian that is online, and recent enough to acknowledge, has done so. */
