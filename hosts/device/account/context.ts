@@ -23,8 +23,13 @@ export interface AccountContext extends AccountDeviceOptions {
   readonly shares: KeptShares;
   readonly keys: AccountKeys;
   readonly reconciler: Reconciler;
-  /** Set by `Home`, which sends the documents that only this device has. */
-  readonly hooks: { beforeLeaving?: ((leaving: Leaving) => Promise<void>) | undefined };
+  /** Set by `Home`. */
+  readonly hooks: {
+    /** Sends the documents that only this device has. */
+    beforeLeaving?: ((leaving: Leaving) => Promise<void>) | undefined;
+    /** The epoch at which this device was opened with another relay, until the ledger shows that. */
+    unrecordedSwitch?: () => number | undefined;
+  };
   /** Fires when the device closes. */
   readonly signal: AbortSignal;
   /** While a restored device must not write: the error that says what it is waiting for. */

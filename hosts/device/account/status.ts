@@ -12,6 +12,8 @@ import { loweredFrom } from "./lowered-threshold.ts";
 import type { Rewrap } from "./operations/rewrap.ts";
 import { pendingProposals, pendingSessions } from "./pending-calls.ts";
 import type { Entrusting } from "./operations/entrust.ts";
+import { voterIds } from "./calls.ts";
+import { separatedSince } from "./recovery-set/relay-switches.ts";
 
 /** The state of one threshold key. `members` are the holders that still belong to the account. */
 export interface KeyStatus extends Sharing {
@@ -106,6 +108,7 @@ export async function statusOf(
   const hasGuardians = attempts.every(({ state }) => state !== "committed");
   const recoverable =
     hasGuardians &&
+    voterIds(context).every((id) => separatedSince(context, id) === undefined) &&
     entrusted.length > 0 &&
     entrusted.every((key) => key.recoverable) &&
     (await rewrap.isEscrowed());

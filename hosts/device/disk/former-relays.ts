@@ -1,4 +1,4 @@
-/** The relays that a device has left, until it has read the documents there. */
+/** The relays that a device has left, until it has finished its work there. */
 import { ProtocolError } from "../../../dsl/errors.ts";
 import { FORMAT, refuseNewer } from "../../../runtime/format.ts";
 import { boolean, fits, integer, list, oneOf, record, text } from "../../../runtime/schema.ts";
@@ -14,7 +14,13 @@ export interface FormerRelay {
   readonly isCopied: boolean;
 }
 
-const NAME = "former-relays";
+/** The lists, each with the advice for its loss: relays with documents to read, and relays with members to tell. */
+const IF_LOST = {
+  "former-relays": "If documents are missing, move the account back to its previous relay",
+  "relay-switches": "Make sure that all members use the same relay",
+};
+type ListName = keyof typeof IF_LOST;
+
 const stored = record({
   version: oneOf(FORMAT),
   relays: list(
@@ -29,12 +35,22 @@ const stored = record({
 
 export class FormerRelayList {
   readonly #store: KeyStore;
+  readonly #name: ListName;
   #all: readonly FormerRelay[];
 
-  constructor(store: KeyStore, onError: (error: unknown) => void) {
-    const loaded = load(store, onError);
+  constructor(
+    store: KeyStore,
+    onError: (error: unknown) => void,
+    name: ListName = "former-relays",
+  ) {
+    this.#name = name;
+    const loaded = load(store, name, onError);
     refuseNewer("the list of former relays", loaded);
     [this.#store, this.#all] = [store, fits(stored, loaded) ? loaded.relays : []];
+  }
+
+  get all(): readonly FormerRelay[] {
+    return this.#all;
   }
 
   /** @throws ProtocolError `Storage` */
@@ -53,21 +69,21 @@ export class FormerRelayList {
   }
 
   #save(relays: readonly FormerRelay[]): void {
-    if (relays.length === 0) this.#store.erase(NAME);
-    else this.#store.save(NAME, { version: FORMAT, relays: relays.map((one) => ({ ...one })) });
+    if (relays.length === 0) this.#store.erase(this.#name);
+    else
+      this.#store.save(this.#name, { version: FORMAT, relays: relays.map((one) => ({ ...one })) });
     this.#all = relays;
   }
 }
 
 /** The device works without the list. */
-function load(store: KeyStore, onError: (error: unknown) => void): unknown {
+function load(store: KeyStore, name: ListName, onError: (error: unknown) => void): unknown {
   try {
-    return store.has(NAME) ? store.load(NAME) : undefined;
+    return store.has(name) ? store.load(name) : undefined;
   } catch (cause) {
     if (!(cause instanceof ProtocolError) || cause.code !== "Storage") throw cause;
-    const what = `keys/${NAME}.sealed is damaged`;
-    const todo =
-      "Check the disk, and delete the file. If documents are missing, move the account back to its previous relay";
+    const what = `keys/${name}.sealed is damaged`;
+    const todo = `Check the disk, and delete the file. ${IF_LOST[name]}`;
     onError(new ProtocolError({ code: "Storage", what, todo, cause }));
     return undefined;
   }

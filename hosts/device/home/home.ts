@@ -62,6 +62,7 @@ import { hasContacts } from "../contacts/opening.ts";
 import { Contacts } from "./contacts.ts";
 import { beforeAdopting } from "../account/recovery-set/lost-history.ts";
 import { watchMembership } from "./left-behind.ts";
+import { watchSwitches } from "./switch-relay.ts";
 
 /**
  * One device of an account, with its storage and connections. Keep it open for as long as the application runs, since
@@ -89,6 +90,7 @@ export class Home {
     this.#status = new StatusStore(open, this.#losses);
     watchForks(open);
     watchMembership(open);
+    watchSwitches(open);
     openDevices.set(this, open);
   }
 

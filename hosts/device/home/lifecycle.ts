@@ -23,7 +23,7 @@ import { AccountBacklog } from "./backlog.ts";
 import { CatchUp } from "./catch-up.ts";
 import { downloadRelayClient } from "./downloads.ts";
 import type { HomeOptions } from "./options.ts";
-import { closeAll, openNetwork, openRelay, openStorage } from "./parts.ts";
+import { closeAll, openNetwork, openRelay, openStorage, unrecordedSwitch } from "./parts.ts";
 import type { Closers, Storage } from "./parts.ts";
 import { platformOf, relayAccess } from "./platform.ts";
 import { isCopy, stampFolder, voidStamp } from "./stamp.ts";
@@ -362,6 +362,7 @@ export class OpenDevice {
     partsOf(account).reconciler.watch(() => this.activity.notify());
     partsOf(account).dataKeys.onAdd = () => this.notify();
     partsOf(account).hooks.beforeLeaving = async (leaving) => this.beforeLeaving?.(leaving);
+    partsOf(account).hooks.unrecordedSwitch = () => unrecordedSwitch(storage);
     this.#suspend(account);
     return account;
   }

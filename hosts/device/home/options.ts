@@ -52,7 +52,8 @@ export interface OpenHomeOptions extends HomeFolder {
   readonly restored?: boolean;
   /**
    * Replaces and saves this device's relay URL, for a relay whose address or token has changed. It also gives a relay to
-   * an account that has none. `Home.moveRelay` changes the URL on all devices.
+   * an account that has none. `Home.moveRelay` changes the URL on all devices. After a change here, the account is not
+   * `recoverable` until enough guardians have been online at that relay.
    */
   readonly relay?: string | undefined;
   /** STUN and TURN servers for direct connections between browsers. Without any, only those on one network connect. */

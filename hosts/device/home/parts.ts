@@ -45,6 +45,8 @@ import { mailboxPosition } from "../disk/mailbox-position.ts";
 import { setPosition } from "../network/channel/stored-set.ts";
 import type { RecoveryContents } from "../network/channel/stored-sets.ts";
 import { bytes, record } from "../../../runtime/schema.ts";
+import { moveNotes } from "../account/recovery-set/recovery-set.ts";
+import { switchNotes, switchesOf } from "../account/recovery-set/relay-switches.ts";
 
 /** In the order in which they are called: the part that opened last comes first. */
 export type Closers = (() => unknown)[];
@@ -58,6 +60,8 @@ export interface Storage {
   readonly isWhole: boolean;
   readonly marks: BurnFolder;
   readonly formerRelays: FormerRelayList;
+  /** The relays that the `relay` option has replaced, until the members there have been told. */
+  readonly switches: FormerRelayList;
   readonly setPassphrase: (passphrase: string | null) => void;
   readonly saved: () => Belonging;
   readonly save: (change: Partial<Belonging>) => void;
@@ -110,11 +114,15 @@ export async function openStorage(
     saveAccount(store, id, { ...account, ...change });
     account = { ...account, ...change };
   };
-  if (url !== undefined && url !== account.place?.url)
+  const switches = new FormerRelayList(store, onError, "relay-switches");
+  if (url !== undefined && url !== account.place?.url) {
+    if (account.place !== undefined)
+      addSwitch({ switches, ledger, device }, account.place.url, options.time.epoch());
     save(
       { place: { ...(account.place ?? { roomKey: random(CHANNEL_KEY_BYTES), left: 0 }), url } },
       false,
     );
+  }
   const setPassphrase = (passphrase: string | null): void => {
     if ((passphrase ?? "") !== "") enableLedgerEncryption(store);
     retireLedgerKeys(store);
@@ -131,7 +139,41 @@ export async function openStorage(
   };
   const isWhole = report.lost === 0 && report.incarnation > 1;
   const saved = (): Belonging => account;
-  return { setPassphrase, isWhole, disk, store, device, ledger, marks, formerRelays, saved, save };
+  return {
+    setPassphrase,
+    isWhole,
+    disk,
+    store,
+    device,
+    ledger,
+    marks,
+    formerRelays,
+    switches,
+    saved,
+    save,
+  };
+}
+
+/** Each switch gets an epoch of its own, so that no earlier acknowledgement covers it. */
+export function addSwitch(
+  { switches, ledger, device }: Pick<Storage, "switches" | "ledger" | "device">,
+  url: string,
+  epoch: number,
+): void {
+  const used = [...switchNotes.read(ledger), ...moveNotes.read(ledger)]
+    .filter(({ author }) => author === device.id)
+    .map(({ payload }) => payload.epoch);
+  const leftAt = Math.max(epoch - 1, ...used, ...switches.all.map((one) => one.leftAt)) + 1;
+  switches.add({ url, leftAt, removed: [], isCopied: false });
+}
+
+/** The epoch of a switch that the ledger does not show yet. */
+export function unrecordedSwitch({ switches, ledger, device }: Storage): number | undefined {
+  const isRecorded = (epoch: number): boolean =>
+    switchesOf(ledger, device.id).some(
+      ({ payload }) => payload.epoch === epoch && payload.stage === "arrived",
+    );
+  return switches.all.find(({ leftAt }) => !isRecorded(leftAt))?.leftAt;
 }
 
 /** The key files that the ledger shows the device to have had. */

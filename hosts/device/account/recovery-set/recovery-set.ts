@@ -23,6 +23,7 @@ import { secretNotes } from "../secret-records.ts";
 import { guardiansOf, idsOf } from "../sharing.ts";
 import { noteType } from "../../../../runtime/ledger/notes.ts";
 import { integer, record } from "../../../../runtime/schema.ts";
+import { pendingSwitches, separatedSince } from "./relay-switches.ts";
 
 /** One record. Several devices may have signed the same one. */
 interface Entry {
@@ -36,7 +37,7 @@ interface Entry {
 /** Leaves space in an event for its envelope. */
 const COPY_BYTES = 48 * 1024;
 
-/** The account has moved to another relay. A guardian that acknowledges this has heard of the move. */
+/** The account, or one device, has moved to another relay. A guardian that acknowledges this has heard of the move. */
 export const moveNotes: NoteType<{ readonly epoch: number }> = noteType(
   "keys",
   "RelayMoved",
@@ -56,6 +57,7 @@ export class RecoverySet {
     this.#packages = packages;
     const { ledger, reconciler, signal } = context;
     reconciler.add({ kind: "recovery-set", due: () => this.#due() });
+    reconciler.add({ kind: "relay", due: () => pendingSwitches(context) });
     const invalidate = ({ session }: SignedEvent): void => {
       if (!EVENT_HASH.test(session)) this.#cached = undefined;
       if (session === copies.session) reconciler.wake();
@@ -72,10 +74,11 @@ export class RecoverySet {
     return this.#trusted(type).map(({ note }) => note);
   }
 
-  /** Whether the guardian holds the current recovery set. */
+  /** Whether the guardian holds the current recovery set, and would recover through this device's relay. */
   hasAcknowledged(id: string): boolean {
     const { ledger } = this.#context;
     return (
+      separatedSince(this.#context, id) === undefined &&
       this.#acknowledged(id).includes(ledger.state.constitution.hash) &&
       this.#entries().every(({ keepers }) => keepers.has(id))
     );
@@ -91,6 +94,8 @@ export class RecoverySet {
   behindSince(id: string): number | undefined {
     if (this.hasAcknowledged(id)) return undefined;
     const { ledger, time } = this.#context;
+    const separated = separatedSince(this.#context, id);
+    if (separated !== undefined) return Math.min(separated, time.epoch());
     const known = this.#acknowledged(id).flatMap((hash) => ledger.state.past(hash) ?? []);
     const height = Math.max(this.#heightOfJoining(id) - 1, ...known.map((one) => one.height));
     const votes = ledger.events({

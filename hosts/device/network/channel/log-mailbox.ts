@@ -19,6 +19,7 @@ import { MAX_UNPOSTED, positionOf, unpostedSince } from "../../disk/mailbox-posi
 import type { PositionStore } from "../../disk/mailbox-position.ts";
 import { MailboxOutbox } from "./mailbox-outbox.ts";
 import type { RelayChannel } from "./relay-channel.ts";
+import { encode } from "../../../../runtime/value/cbor.ts";
 
 export interface LogMailboxOptions {
   readonly relayChannel: RelayChannel;
@@ -57,6 +58,15 @@ export function readMailbox(
       onError(error);
     }
   });
+}
+
+/** Posts one event in a mailbox that this device does not read. */
+export function postEvent(
+  logs: LogClient,
+  relayChannel: RelayChannel,
+  event: Uint8Array,
+): Promise<void> {
+  return logs.append(relayChannel.document("events"), relayChannel.seal(encode([event])));
 }
 
 function refillRequest(relayChannel: RelayChannel): Uint8Array {

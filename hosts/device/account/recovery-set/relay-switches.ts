@@ -1,0 +1,70 @@
+/**
+ * Members that were opened with another relay. URLs cannot be compared, since one relay may have many. Instead a member
+ * posts `left` at both relays and `arrived` only at the new one, so a reader that has only the first is elsewhere.
+ */
+import { ProtocolError } from "../../../../dsl/errors.ts";
+import type { Ledger } from "../../../../runtime/index.ts";
+import { noteType } from "../../../../runtime/ledger/notes.ts";
+import type { Note, NoteType } from "../../../../runtime/ledger/notes.ts";
+import { integer, oneOf, record } from "../../../../runtime/schema.ts";
+import { voterIds } from "../calls.ts";
+import type { AccountContext } from "../context.ts";
+import type { DueWork } from "../reconcile.ts";
+import { guardiansOf, idsOf } from "../sharing.ts";
+
+export interface RelaySwitch {
+  /** Identifies the switch among its author's. */
+  readonly epoch: number;
+  /** `met`: a guardian has heard from a device at its new relay. */
+  readonly stage: "left" | "arrived" | "met";
+}
+
+export const switchNotes: NoteType<RelaySwitch> = noteType(
+  "keys",
+  "SwitchRelay",
+  record<RelaySwitch>({ epoch: integer({ min: 0 }), stage: oneOf("left", "arrived", "met") }),
+);
+
+export function switchesOf(ledger: Ledger, id: string): readonly Note<RelaySwitch>[] {
+  return switchNotes.read(ledger).filter(({ author }) => author === id);
+}
+
+/** The epochs of the member's switches that have not reached the stage. */
+export function switchesBefore(
+  ledger: Ledger,
+  id: string,
+  stage: RelaySwitch["stage"],
+): readonly number[] {
+  const notes = switchesOf(ledger, id).map(({ payload }) => payload);
+  return notes
+    .filter((note) => note.stage === "left")
+    .map(({ epoch }) => epoch)
+    .filter((epoch) => !notes.some((note) => note.epoch === epoch && note.stage === stage));
+}
+
+/** The epoch since which another member and this device may have been using different relays. */
+export function separatedSince(
+  { ledger, device, hooks }: AccountContext,
+  id: string,
+): number | undefined {
+  if (id === device.id) return undefined;
+  const mustMeet = guardiansOf(ledger).includes(device.id) && voterIds({ ledger }).includes(id);
+  return (
+    hooks.unrecordedSwitch?.() ??
+    switchesBefore(ledger, id, "arrived")[0] ??
+    (mustMeet ? switchesBefore(ledger, device.id, "met")[0] : undefined)
+  );
+}
+
+export function pendingSwitches(context: AccountContext): readonly DueWork[] {
+  const waitingFor = idsOf(context.ledger.state.constitution.members).filter(
+    (id) => separatedSince(context, id) !== undefined,
+  );
+  if (waitingFor.length === 0) return [];
+  const obstacle = new ProtocolError({
+    code: "InvalidState",
+    what: `This device may be using another relay than ${waitingFor.join(", ")}`,
+    todo: "Open every device and then every guardian with the same `relay` (aura device open --relay)",
+  });
+  return [{ subject: "switch", waitingFor, obstacle }];
+}

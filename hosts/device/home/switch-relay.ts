@@ -1,0 +1,90 @@
+/** Tells the account that this member was opened with another relay. `relay-switches.ts` has the rules. */
+import { voterIds } from "../account/calls.ts";
+import { moveNotes } from "../account/recovery-set/recovery-set.ts";
+import { switchNotes, switchesBefore, switchesOf } from "../account/recovery-set/relay-switches.ts";
+import type { FormerRelay } from "../disk/former-relays.ts";
+import { postEvent } from "../network/channel/log-mailbox.ts";
+import { RelayChannel } from "../network/channel/relay-channel.ts";
+import type { OpenDevice } from "./lifecycle.ts";
+import { DAY } from "./options.ts";
+import { addSwitch } from "./parts.ts";
+
+/** Epochs for which a member tries to reach the relay that it has left. */
+const TELL_FOR = 30 * DAY;
+
+/** Call it once, when the device opens, before the documents' sync forgets a former relay. */
+export function watchSwitches(open: OpenDevice): void {
+  const { storage, ledger, device, options } = open;
+  const isFirst = (): boolean =>
+    storage.switches.all.length + switchesOf(ledger, device.id).length === 0;
+  // Version 0.3 has noted a switch only among the former relays.
+  for (const { url, leftAt, isCopied } of isFirst() ? storage.formerRelays.all : [])
+    if (!isCopied) open.reporting(() => addSwitch(storage, url, leftAt));
+  if (isFirst() && !open.wasRestored) return;
+  announce(open).catch((error: unknown) => open.closing.aborted || options.onError(error));
+}
+
+async function announce(open: OpenDevice): Promise<void> {
+  const { storage, ledger, device, network } = open;
+  const roomKey = storage.saved().place?.roomKey;
+  if (roomKey === undefined) return;
+  const heard = new Set<string>();
+  const stop = ledger.subscribe(({ author }) => {
+    if (!heard.has(author)) open.notify();
+    heard.add(author);
+  });
+  open.onClose(async () => stop());
+  // A disk image learns from the relay that it must catch up before it writes.
+  await open.readyAfterReading().catch(() => undefined);
+  const untold = [...storage.switches.all];
+  const step = (): void => {
+    const kind = ledger.state.member(device.id)?.kind;
+    if (open.closing.aborted || open.catchUp !== undefined || kind === undefined) return;
+    recordSwitches(open);
+    for (const former of untold.splice(0))
+      tell(open, former, new RelayChannel(roomKey, device.random)).catch(() => undefined);
+    if (kind !== "guardian") return;
+    if (voterIds(open).some((id) => heard.has(id) || network.connected.includes(id)))
+      for (const epoch of switchesBefore(ledger, device.id, "met"))
+        switchNotes.write(open, { epoch, stage: "met" });
+  };
+  open.watch(step);
+  step();
+}
+
+function recordSwitches(open: OpenDevice): void {
+  const { storage, ledger, device } = open;
+  for (const { leftAt: epoch } of storage.switches.all)
+    if (switchesOf(ledger, device.id).every(({ payload }) => payload.epoch !== epoch))
+      switchNotes.write(open, { epoch, stage: "left" });
+  for (const epoch of switchesBefore(ledger, device.id, "arrived")) {
+    // A guardian can acknowledge this only through the new relay.
+    if (ledger.state.member(device.id)?.kind === "device") moveNotes.write(open, { epoch });
+    switchNotes.write(open, { epoch, stage: "arrived" });
+  }
+}
+
+/** Posts the `left` note at the former relay, which may be gone for good. After a failure, the next opening tries again. */
+async function tell(
+  open: OpenDevice,
+  { url, leftAt }: FormerRelay,
+  channel: RelayChannel,
+): Promise<void> {
+  const { storage, ledger, device, time } = open;
+  const note = switchesOf(ledger, device.id).find(
+    ({ payload }) => payload.epoch === leftAt && payload.stage === "left",
+  );
+  if (note !== undefined && time.epoch() < leftAt + TELL_FOR) {
+    const client = await open.connectTo(url, () => undefined);
+    const end = (): void => void client.close().catch(() => undefined);
+    if (open.isClosed) return end();
+    const cancelTimer = time.at(leftAt + TELL_FOR, end);
+    open.onClose(async () => {
+      cancelTimer();
+      await client.close();
+    });
+    const logs = client.logs?.();
+    await Promise.resolve(logs && postEvent(logs, channel, note.bytes)).finally(end);
+  }
+  if (!open.isClosed) storage.switches.delete(url);
+}
