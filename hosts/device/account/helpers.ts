@@ -6,6 +6,7 @@ import { PEER_WAIT } from "./calls.ts";
 import type { Call } from "./calls.ts";
 import { onlineMembers } from "./context.ts";
 import type { AccountContext } from "./context.ts";
+import { ifDeviceIsLost } from "./advice.ts";
 
 /** Waits until `needed` of the devices are online, and returns those that are. */
 export async function findOnline(
@@ -33,7 +34,7 @@ export function unanswered(
   const causes = missing.map(
     (id) => `${id} ${online.includes(id) ? "did not answer" : "is offline"}`,
   );
-  const todo = `Try again when ${missing.join(", ")} can answer. If a device is lost for good, remove it with Home.lost or a recovery`;
+  const todo = `Try again when ${missing.join(", ")} can answer. ${ifDeviceIsLost(context.ledger)}`;
   const about = call.about(`needs ${needed} devices, but ${causes.join(" and ")}`);
   return new ProtocolError({ code, reason: "NoQuorum", ...about, todo, missing });
 }

@@ -5,6 +5,7 @@
 import { ProtocolError } from "../../../dsl/errors.ts";
 import type { SignedEvent, TimeSource } from "../../../runtime/index.ts";
 import type { ChannelState } from "../network/channel/account-channel.ts";
+import { OVERRIDE } from "../account/advice.ts";
 
 /** What a restored device is waiting for. */
 export type RestoreNeed = "relay" | "events" | "another-device" | "copy-closed";
@@ -99,7 +100,7 @@ const EXPLANATIONS: Readonly<Record<RestoreNeed, readonly [reason: string, todo:
   events: ["until it has caught up with the account", "Try again in a few seconds"],
   "another-device": [
     "until it gets the relay channel's new key, or events that the relay no longer stores",
-    "Bring another, upgraded device of the account online. If none is left, have a guardian call recover, or use changedByHand and Home.adopt",
+    `Bring another, upgraded device of the account online. If none is left, have a guardian call recover, or ${OVERRIDE}`,
   ],
   "copy-closed": [
     "while another copy of it is running",

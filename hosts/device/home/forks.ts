@@ -60,7 +60,7 @@ export function requireAdoptable(open: OpenDevice, roster: AccountRoster): void 
   throw open.error(
     "InvalidInput",
     `this roster ${fault}`,
-    "Make it with changedByHand on the device of this account that is most up to date",
+    "Make it with changedByHand (in aura device: override) on the device of this account that is most up to date",
   );
 }
 

@@ -16,7 +16,7 @@ const GRACE = 10;
 /** Epochs for an online device to send the latest channel key, and to refill that mailbox. */
 const ANSWER_WAIT = 20;
 const ADOPT =
-  "pass the roster of a current member (home.account.agent.ledger.state.roster) to adopt here";
+  "pass the roster of a current member (home.account.agent.ledger.state.roster) to adopt here (in aura device: roster there, and adopt here)";
 
 /** The voters that have announced a removal that nothing in this device's ledger accounts for. */
 export function devicesAhead(open: OpenDevice): readonly string[] {
@@ -46,7 +46,8 @@ function pendingKey(open: OpenDevice): readonly PendingWork[] {
   const accountChannel = open.relay?.accountChannel;
   if (accountChannel?.board.awaitsKey(accountChannel.kept) !== true) return [];
   const waitingFor = voterIds(open).filter((id) => id !== open.device.id);
-  const error = "If the account has moved, pass the new URL as `relay` to Home.open";
+  const error =
+    "If the account has moved, pass the new URL as `relay` to Home.open (aura device open --relay)";
   return [{ kind: "channel-key", subject: "relay", waitingFor, error }];
 }
 

@@ -23,6 +23,8 @@ import { askPolicy, cooldownOf } from "../account/policy.ts";
 import type { PendingWork } from "../account/reconcile.ts";
 import type { OpenDevice } from "./lifecycle.ts";
 import { DAY } from "./options.ts";
+import { OVERRIDE } from "../account/advice.ts";
+import { partsOf } from "../account/device.ts";
 
 /** A reported loss that this device has not adopted. */
 export interface LossStatus {
@@ -235,11 +237,25 @@ export class Losses {
     );
     if (stranded.length === 0) return;
     const what = `without ${id}, too few shares are left of ${stranded.map(({ keyset }) => keyset).join(", ")}`;
-    throw this.#open.error(
-      "InvalidState",
-      what,
-      `Have a guardian call recover(["${id}"]), or pass abandonKeys: true to discard them`,
-    );
+    const { voters } = this.#open.ledger.state.constitution;
+    const removal =
+      voters.length > 2
+        ? `pass abandonKeys: true (in aura device: lost ${id} abandonKeys)`
+        : OVERRIDE;
+    const discard = `${removal}, which discards these keys, and then call replaceKey for each`;
+    const keysets = stranded.map(({ keyset }) => keyset);
+    throw this.#open.error("InvalidState", what, this.#recoverOr(discard, [id], keysets));
+  }
+
+  /** Advises a recovery only if the guardians hold one of the keys, by default any. */
+  #recoverOr(otherwise: string, lost: readonly string[], keysets?: readonly string[]): string {
+    const { packages, ledger } = partsOf(this.#open.account);
+    const canRecover =
+      keysets?.some((keyset) => packages.recoverable(keyset) !== undefined) ??
+      ledger.state.constitution.keys.some(({ keyset }) => packages.held(keyset) !== undefined);
+    return canRecover
+      ? `Have a guardian call recover(${JSON.stringify(lost)}), or ${otherwise}`
+      : otherwise;
   }
 
   /** Returns once the constitution has changed, which may be for another reason. */
@@ -268,7 +284,7 @@ export class Losses {
       throw open.error(
         "InvalidState",
         "one device of two cannot remove the other, since a thief could do the same",
-        `Have a guardian call recover(["${id}"]), or use changedByHand and Home.adopt`,
+        this.#recoverOr(OVERRIDE, [id]),
       );
     await open.until(() => supportsFormat(open.ledger, survivors, 2), PEER_WAIT, signal);
     open.requireOpen();
@@ -291,7 +307,7 @@ export class Losses {
     throw this.#open.error(
       "InvalidState",
       `without ${lost.join(" and ")}, too few devices are left to remove ${id}`,
-      `Have a guardian call recover(${JSON.stringify(lost)}), or use changedByHand and Home.adopt`,
+      this.#recoverOr(OVERRIDE, lost),
       lost,
     );
   }

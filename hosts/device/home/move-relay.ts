@@ -35,7 +35,7 @@ export async function moveRelay(
     throw open.error(
       "InvalidState",
       "this account has no relay to move from",
-      "Pass `relay` to Home.open to give it one",
+      "Pass `relay` to Home.open (aura device open --relay) to give it one",
     );
   const move = new RelayMove(open, relay, signal);
   const hide = partsOf(open.account).reconciler.show(() => ({
@@ -72,7 +72,7 @@ class RelayMove {
     await this.#wait(
       () => this.#hasRead(),
       "the current relay is unreachable, so the other devices cannot be told",
-      "If it is gone for good, pass the new URL as `relay` to Home.open on each device",
+      "If it is gone for good, pass the new URL as `relay` to Home.open (aura device open --relay) on each device, and then on each guardian",
     );
     const isRotated = (): boolean =>
       this.#relay.place().left >= this.#open.ledger.state.constitution.former.length;

@@ -398,7 +398,7 @@ function unapproved(missing: readonly string[]): ProtocolError {
     code: "NotAdmitted",
     reason: "Expired",
     what: `the invitation has expired without the approval of ${missing.join(", ")}`,
-    todo: "Bring them online and invite again. Remove a lost device first, with Home.lost or a recovery",
+    todo: "Bring them online and invite again. Remove a lost device first: with Home.lost if two others remain, or else with a recovery or the manual override",
     missing,
   });
 }

@@ -15,6 +15,7 @@ import type { KeyContext, Plan } from "./context.ts";
 import { answersTo, blockers, quorumsOf, refusersOf, remainingKeys } from "./quorums.ts";
 import { describePlan, planBlockers, readiness } from "./progress.ts";
 import type { Test } from "./quorums.ts";
+import { ifDeviceIsLost } from "../advice.ts";
 
 export type Draft = Pick<KeyPlan, "operation" | "keys" | "remove">;
 
@@ -294,7 +295,7 @@ export class PlanRunner {
     const todo =
       missing.length === 0
         ? "Recover the key through the guardians, or generate another with replaceKey"
-        : `Bring ${missing.join(", ")} online and try again, or pass pace to wait longer. For a permanently lost device, use Home.lost or a recovery`;
+        : `Bring ${missing.join(", ")} online and try again, or pass pace to wait longer. ${ifDeviceIsLost(this.#context.ledger)}`;
     return new ProtocolError({
       code,
       what,

@@ -14,6 +14,7 @@ import { OwnLocks } from "./held.ts";
 import { lockRefusal } from "./refusal.ts";
 import type { OwnLock, OwnLockOptions } from "../options.ts";
 import { upgradedVoters } from "../voting.ts";
+import { ifDeviceIsLost } from "../advice.ts";
 
 /** The default lease, in epochs. */
 const LEASE = 600;
@@ -82,7 +83,7 @@ export class Locks {
     throw new ProtocolError({
       code: "InvalidState",
       what: `it takes ${needed} devices with a vote, and has ${voters.length} without ${missing.join(", ")}`,
-      todo: "Bring more devices online and list them in `devices`, this one too. If a device is lost for good, remove it with Home.lost or a recovery",
+      todo: `Bring more devices online and list them in \`devices\`, this one too. ${ifDeviceIsLost(this.#context.ledger)}`,
       where: { device: this.#context.device.id },
       missing,
     });
