@@ -3,9 +3,14 @@ import type { Home } from "../../hosts/device/index.ts";
 import type { Duration } from "../../dsl/duration.ts";
 import { secondsOf } from "../../dsl/duration.ts";
 import { ProtocolError } from "../../dsl/errors.ts";
+import type { Asking } from "../../protocols/index.ts";
+
+export type Ask = (question: string, asking: Asking) => Promise<boolean>;
 
 export interface CommandContext {
   readonly home: Home;
+  readonly cwd: string;
+  readonly ask: Ask;
   readonly print: (line: string) => void;
   readonly warn: (line: string) => void;
 }
@@ -22,6 +27,8 @@ interface Command {
   /** `<required> [optional]` */
   readonly usage: string;
   readonly summary: string;
+  /** The methods of `Home` that errors advise, if the command has another name. */
+  readonly methods?: readonly string[];
   readonly run: (input: CommandInput) => Promise<void> | void;
 }
 

@@ -4,13 +4,13 @@ import type { OpenHomeOptions } from "../../hosts/device/index.ts";
 import type { CommandHost } from "../../codegen/command.ts";
 import { ProtocolError } from "../../dsl/errors.ts";
 import type { Notice, Observer, TimeSource } from "../../runtime/index.ts";
-import type { CommandContext, Commands } from "./command.ts";
+import type { Ask, CommandContext, Commands } from "./command.ts";
 import { lockCommands, ticketCommands } from "./coordination.ts";
 import type { Keyboard } from "./keyboard.ts";
 import { keyCommands, linkCommands, sharingCommands } from "./keys.ts";
 import { memberCommands, recoveryCommands } from "./members.ts";
-import { askedPolicy } from "./policy.ts";
-import type { Ask } from "./policy.ts";
+import { COOLDOWN, askedPolicy } from "./policy.ts";
+import { overrideCommands } from "./override.ts";
 import { Questions } from "./questions.ts";
 import { lossLine, statusCommands } from "./status.ts";
 
@@ -26,6 +26,7 @@ const GROUPS = [
   statusCommands,
   memberCommands,
   recoveryCommands,
+  overrideCommands,
   sharingCommands,
   keyCommands,
   lockCommands,
@@ -41,9 +42,11 @@ export class DeviceConsole {
   readonly #running = new Set<AbortController>();
   #isWatching = false;
 
-  private constructor(host: CommandHost, home: Home, questions: Questions) {
+  private constructor(host: CommandHost, home: Home, questions: Questions, ask: Ask) {
     const context: CommandContext = {
       home,
+      ask,
+      cwd: host.cwd,
       print: (line) => host.out(escaped(line)),
       warn: (line) => host.error(line),
     };
@@ -96,7 +99,11 @@ export class DeviceConsole {
     const onError = (error: unknown): void => host.error(messageOf(error));
     const home = await Home.open({ ...options, policy, observe, onError });
     host.out(`${home.id} is running. Type help to list the commands.`);
-    opened = new DeviceConsole(host, home, questions);
+    if (cooldown === undefined && home.constitution.members.some(({ kind }) => kind === "guardian"))
+      host.out(
+        `The recovery cooldown is ${COOLDOWN}s. For a longer one, pass --cooldown at every start.`,
+      );
+    opened = new DeviceConsole(host, home, questions, ask);
     return opened;
   }
 
@@ -122,9 +129,13 @@ export class DeviceConsole {
 
   async #execute(name: string, words: readonly string[], text: string): Promise<void> {
     const { print } = this.#context;
-    const command = Object.hasOwn(this.#commands, name) ? this.#commands[name] : undefined;
-    if (command === undefined) return print(`There is no command ${name}. Type help.`);
-    if (!fitsUsage(words, command.usage)) return print(`Type ${name} ${command.usage}`);
+    const found = Object.entries(this.#commands).find(
+      ([own, { methods = [] }]) => own === name || methods.includes(name),
+    );
+    if (found === undefined) return print(`There is no command ${name}. Type help.`);
+    const [own, command] = found;
+    if (own !== name || !fitsUsage(words, command.usage))
+      return print(`Type ${own} ${command.usage}`.trim());
     const cancel = new AbortController();
     const running = command.run({ words, text, signal: cancel.signal });
     if (running === undefined) return;
@@ -148,8 +159,11 @@ export class DeviceConsole {
   #help(): void {
     const row = (usage: string, summary: string): void =>
       this.#host.out(`  ${usage.padEnd(37)}${summary}`);
-    for (const [name, { usage, summary }] of Object.entries(this.#commands))
-      row(`${name} ${usage}`, summary);
+    for (const [name, { usage, summary, methods }] of Object.entries(this.#commands))
+      row(
+        `${name} ${usage}`,
+        methods === undefined ? summary : `${summary} (${methods.join(", ")})`,
+      );
     row("passphrase [remove]", "set, change or remove the passphrase of this device's keys");
     row("yes, no", "answer the current question; no vetoes a recovery");
     row("quit", "close the device");

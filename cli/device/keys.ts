@@ -9,6 +9,7 @@ export function sharingCommands({ home, print }: CommandContext): Commands {
   const keysets = (): readonly string[] => home.constitution.keys.map(({ keyset }) => keyset);
   return {
     share: {
+      methods: ["makeKey", "reshare"],
       usage: "<threshold> [key]",
       summary: "generate or reshare a key among all devices: dkd (default) derives, sig signs",
       run: async ({ words: [threshold, keyset = "dkd"], signal }) => {
@@ -22,6 +23,7 @@ export function sharingCommands({ home, print }: CommandContext): Commands {
       },
     },
     replace: {
+      methods: ["replaceKey"],
       usage: "<key>",
       summary: "replace a stolen key; keys derived from it cannot be derived again",
       run: async ({ words: [keyset = ""], signal }) => {
@@ -100,6 +102,7 @@ export function linkCommands({ home, print }: CommandContext): Commands {
   let own: Uint8Array | undefined;
   return {
     offer: {
+      methods: ["offerLink"],
       usage: "[lifetime]",
       summary:
         "offer to link with another account, for a lifetime such as 1h (default: 1d); needs the link and sig keys",

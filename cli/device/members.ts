@@ -27,6 +27,7 @@ export function memberCommands({ home, print }: CommandContext): Commands {
       },
     },
     remove: {
+      methods: ["removeDevice"],
       usage: "<device> [threshold]",
       summary:
         "remove a member and reshare its keys, lowering a threshold if it must, but not below the given one",
@@ -47,12 +48,13 @@ export function memberCommands({ home, print }: CommandContext): Commands {
       },
     },
     move: {
+      methods: ["moveRelay"],
       usage: "<relay URL>",
       summary: "move the account to another relay",
       run: async ({ words: [url = ""], signal }) => {
         await home.moveRelay(url, { signal });
         print(
-          "The account has moved. Keep the old relay running until every device has been online.",
+          "The account has moved. Keep the old relay running until every device and guardian has been online.",
         );
       },
     },
@@ -76,8 +78,18 @@ export function recoveryCommands({ home, print }: CommandContext): Commands {
         showCode(print, recovery, LIFETIME);
         await recovery.joined;
         await recovery.withdraw();
+        print("The new device has joined. Type status to follow the recovery.");
         await recovery.recovered;
         print("The new device has the account.");
+      },
+    },
+    "cancel-recovery": {
+      methods: ["cancelRecovery"],
+      usage: "",
+      summary: "on a guardian: withdraw from a recovery that is not committed",
+      run: async () => {
+        await home.cancelRecovery();
+        print("This device has withdrawn from any recovery that is not committed.");
       },
     },
   };

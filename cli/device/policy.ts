@@ -5,12 +5,11 @@ import type { Asking } from "../../protocols/index.ts";
 import { keyFingerprint } from "../../runtime/index.ts";
 import type { Proposal } from "../../runtime/index.ts";
 import { toText } from "./command.ts";
+import type { Ask } from "./command.ts";
 import { anyOf } from "./status.ts";
 
-export type Ask = (question: string, asking: Asking) => Promise<boolean>;
-
 /** In seconds. In an app, it is days: so long, a device that is not lost can object to a recovery. */
-const COOLDOWN = 60;
+export const COOLDOWN = 60;
 
 /** @param own the device's id, once it is on: what was typed there is not asked again */
 export function askedPolicy(ask: Ask, own: () => string, cooldown: number = COOLDOWN): Policy {

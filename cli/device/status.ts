@@ -54,21 +54,22 @@ function statusLines(status: HomeStatus): readonly string[] {
         key.guardians === undefined ? "not entrusted" : `guardians: ${anyOf(key.guardians)}`,
         ...(key.hasShare ? [] : ["no share on this device"]),
         ...(key.loweredFrom === undefined ? [] : [`threshold lowered from ${key.loweredFrom}`]),
+        ...(key.missing === undefined ? [] : [`share lost on ${key.missing.join(", ")}`]),
         ...(key.usable ? [] : ["too few shares left"]),
       ].join("; "),
     ),
     ...status.guardians.flatMap(({ id, behindSince }) =>
       behindSince === undefined
         ? []
-        : `Guardian ${id} has not acknowledged the changes since ${new Date(behindSince * 1000).toISOString().slice(0, 10)}`,
+        : `Guardian ${id} must come online: it has been behind since ${new Date(behindSince * 1000).toISOString().slice(0, 10)}`,
     ),
     ...status.pending.map(({ kind, subject, waitingFor, error }) =>
       `Pending: ${kind} ${subject}${waiting(waitingFor)}. ${error ?? ""}`.trim(),
     ),
-    ...status.recoveries.map(
-      ({ add, state, waitingFor }) =>
-        `Recovery to ${add.join(", ")}: ${state}${waiting(waitingFor)}`,
-    ),
+    ...status.recoveries.flatMap(({ add, state, waitingFor, refusals = [] }) => [
+      `Recovery to ${add.join(", ")}: ${state}${state === "open" && waitingFor.length === 0 ? ", in its cooldown" : waiting(waitingFor)}`,
+      ...refusals.map(({ guardian, why }) => `  ${guardian}: ${why}`),
+    ]),
     ...status.losses.map(lossLine),
     ...status.forks.map(
       ({ rival, voters }) => `Fork at height ${rival.height}, voted for by ${voters.join(", ")}`,

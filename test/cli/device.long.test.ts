@@ -1,12 +1,14 @@
 /** The interactive device, in the simulator. */
+import { mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
 import { PassThrough } from "node:stream";
-import { beforeEach, expect, it } from "vitest";
+import { beforeEach, expect, it, onTestFinished } from "vitest";
 import { createAccount, needsPassphrase } from "../../hosts/device/index.ts";
 import { DeviceConsole } from "../../cli/device/console.ts";
 import { Keyboard } from "../../cli/device/keyboard.ts";
 import { Questions } from "../../cli/device/questions.ts";
 import { virtualClock } from "../../runtime/index.ts";
-import { World } from "../hosts/device/world/world.ts";
+import { DAY, World } from "../hosts/device/world/world.ts";
 
 let world = new World();
 beforeEach(() => void (world = new World()));
@@ -15,11 +17,11 @@ const create = (name: string, relay?: string): Promise<void> =>
   createAccount(world.device(name).options(), name, relay);
 const lastWord = (line: string): string => line.split(" ").at(-1) ?? "";
 
-async function sitAt(name: string, agrees: boolean) {
+async function sitAt(name: string, agrees: boolean, cooldown?: number) {
   const said: string[] = [];
   const say = (line: string): void => void said.push(line);
   const console = await DeviceConsole.open(
-    { ...world.device(name).options(), agrees },
+    { ...world.device(name).options(), agrees, cooldown },
     { cwd: "/", out: say, error: say },
   );
   const keyboard = new PassThrough();
@@ -34,7 +36,7 @@ async function sitAt(name: string, agrees: boolean) {
     return said.splice(index(), 1).join();
   };
   const answers = (line: string, what: RegExp): Promise<string> => (type(line), hears(what));
-  return { type, hears, answers, said };
+  return { type, hears, answers, said, quit: () => world.run(console.close()) };
 }
 
 it("encrypts, counts, links, issues tickets and sets a passphrase", async () => {
@@ -82,6 +84,67 @@ it("removes a lost device, and shows the result in status", async () => {
   );
   await laptop.answers("invite", /device join/);
   await laptop.answers("cancel", /invitation was withdrawn/);
+});
+
+it("follows the advice for one lost device of two, up to a working key", async () => {
+  const folder = mkdtempSync(`${tmpdir()}/aura-roster-`);
+  onTestFinished(() => rmSync(folder, { recursive: true }));
+  const members = ["laptop", "phone"];
+  await world.run(
+    (await world.account(members, ["bob"])).makeKey("dkd", { members, threshold: 2 }),
+  );
+  await world.close("laptop", "phone", "bob");
+  const [laptop, bob] = [await sitAt("laptop", false), await sitAt("bob", false)];
+  expect(await laptop.answers("derive mail ada", /aura device: override/)).not.toContain(
+    "Home.lost",
+  );
+  for (const line of ["lost phone", "lost phone abandonKeys"])
+    expect(await laptop.answers(line, /aura device: override/)).not.toMatch(/abandonKeys|guardian/);
+  await bob.answers("override phone", /bob has no vote/);
+  await laptop.answers("override laptop", /among the other members/);
+  await laptop.answers("override phone", /Too few shares will be left of dkd/);
+  await laptop.answers("no", /Nothing was changed/);
+  await laptop.answers("override phone", /Continue\?/);
+  await laptop.answers("yes", /have bob adopt it/);
+  await bob.answers(`adopt ${folder}/roster`, /ENOENT.*Name the file/);
+  const code = (await laptop.answers(`roster ${folder}/roster`, /must show/)).slice(-24, -1);
+  await laptop.answers(`roster ${folder}/roster`, /Name a new file/);
+  await bob.answers(`adopt ${folder}/roster`, new RegExp(`show ${code}`));
+  await bob.answers("yes", /has adopted/);
+  await laptop.answers("replaceKey dkd", /^Type replace <key>$/);
+  await laptop.answers("replace dkd", /has a new dkd key/);
+  await laptop.answers("entrust 1", /can recover/);
+  await laptop.answers("derive mail ada", /^mail ada/);
+});
+
+it("recovers a phone after two days, while the guardians quit and return", async () => {
+  const guardians = ["bob", "cy"];
+  const phone = await world.account(["phone"], guardians);
+  await world.run(phone.makeKey("dkd", { members: ["phone"], threshold: 1 }));
+  await world.run(phone.entrust("dkd", { members: guardians, threshold: 2 }));
+  await world.close("phone", ...guardians);
+  const visit = async (name: string): Promise<void> => {
+    const guardian = await sitAt(name, true, 2 * DAY);
+    await world.pass(60);
+    await guardian.quit();
+  };
+  const bob = await sitAt("bob", true, 2 * DAY);
+  await bob.answers("cancel-recovery", /has withdrawn/);
+  await world.run(world.join("new", await bob.answers("recover", /aura device join/)));
+  const owner = await sitAt("new", true, 2 * DAY);
+  await world.pass(60);
+  await bob.quit();
+  await owner.answers("status", /^Recovery to new: open, waiting for cy/);
+  for (const name of ["cy", "bob", "cy"]) await visit(name);
+  await owner.answers("status", /^Recovery to new: open, in its cooldown/);
+  await world.pass(2 * DAY);
+  await owner.answers("status", /^Recovery to new: open, waiting for .*bob/);
+  for (let round = 0; round < 3; round += 1) for (const name of guardians) await visit(name);
+  await owner.answers("status", /^Recovery to new: adopted/);
+  await owner.answers("derive mail ada", /^mail ada/);
+  await owner.answers("replace dkd", /has a new dkd key/);
+  owner.said.length = 0;
+  await owner.answers("status", /^Guardian cy must come online/);
 });
 
 it("a laptop invites a phone, and the two derive a key when both say yes", async () => {
