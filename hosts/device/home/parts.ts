@@ -115,43 +115,39 @@ export async function openStorage(
     account = { ...account, ...change };
   };
   const switches = new FormerRelayList(store, onError, "relay-switches");
-  if (url !== undefined && url !== account.place?.url) {
-    if (account.place !== undefined)
-      addSwitch({ switches, ledger, device }, account.place.url, options.time.epoch());
-    save(
-      { place: { ...(account.place ?? { roomKey: random(CHANNEL_KEY_BYTES), left: 0 }), url } },
-      false,
-    );
-  }
-  const setPassphrase = (passphrase: string | null): void => {
-    if ((passphrase ?? "") !== "") enableLedgerEncryption(store);
-    retireLedgerKeys(store);
-    store.setPassphrase(passphrase);
-    try {
-      rekey(ledgerKeys(store, random, passphrase !== null));
-    } catch (error) {
-      if (!(error instanceof ProtocolError) || error.code !== "Storage") throw error;
-      throw mayHaveStarted(
-        error,
-        `${folder} has the new passphrase, but its ledger is not rewritten`,
-      );
-    }
-  };
+  const setPassphrase = (passphrase: string | null): void =>
+    changePassphrase(options, store, rekey, passphrase);
   const isWhole = report.lost === 0 && report.incarnation > 1;
   const saved = (): Belonging => account;
-  return {
-    setPassphrase,
-    isWhole,
-    disk,
-    store,
-    device,
-    ledger,
-    marks,
-    formerRelays,
-    switches,
-    saved,
-    save,
-  };
+  const parts = { disk, store, device, ledger, marks, formerRelays, switches };
+  const { place } = account;
+  if (url !== undefined && url !== place?.url) {
+    if (place !== undefined) addSwitch(parts, place.url, options.time.epoch());
+    save({ place: { ...(place ?? { roomKey: random(CHANNEL_KEY_BYTES), left: 0 }), url } }, false);
+  }
+  return { ...parts, setPassphrase, isWhole, saved, save };
+}
+
+function changePassphrase(
+  options: HomeOptions,
+  store: KeyStore,
+  rekey: ReturnType<typeof openFolder>["rekey"],
+  passphrase: string | null,
+): void {
+  const { folder } = options;
+  const { random } = platformOf(options);
+  if ((passphrase ?? "") !== "") enableLedgerEncryption(store);
+  retireLedgerKeys(store);
+  store.setPassphrase(passphrase);
+  try {
+    rekey(ledgerKeys(store, random, passphrase !== null));
+  } catch (error) {
+    if (!(error instanceof ProtocolError) || error.code !== "Storage") throw error;
+    throw mayHaveStarted(
+      error,
+      `${folder} has the new passphrase, but its ledger is not rewritten`,
+    );
+  }
 }
 
 /** Each switch gets an epoch of its own, so that no earlier acknowledgement covers it. */
