@@ -66,6 +66,10 @@ it.each(sampled(1, [HOUR, -HOUR]))(
     await w.run(w.home("phone").makeKey("dkd", of(2, "phone", "laptop")));
     await w.run(w.home("phone").entrust("dkd", of(1, "bob")));
     await w.close("phone");
+    for (const abandonKeys of [false, true])
+      await expect(w.home("laptop").lost("phone", { abandonKeys })).rejects.toThrow(
+        'recover(["phone"]), or use changedByHand',
+      );
     await setClock(w, "laptop", by);
     const { recovered } = await w.recover("bob", "new", ["phone"]);
     await w.until(() => w.home("laptop").constitution.former.length > 0);

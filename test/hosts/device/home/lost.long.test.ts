@@ -61,7 +61,7 @@ it("needs the other survivor, survives a mistaken report, and merges simultaneou
 
   await world.run(Promise.all([laptop.lost("tablet"), world.home("phone").lost("tablet")]));
   expect(world.home("phone").constitution.hash).toBe(laptop.constitution.hash);
-  await expect(laptop.lost("phone")).rejects.toThrow(/recover\(\["phone"\]\)/);
+  await expect(laptop.lost("phone")).rejects.toThrow(/the same\. Use changedByHand/);
   expect(world.errors).toEqual([]);
 });
 
