@@ -39,6 +39,8 @@ export class Proposer {
       if (declineIfImpersonated(context, invitation, participants.proposer)) return;
       if (idsOf(interrupted).includes(id)) agent.decline(invitation, "a restart interrupted it");
       else agent.join(invitation, { inputs: this.#runner.steps() });
+      // A resumed plan writes no event, and may be due for a restart.
+      reconciler.wake();
     });
     reconciler.add({ kind: "key-change", due: () => pending(context) });
   }

@@ -181,7 +181,7 @@ export class Entrusting {
   async #catchUp(): Promise<void> {
     const { backlog, reconciler, time, signal } = this.#context;
     if (backlog !== undefined)
-      await waitUntil(() => !backlog.isUnread(), { watch: backlog.watch, signal });
+      await waitUntil(() => !backlog.isUnread(), { watch: (wake) => backlog.watch(wake), signal });
     await reconciler.until(() => false, { deadline: time.epoch() + CATCH_UP });
   }
 
