@@ -47,3 +47,15 @@ it("names the offline device that a join waits for", async () => {
   await expect(w.run(joining)).rejects.toThrow("without the approval of phone");
   await expect(joined).rejects.toMatchObject({ missing: ["phone"] });
 });
+
+it("shows a join that waits for the inviting user", async () => {
+  const w = new World();
+  const laptop = await w.account(["laptop"]);
+  w.device("laptop").policy = { change: () => w.sleep(60).then(() => true) };
+  const joining = w.join("tablet", (await w.run(laptop.invite())).code);
+  await w.pass(30);
+  expect((await laptop.status()).pending).toEqual([
+    { kind: "join", subject: "tablet", waitingFor: ["laptop"] },
+  ]);
+  await w.run(joining);
+});

@@ -7,6 +7,7 @@ import type { Life, Operation } from "./life.ts";
 export async function leave(life: Life, ids: readonly string[]): Promise<void> {
   life.remember();
   for (const id of ids) {
+    if (!life.open.includes(id)) continue;
     const days = life.pick([3, 40, 200, 365]);
     life.note(`${id}: close for ${days} days`);
     life.machine(id).awayUntil = life.world.clock.now + days * DAY;
@@ -20,7 +21,7 @@ export async function summon(life: Life, ids: readonly string[]): Promise<void> 
   if (coming.length === 0) return;
   for (const id of coming) {
     life.note(`${id}: open again`);
-    await life.world.run(life.start(id));
+    if (!life.open.includes(id)) await life.world.run(life.start(id));
   }
   await life.world.pass(40);
   await adoptWhereAdvised(life);
@@ -33,17 +34,12 @@ export function returnWhenDue(life: Life): Promise<void> {
 
 /** A member whose status says that it has missed a manual override adopts the roster of a current one. */
 export async function adoptWhereAdvised(life: Life): Promise<void> {
-  const { world, model } = life;
+  const { world } = life;
   for (const id of life.healthy) {
     const { pending } = await life.home(id).status();
     if (pending.some(({ kind }) => kind === "channel-key")) await followMove(life, id);
     if (pending.every(({ kind }) => kind !== "membership")) continue;
-    // A restored member lacks the channel keys under which the proofs of later losses and recoveries are.
-    const { overrides, wasRestored, hasLostProof } = life.machine(id);
-    assert(
-      overrides < model.overrides || wasRestored === true || hasLostProof === true,
-      `${id} has missed no manual override`,
-    );
+    assert(life.lacksProof(id), `${id} is told to adopt a roster without a drawn fault`);
     const source = life.members.find((other) => other !== id && life.isCurrent(other));
     if (source === undefined) continue;
     life.note(`${id}: adopt the roster of ${source}, as advised`);
@@ -63,9 +59,13 @@ async function followMove(life: Life, id: string): Promise<void> {
   await world.pass(60);
 }
 
+/** Any subset of the open members is closed while the timers of that period end. */
 export async function passTime(life: Life, epochs: number): Promise<void> {
+  const sleepers = life.healthy.filter(() => life.varies(0.4));
+  await leave(life, sleepers);
   life.note(`${epochs} epochs pass`);
   await life.world.pass(epochs);
+  await summon(life, sleepers);
 }
 
 /** Everybody is online together. */
@@ -94,6 +94,7 @@ function leaving(weight: number, choose: (life: Life) => readonly string[]): Ope
   return {
     weight,
     isUndisturbed: true,
+    closesOwnSubject: true,
     plan: (life) => {
       const ids = choose(life).filter((id) => life.healthy.includes(id));
       return ids.length === 0 ? undefined : () => leave(life, ids);

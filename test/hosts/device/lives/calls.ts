@@ -21,7 +21,13 @@ export interface Call<Result> extends Terms {
   readonly helpers?: readonly string[];
 }
 
-type Outcome<Result> = { readonly value: Result } | { readonly error: ProtocolError | undefined };
+interface Failure {
+  readonly error: ProtocolError | undefined;
+  /** Whether a fault or an absence that the life has drawn accounts for it. */
+  readonly hasCause: boolean;
+}
+
+type Outcome<Result> = { readonly value: Result } | Failure;
 
 /** The intervals at which the user looks at a waiting call. */
 const LOOKS = [90, HOUR, DAY, 4 * DAY, 15 * DAY, 40 * DAY];
@@ -60,11 +66,17 @@ export async function insist<Result>(life: Life, request: Call<Result>): Promise
   for (let left = 4; left > 0; left -= 1) {
     const outcome = await attempt(life, request, true);
     if ("value" in outcome) return outcome.value;
+    requireCause(request, outcome);
     await outlastFaults(life);
     await summon(life, outcome.error?.missing ?? []);
     await adoptWhereAdvised(life);
   }
   return assert.fail(`${request.what} fails although the owner follows the advice`);
+}
+
+/** Call it before trying again, which would otherwise hide a failure of the product. */
+export function requireCause({ what }: Call<unknown>, { error, hasCause }: Failure): void {
+  assert(hasCause, `${what} fails without a drawn fault: ${String(error)}`);
 }
 
 /** Runs the call once, and checks its outcome against the prediction. */
@@ -76,7 +88,11 @@ export async function attempt<Result>(
   const { world, model } = life;
   const { home } = world.device(request.on);
   life.note(`${request.on}: ${request.what}${home === undefined ? ", but it is off" : ""}`);
-  if (home === undefined) return { error: undefined };
+  if (home === undefined)
+    return {
+      error: undefined,
+      hasCause: life.hasFault(request.on) || life.away.includes(request.on),
+    };
   const prediction = new Prediction(life, request.on, request);
   const running = Promise.allSettled([request.run(home, { signal: life.cancel.signal })]);
   let isSettled = false;
@@ -107,7 +123,7 @@ export async function attempt<Result>(
   life.note(hasCrashed() ? "  its device crashed" : `  rejected: ${String(outcome?.reason)}`);
   const error = hasCrashed() ? undefined : prediction.checkFailure(outcome?.reason);
   model.isChanging ||= request.isChange === true && life.faults.size > 0;
-  return { error };
+  return { error, hasCause: prediction.hasCause };
 }
 
 /** Returns the members that the call is shown to wait for. */

@@ -62,7 +62,7 @@ function invite(kind: Member["kind"], limit: number): Plan {
   return (life) => {
     if ((kind === "device" ? life.devices : life.guardians).length >= limit) return undefined;
     const on = life.pick(life.callers);
-    return () => call(life, inviting(life, on, life.newName(kind), kind));
+    return () => call(life, inviting(life, on, life.newMachine(kind), kind));
   };
 }
 

@@ -4,7 +4,7 @@ import type { KeyStatus } from "../../../../hosts/device/index.ts";
 import { changedByHand } from "../../../../runtime/index.ts";
 import { DAY, HOUR } from "../world/world.ts";
 import { leave, passTime, summon } from "./absences.ts";
-import { attempt, insist } from "./calls.ts";
+import { attempt, insist, requireCause } from "./calls.ts";
 import type { Call } from "./calls.ts";
 import { MOST_DEVICES, replacing } from "./changes.ts";
 import { outlastFaults } from "./faults.ts";
@@ -77,7 +77,9 @@ async function removeLost(
     for (let tries = 1; life.devices.includes(id); tries += 1) {
       assert(tries <= 3, `${id} is not removed although the owner follows the advice`);
       if (tries > 1) await outlastFaults(life);
-      await attempt(life, reporting(life, on, id, abandonKeys), true);
+      const request = reporting(life, on, id, abandonKeys);
+      const outcome = await attempt(life, request, true);
+      if ("error" in outcome) requireCause(request, outcome);
     }
   await insist(life, reporting(life, on, gone[0] ?? "", abandonKeys));
 }
@@ -145,7 +147,7 @@ function loseAll({ isInTurns = false, wipeRate = 0.25 } = {}): Plan {
           ? undefined
           : await life.world.run(life.home(on).issueTicket({ lifetime: 5000 * DAY }));
       await strike(life, gone, prospect.isPromised ? wipeRate : 0);
-      await recover(life, { prospect, gone, isInTurns });
+      await recover(life, { prospect, gone, ...(isInTurns && { attendance: "in turns" }) });
       if (ticket !== undefined)
         await assert.rejects(
           life.world.run(life.home(life.pick(life.devices)).checkTicket(ticket)),
@@ -202,6 +204,17 @@ const loseNone: Plan = (life, view) => {
   return () => recover(life, { prospect, gone: [] });
 };
 
+/** One device is lost, or all. Nobody but the new device need be open when the cooldown ends. */
+const loseAndVisit: Plan = (life, view) => {
+  const gone = life.varies(0.4) ? life.devices : [life.pick(life.devices)];
+  const prospect = prospectAfter(life, view, gone);
+  if (prospect === undefined) return undefined;
+  return async () => {
+    await strike(life, gone, prospect.isPromised ? 0.15 : 0);
+    await recover(life, { prospect, gone, attendance: "by visits" });
+  };
+};
+
 export const disasters = {
   cancelRecovery,
   lost: { weight: 4, plan: loseSome("lost") },
@@ -209,6 +222,7 @@ export const disasters = {
   recoverSome: { weight: 2, plan: loseSome("recover") },
   recoverNone: { weight: 1, plan: loseNone },
   recoverAll: { weight: 2, plan: loseAll() },
+  recoverByVisits: { weight: 2, isUndisturbed: true, plan: loseAndVisit },
   recoverAfterReplacing: { weight: 3, isUndisturbed: true, plan: replaceAndLoseAll },
   recoverInTurns: { weight: 1, isUndisturbed: true, plan: loseAll({ isInTurns: true }) },
   // Scripted lives only: the guardians' own copies are all that is left.

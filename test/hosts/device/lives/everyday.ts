@@ -11,7 +11,7 @@ import type { Call } from "./calls.ts";
 import type { Life, Operation } from "./life.ts";
 import { allOf, holdersOf, shares, votes } from "./prediction.ts";
 
-const until = 2 ** 40;
+const until = 4e9;
 const LARGEST_RANGE = 2 ** 20;
 
 /** Sometimes a call waits for hours instead of seconds. */

@@ -4,6 +4,8 @@ import type { Verdict } from "../../../../dsl/index.ts";
 import { DAY, HOUR } from "../world/world.ts";
 import type { Fault, FaultKind, Life } from "./life.ts";
 
+type SuddenFault = Exclude<FaultKind, "closes">;
+
 /** Returns how to end the fault. */
 type Start = (life: Life, id: string) => () => unknown;
 
@@ -30,7 +32,7 @@ function restarting(life: Life, id: string): () => Promise<void> {
   };
 }
 
-const starts: Readonly<Record<FaultKind, Start>> = {
+const starts: Readonly<Record<SuddenFault, Start>> = {
   refuses: (life, id) =>
     answerWith(life, id, async () => {
       life.model.hasRefused = true;
@@ -62,7 +64,7 @@ const starts: Readonly<Record<FaultKind, Start>> = {
   },
 };
 
-const KINDS: readonly FaultKind[] = [
+const KINDS: readonly SuddenFault[] = [
   "refuses",
   "answers late",
   "is offline",
@@ -77,7 +79,22 @@ export function injectFault(life: Life): void {
   const duration = kind === "cancels" ? 5 : life.pick([5, 20, 100, HOUR, 3 * DAY]);
   life.note(`fault for ${duration} epochs: ${kind === "cancels" ? "the caller" : id} ${kind}`);
   const end = starts[kind](life, id);
-  const fault: Fault = { id, kind, isOver: false, ended: life.world.sleep(duration).then(end) };
+  addFault(life, id, kind, life.world.sleep(duration).then(end));
+}
+
+/** Any subset of the members closes during the next operation, some past a lease, an expiry or the relay's retention. */
+export function injectClosings(life: Life): void {
+  for (const id of life.healthy.filter(() => life.chance.happens(0.45))) {
+    const duration = life.pick([5, 100, HOUR, 3 * DAY, 22 * DAY, 35 * DAY]);
+    life.note(`fault for ${duration} epochs: ${id} will close`);
+    const closed = life.closeSoon(id, life.pick([1, 3, 10]));
+    const ended = closed.then(() => life.world.sleep(duration)).then(restarting(life, id));
+    addFault(life, id, "closes", ended);
+  }
+}
+
+function addFault(life: Life, id: string, kind: FaultKind, ended: Promise<unknown>): void {
+  const fault: Fault = { id, kind, isOver: false, ended };
   // `clearEndedFaults` reports a failure.
   void Promise.allSettled([fault.ended]).then(() => (fault.isOver = true));
   life.faults.add(fault);
@@ -95,6 +112,6 @@ export async function clearEndedFaults(life: Life): Promise<void> {
 
 /** The owner waits, and tries again later. */
 export async function outlastFaults(life: Life): Promise<void> {
-  await life.world.until(() => [...life.faults].every(({ isOver }) => isOver));
+  await life.world.until(() => [...life.faults].every(({ isOver }) => isOver), 40 * DAY);
   await clearEndedFaults(life);
 }

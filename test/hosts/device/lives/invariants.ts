@@ -58,13 +58,16 @@ async function divergence(life: Life, isTogether: boolean): Promise<string | und
   life.remember();
   for (const { id } of life.constitution.former) if (life.machines.has(id)) life.lose(id);
   life.model.dropUnreadable();
+  await checkRecoverable(life);
   await adoptWhereAdvised(life);
   await acceptWhereAdvised(life);
   const reference = life.callers.find((id) => life.healthy.includes(id));
   if (reference === undefined) return isTogether ? "no device is up to date" : undefined;
   const keysIn = ({ keys }: HomeStatus): string =>
     JSON.stringify(keys.map((key) => ({ ...key, hasShare: undefined })));
-  const expected = keysIn(await life.home(reference).status());
+  const verdictsIn = ({ recoveries }: HomeStatus): string =>
+    JSON.stringify(recoveries.map(({ session, state }) => `${session} ${state}`));
+  const expected = await life.home(reference).status();
   for (const id of life.healthy) {
     const status = await life.home(id).status();
     const { pending, restoring, losses } = status;
@@ -76,9 +79,41 @@ async function divergence(life: Life, isTogether: boolean): Promise<string | und
     if (pending.length > 0) return `${id} has pending work: ${JSON.stringify(pending)}`;
     const behind = status.guardians.find(({ behindSince }) => behindSince !== undefined);
     if (behind !== undefined) return `${id} says that ${behind.id} is behind`;
-    if (keysIn(status) !== expected) return `${id} sees ${keysIn(status)}, not ${expected}`;
+    for (const read of [keysIn, verdictsIn])
+      if (read(status) !== read(expected))
+        return `${id} sees ${read(status)}, not ${read(expected)}`;
   }
   return undefined;
+}
+
+/** A member that says `recoverable` has not been left behind, and the guardians that it counts have their shares. */
+async function checkRecoverable(life: Life): Promise<void> {
+  for (const id of life.healthy) {
+    const { recoverable, keys, pending } = await life.home(id).status();
+    if (!recoverable) continue;
+    assert(
+      pending.every(({ kind }) => kind !== "membership"),
+      `${id} says recoverable, but the account has continued without it`,
+    );
+    for (const { keyset, guardians } of life.isCurrent(id) ? keys : []) {
+      const held = await Promise.all(
+        (guardians?.members ?? []).map((guardian) => mayHoldShare(life, guardian, keyset)),
+      );
+      assert(
+        held.filter(Boolean).length >= (guardians?.threshold ?? 0),
+        `${id} says recoverable, but too few guardians hold ${keyset}`,
+      );
+    }
+  }
+}
+
+/** The folder of a closed guardian cannot be read. A recovery puts those to the test. */
+async function mayHoldShare(life: Life, guardian: string, keyset: string): Promise<boolean> {
+  if (!life.healthy.includes(guardian)) return life.machines.has(guardian);
+  const key = life.constitution.keys.find((one) => one.keyset === keyset);
+  return (await life.home(guardian).account.shares.all()).some(
+    ({ publicPackage }) => toHex(publicPackage.groupKey) === (key && toHex(key.groupKey)),
+  );
 }
 
 /** No two devices ever adopt different constitutions at one height. */

@@ -8,7 +8,7 @@ import { checkout } from "../../../fixtures/protocols/checkout/generated/checkou
 import type { Constitution } from "../../../../runtime/index.ts";
 import { Chance } from "../../../../runtime/simulator/world/chance.ts";
 import type { Backup } from "../world/disk.ts";
-import { World } from "../world/world.ts";
+import { DAY, HOUR, World } from "../world/world.ts";
 import { App } from "./documents/app.ts";
 import { Model } from "./model.ts";
 
@@ -25,8 +25,10 @@ export interface Operation {
   readonly weight: number;
   /** Chooses the arguments. Returns nothing if the account's state does not allow the operation. */
   readonly plan: Plan;
-  /** The operation brings its own faults, so none is drawn for it. */
+  /** The operation brings its own faults, so only closings are drawn for it. */
   readonly isUndisturbed?: true;
+  /** The operation decides when the member that it is about closes, so it chooses one without a drawn closing. */
+  readonly closesOwnSubject?: true;
 }
 
 export type FaultKind =
@@ -35,6 +37,7 @@ export type FaultKind =
   | "is offline"
   | "is off"
   | "crashes"
+  | "closes"
   | "cancels";
 
 export interface Fault {
@@ -98,8 +101,8 @@ export class Life {
 
   constructor(seed: number, { isScripted = false, hasDocuments = false }) {
     [this.#isScripted, this.hasDocuments] = [isScripted, hasDocuments];
-    this.world = new World(seed);
     this.chance = new Chance(seed, "life");
+    this.world = new World(seed, { cooldown: (this.varies(0.5) ? this.pick([1, 3, 7]) : 2) * DAY });
     this.#start = this.world.clock.now;
   }
 
@@ -161,6 +164,12 @@ export class Life {
     return this.machines.get(id)?.home?.constitution.hash === this.constitution.hash;
   }
 
+  /** Whether a drawn fault keeps the member from verifying a change. A restored one lacks the channel keys of the proofs. */
+  lacksProof(id: string): boolean {
+    const { overrides, wasRestored, hasLostProof } = this.machine(id);
+    return overrides < this.model.overrides || wasRestored === true || hasLostProof === true;
+  }
+
   machine(id: string): Machine {
     return this.machines.get(id) ?? assert.fail(`${id} is a member, but nobody has that device`);
   }
@@ -204,6 +213,16 @@ export class Life {
     return `${this.pick(["a", "m", "z"])}-${kind}${(this.#names += 1)}`;
   }
 
+  /** Names a machine and sets its clock. Guardians vote on no lease, so their clocks may differ more. */
+  newMachine(kind: string): string {
+    const id = this.newName(kind);
+    if (!this.varies(0.5)) return id;
+    const epochs = this.pick([-1, 1]) * this.pick([2, 30, kind === "guardian" ? HOUR : 40]);
+    this.note(`${id}: clock ${epochs} epochs ahead`);
+    this.world.skew(id, epochs);
+    return id;
+  }
+
   note(text: string): void {
     const epochs = this.world.clock.now - this.#start;
     this.log.push(`[${Math.floor(epochs / 86_400)}d ${epochs % 86_400}s] ${text}`);
@@ -217,6 +236,36 @@ export class Life {
     const machine = this.machines.get(id) ?? { overrides: this.model.overrides };
     const home = await this.#launch(id, machine, options);
     this.machines.set(id, Object.assign(machine, { home, awayUntil: undefined }));
+  }
+
+  /**
+   * The application is closed or killed between two steps: after a drawn number of ledger events, or after so many epochs
+   * at the latest. It does not drive the world.
+   */
+  async closeSoon(id: string, epochs: number): Promise<void> {
+    const [device, home] = [this.world.device(id), this.home(id)];
+    let left = this.chance.below(this.pick([4, 10, 25, 80]));
+    await new Promise<void>((resolve) => {
+      home.account.agent.ledger.subscribe(() => left-- === 0 && resolve());
+      void this.world.sleep(epochs).then(resolve);
+    });
+    if (device.home !== home) return;
+    const isKilled = epochs > 0 && this.varies(0.25);
+    this.note(`  ${id} ${isKilled ? "is killed" : "closes"}`);
+    this.remember();
+    if (isKilled) return this.world.crash(id);
+    device.home = undefined;
+    await home.close();
+    const { height, voters } = home.constitution;
+    if (height > this.constitution.height && voters.some((voter) => voter.id === id))
+      this.remember(home.constitution);
+  }
+
+  /** Sometimes the application is closed between two of its next steps, and started again. It does not drive the world. */
+  async interrupt(id: string): Promise<void> {
+    if (!this.varies(0.3)) return;
+    await this.closeSoon(id, this.pick([1, 3, 10]));
+    await this.start(id);
   }
 
   /** Starts the application on a lost machine, which stays lost to the owner. */

@@ -56,6 +56,8 @@ export class Prediction {
   readonly #isCallerOffline: boolean;
   /** The members that keep a quorum from being reached. */
   readonly blockers: readonly string[];
+  /** Whether a drawn fault or absence can make the call fail. Being behind without one is no cause. */
+  readonly hasCause: boolean;
 
   constructor(life: Life, caller: string, terms: Terms) {
     const { needs = [], wants = [], ifAbsent = ["Timeout"], ifRefused } = terms;
@@ -66,6 +68,11 @@ export class Prediction {
     this.blockers = [...needs, ...wants, ...own]
       .filter(({ among, count }) => among.filter((id) => !this.#troubles.has(id)).length < count)
       .flatMap(({ among }) => among.filter((id) => this.#troubles.has(id)));
+    this.hasCause =
+      life.hasFault(caller) ||
+      life.model.isChanging ||
+      [...life.faults].some(({ kind }) => kind === "cancels") ||
+      this.blockers.some((id) => this.#troubles.get(id) !== "is behind" || life.lacksProof(id));
     const codes = this.blockers.flatMap((id): readonly Code[] => {
       const trouble = this.#troubles.get(id);
       if (trouble === "refuses")

@@ -4,8 +4,8 @@ import type { HomeStatus, KeyStatus } from "../../../../hosts/device/index.ts";
 import { ProtocolError } from "../../../../dsl/index.ts";
 import { checkReceipt, makeReceipt } from "../../../../runtime/index.ts";
 import { DAY, HOUR } from "../world/world.ts";
-import { inTurns, summon } from "./absences.ts";
-import { attempt, insist } from "./calls.ts";
+import { inTurns, leave, summon } from "./absences.ts";
+import { attempt, insist, requireCause } from "./calls.ts";
 import type { Call } from "./calls.ts";
 import { replacing } from "./changes.ts";
 import { checkReturned } from "./documents/editing.ts";
@@ -14,6 +14,7 @@ import { outlastFaults } from "./faults.ts";
 import { checkSecretsOn } from "./invariants.ts";
 import type { Life, Operation } from "./life.ts";
 import { allOf, holdersOf } from "./prediction.ts";
+import { FOLLOW_UPS, openBriefly, visitUntilOver } from "./visits.ts";
 
 /** What a recovery must bring back, going by one device's status at the moment of the loss. */
 export interface Prospect {
@@ -63,8 +64,11 @@ export function prospectOf(life: Life, witness: string, status: HomeStatus): Pro
 interface Recovery {
   readonly prospect: Prospect;
   readonly gone: readonly string[];
-  readonly isInTurns?: boolean;
+  readonly attendance?: Attendance;
 }
+
+/** The helpers stay online, are online one at a time, or close the application until they are asked again. */
+type Attendance = "together" | "in turns" | "by visits";
 
 /** Follows the advice of a guardian that has not followed the removal of a lost device yet. */
 async function followLosses(life: Life, sponsor: string): Promise<void> {
@@ -73,14 +77,14 @@ async function followLosses(life: Life, sponsor: string): Promise<void> {
       await insist(life, { on: sponsor, what: `lost ${lost}`, run: (home) => home.lost(lost) });
 }
 
-function recovering(life: Life, id: string, { prospect, gone, isInTurns }: Recovery): Call<void> {
+function recovering(life: Life, id: string, { prospect, gone, attendance }: Recovery): Call<void> {
   const { guardians, isContested } = prospect;
   const survivors = life.devices.filter((device) => !gone.includes(device));
   const lost = survivors.length === 0 && life.chance.happens(0.5) ? undefined : gone;
   let hasJoined = false;
   return {
     on: guardians[0] ?? assert.fail("status() says recoverable without guardians"),
-    what: `recover ${JSON.stringify(lost)} on ${id} with ${guardians.join()}${isInTurns === true ? " in turns" : ""}`,
+    what: `recover ${JSON.stringify(lost)} on ${id} with ${guardians.join()} ${attendance}`,
     wants: [allOf([...guardians, ...survivors])],
     ifRefused: ["Aborted", "NotAdmitted"],
     mayFail: isContested ? ["Aborted"] : [],
@@ -96,7 +100,9 @@ function recovering(life: Life, id: string, { prospect, gone, isInTurns }: Recov
       });
       await life.start(id);
       hasJoined = true;
-      await (isInTurns === true ? inTurns(life, guardians, DAY / 2, recovered) : recovered);
+      if (attendance === "by visits") void openBriefly(life, life.open);
+      if (attendance === "together") await recovered;
+      if (attendance === "in turns") await inTurns(life, guardians, DAY / 2, recovered);
     },
   };
 }
@@ -105,9 +111,7 @@ function recovering(life: Life, id: string, { prospect, gone, isInTurns }: Recov
 async function awaitRecovery(life: Life, id: string): Promise<void> {
   for (let days = 0; days < 30; days += 1) {
     const { recoveries, pending } = await life.home(id).status();
-    const work = pending.filter(({ kind }) =>
-      ["restore", "reshare", "session-epoch"].includes(kind),
-    );
+    const work = pending.filter(({ kind }) => FOLLOW_UPS.includes(kind));
     if (work.length === 0 && recoveries.every(({ state }) => state !== "open")) return;
     const awaited = new Set(work.flatMap(({ waitingFor }) => waitingFor));
     await summon(
@@ -118,22 +122,30 @@ async function awaitRecovery(life: Life, id: string): Promise<void> {
   }
 }
 
-/** Recovers on a new device. After a failure, the owner looks at the sponsor's status and tries again. */
+/** Recovers on a new device. After a failure that the life has drawn, the owner looks at the sponsor's status and tries again. */
 export async function recover(life: Life, recovery: Recovery): Promise<void> {
   const { prospect, gone } = recovery;
-  const id = life.newName("new");
-  const request = recovering(life, id, recovery);
-  const remaining = life.devices.filter((device) => !gone.includes(device)).length + 1;
+  const id = life.newMachine("new");
+  const { attendance = life.faults.size === 0 && life.varies(0.6) ? "by visits" : "together" } =
+    recovery;
+  const request = recovering(life, id, { ...recovery, attendance });
+  const survivors = life.devices.filter((device) => !gone.includes(device));
   for (const { keyset } of life.constitution.keys)
-    life.model.allowThreshold(keyset, "devices", remaining);
+    life.model.allowThreshold(keyset, "devices", survivors.length + 1);
   life.note(`status() ${prospect.isPromised ? "said recoverable" : "waited for the guardians"}`);
   await summon(life, prospect.guardians);
-  if (recovery.isInTurns === true) await outlastFaults(life);
+  if (attendance !== "together") await outlastFaults(life);
   for (let tries = 1; !life.devices.includes(id); tries += 1) {
     assert(tries <= 3, "the recovery fails although the owner follows the advice");
     if (life.open.includes(id)) await life.world.close(id);
     if (life.open.includes(request.on)) await followLosses(life, request.on);
-    if ("value" in (await attempt(life, request, true))) break;
+    const outcome = await attempt(life, request, true);
+    if ("value" in outcome) {
+      if (attendance !== "by visits") break;
+      await visitUntilOver(life, id, [...prospect.guardians, ...survivors]);
+      if (life.devices.includes(id)) break;
+      await summon(life, prospect.guardians);
+    } else requireCause(request, outcome);
     await outlastFaults(life);
     await awaitRecovery(life, request.on);
     if (life.devices.includes(id)) await awaitRecovery(life, id);
@@ -142,7 +154,7 @@ export async function recover(life: Life, recovery: Recovery): Promise<void> {
   for (const { readers } of prospect.secrets) readers.add(id);
   life.model.dropUnreadable();
   await checkRecovered(life, id, prospect);
-  if (recovery.isInTurns === true) life.world.online(...prospect.guardians);
+  if (attendance === "in turns") life.world.online(...prospect.guardians);
 }
 
 /** Every entrusted key, secret and document is back, and counters and locks continue. */
@@ -200,6 +212,7 @@ export async function checkNumbers(life: Life, id: string): Promise<void> {
 export const cancelRecovery: Operation = {
   weight: 1,
   isUndisturbed: true,
+  closesOwnSubject: true,
   plan: (life, { status }) => {
     const sponsors = status.keys
       .flatMap(({ guardians, recoverable }) => (recoverable ? (guardians?.members ?? []) : []))
@@ -210,8 +223,13 @@ export const cancelRecovery: Operation = {
       const [home, id] = [life.home(life.pick(sponsors)), life.newName("stray")];
       life.note(`${home.id}: recover on ${id}, and cancelRecovery`);
       const { recovered } = await world.recover(home.id, id);
-      await world.pass(life.pick([5, HOUR, DAY]));
-      await world.run(home.cancelRecovery());
+      const sleepers = life.healthy.filter((one) => one !== home.id && life.varies(0.4));
+      await world.pass(life.pick([0, 5]));
+      await leave(life, sleepers);
+      await world.pass(life.pick([5, HOUR, DAY / 2]));
+      await world.run(life.interrupt(home.id));
+      await world.run(life.home(home.id).cancelRecovery());
+      await world.run(life.interrupt(home.id));
       await assert.rejects(world.run(recovered, 60), (error) => {
         return error instanceof ProtocolError && error.code === "Aborted";
       });

@@ -90,7 +90,8 @@ async function restore(life: Life, id: string, copy: Copy, prospect?: Prospect):
   model.documents.forgetDevice(id);
   if (model.lock?.holder === id) model.lock = undefined;
   if (isOffline) world.offline(id);
-  await world.run(life.start(id, copy === "a disk image, declared" ? { restored: true } : {}));
+  const started = life.start(id, copy === "a disk image, declared" ? { restored: true } : {});
+  await world.run(started.then(() => life.interrupt(id)));
   if (isOffline) await useOffline(life, id);
   world.online(id);
   await catchUp(life, id);
@@ -144,5 +145,5 @@ const planRestore: Plan = (life, { all }) => {
 
 export const restores = {
   backup: { weight: 2, isUndisturbed: true, plan: (life) => () => backUpAll(life) },
-  restore: { weight: 5, isUndisturbed: true, plan: planRestore },
+  restore: { weight: 5, isUndisturbed: true, closesOwnSubject: true, plan: planRestore },
 } satisfies Record<string, Operation>;

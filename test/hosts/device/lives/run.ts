@@ -11,7 +11,7 @@ import { compareDocuments, documentOperations } from "./documents/operations.ts"
 import { watchDocuments } from "./documents/invariants.ts";
 import { withAccount } from "./documents/with-account.ts";
 import { everyday } from "./everyday.ts";
-import { clearEndedFaults, injectFault, outlastFaults } from "./faults.ts";
+import { clearEndedFaults, injectClosings, injectFault, outlastFaults } from "./faults.ts";
 import { check } from "./invariants.ts";
 import { Life } from "./life.ts";
 import type { Operation, View } from "./life.ts";
@@ -28,15 +28,13 @@ function weighted(table: Readonly<Record<string, Operation>>): readonly Operatio
   );
 }
 
-/** Sets up an account and draws operations and faults. Often all devices are lost at the end. Then everybody meets. */
+/** Sets up an account and draws operations and faults. It often ends with a recovery. Then everybody meets. */
 export function randomLife(
   seed: number,
   length: number,
   { hasDocuments = true } = {},
 ): Promise<readonly string[]> {
-  // A story pins a seed without documents, whose draws a further operation would shift.
-  const { recoverAfterReplacing: _, ...pinned } = ofAccount;
-  const choices = weighted(hasDocuments ? operations : pinned);
+  const choices = weighted(hasDocuments ? operations : ofAccount);
   return live(new Life(seed, { hasDocuments }), async (life) => {
     for (let more = life.pick([0, 0, 0, 0, 1, 1, 1, 1, 2, 2, 2, 3, 3, 4, 5]); more > 0; more -= 1)
       await perform(life, operations.addDevice);
@@ -55,16 +53,22 @@ export function randomLife(
         await perform(life, operations[name]);
     for (let done = 0; done < length;) {
       const operation = life.pick(choices);
-      if (await perform(life, operation, 0.35)) done += stepsFor(life, operation);
+      if (await perform(life, operation, 0.3)) done += stepsFor(life, operation);
     }
-    if (life.chance.happens(0.6)) await perform(life, operations.recoverAll);
-    if (hasDocuments && life.chance.happens(0.5)) await perform(life, operations.useRemovedDevice);
-    await reunite(life);
-    await prepare(life);
-    for (const id of hasDocuments ? life.devices : []) life.app(id);
-    await check(life);
-    if (hasDocuments) await compareDocuments(life);
+    if (life.chance.happens(0.7)) await perform(life, operations.recoverByVisits);
+    await meetAgain(life);
   });
+}
+
+/** Everybody comes by and agrees. A removed device then reads nothing that the others write. */
+async function meetAgain(life: Life): Promise<void> {
+  await reunite(life);
+  await prepare(life);
+  for (const id of life.hasDocuments ? life.devices : []) life.app(id);
+  await check(life);
+  if (!life.hasDocuments) return;
+  await perform(life, operations.useRemovedDevice);
+  await compareDocuments(life);
 }
 
 /** Disasters and large accounts take much longer to simulate, so they use up more of a life. */
@@ -97,12 +101,17 @@ export function scriptedLife(
 
 /** Returns whether the operation was possible. */
 async function perform(life: Life, operation: Operation, faultRate = 0): Promise<boolean> {
-  const run = operation.plan(life, await prepare(life));
+  const view = await prepare(life);
+  let run = operation.plan(life, view);
   if (run === undefined) return false;
   if (operation.isUndisturbed !== true && life.chance.happens(faultRate)) injectFault(life);
+  if (life.varies(faultRate)) {
+    injectClosings(life);
+    if (operation.closesOwnSubject === true) run = operation.plan(life, view);
+  }
   const isOnDocuments = Object.values<Operation>(documentOperations).includes(operation);
   const editing = life.hasDocuments && !isOnDocuments ? editMeanwhile(life) : undefined;
-  await run();
+  await run?.();
   if (editing !== undefined) await life.world.run(editing);
   await clearEndedFaults(life);
   await check(life);
@@ -131,7 +140,7 @@ async function live(life: Life, body: (life: Life) => Promise<void>): Promise<re
   const { world, log } = life;
   if (life.hasDocuments) watchDocuments(life);
   try {
-    const id = life.newName("device");
+    const id = life.newMachine("device");
     await world.run(createAccount(world.device(id).options(), id, `ws://${life.relayHost}`));
     await world.run(life.start(id));
     await body(life);

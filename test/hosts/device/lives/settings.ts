@@ -14,6 +14,7 @@ async function setPassphrase(life: Life, id: string): Promise<void> {
   life.note(`${id}: setPassphrase ${passphrase ?? null}`);
   await life.world.run(life.home(id).setPassphrase(passphrase ?? null));
   machine.passphrase = passphrase;
+  await life.world.run(life.interrupt(id));
 }
 
 /** The earlier relays keep running. */
@@ -36,9 +37,10 @@ async function setRetention(life: Life, retention: number): Promise<void> {
   life.note(`restart the devices with a retention of ${retention} epochs`);
   life.remember();
   life.retention = retention;
-  for (const id of life.devices.filter((device) => life.open.includes(device))) {
+  for (const id of life.devices) {
+    if (!life.open.includes(id)) continue;
     await life.world.close(id);
-    await life.world.run(life.start(id));
+    await life.world.run(life.start(id).then(() => life.interrupt(id)));
   }
   await life.world.pass(40);
 }
@@ -77,6 +79,7 @@ function onMember(weight: number, run: (life: Life, id: string) => Promise<void>
   return {
     weight,
     isUndisturbed: true,
+    closesOwnSubject: true,
     plan: (life) =>
       life.healthy.length === 0 ? undefined : () => run(life, life.pick(life.healthy)),
   };

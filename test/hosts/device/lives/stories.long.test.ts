@@ -1,6 +1,10 @@
 /** Short lives that random ones seldom draw. */
-import { expect, it } from "vitest";
-import { randomLife, scriptedLife } from "./run.ts";
+import { afterEach, expect, it, vi } from "vitest";
+import * as nested from "../../../../hosts/device/account/nested-resharing.ts";
+import * as write from "../../../../runtime/session/send/write.ts";
+import { scriptedLife } from "./run.ts";
+
+afterEach(() => void vi.restoreAllMocks());
 
 it.each([
   [2, ["addGuardian", "makeKey", "entrust", "backup", "recoverAll", "recoverAll", "restore"]],
@@ -9,8 +13,12 @@ it.each([
   expect(await scriptedLife(seed, script)).toContainEqual(expect.stringMatching(/restore/));
 });
 
-it("shows an invitation that waits for the inviting user", async () => {
-  expect(await randomLife(360_131, 12, { hasDocuments: false })).toContainEqual(
-    expect.stringMatching(/waits: .*"join"/),
-  );
+it("fails a life in which the verdict on a recovery depends on who opened its resharing", async () => {
+  const script = ["addDevice", "addGuardian", "makeKey", "entrust", "recoverByVisits"] as const;
+  // As in version 0.3, only the new device writes the opening record.
+  vi.spyOn(write, "announceCall").mockImplementation(write.announce);
+  vi.spyOn(write, "writeOpening").mockReturnValue();
+  await scriptedLife(1, script);
+  vi.spyOn(nested, "includeResharing").mockReturnValue();
+  await expect(scriptedLife(1, script)).rejects.toThrow(/^.*the recovery does not end/);
 });

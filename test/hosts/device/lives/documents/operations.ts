@@ -71,11 +71,12 @@ async function rollBackRelay(life: Life, id: string, isWiped = false): Promise<v
   if (isWiped) world.relay.wipe(relayHost);
   else restore();
   noteRelayLoss(life);
+  if (life.open.includes(id)) await world.run(life.interrupt(id));
   await world.pass(40);
 }
 
 async function editBesideRemoved(life: Life, removed: string): Promise<void> {
-  await edit(life, life.pick(healthyDevices(life)));
+  for (const id of healthyDevices(life)) await edit(life, id);
   await useRemovedDevice(life, removed);
 }
 
@@ -102,7 +103,9 @@ function on(
     const ids = candidates(life);
     return ids.length === 0 ? undefined : () => run(life, life.pick(ids));
   };
-  return candidates === openDevices ? { weight, plan } : { weight, plan, isUndisturbed: true };
+  return candidates === openDevices
+    ? { weight, plan }
+    : { weight, plan, isUndisturbed: true, closesOwnSubject: true };
 }
 
 /** With or without a fault, and up to date or not. */

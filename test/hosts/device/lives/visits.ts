@@ -1,0 +1,87 @@
+/** A recovery among people who open the application for a moment, when the new device's status names them. */
+import assert from "node:assert/strict";
+import { DAY, HOUR } from "../world/world.ts";
+import type { Life } from "./life.ts";
+
+/** The kinds of pending work that a recovery leaves. */
+export const FOLLOW_UPS: readonly string[] = ["restore", "reshare", "session-epoch"];
+/** Epochs for which a visitor keeps the application open. */
+const VISIT = 45;
+
+async function open(life: Life, id: string): Promise<void> {
+  if (life.open.includes(id)) return;
+  life.note(`  ${id} opens`);
+  await life.start(id);
+}
+
+async function close(life: Life, id: string, epochs: number): Promise<void> {
+  await life.closeSoon(id, epochs);
+  life.machine(id).awayUntil = life.world.clock.now + 40 * DAY;
+}
+
+/** Some close again between two steps. It does not drive the world. */
+export async function openBriefly(life: Life, ids: readonly string[]): Promise<void> {
+  await Promise.all(
+    ids.map(async (id) => {
+      await open(life, id);
+      if (life.varies(0.3)) await close(life, id, 10);
+    }),
+  );
+}
+
+async function visit(life: Life, ids: readonly string[]): Promise<void> {
+  await life.world.run(openBriefly(life, ids));
+  await life.world.pass(VISIT);
+}
+
+/**
+ * Continues a recovery that the new device has just joined, until it is complete or has failed. It may fail only if
+ * everybody has forgotten it past its expiry.
+ *
+ * @param helpers the guardians and surviving devices that come when they are asked
+ */
+export async function visitUntilOver(
+  life: Life,
+  id: string,
+  helpers: readonly string[],
+): Promise<void> {
+  const { world } = life;
+  const forgottenAt = life.varies(0.2) ? life.chance.below(7) : Infinity;
+  await world.pass(15);
+  const awake = life.open.filter((one) => (one === id ? !life.varies(0.4) : life.varies(0.2)));
+  const closeOthers = async (): Promise<void> => {
+    for (const one of life.open) if (!awake.includes(one)) await world.run(close(life, one, 0));
+  };
+  let cooldowns = 0;
+  await closeOthers();
+  for (let round = 0; round < 30; round += 1) {
+    await world.pass(round === forgottenAt ? life.pick([22, 35]) * DAY : life.pick([1, 8]) * HOUR);
+    await world.run(openBriefly(life, [id]));
+    await world.run(open(life, id));
+    await world.pass(20);
+    const { recoveries, pending } = await life.home(id).status();
+    const { state, waitingFor = [] } = recoveries.findLast(({ add }) => add.includes(id)) ?? {};
+    const work = pending.filter(({ kind }) => [...FOLLOW_UPS, "rewrap"].includes(kind));
+    life.note(`  ${id} says ${state}, waiting for [${waitingFor.join()}] ${JSON.stringify(work)}`);
+    if (state === "failed" || state === undefined)
+      return assert(round >= forgottenAt, "the recovery fails although everybody comes when asked");
+    if (state === "adopted" && work.every(({ kind }) => kind === "rewrap")) return;
+    const named = state === "open" ? waitingFor : work.flatMap((one) => one.waitingFor);
+    const coming = helpers.filter((one) => named.includes(one));
+    if (state === "open" && named.length === 0) {
+      assert((cooldowns += 1) === 1, "the cooldown is over, and the status names nobody");
+      await closeOthers();
+      await world.pass(world.cooldown);
+    }
+    // The owner has the devices at hand together. Each guardian comes alone.
+    const devices = coming.filter((one) => !life.guardians.includes(one));
+    if (devices.length > 0) await visit(life, [id, ...devices]);
+    const others = [...life.machines.keys()].filter(() => life.varies(0.08));
+    for (const visitor of [...coming.filter((one) => !devices.includes(one)), ...others]) {
+      await closeOthers();
+      await visit(life, [visitor]);
+    }
+    await closeOthers();
+  }
+  assert.fail("the recovery does not end although everybody comes when asked");
+}
