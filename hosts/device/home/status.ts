@@ -53,15 +53,16 @@ export function statusOf(open: OpenDevice, losses: Losses, status: AccountStatus
   const { members, quorum } = ledger.state.constitution;
   const online = new Set([device.id, ...network.connected]);
   const documents = custodyOf(open).status();
+  const membership = pendingMembership(open);
+  // A member that the account has continued without cannot know what the guardians hold now.
+  const isCurrent =
+    membership.length === 0 &&
+    ledger.state.member(device.id) !== undefined &&
+    losses.status().every(({ confirmed }) => !confirmed);
   return {
     ...status,
-    recoverable: status.recoverable && !documents.isAtRisk,
-    pending: [
-      ...status.pending,
-      ...losses.pending(),
-      ...pendingMembership(open),
-      ...documents.pending,
-    ],
+    recoverable: status.recoverable && isCurrent && !documents.isAtRisk,
+    pending: [...status.pending, ...losses.pending(), ...membership, ...documents.pending],
     members: members.map(({ id, kind }) => ({
       id,
       kind,
