@@ -66,8 +66,8 @@ function statusLines(status: HomeStatus): readonly string[] {
     ...status.pending.map(({ kind, subject, waitingFor, error }) =>
       `Pending: ${kind} ${subject}${waiting(waitingFor)}. ${error ?? ""}`.trim(),
     ),
-    ...status.recoveries.flatMap(({ add, state, waitingFor, refusals = [] }) => [
-      `Recovery to ${add.join(", ")}: ${state}${state === "open" && waitingFor.length === 0 ? ", in its cooldown" : waiting(waitingFor)}`,
+    ...status.recoveries.flatMap(({ add, state, waitingFor, cooldownEndsAt, refusals = [] }) => [
+      `Recovery to ${add.join(", ")}: ${state}${cooldownEndsAt !== undefined && waitingFor.length === 0 ? `, in its cooldown until ${new Date(cooldownEndsAt * 1000).toUTCString()}` : waiting(waitingFor)}`,
       ...refusals.map(({ guardian, why }) => `  ${guardian}: ${why}`),
     ]),
     ...status.losses.map(lossLine),
