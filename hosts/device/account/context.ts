@@ -29,6 +29,8 @@ export interface AccountContext extends AccountDeviceOptions {
     beforeLeaving?: ((leaving: Leaving) => Promise<void>) | undefined;
     /** The epoch at which this device was opened with another relay, until the ledger shows that. */
     unrecordedSwitch?: () => number | undefined;
+    /** Whether the account has a relay that this device is disconnected from, or still loading. */
+    isRelayUnread?: () => boolean;
   };
   /** Fires when the device closes. */
   readonly signal: AbortSignal;

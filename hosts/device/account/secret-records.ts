@@ -12,7 +12,7 @@ export interface SecretRecords {
   readonly RetiresReplacedKeys: Readonly<Record<string, never>>;
   /** The author's long-term HPKE public key. */
   readonly RecipientKey: { readonly key: Uint8Array };
-  /** The author generated this data key. `generation` identifies the devices that had been removed by then. */
+  /** The author generated this data key. `generation` identifies the devices that had been removed by then, and the `KeyKind`. */
   readonly NewDataKey: { readonly id: string; readonly generation: string };
   readonly WrappedDataKey: {
     readonly id: string;

@@ -4,6 +4,7 @@ import { DEVICE_ID } from "../../../runtime/event/envelope.ts";
 import { accountRoster, keyFingerprint, makeMember, publicSide } from "../../../runtime/index.ts";
 import type { Device, TimeSource } from "../../../runtime/index.ts";
 import type { Disk, DiskAccess } from "../../../runtime/platform/files.ts";
+import { saveHandover } from "../account/secrets/data-keys.ts";
 import { refuseMissingRecords } from "../disk/damage.ts";
 import { keptDevice, renameDevice } from "../disk/kept-device.ts";
 import type { KeyStore } from "../disk/key-store.ts";
@@ -112,6 +113,7 @@ async function joinWithCode(
       const joined = await join(code, device, time, relayAccess(home, disk), home.signal);
       if (joined.roster.account !== recovering) requireEmpty(store, home);
       saveAccount(store, id, joined);
+      if (joined.dataKeys !== undefined) await saveHandover(device, joined.dataKeys);
       stampFolder(home, disk.files);
     } finally {
       unlock?.();

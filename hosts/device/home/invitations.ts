@@ -10,6 +10,7 @@ import { because } from "../../../runtime/membership/proposal-notes.ts";
 import { epochsOf } from "../../../runtime/time/durations.ts";
 import { nowOf } from "../../../runtime/time/time-source.ts";
 import { askWhileWanted } from "../account/asking.ts";
+import { voterIds } from "../account/calls.ts";
 import { partsOf } from "../account/device.ts";
 import { askPolicy } from "../account/policy.ts";
 import { invite } from "../network/invitation.ts";
@@ -208,6 +209,7 @@ export class DeviceInvitations {
       expires: Math.ceil(nowOf(time)) + epochs,
       access: relayAccess(options, storage.disk),
       roster: () => ledger.state.roster,
+      dataKeysFor: (id) => dataKeysFor(open, id),
       onError: options.onError,
     });
     this.#invitations.add(invitation);
@@ -215,6 +217,14 @@ export class DeviceInvitations {
     if (open.isClosed || signal?.aborted === true) await invitation.withdraw();
     return invitation;
   }
+}
+
+async function dataKeysFor(open: OpenDevice, id: string): Promise<Uint8Array | undefined> {
+  // The account reports a damaged key file.
+  const keys = await partsOf(open.account)
+    .dataKeys.handover()
+    .catch(() => undefined);
+  return voterIds(open).includes(id) ? keys : undefined;
 }
 
 /** @throws ProtocolError `Timeout` unless the device has read what the relay holds */

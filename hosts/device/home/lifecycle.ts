@@ -133,6 +133,7 @@ export class OpenDevice {
       const reports = {
         onProgress: () => {
           backlog.relay?.update();
+          if (open !== undefined) partsOf(open.account).rewrap.noteRelayProgress();
           open?.notify();
         },
         onPiece: () => backlog.relay?.notePiece(),
@@ -360,6 +361,9 @@ export class OpenDevice {
       onRoster: (roster) => void this.adopt(roster).catch(onError),
     });
     partsOf(account).reconciler.watch(() => this.activity.notify());
+    partsOf(account).hooks.isRelayUnread = () =>
+      this.storage.saved().place !== undefined &&
+      ["disconnected", "loading"].includes(this.relay?.state() ?? "loading");
     partsOf(account).dataKeys.onAdd = () => this.notify();
     partsOf(account).hooks.beforeLeaving = async (leaving) => this.beforeLeaving?.(leaving);
     partsOf(account).hooks.unrecordedSwitch = () => unrecordedSwitch(storage);

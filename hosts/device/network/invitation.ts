@@ -95,6 +95,8 @@ export interface Inviting {
   readonly relay: RelayConnection;
   readonly expires: number;
   readonly roster: () => AccountRoster;
+  /** The encoded data keys for a member that has been admitted, which then needs no other device to come online. */
+  readonly dataKeysFor: (id: string) => Promise<Uint8Array | undefined>;
   /** Has the account take the device in. */
   readonly admit: (
     member: Required<DeviceMember>,
@@ -217,7 +219,7 @@ function requireCapacity(roster: AccountRoster): void {
   });
 }
 
-interface Receiving extends Pick<Inviting, "device" | "relay" | "roster" | "time"> {
+interface Receiving extends Pick<Inviting, "device" | "relay" | "roster" | "time" | "dataKeysFor"> {
   readonly key: Uint8Array;
   /** The secret of the key. */
   readonly opening: Uint8Array;
@@ -232,11 +234,13 @@ async function receive(channel: Channel, receiving: Receiving): Promise<string> 
   const { card, secret, signature } = read(await open(opening, sealed), request);
   if (!signatures.verify(card.signingKey, signed(key, { card, secret }), signature))
     throw refused(`${card.id} sent an invalid signature for its keys`);
-  const say = (message: Answer): void => {
+  const say = (message: Answer, dataKeys?: Uint8Array): void => {
+    const before = dataKeys ? [keysChannel(secret, device).seal(dataKeys)] : [];
     const answered = new RelayChannel(secret, device.random).seal(encode(message));
-    channel.send(answered);
+    const send = (): void => [...before, answered].forEach((one) => channel.send(one));
+    send();
     // Whoever asks again has not heard it.
-    channel.onMessage(() => channel.send(answered));
+    channel.onMessage(send);
   };
   const gone = new AbortController();
   channel.onClose(() => gone.abort());
@@ -249,9 +253,15 @@ async function receive(channel: Channel, receiving: Receiving): Promise<string> 
     });
     throw error;
   }
+  const dataKeys = await receiving.dataKeysFor(card.id);
   const { url: _, ...channelSecret } = relay.place();
-  say({ joined: { roster: encodeRoster(roster()), ...channelSecret } });
+  say({ joined: { roster: encodeRoster(roster()), ...channelSecret } }, dataKeys);
   return card.id;
+}
+
+/** The data keys have a message of their own. Earlier releases skip one that they cannot open, but refuse an unknown field. */
+function keysChannel(secret: Uint8Array, { random }: Device): RelayChannel {
+  return new RelayChannel(labelled(`${INFO} data keys`, secret), random);
 }
 
 /** Whether the account has taken the device in, which may have gone off before it knew. */
@@ -266,6 +276,8 @@ function isMember({ id, signingKey, votingKey }: Card, { constitution }: Account
 export interface Joined {
   readonly roster: AccountRoster;
   readonly place: AccountPlace;
+  /** None for a guardian, in a recovery, or from an inviter of version 0.3 or earlier. */
+  readonly dataKeys: Uint8Array | undefined;
 }
 
 /**
@@ -312,8 +324,12 @@ export async function join(
   signal?.addEventListener("abort", cancel);
   if (signal?.aborted === true) cancel();
   try {
-    const { roster, ...secret } = await ask({ ...(await met), time }, meeting.roomKey, device);
-    return { roster: readRoster(roster), place: { url: meeting.url, ...secret } };
+    const { roster, dataKeys, ...secret } = await ask(
+      { ...(await met), time },
+      meeting.roomKey,
+      device,
+    );
+    return { roster: readRoster(roster), place: { url: meeting.url, ...secret }, dataKeys };
   } catch (error) {
     throw error instanceof ProtocolError && error.code === "Aborted" ? interrupted(signal) : error;
   } finally {
@@ -362,11 +378,16 @@ async function ask({ first, ...end }: Spoken & End, name: Uint8Array, device: De
   const sealed = await seal(letter);
   const relayChannel = new RelayChannel(asked.secret, random);
   let opened: Uint8Array | undefined;
+  let dataKeys: Uint8Array | undefined;
   // The other end may have said its first word again meanwhile.
-  while (opened === undefined) opened = relayChannel.open(await answerTo(sealed, end));
+  while (opened === undefined) {
+    const message = await answerTo(sealed, end);
+    dataKeys ??= keysChannel(asked.secret, device).open(message);
+    opened = relayChannel.open(message);
+  }
   const { joined, refusal = "it gave no reason" } = read(opened, answer);
   if (joined === undefined) throw refused(refusal);
-  return joined;
+  return { ...joined, dataKeys };
 }
 
 /** What a code says of the key of its invitation, and the secret of the relay channel where the two meet. */

@@ -6,7 +6,7 @@ import { onlineMembers } from "../context.ts";
 import type { KeyContext } from "../key-change/context.ts";
 import type { DueWork } from "../reconcile.ts";
 import { DataKeys } from "../secrets/data-keys.ts";
-import type { DataKey } from "../secrets/data-keys.ts";
+import type { DataKey, KeyKind } from "../secrets/data-keys.ts";
 import { EscrowSteps } from "../secrets/escrow-steps.ts";
 import type { Step } from "../secrets/escrow-steps.ts";
 import { publishRecipientKey, recipientKeys, sealTo, unseal } from "../secrets/recipients.ts";
@@ -45,17 +45,18 @@ export class Rewrap {
     anySignal([signal]).addEventListener("abort", stop, { once: true });
   }
 
+  /** A rotation may have waited for the relay to be read. */
+  noteRelayProgress(): void {
+    if (this.keys.currentIds().length === 0) this.#context.reconciler.wake();
+  }
+
   /** The key to encrypt with. Before it is used, it is on the ledger for the other devices and in escrow. */
   async currentKey(): Promise<DataKey> {
     return this.#inTurn(async () => {
       await this.#catchUp();
-      const current = await this.keys.current();
-      if (current !== undefined) return current;
-      const suspension = this.#context.suspension();
-      if (suspension !== undefined) throw suspension;
-      const made = await this.keys.generate();
-      await this.#catchUp();
-      return made;
+      if (this.#context.suspension() === undefined && (await this.#needsRotation()))
+        return this.#generate("regular");
+      return (await this.keys.current()) ?? this.#generate("interim");
     });
   }
 
@@ -99,7 +100,7 @@ export class Rewrap {
     };
     if ((await this.#nextStep()) !== undefined)
       add("data keys", () => this.#inTurn(() => this.#catchUp()));
-    else if (this.keys.currentIds().length === 0) add("new data key", () => this.#rotate());
+    else if (await this.#needsRotation()) add("new data key", () => this.#rotate());
     const outdated = this.keys.rotationBlockers();
     if (outdated.length > 0)
       work.push({ subject: "upgrade for a new data key", waitingFor: outdated });
@@ -108,11 +109,30 @@ export class Rewrap {
     return waitingFor.length === 0 ? work : [...work, { subject: "recipient keys", waitingFor }];
   }
 
+  /** A new device knows of no current key until it has read the ledger, which does not mean that the account has none. */
+  async #needsRotation(): Promise<boolean> {
+    const [context, held] = [this.#context, await this.keys.all()];
+    if (this.keys.currentIds().length > 0) return false;
+    const kinds = held.map((key) => this.keys.kindOf(key));
+    const knowsHistory = kinds.includes("regular") && !kinds.includes(undefined);
+    const isAlone = voterIds(context).length === 1;
+    return knowsHistory || isAlone || context.hooks.isRelayUnread?.() !== true;
+  }
+
+  async #generate(kind: KeyKind): Promise<DataKey> {
+    const suspension = this.#context.suspension();
+    if (suspension !== undefined) throw suspension;
+    const made = await this.keys.generate(kind);
+    await this.#catchUp();
+    return made;
+  }
+
   /** Runs ahead of the first `encrypt`, so that data encrypted offline is readable even if its device never returns. */
   async #rotate(): Promise<void> {
     const recipients = recipientKeys(this.#context);
     const first = onlineMembers(this.#context).find((id) => recipients.has(id));
-    const delay = first === this.#context.device.id ? 0 : ROTATION_DELAY;
+    const isNew = (await this.keys.all()).length === 0 && voterIds(this.#context).length > 1;
+    const delay = first === this.#context.device.id && !isNew ? 0 : ROTATION_DELAY;
     const isRotated = (): boolean => this.keys.currentIds().length > 0;
     if (!(await new Call(this.#context, "key rotation").waitFor(isRotated, delay)))
       await this.currentKey();

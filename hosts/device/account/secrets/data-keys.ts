@@ -1,8 +1,9 @@
 /** The data keys that this device has. They are also stored locally, because removing a device can retract its records. */
 import { labelled, toHex } from "../../../../runtime/crypto/hash.ts";
-import { encode } from "../../../../runtime/value/cbor.ts";
+import { encode, readCbor } from "../../../../runtime/value/cbor.ts";
 import { loadValues } from "../../../../runtime/event/erasable.ts";
-import { bytes, list, oneOf, record } from "../../../../runtime/schema.ts";
+import { bytes, fits, list, oneOf, record, text } from "../../../../runtime/schema.ts";
+import type { Device } from "../../../../runtime/event/device.ts";
 import type { AccountContext } from "../context.ts";
 import { readRecords, retiresReplacedKeys, writeRecord } from "../secret-records.ts";
 import { recipientKeys } from "./recipients.ts";
@@ -15,8 +16,27 @@ export interface DataKey {
   readonly key: Uint8Array;
 }
 
+/**
+ * A device that must encrypt before it has the account's key makes an `interim` one. Other devices keep and escrow it, but
+ * move no documents to it. Earlier releases take it for the key of a past generation, with the same effect.
+ */
+export type KeyKind = "regular" | "interim";
+
+/** An inviter's data keys, with which a new device needs neither the ledger nor another device. */
+interface Handover {
+  readonly keys: readonly Uint8Array[];
+  /** The announcements of the current ones, which may not have reached the relay yet. */
+  readonly current: readonly { readonly id: string; readonly generation: string }[];
+}
+
+const announcements = list(record({ id: text(), generation: text() }));
+const handover = record<Handover>({ keys: list(bytes(32)), current: announcements });
+
+const INTERIM = "interim ";
 const FILE = "data-keys";
 const stored = record({ version: oneOf(2), keys: list(bytes(32)) });
+const HANDED_FILE = "data-keys-handed";
+const storedHanded = record({ version: oneOf(2), current: announcements });
 const damaged = {
   what: "this device's data keys are damaged",
   todo: "Move the data-keys file out of the device's keys folder. The device then reads its keys from the ledger again",
@@ -28,6 +48,7 @@ export class DataKeys {
   onAdd: (() => void) | undefined;
   readonly #context: AccountContext;
   #keys: readonly DataKey[] | undefined;
+  #handed: Handover["current"] = [];
 
   constructor(context: AccountContext) {
     this.#context = context;
@@ -35,14 +56,26 @@ export class DataKeys {
 
   async all(): Promise<readonly DataKey[]> {
     if (this.#keys !== undefined) return this.#keys;
-    const file = await loadValues(this.#context.device.erasable, FILE, stored, damaged);
+    const { erasable } = this.#context.device;
+    const file = await loadValues(erasable, FILE, stored, damaged);
+    // The ledger makes up for a damaged copy of the announcements.
+    const handed =
+      file &&
+      (await loadValues(erasable, HANDED_FILE, storedHanded, damaged).catch(() => undefined));
+    this.#handed = handed?.current ?? [];
     return (this.#keys ??= file?.keys.map(identified) ?? []);
   }
 
   /** Ids of the keys that neither a removed device nor the thief of a replaced key can know. */
-  currentIds(): readonly string[] {
-    const exposed = this.rotationBlockers().length > 0 ? [] : this.#exposed();
-    return this.#sinceRemoval().filter((id) => !exposed.includes(id));
+  currentIds(kind: KeyKind = "regular"): readonly string[] {
+    const exposed = this.rotationBlockers().length > 0 ? [] : this.#exposed(kind);
+    return this.#sinceRemoval(kind).filter((id) => !exposed.includes(id));
+  }
+
+  /** Nothing if the ledger lacks the key's announcement. */
+  kindOf({ id }: DataKey): KeyKind | undefined {
+    const announced = readRecords(this.#context, "NewDataKey").find((one) => one.id === id);
+    return announced && (announced.generation.startsWith(INTERIM) ? "interim" : "regular");
   }
 
   /**
@@ -50,38 +83,46 @@ export class DataKeys {
    * documents back to such a key.
    */
   rotationBlockers(): readonly string[] {
-    if (this.#exposed().length === 0) return [];
+    if (this.#exposed("regular").length === 0) return [];
     return [...recipientKeys(this.#context).keys()].filter(
       (id) => !retiresReplacedKeys(this.#context, id),
     );
   }
 
-  #exposed(): readonly string[] {
-    const ids = this.#sinceRemoval();
+  #exposed(kind: KeyKind): readonly string[] {
+    const ids = this.#sinceRemoval(kind);
     return readRecords(this.#context, "EscrowedDataKey")
       .filter((escrow) => ids.includes(escrow.id) && this.#context.keys.isReplaced(escrow))
       .map(({ id }) => id);
   }
 
   /** A remaining device generated them after the last removal. */
-  #sinceRemoval(): readonly string[] {
-    const current = this.#generation();
-    return readRecords(this.#context, "NewDataKey")
-      .filter(({ isByVoter, generation }) => isByVoter && generation === current)
-      .map(({ id }) => id);
+  #sinceRemoval(kind: KeyKind): readonly string[] {
+    const current = this.#generation(kind);
+    const idsIn = (all: Handover["current"]): readonly string[] =>
+      all.filter(({ generation }) => generation === current).map(({ id }) => id);
+    const ids = idsIn(readRecords(this.#context, "NewDataKey").filter((one) => one.isByVoter));
+    return ids.length > 0 ? ids : idsIn(this.#handed);
+  }
+
+  async handover(): Promise<Uint8Array> {
+    const keys = (await this.all()).map(({ key }) => key);
+    const generation = this.#generation("regular");
+    return encode({ keys, current: this.currentIds().map((id) => ({ id, generation })) });
   }
 
   /** The key to encrypt with. */
   async current(): Promise<DataKey | undefined> {
     const keys = await this.all();
-    const ids = this.currentIds();
-    return keys.find(({ id }) => ids.includes(id));
+    const among = (ids: readonly string[]): DataKey | undefined =>
+      keys.find(({ id }) => ids.includes(id));
+    return among(this.currentIds()) ?? among(this.currentIds("interim"));
   }
 
-  async generate(): Promise<DataKey> {
+  async generate(kind: KeyKind): Promise<DataKey> {
     const made = identified(this.#context.device.random(32));
     await this.add(made.id, made.key);
-    writeRecord(this.#context, "NewDataKey", { id: made.id, generation: this.#generation() });
+    writeRecord(this.#context, "NewDataKey", { id: made.id, generation: this.#generation(kind) });
     return made;
   }
 
@@ -91,19 +132,34 @@ export class DataKeys {
     if (key?.length !== 32 || identified(key).id !== id || before.some((own) => own.id === id))
       return;
     const keys = [...before, { id, key }];
-    await this.#context.device.erasable.save(
-      FILE,
-      encode({ version: 2, keys: keys.map((own) => own.key) }),
+    await saveDataKeys(
+      this.#context.device,
+      keys.map((own) => own.key),
     );
     this.#keys = keys;
     this.onAdd?.();
   }
 
-  #generation(): string {
+  #generation(kind: KeyKind): string {
     const { former } = this.#context.ledger.state.constitution;
     const removed = former.filter(({ kind }) => kind === "device").map(({ id }) => id);
-    return toHex(labelled("aura/data-key/generation/v1", ...removed.toSorted()));
+    const hash = toHex(labelled("aura/data-key/generation/v1", ...removed.toSorted()));
+    return kind === "interim" ? INTERIM + hash : hash;
   }
+}
+
+/** For a device that has joined, and has not been opened yet. */
+export async function saveHandover(device: Device, encoded: Uint8Array): Promise<void> {
+  const reading = readCbor(encoded, { maxBytes: encoded.length, maxDepth: 4 });
+  // The keys also arrive through the ledger.
+  if (!reading.ok || !fits(handover, reading.value)) return;
+  const { keys, current } = reading.value;
+  await saveDataKeys(device, keys);
+  await device.erasable.save(HANDED_FILE, encode({ version: 2, current }));
+}
+
+async function saveDataKeys(device: Device, keys: readonly Uint8Array[]): Promise<void> {
+  await device.erasable.save(FILE, encode({ version: 2, keys }));
 }
 
 function identified(key: Uint8Array): DataKey {

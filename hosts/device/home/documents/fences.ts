@@ -51,7 +51,7 @@ export function postFences(open: OpenDevice): void {
     const isNew = ({ id }: DataKey): boolean => !posted.has(id + removed.join());
     for (const key of (await keys.all()).filter(isNew)) {
       posted.add(key.id + removed.join());
-      if (keys.currentIds().includes(key.id)) continue;
+      if ([...keys.currentIds(), ...keys.currentIds("interim")].includes(key.id)) continue;
       const fence = joinBytes(["", ...removed.toSorted()].map((id) => fenceTag(key, id)));
       // The mailbox reports a relay that refuses messages.
       logs.append(documentChannel(key), fence, "permanent").catch(retry);

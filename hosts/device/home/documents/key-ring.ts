@@ -13,10 +13,12 @@ import type { OpenDevice } from "../lifecycle.ts";
 
 /** Epochs after which a key that the ledger mentions is taken to be out of reach for now. */
 const KEY_WAIT = 30;
+/** Epochs for which a device without any key waits for one. */
+const FIRST_KEY_WAIT = 5;
 
 export class KeyRing {
   all: readonly DataKey[] = [];
-  /** The keys that no removed device has. */
+  /** The keys for documents. No removed device has them. */
   currentIds: readonly string[] = [];
   /** The devices that have a key which this one lacks. */
   holders: readonly string[] = [];
@@ -29,13 +31,14 @@ export class KeyRing {
   /** The number of keys that the ledger had announced at the latest load. */
   #announced = 0;
   #missingSince = -Infinity;
+  #interimAt: number | undefined;
 
   /** @param wake asks for the keys to be looked at, at once or in that epoch */
   constructor(open: OpenDevice, wake: (epoch?: number) => void) {
     [this.#open, this.#wake] = [open, wake];
     const load = (): void => {
       // Not after the wait: a key must not stay current for a moment after a removal.
-      this.currentIds = partsOf(open.account).dataKeys.currentIds();
+      this.currentIds = this.#usableIds();
       // The account reports a damaged key file, and no key is on its way then.
       this.#load().catch(() => {
         this.#announced = Infinity;
@@ -63,10 +66,33 @@ export class KeyRing {
     return true;
   }
 
+  /** An inviter of version 0.3 hands over no keys. While the other devices are offline, edits go under an interim key. */
+  requireOne(): void {
+    const { account, time } = this.#open;
+    if (this.all.length > 0 || this.currentIds.length === 0) return;
+    if (time.epoch() >= (this.#interimAt ??= time.epoch() + FIRST_KEY_WAIT)) {
+      this.#interimAt = time.epoch() + KEY_WAIT;
+      // The account reports a full disk and a restored folder.
+      partsOf(account)
+        .rewrap.currentKey()
+        .catch(() => undefined);
+    }
+    this.#wake(this.#interimAt);
+  }
+
+  /** A device that can read the account's documents must not move them to an interim key. */
+  #usableIds(): readonly string[] {
+    const { dataKeys } = partsOf(this.#open.account);
+    const hasOnlyInterim =
+      this.all.length > 0 && this.all.every((key) => dataKeys.kindOf(key) === "interim");
+    return dataKeys.currentIds(hasOnlyInterim ? "interim" : "regular");
+  }
+
   async #load(): Promise<void> {
     const { account, time, ledger, device } = this.#open;
     const load = (this.#loads += 1);
     this.all = await partsOf(account).dataKeys.all();
+    this.currentIds = this.#usableIds();
     const context = partsOf(account);
     const held = new Set(this.all.map(({ id }) => id));
     const voters = voterIds(context);

@@ -176,6 +176,7 @@ export class DocumentSync {
     else if (former.update(logs.knowsMembers)) logs.mayHaveLost = true;
     if (obstacles.mayRead) logs.update(keys.all, keys.currentIds);
     else logs.close();
+    if (obstacles.mayRead && logs.knowsMembers) keys.requireOne();
     this.#unverified.update(this.#watched, this.editors?.ask);
     library.compact();
     this.#save();

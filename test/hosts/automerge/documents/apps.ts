@@ -9,6 +9,8 @@ import type {
   StorageAdapterInterface,
   StorageKey,
 } from "@automerge/automerge-repo";
+import { vi } from "vitest";
+import * as dataKeys from "../../../../hosts/device/account/secrets/data-keys.ts";
 import { partsOf } from "../../../../hosts/device/account/device.ts";
 import type { Batch } from "../../../../hosts/device/home/documents/batch.ts";
 import { PieceCodec } from "../../../../hosts/device/home/documents/pieces.ts";
@@ -64,6 +66,12 @@ export function noise(length: number, seed = 1): Uint8Array {
   return new Uint8Array(
     Buffer.concat(Array.from({ length: Math.ceil(length / 4096) }, () => random(4096))),
   );
+}
+
+/** Joins as from an inviter of version 0.3, which hands over no data keys. */
+export async function joinWithoutKeys(world: World, name: string, code: string) {
+  const skipped = vi.spyOn(dataKeys, "saveHandover").mockResolvedValue();
+  await world.join(name, code).finally(() => skipped.mockRestore());
 }
 
 export class MemoryStorage implements StorageAdapterInterface {
@@ -135,9 +143,7 @@ export async function readByNewDevice(world: World, inviter: string, url: Autome
 export async function logOf(world: World, name: string) {
   const open = requireHome(world.home(name), "the test");
   await world.settle();
-  const keys = await partsOf(open.account).dataKeys.all();
-  // Devices that start together may each generate a key. Documents use the first.
-  const [key] = keys.toSorted((a, b) => (a.id < b.id ? -1 : 1));
+  const [key] = await partsOf(open.account).dataKeys.all();
   const logs = world.relay.connect(() => true).logs?.();
   assert(key !== undefined && logs !== undefined);
   const codec = new PieceCodec(key, open.device);

@@ -2,7 +2,17 @@
 import { describe, expect, it } from "vitest";
 import { DAY, World } from "../../device/world/world.ts";
 import { sampled } from "../../../seed.ts";
-import { appOn, documentOf, guarded, logOf, noise, pendingOn, recoverOn, reopen } from "./apps.ts";
+import {
+  appOn,
+  joinWithoutKeys,
+  documentOf,
+  guarded,
+  logOf,
+  noise,
+  pendingOn,
+  recoverOn,
+  reopen,
+} from "./apps.ts";
 
 const [OLD, NEW] = ["relay.invalid", "new.invalid"];
 
@@ -142,7 +152,7 @@ describe("moveRelay", () => {
     const world = new World();
     const home = await world.account(["laptop"]);
     const url = await appOn(world, "laptop").create({ a: 1 });
-    await world.run(world.join("phone", (await world.run(home.invite())).code));
+    await world.run(joinWithoutKeys(world, "phone", (await world.run(home.invite())).code));
     await world.close("laptop");
     const phone = await reopen(world, "phone");
     await move(world, "phone");

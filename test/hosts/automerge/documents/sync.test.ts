@@ -3,7 +3,7 @@ import { Repo, generateAutomergeUrl } from "@automerge/automerge-repo";
 import { describe, expect, it } from "vitest";
 import { documents } from "../../../../hosts/automerge/index.ts";
 import { DAY, World } from "../../device/world/world.ts";
-import { MemoryStorage, appOn, noise, pair, reopen } from "./apps.ts";
+import { MemoryStorage, appOn, joinWithoutKeys, noise, pair, reopen } from "./apps.ts";
 
 describe("a document", () => {
   it("follows edits in both directions, and merges those made offline", async () => {
@@ -50,7 +50,7 @@ describe("a document", () => {
     const world = new World();
     const home = await world.account(["laptop"]);
     const url = await appOn(world, "laptop").create({ a: 1 });
-    await world.run(world.join("phone", (await world.run(home.invite())).code));
+    await world.run(joinWithoutKeys(world, "phone", (await world.run(home.invite())).code));
     await world.close("laptop");
     const phone = await reopen(world, "phone");
     await world.pass(600);
