@@ -67,6 +67,15 @@ export class AccountDocuments {
     this.sync.stepNow();
   }
 
+  async save(): Promise<void> {
+    const { open, repos, sync } = this;
+    open.requireOpen();
+    // Each further edit restarts a `Repo`'s timer, so only asking is sure to get a document's changes.
+    await repos.collect(open.closing, Infinity);
+    open.requireOpen();
+    await sync.persist();
+  }
+
   async flush(signal: AbortSignal | undefined): Promise<void> {
     const { open, sync } = this;
     open.requireOpen();

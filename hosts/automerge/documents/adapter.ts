@@ -29,6 +29,13 @@ export interface DocumentsAdapter extends NetworkAdapterInterface {
   /** Calls the listener after `status()` has changed. Returns a function that unsubscribes. */
   readonly subscribe: (listener: () => void) => () => void;
   /**
+   * Resolves once every change made so far is on this device's disk, also offline. The changes then survive a power cut
+   * or a closed tab, and are sent when the device is next open and online.
+   *
+   * @throws ProtocolError `Storage` on a full disk, `InvalidState` if the device closes first
+   */
+  readonly save: () => Promise<void>;
+  /**
    * Resolves once the relay has every change made so far. While the relay is unreachable, it waits.
    *
    * @throws ProtocolError an `error` of `status()` that prevents this, such as `Storage` over the quota
@@ -105,6 +112,8 @@ class RepoAdapter extends EventEmitter<NetworkAdapterEvents> implements Document
 
   readonly subscribe = (listener: () => void): (() => void) =>
     this.#account.changes.watch(() => this.#account.open.reporting(listener));
+
+  readonly save = (): Promise<void> => this.#account.save();
 
   readonly flush: DocumentsAdapter["flush"] = ({ signal } = {}) => this.#account.flush(signal);
 

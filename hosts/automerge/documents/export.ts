@@ -43,9 +43,7 @@ export async function importDocuments(
   for (const document of documents) merge(library, document);
   // A detached part is sent only after a `Repo` has found its place.
   for (const { id, detached } of documents) if (detached.length > 0) repos.update(id, true);
-  sync.stepNow();
-  if (library.hasUnsaved && sync.diskError !== undefined) throw sync.diskError;
-  await open.storage.disk.settle();
+  await sync.persist();
   await repos.collect();
   const held = documents.filter(({ id }) => library.documents.get(id)?.parts[0] !== undefined);
   const urls = (isRemoved: boolean): readonly AutomergeUrl[] =>

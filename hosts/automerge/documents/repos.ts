@@ -55,7 +55,7 @@ export class Repos {
 
   /** Takes the `Repo`'s last changes first. */
   async detach(peer: RepoPeer): Promise<void> {
-    await this.#collectFrom([peer]);
+    await this.#collectFrom([peer], MAX_POLLED);
     if (this.#peers.delete(peer)) peer.port.close();
   }
 
@@ -63,12 +63,13 @@ export class Repos {
    * Resolves when the changes that the `Repo`s have made so far are in the library.
    *
    * @param signal ends the wait for a `Repo` that has not connected. Without one, the wait is brief.
+   * @param maxPolled a `Repo` with more open documents is not asked, but given time to send its changes
    */
-  async collect(signal?: AbortSignal): Promise<void> {
+  async collect(signal?: AbortSignal, maxPolled: number = MAX_POLLED): Promise<void> {
     const epoch = signal === undefined ? this.#after(CONNECT_WAIT_MS) : Infinity;
     const deadline = { time: this.#open.clock, epoch };
     await waitUntil(() => this.areConnected, { watch: this.#arrivals.watch, deadline, signal });
-    await this.#collectFrom([...this.#peers]);
+    await this.#collectFrom([...this.#peers], maxPolled);
   }
 
   /** A document that no `Repo` has open is sent to one only if it needs a snapshot, or `isNeeded`. */
@@ -129,8 +130,8 @@ export class Repos {
     return (this.#library.documents.get(id)?.parts.length ?? 0) > 0;
   }
 
-  async #collectFrom(peers: readonly RepoPeer[]): Promise<void> {
-    const few = peers.filter(({ documentCount }) => documentCount <= MAX_POLLED);
+  async #collectFrom(peers: readonly RepoPeer[], maxPolled: number): Promise<void> {
+    const few = peers.filter(({ documentCount }) => documentCount <= maxPolled);
     for (const peer of few) peer.poll();
     const end = this.#after(few.length < peers.length ? CHANGE_WAIT_MS : POLICY_WAIT_MS);
     await new Promise<void>((resolve) => this.#open.clock.at(end, resolve, "deadline"));

@@ -105,8 +105,7 @@ async function editOffline({ withoutRelay }: Scene, laptop: Tab, phone: Tab): Pr
     await laptop.editor.pressSequentially(", and cardamom");
     await phone.open("Quince marmalade");
     await phone.editor.fill(RIPE);
-    await phone.sees("Offline, changes not synced");
-    await untilWritten(phone.page, phone.name);
+    await phone.sees("Offline, saved on this device");
     await phone.page.reload();
     await phone.reads("Quince marmalade", RIPE);
     await phone.picture("offline");

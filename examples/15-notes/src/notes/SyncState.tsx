@@ -11,12 +11,15 @@ export function SyncState({
 }): ReactNode {
   const { network } = notebook;
   const { unsent, isCurrent, error } = useSyncExternalStore(network.subscribe, network.status);
+  const saving = useSyncExternalStore(notebook.saving.subscribe, notebook.saving.get);
   const show = (look: string, text: string): ReactNode => (
     <span className={`state ${look}`} role="status" title={error?.what}>
       {text}
     </span>
   );
-  if (!isOnline) return show("warning", unsent > 0 ? "Offline, changes not synced" : "Offline");
+  if (saving === "failed") return show("warning", "Not saved");
+  if (saving === "saving") return show("", "Saving…");
+  if (!isOnline) return show("warning", unsent > 0 ? "Offline, saved on this device" : "Offline");
   if (error !== undefined) return show("warning", "Not synced");
   return unsent > 0 || !isCurrent ? show("", "Syncing…") : show("good", "Synced");
 }

@@ -26,10 +26,13 @@ const clock = wallClock({ epochMs: 1 });
 export class Notebook {
   /** The latest edit comes first. */
   readonly notes = new Store<readonly Note[]>([]);
+  /** Whether all edits are in this browser's storage. */
+  readonly saving = new Store<"saved" | "saving" | "failed">("saved");
   readonly network: DocumentsAdapter;
   readonly #repo: Repo;
   readonly #handles = new Map<AutomergeUrl, DocHandle<NoteDocument>>();
   #urls: readonly AutomergeUrl[] = [];
+  #edits = 0;
   #closing: Promise<void> | undefined;
 
   constructor(home: Home) {
@@ -43,6 +46,7 @@ export class Notebook {
   create(): AutomergeUrl {
     const handle = this.#repo.create({ text: "", editedAt: clock.epoch() });
     this.#show(handle);
+    void this.#save();
     return handle.url;
   }
 
@@ -52,15 +56,34 @@ export class Notebook {
       updateText(note, ["text"], text);
       note.editedAt = clock.epoch();
     });
+    void this.#save();
   }
 
   delete(url: AutomergeUrl): void {
     this.network.remove(url);
     this.#forget(url);
+    void this.#save();
   }
 
   close(): Promise<void> {
     return (this.#closing ??= this.#shutDown());
+  }
+
+  /** One call runs at a time, and another follows it if the user has typed meanwhile. */
+  async #save(): Promise<void> {
+    this.#edits += 1;
+    if (this.saving.get() === "saving") return;
+    this.saving.set("saving");
+    try {
+      for (let covered = 0; covered < this.#edits;) {
+        covered = this.#edits;
+        await this.network.save();
+      }
+      this.saving.set("saved");
+    } catch (error) {
+      this.saving.set("failed");
+      if (this.#closing === undefined) report(error);
+    }
   }
 
   /** `repo.shutdown()` fails while a note is still loading, and then does not wait for the others to be saved. */

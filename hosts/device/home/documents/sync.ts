@@ -114,6 +114,18 @@ export class DocumentSync {
   }
 
   /**
+   * Resolves once the library is on disk.
+   *
+   * @throws ProtocolError `Storage`
+   */
+  async persist(): Promise<void> {
+    if (this.library.hasUnsaved) this.#nextSave = -Infinity;
+    this.#step();
+    if (this.library.hasUnsaved && this.diskError !== undefined) throw this.diskError;
+    await this.#open.storage.disk.settle();
+  }
+
+  /**
    * Checks whether the relay has the changes that the library has now. A rewrite that follows them counts too, or a
    * program that flushes and closes would never finish one.
    */
