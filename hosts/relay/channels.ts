@@ -2,7 +2,7 @@
 import type { TimeSource } from "../../runtime/time/time-source.ts";
 import { CLOSE } from "../wire/log-frames.ts";
 import type { Outcome } from "../wire/log-frames.ts";
-import type { Lifetime, LogPage } from "../wire/log-client.ts";
+import type { Budget, Lifetime, LogPage, LogRange } from "../wire/log-client.ts";
 import type { RelayTopic } from "../wire/relay-client.ts";
 import type { Connection } from "./connection.ts";
 import type { Logs } from "./logs.ts";
@@ -40,18 +40,23 @@ export class Channels {
     body: Uint8Array,
     lifetime: Lifetime,
     onOutcome: (outcome: Outcome) => void,
+    budget?: Budget,
   ): void {
     this.connection.track(
       body.length,
       this.#services.logs
-        .append(newMessage(this.#account, channel, body, lifetime))
+        .append(newMessage(this.#account, channel, body, lifetime, budget))
         .then(onOutcome),
     );
   }
 
-  truncate(channel: string, cursor: string, onOutcome: (outcome: Outcome) => void): void {
+  truncate(
+    channel: string,
+    extent: string | LogRange,
+    onOutcome: (outcome: Outcome) => void,
+  ): void {
     this.connection.whenWritable(() =>
-      this.#services.logs.truncate(this.#account, channel, cursor).then(onOutcome),
+      this.#services.logs.truncate(this.#account, channel, extent).then(onOutcome),
     );
   }
 

@@ -55,9 +55,9 @@ export class LogSession implements Session {
     const done = (outcome: Outcome): void => this.#send({ type: "result", id, outcome });
     switch (frame.type) {
       case "append":
-        return channels.append(frame.channel, frame.message, frame.lifetime, done);
+        return channels.append(frame.channel, frame.message, frame.lifetime, done, frame.budget);
       case "truncate":
-        return channels.truncate(frame.channel, frame.cursor, done);
+        return channels.truncate(frame.channel, frame.range ?? frame.cursor, done);
       case "read":
         return this.#add(
           id,

@@ -2,7 +2,7 @@
 import type { TimeSource } from "../../runtime/time/time-source.ts";
 import { soon } from "../../runtime/time/wall-clock.ts";
 import type { Outcome } from "../wire/log-frames.ts";
-import type { LogPage } from "../wire/log-client.ts";
+import type { LogPage, LogRange } from "../wire/log-client.ts";
 import type { Metrics } from "./metrics.ts";
 import type { ChannelReader } from "./reader.ts";
 import type { Appended, Database, NewMessage } from "./store/database.ts";
@@ -64,9 +64,9 @@ export class Logs {
     return readPage(this.#context.database, account, channel, cursor).catch(this.#context.report);
   }
 
-  async truncate(account: string, channel: string, cursor: string): Promise<Outcome> {
+  async truncate(account: string, channel: string, extent: string | LogRange): Promise<Outcome> {
     try {
-      await truncate(this.#context.database, account, channel, cursor);
+      await truncate(this.#context.database, account, channel, extent);
       for (const reader of this.readers.of(account, channel)) reader.wake();
       this.#context.database.wake(account, channel);
       return "done";

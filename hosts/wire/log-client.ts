@@ -4,6 +4,18 @@ import type { RelayClient } from "./relay-client.ts";
 /** How long the relay stores a message: for its retention period, until `truncate`, or in spite of both. */
 export type Lifetime = "retention" | "until-truncated" | "permanent";
 
+/**
+ * `headroom` is for a message that lets the client delete others. It may take the account to twice its quota. A relay of
+ * version 0.3 or earlier has no headroom.
+ */
+export type Budget = "quota" | "headroom";
+
+/** The messages between two cursors. */
+export interface LogRange {
+  readonly after: string;
+  readonly upTo: string;
+}
+
 export interface LogPage {
   readonly messages: readonly Uint8Array[];
   /** Pass it to `read` to continue after this page. Opaque; the empty string is the start of the channel. */
@@ -24,7 +36,12 @@ export interface LogClient extends Pick<RelayClient, "isConnected" | "topic" | "
    *
    * @throws ProtocolError `Storage` over the quota, `InvalidInput` above 1 MiB, `Aborted` if the client closes first
    */
-  readonly append: (channel: string, message: Uint8Array, lifetime?: Lifetime) => Promise<void>;
+  readonly append: (
+    channel: string,
+    message: Uint8Array,
+    lifetime?: Lifetime,
+    budget?: Budget,
+  ) => Promise<void>;
   /**
    * Delivers the messages after `cursor` in order, and later ones as they are committed, including this client's. Each
    * (re)connection delivers at least one page. Returns how to stop.
@@ -32,6 +49,11 @@ export interface LogClient extends Pick<RelayClient, "isConnected" | "topic" | "
   readonly read: (channel: string, cursor: string, onPage: (page: LogPage) => void) => () => void;
   /** Deletes the messages up to and including `cursor`, except permanent ones. */
   readonly truncate: (channel: string, cursor: string) => Promise<void>;
+  /**
+   * Deletes the `until-truncated` messages in a range. Only a reader whose cursor is in it sees a gap. A relay of version
+   * 0.3 or earlier deletes nothing.
+   */
+  readonly erase: (channel: string, range: LogRange) => Promise<void>;
   /** Calls back after each (re)connection. Returns how to unsubscribe. */
   readonly onConnect: (listener: () => void) => () => void;
   /** Connects again at once if the connection is down or silent. Call it when an answer is overdue. */

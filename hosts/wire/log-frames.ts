@@ -26,16 +26,19 @@ const notices = v.optional(v.object({ busy: notice, closed: notice, silent: noti
 /** Version 0.2 sends none of these, and ignores them. */
 const flag = v.optional(v.boolean());
 const lifetime = v.picklist(["retention", "until-truncated", "permanent"]);
+/** Version 0.3 ignores these two. A range therefore comes with an empty cursor, up to which there is nothing to delete. */
+const budget = v.optional(v.picklist(["quota", "headroom"]));
+const range = v.optional(v.object({ after: cursor, upTo: cursor }));
 
 const clientFrame = v.variant("type", [
-  v.object({ type: v.literal("append"), id, channel: name, message, lifetime }),
+  v.object({ type: v.literal("append"), id, channel: name, message, lifetime, budget }),
   v.object({ type: v.literal("publish"), id, message, to: v.optional(name) }),
   v.object({ type: v.literal("ping") }),
   v.object({ type: v.literal("read"), id, channel: name, cursor }),
   v.object({ type: v.literal("more"), id }),
   v.object({ type: v.literal("listen"), id, channel: name, address: v.optional(name), notices }),
   v.object({ type: v.literal("stop"), id }),
-  v.object({ type: v.literal("truncate"), id, channel: name, cursor }),
+  v.object({ type: v.literal("truncate"), id, channel: name, cursor, range }),
   // Also a valid greeting for an Automerge sync server, which answers `peer` instead of `welcome`.
   v.object({ type: v.literal("join"), senderId: name, logVersion: id, takesPieces: flag }),
 ]);

@@ -7,7 +7,7 @@ import type { RelayTopic, TopicListener } from "../../wire/relay-client.ts";
 import { relayCannotStore } from "./relay-errors.ts";
 import { MAX_MESSAGE_BYTES, isValidFrame } from "../../wire/log-frames.ts";
 import type { ClientFrame, Outcome, ServerFrame } from "../../wire/log-frames.ts";
-import type { Lifetime, LogClient, LogPage } from "../../wire/log-client.ts";
+import type { Budget, Lifetime, LogClient, LogPage, LogRange } from "../../wire/log-client.ts";
 import { LogSocket } from "./log-socket.ts";
 import type { LogSocketOptions } from "./log-socket.ts";
 
@@ -80,12 +80,22 @@ export class WebSocketLogClient implements LogClient {
     this.#socket.revive();
   }
 
-  append(channel: string, message: Uint8Array, lifetime: Lifetime = "retention"): Promise<void> {
-    return this.#request({ type: "append", id: (this.#lastId += 1), channel, message, lifetime });
+  append(
+    channel: string,
+    message: Uint8Array,
+    lifetime: Lifetime = "retention",
+    budget?: Budget,
+  ): Promise<void> {
+    const id = (this.#lastId += 1);
+    return this.#request({ type: "append", id, channel, message, lifetime, budget });
   }
 
   truncate(channel: string, cursor: string): Promise<void> {
     return this.#request({ type: "truncate", id: (this.#lastId += 1), channel, cursor });
+  }
+
+  erase(channel: string, range: LogRange): Promise<void> {
+    return this.#request({ type: "truncate", id: (this.#lastId += 1), channel, cursor: "", range });
   }
 
   read(channel: string, cursor: string, onPage: (page: LogPage) => void): () => void {

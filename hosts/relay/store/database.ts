@@ -5,7 +5,7 @@ import type { Table } from "../../database/tables.ts";
 import type { Lifetime } from "../../wire/log-client.ts";
 
 export const SCHEMA_VERSION = 2;
-/** Permanent messages may exceed the quota by this much, so that a full account can still rotate its key or move. */
+/** Permanent messages may exceed the headroom by this much, so that a full account can still rotate its key or move. */
 export const RESERVE_BYTES = 1_000_000;
 
 export interface NewMessage {
@@ -14,6 +14,8 @@ export interface NewMessage {
   readonly digest: string;
   readonly body: Uint8Array;
   readonly lifetime: Lifetime;
+  /** The multiple of its quota that the account may hold with this message. */
+  readonly quotas: number;
 }
 
 export interface Appended {

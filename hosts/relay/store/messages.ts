@@ -5,7 +5,7 @@
 import { createHash } from "node:crypto";
 import * as v from "valibot";
 import { isBytes, isArrayBuffer } from "../../../dsl/built-ins.ts";
-import type { Lifetime, LogPage } from "../../wire/log-client.ts";
+import type { Budget, Lifetime, LogPage, LogRange } from "../../wire/log-client.ts";
 import type { Database, NewMessage } from "./database.ts";
 
 /** Four seconds at 128 kbit/s. A page ends with the message that reaches this size. */
@@ -24,11 +24,10 @@ const READ = `
       WHERE account = $1 AND channel = $2 AND seq >= $3 ORDER BY seq LIMIT ${PAGE_MESSAGES}) candidates
   ) sized ORDER BY seq`;
 /** The cursor's own message goes last, so each batch can still check it. */
-const TRUNCATE = deleteBatch(
-  `account = $2 AND channel = $3 AND lifetime <> 'permanent'
-    AND seq <= (SELECT seq FROM aura_messages WHERE digest = $5 AND seq = $4 AND account = $2 AND channel = $3)`,
-  "seq",
-);
+const UP_TO_CURSOR = `account = $2 AND channel = $3
+  AND seq <= (SELECT seq FROM aura_messages WHERE digest = $5 AND seq = $4 AND account = $2 AND channel = $3)`;
+const TRUNCATE = deleteBatch(`${UP_TO_CURSOR} AND lifetime <> 'permanent'`, "seq");
+const ERASE = deleteBatch(`${UP_TO_CURSOR} AND lifetime = 'until-truncated' AND seq > $6`, "seq");
 const PURGE = deleteBatch("account = $2 AND seq < $3 AND stored_at < $4", "channel, seq");
 const EXPIRED = "lifetime = 'retention' AND stored_at < $2";
 const EXPIRE = deleteBatch(EXPIRED, "stored_at");
@@ -60,13 +59,16 @@ export function newMessage(
   channel: string,
   body: Uint8Array,
   lifetime: Lifetime,
+  budget: Budget = "quota",
 ): NewMessage {
   const digest = createHash("sha256")
     .update(`${account} ${channel} `)
     .update(body)
     .digest("base64url")
     .slice(0, 22);
-  return { account, channel, digest, body, lifetime };
+  // A recovery needs permanent messages, also if the lost device has left the headroom in use.
+  const quotas = budget === "headroom" || lifetime === "permanent" ? 2 : 1;
+  return { account, channel, digest, body, lifetime, quotas };
 }
 
 export function cursorOf({
@@ -101,18 +103,17 @@ export async function readPage(
   };
 }
 
+/** @param extent a range, or the cursor up to which to delete */
 export async function truncate(
   database: Database,
   account: string,
   channel: string,
-  cursor: string,
+  extent: string | LogRange,
 ): Promise<void> {
-  await deleteAll(database, TRUNCATE, [
-    account,
-    channel,
-    seqOf(cursor),
-    cursor.split(":")[1] ?? "",
-  ]);
+  const cursor = typeof extent === "string" ? extent : extent.upTo;
+  const upTo = [account, channel, seqOf(cursor), cursor.split(":")[1] ?? ""];
+  if (typeof extent === "string") await deleteAll(database, TRUNCATE, upTo);
+  else await deleteAll(database, ERASE, [...upTo, seqOf(extent.after)]);
 }
 
 /** Deletes an account's messages below a sequence number, and gives their space back. */

@@ -14,14 +14,15 @@ const APPEND = `
     SELECT name, quota, used, last_seq FROM aura_accounts
     WHERE name = ANY ($1::text[]) AND token_hash IS NOT NULL ORDER BY name COLLATE "C" FOR UPDATE
   ), judged AS (
-    SELECT name, quota - used AS space, last_seq AS seq, 0 AS place, array_position($1, name) AS next, '' AS status,
+    SELECT name, quota, quota - used AS space, last_seq AS seq, 0 AS place, array_position($1, name) AS next, '' AS status,
       last_seq <> (SELECT last_seq FROM aura_accounts WHERE name = locked.name) AS raced
     FROM locked
     UNION ALL
-    SELECT name, space - size * (verdict = 'stored')::int, seq + (verdict = 'stored')::int, next, ($7::int[])[next], verdict, raced
+    SELECT name, quota, space - size * (verdict = 'stored')::int, seq + (verdict = 'stored')::int, next, ($7::int[])[next], verdict, raced
     FROM judged, LATERAL (SELECT ($6::int[])[next] AS size) sized, LATERAL (SELECT CASE
       WHEN (SELECT true FROM aura_messages WHERE digest = ($3::text[])[next]) THEN 'duplicate'
-      WHEN size - CASE ($4::text[])[next] WHEN 'permanent' THEN ${RESERVE_BYTES} ELSE 0 END > space THEN 'quota'
+      WHEN size - CASE ($4::text[])[next] WHEN 'permanent' THEN ${RESERVE_BYTES} ELSE 0 END
+        > space + quota * (($9::int[])[next] - 1) THEN 'quota'
       ELSE 'stored' END AS verdict OFFSET 0) verdicts
     WHERE next IS NOT NULL
   ), stored AS (
@@ -58,6 +59,7 @@ export async function appendMessages(
       group.map(({ body }) => body.length + ROW_BYTES),
       group.map(({ account }, at) => (group[at + 1]?.account === account ? at + 2 : null)),
       now,
+      group.map(({ quotas }) => quotas),
     ]);
     for (const { digest, ...result } of rows) results.set(digest, result);
   };

@@ -33,7 +33,7 @@ const PLAN = `
     (SELECT coalesce(max(seq), 0) FROM aura_messages WHERE account = $1 AND channel = $2) AS previous,
     CASE WHEN token_hash IS NULL THEN 'revoked'
       WHEN EXISTS (SELECT 1 FROM aura_messages WHERE digest = $3) THEN 'duplicate'
-      WHEN used + $4 > quota THEN 'quota' ELSE 'stored' END AS status
+      WHEN used + $4 > quota * $5 THEN 'quota' ELSE 'stored' END AS status
   FROM aura_accounts WHERE name = $1`;
 const INSERT = "INSERT INTO aura_messages VALUES ($1, $2, $3, $4, $5, $6, $7, $8)";
 const HAS_SETTINGS = "SELECT 1 FROM sqlite_schema WHERE name = 'aura_settings'";
@@ -127,12 +127,15 @@ function databaseOf(file: SqliteFile, unlock: (() => void) | undefined): Databas
 
 function append(
   file: SqliteFile,
-  { account, channel, digest, body, lifetime }: NewMessage,
+  { account, channel, digest, body, lifetime, quotas }: NewMessage,
   now: number,
 ): Appended {
   const size = body.length + ROW_BYTES;
   const reserve = lifetime === "permanent" ? RESERVE_BYTES : 0;
-  const result = v.parse(plan, file.prepared(PLAN).get([account, channel, digest, size - reserve]));
+  const result = v.parse(
+    plan,
+    file.prepared(PLAN).get([account, channel, digest, size - reserve, quotas]),
+  );
   if (result.status === "stored")
     file
       .prepared(INSERT)

@@ -194,6 +194,37 @@ describe.each(stores)("operating on %s", (store, it) => {
     expect((await readAll(full, "c")).texts).toHaveLength(4);
   });
 
+  it("gives a replacement as much space again, and keeps the reserve beyond that", async () => {
+    const client = clientOf(await (await deploy(store)).one.issue("full", 1.5e6));
+    const replace = (n: number) =>
+      client.append("c", new Uint8Array(990_000).fill(n), "until-truncated", "headroom");
+    for (const n of [1, 2, 3]) await replace(n);
+    await expect(replace(4)).rejects.toThrow(/quota/);
+    await expect(client.append("c", bytesOf("ordinary"))).rejects.toThrow(/quota/);
+    await client.append("board", new Uint8Array(990_000), "permanent");
+    await expect(client.append("board", new Uint8Array(50_000), "permanent")).rejects.toThrow(
+      /quota/,
+    );
+  });
+
+  it("erases the messages in a range that wait for a truncation", async () => {
+    const { alice } = await deploy(store);
+    await alice.append("c", bytesOf("before"), "until-truncated");
+    const { cursor: after } = await readAll(alice, "c");
+    for (const lifetime of ["retention", "permanent", "until-truncated"] as const)
+      await alice.append("c", bytesOf(lifetime), lifetime);
+    const { cursor: upTo } = await readAll(alice, "c");
+    await alice.append("c", bytesOf("after"), "until-truncated");
+    await alice.erase("c", { after, upTo });
+    await alice.erase("c", { after: "", upTo }); // The relay no longer knows this cursor.
+    expect((await readAll(alice, "c")).texts).toEqual([
+      "before",
+      "retention",
+      "permanent",
+      "after",
+    ]);
+  });
+
   it("revokes a token in every process, and reissues it with its messages", async () => {
     const time = virtualClock();
     const { one, other, alice } = await deploy(store, { time });

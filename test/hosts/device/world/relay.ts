@@ -1,9 +1,11 @@
 /** Relays in memory, one per host. Channel encryption, mailboxes, key rotation and invitations run on them unchanged. */
 import { permanentLogs } from "../../../../hosts/device/network/connect.ts";
 import type {
+  Budget,
   Lifetime,
   LogClient,
   LogPage,
+  LogRange,
   NegotiatedClient,
 } from "../../../../hosts/wire/log-client.ts";
 import type { TopicListener } from "../../../../hosts/wire/relay-client.ts";
@@ -67,6 +69,10 @@ export class MemoryRelay {
   uploadEpochs = 0;
   /** Carries out each truncation. */
   onTruncate = (_host: string, _channel: string, truncate: () => void): void => truncate();
+  /** Called after a message has been stored. */
+  onAppend = (): void => undefined;
+  /** Version 0.3 has no headroom, and erases no range. */
+  version: "current" | "0.3" = "current";
   /** The bytes that each host stores before it refuses messages, except permanent ones. */
   quota = Infinity;
   /** Overrides `quota`, by host. */
@@ -226,16 +232,18 @@ export class MemoryRelay {
       isCongested: () => false,
       onConnect: connection.connects.watch,
       revive: () => void (connection.deadUntil = -Infinity),
-      append: (id, message, lifetime = "retention") =>
+      append: (id, message, lifetime = "retention", budget = "quota") =>
         this.#afterUpload(message, () =>
           request(() =>
-            lifetime !== "permanent" && this.#isOverQuota(host, message)
+            lifetime !== "permanent" && this.#isOverQuota(host, message, budget)
               ? Promise.reject(relayCannotStore(`ws://${host}`, "quota"))
               : this.#append(`${host} ${id}`, message, lifetime),
           ),
         ),
       truncate: (id, cursor) =>
         request(() => this.onTruncate(host, id, () => this.#truncate(`${host} ${id}`, cursor))),
+      erase: (id, range) =>
+        request(() => this.onTruncate(host, id, () => this.#erase(`${host} ${id}`, range))),
       read: (id, cursor, onPage) => {
         const reader = { key: `${host} ${id}`, cursor, onPage, isDue: true, notBefore: 0 };
         connection.readers.add(reader);
@@ -259,9 +267,10 @@ export class MemoryRelay {
     return new Promise((resolve) => this.#uploads.set(() => resolve(send()), epoch));
   }
 
-  #isOverQuota(host: string, { length }: Uint8Array): boolean {
+  #isOverQuota(host: string, { length }: Uint8Array, budget: Budget): boolean {
+    const quotas = budget === "headroom" && this.version === "current" ? 2 : 1;
     const quota = this.quotas.get(host) ?? this.quota;
-    return quota < Infinity && this.storedBytes(host) + length > quota;
+    return quota < Infinity && this.storedBytes(host) + length > quota * quotas;
   }
 
   #keysOf(host: string): readonly string[] {
@@ -285,6 +294,20 @@ export class MemoryRelay {
     this.traffic.up += message.length;
     if (log.some((entry) => Buffer.compare(entry.message, message) === 0)) return;
     log.push({ cursor: String((this.#count += 1)), message, lifetime, storedAt: this.#now() });
+    this.#wakeReaders(key);
+    this.onAppend();
+  }
+
+  #erase(key: string, { after, upTo }: LogRange): void {
+    const log = this.#log(key);
+    const last = this.version === "0.3" ? -1 : log.findIndex(({ cursor }) => cursor === upTo);
+    const stays = ({ cursor, lifetime }: Entry, at: number): boolean =>
+      at > last || Number(cursor) <= Number(after) || lifetime !== "until-truncated";
+    this.#logs.set(key, log.filter(stays));
+    this.#wakeReaders(key);
+  }
+
+  #wakeReaders(key: string): void {
     for (const { readers } of this.#connections)
       for (const reader of readers) reader.isDue ||= reader.key === key;
   }
