@@ -7,11 +7,15 @@ import type { Piece } from "./pieces.ts";
  * An upload is abandoned once this many bytes of others follow its last piece. All readers decide alike, its author
  * included, so a log can be truncated wherever no upload is open.
  */
-const PATIENCE_BYTES = 1024 * 1024;
+export const PATIENCE_BYTES: number = 1024 * 1024;
 
 interface Upload {
   readonly contents: Uint8Array[];
   lastAt: number;
+}
+
+export function uploadOf({ author, upload }: Piece): string {
+  return `${author} ${upload}`;
 }
 
 export class Assembly {
@@ -23,9 +27,13 @@ export class Assembly {
     return this.#uploads.size === 0;
   }
 
+  isOpen(upload: string): boolean {
+    return this.#uploads.has(upload);
+  }
+
   /** Returns the batch that this piece completes. */
   add(piece: Piece): Uint8Array | undefined {
-    const name = `${piece.author} ${piece.upload}`;
+    const name = uploadOf(piece);
     const upload = this.#uploads.get(name) ?? { contents: [], lastAt: 0 };
     const content = piece.index === upload.contents.length ? contentOf(piece) : undefined;
     this.#uploads.delete(name);

@@ -10,7 +10,10 @@ export interface Batch {
   readonly remaining?: number | undefined;
 }
 
-/** As `remaining`: until the next such batch, documents may be missing from the start of the log. Version 0.2 ignores it. */
+/**
+ * As `remaining`: the author is evicting until the next such batch, and others hold back. If it has version 0.3, documents
+ * may be missing from the log meanwhile. Version 0.2 ignores it.
+ */
 export const EVICTING: number = Number.MAX_SAFE_INTEGER;
 
 const schema = record<Batch>({

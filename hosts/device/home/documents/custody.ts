@@ -152,7 +152,7 @@ export class DocumentCustody {
     const now = this.#open.time.epoch();
     const hasUnsent = library.unsent().length > 0;
     const hasNoLogs = !obstacles.mayRead && library.documents.size > 0;
-    const isEvicting = logs.isEvicting || logs.current?.isEvictedByOther === true;
+    const isEvicting = logs.current?.isEvictedByOther === true;
     const isAtRisk = isEvicting || (hasUnsent && logs.mayHaveLost) || hasNoLogs;
     this.#showAt = hasUnsent ? (this.#showAt ?? now + SHOW_AFTER) : undefined;
     const isLate = now >= (this.#showAt ?? Infinity);

@@ -1,95 +1,152 @@
 /**
- * Rewrites the logs when the quota has no space for a second copy. It deletes them one segment at a time, and posts that
- * segment's changes again: beforehand if they fit, and otherwise as soon as they do. So the relay lacks only a few at any time.
+ * Rewrites the logs when the quota has no space for a second copy. It posts one segment's changes again, in the relay's
+ * headroom, and only then deletes that segment. So it can stop at any point, and any device can start it again.
  */
 import { ProtocolError } from "../../../../dsl/errors.ts";
+import { getOrMake } from "../../../../runtime/get-or-make.ts";
 import { batches } from "../../../../runtime/ledger/sync/batches.ts";
 import { EVICTING } from "./batch.ts";
 import type { Batch } from "./batch.ts";
 import type { DocumentLibrary } from "./library.ts";
 import type { DocumentLog } from "./log.ts";
-import { sizeOf } from "./part.ts";
+import { TOMBSTONE, includesAll, isTombstone, partsUpTo, sizeOf } from "./part.ts";
 import type { DocumentPart, Part } from "./part.ts";
-import { PIECE_BYTES } from "./pieces.ts";
+import { partsIn } from "./segments.ts";
+import type { Segment, Upload } from "./segments.ts";
 
-/** What encoding and the relay add to a batch, at most. */
-const OVERHEAD = { factor: 1.005, bytes: 4096 };
 const BATCH_BYTES = 64 * 1024;
 
+interface EvictionOptions {
+  readonly library: DocumentLibrary;
+  /** The log to post to. */
+  readonly current: DocumentLog;
+  readonly old: readonly DocumentLog[];
+  readonly mayContinue: () => boolean;
+  /** Whether a recovery would get the key of the current log. */
+  readonly isKeyKept: () => boolean;
+}
+
 export class Eviction {
-  readonly #library: DocumentLibrary;
-  readonly #log: DocumentLog;
-  readonly #isCurrent: () => boolean;
-  readonly #seen = new Set<Part>();
-  readonly #due: DocumentPart[] = [];
-  /** The space that has been freed and not used again. */
-  #free = 0;
-  #isAnnounced = false;
+  readonly #options: EvictionOptions;
+  readonly #interruptions: number;
+  /** By document, its parts in the segments that remain, in the order of the logs. */
+  readonly #remaining = new Map<string, Map<Part, DocumentLog>>();
+  readonly #posted = new Set<Part>();
+  #isKeyKept = false;
 
-  /** @param isCurrent whether `log` is still the one to post to */
-  constructor(library: DocumentLibrary, log: DocumentLog, isCurrent: () => boolean) {
-    [this.#library, this.#log, this.#isCurrent] = [library, log, isCurrent];
+  constructor(options: EvictionOptions) {
+    [this.#options, this.#interruptions] = [options, options.current.interruptions];
   }
 
-  /**
-   * Returns whether the relay has all the documents that it had before.
-   *
-   * @param logs indexed, with the current one last
-   * @param mayStop asked whenever nothing is missing
-   */
-  async run(logs: readonly DocumentLog[], mayStop: () => boolean): Promise<boolean> {
-    const { interruptions } = this.#log;
-    const all = logs.flatMap((log) => (log.segments ?? []).map((one) => [log, one] as const));
-    for (const [log, { cursor, bytes, documents }] of all) {
-      if (this.#due.length === 0 && mayStop()) break;
-      for (const [id, heads] of documents) this.#require(id, heads);
-      await this.#postDue(false);
-      const isUndisturbed = this.#isCurrent() && this.#log.interruptions === interruptions;
-      if (!isUndisturbed || !log.isUnderstood) return false;
-      await log.truncate(cursor);
-      log.segments?.shift();
-      log.bytes = Math.max(0, log.bytes - bytes);
-      this.#free += bytes;
-      await this.#postDue(mayStop() && log.segments?.[0]?.isContinuation !== true);
+  /** Returns whether it has rewritten every log. */
+  async run(): Promise<boolean> {
+    const { current, old } = this.#options;
+    await this.#post({ parts: [], remaining: EVICTING });
+    await unlessRefused(current.abandonUploads());
+    const isDone = await this.#rewrite([...old, current]);
+    return (await this.#post({ parts: [], remaining: current.bytes })) && isDone;
+  }
+
+  async #rewrite(logs: readonly DocumentLog[]): Promise<boolean> {
+    const indexes = new Map<DocumentLog, readonly Segment[]>();
+    for (const log of logs) {
+      await log.index();
+      if (log.segments === undefined) return false;
+      indexes.set(log, [...log.segments]);
+      for (const upload of new Set(log.segments.flatMap(({ uploads }) => [...uploads])))
+        for (const { id, part } of upload.counts ? upload.parts : [])
+          getOrMake(this.#remaining, id, () => new Map()).set(part, log);
     }
-    await this.#postDue(true);
-    return this.#due.length === 0 && this.#post({ parts: [], remaining: this.#log.bytes });
+    const tombstones = [...this.#options.library.documents.keys()]
+      .filter((id) => this.#isRemoved(id))
+      .map((id) => ({ id, part: TOMBSTONE }));
+    // Without headroom, even these may have to wait for space.
+    const hasTombstones = await this.#postAll(tombstones);
+    for (const [log, segments] of indexes) await this.#eraseWaste(log, segments, hasTombstones);
+    for (const [log, segments] of indexes)
+      for (const segment of segments) if (!(await this.#replace(log, segment))) return false;
+    return hasTombstones || this.#postAll(tombstones);
   }
 
-  /** The parts come from the library, because a log also holds messages that do not count. */
-  #require(id: string, heads: readonly string[]): void {
-    const { parts = [], detached = [] } = this.#library.documents.get(id) ?? {};
+  /** Deletes removed documents and interrupted uploads wherever they are, or they could use up the headroom for good. */
+  async #eraseWaste(
+    log: DocumentLog,
+    segments: readonly Segment[],
+    hasTombstones: boolean,
+  ): Promise<void> {
+    const isWaste = ({ isOpen, parts }: Upload): boolean =>
+      (!isOpen || log !== this.#options.current) &&
+      parts.every(({ id, part }) => this.#isRemoved(id) && (hasTombstones || !isTombstone(part)));
+    // Readers have their cursors in the last segment.
+    for (const [at, { cursor, uploads }] of segments.slice(0, -1).entries())
+      if ([...uploads].every(isWaste) && this.#mayDelete(log))
+        await log.erase({ after: segments[at - 1]?.cursor ?? "", upTo: cursor });
+  }
+
+  /** Returns whether the segment was deleted. */
+  async #replace(log: DocumentLog, segment: Segment): Promise<boolean> {
+    const { current, isKeyKept } = this.#options;
+    const held = partsIn(segment).filter(({ id }) => !this.#isRemoved(id));
+    if (log === current && [...segment.uploads].some(({ isOpen }) => isOpen)) return false;
+    if (log !== current && held.length > 0 && !(this.#isKeyKept ||= isKeyKept())) return false;
+    const heads = new Map<string, string[]>();
+    for (const { id, part } of held) {
+      this.#remaining.get(id)?.delete(part);
+      getOrMake(heads, id, () => []).push(...part.heads);
+    }
+    const due = [...heads].flatMap(([id, hashes]) => this.#lastCopies(log, id, hashes));
+    if (!(await this.#postAll(due)) || !this.#mayDelete(log)) return false;
+    for (const { part } of due) this.#posted.add(part);
+    await log.truncate(segment.cursor);
+    log.segments?.shift();
+    log.bytes = Math.max(0, log.bytes - segment.bytes);
+    return true;
+  }
+
+  /** The library's parts up to these heads, except those that the relay has in a later place. */
+  #lastCopies(log: DocumentLog, id: string, heads: readonly string[]): readonly DocumentPart[] {
+    const { library, current } = this.#options;
+    const { parts = [], detached = [] } = library.documents.get(id) ?? {};
+    const later = new Set<string>();
+    // Another device may delete the old logs in another order, so none stands in for another.
+    for (const [part, place] of this.#remaining.get(id) ?? [])
+      if ([log, current].includes(place) && (part.isWhole || includesAll(later, part.base)))
+        for (const hash of [...part.heads, ...part.base]) later.add(hash);
+    const copied = new Set(partsUpTo(parts, later));
     const places = heads.map((hash) => parts.findIndex((part) => part.heads.includes(hash)));
     // Each part follows those that it needs, and any may hide a head that none names.
     const count = places.includes(-1) ? parts.length : Math.max(...places) + 1;
-    for (const part of [...parts.slice(0, count), ...detached]) {
-      if (!this.#seen.has(part)) this.#due.push({ id, part });
-      this.#seen.add(part);
-    }
+    return [...parts.slice(0, count), ...detached]
+      .filter((part) => !copied.has(part) && !this.#posted.has(part))
+      .map((part) => ({ id, part }));
   }
 
-  /** A refused batch of several pieces wastes space, so it waits until it is sure to fit, or this is its last chance. */
-  async #postDue(isLast: boolean): Promise<void> {
-    if (!this.#isAnnounced)
-      this.#isAnnounced = await this.#post({ parts: [], remaining: EVICTING });
-    for (const parts of batches(this.#due, Infinity, BATCH_BYTES, ({ part }) => sizeOf([part]))) {
-      const size = sizeOf(parts.map(({ part }) => part)) * OVERHEAD.factor + OVERHEAD.bytes;
-      if (!isLast && size > Math.max(this.#free, PIECE_BYTES)) return;
-      if (!(await this.#post({ parts }))) return;
-      this.#due.splice(0, parts.length);
-    }
+  #isRemoved(id: string): boolean {
+    return this.#options.library.documents.get(id)?.isRemoved === true;
+  }
+
+  #mayDelete(log: DocumentLog): boolean {
+    const { current, mayContinue } = this.#options;
+    return mayContinue() && current.interruptions === this.#interruptions && log.isUnderstood;
+  }
+
+  async #postAll(all: readonly DocumentPart[]): Promise<boolean> {
+    for (const parts of batches(all, Infinity, BATCH_BYTES, ({ part }) => sizeOf([part])))
+      if (!(await this.#post({ parts }))) return false;
+    return true;
   }
 
   async #post(batch: Batch): Promise<boolean> {
-    const { bytes } = this.#log;
-    try {
-      const isPosted = this.#isCurrent() && (await this.#log.post(batch));
-      this.#free = Math.max(0, this.#free - (this.#log.bytes - bytes));
-      return isPosted;
-    } catch (error) {
-      if (!(error instanceof ProtocolError) || error.code !== "Storage") throw error;
-      this.#free = 0;
-      return false;
-    }
+    const { current, mayContinue } = this.#options;
+    return mayContinue() && unlessRefused(current.post(batch, "headroom"));
+  }
+}
+
+async function unlessRefused<Result>(request: Promise<Result>): Promise<Result | false> {
+  try {
+    return await request;
+  } catch (error) {
+    if (!(error instanceof ProtocolError) || error.code !== "Storage") throw error;
+    return false;
   }
 }

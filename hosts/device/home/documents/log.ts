@@ -5,16 +5,16 @@ import { newerFormat } from "../../../../runtime/format.ts";
 import { Notifier } from "../../../../runtime/time/notifier.ts";
 import { waitUntil } from "../../../../runtime/time/wait-until.ts";
 import { encode } from "../../../../runtime/value/cbor.ts";
-import type { LogClient, LogPage } from "../../../wire/log-client.ts";
+import type { Budget, LogClient, LogPage, LogRange } from "../../../wire/log-client.ts";
 import type { DataKey } from "../../account/secrets/data-keys.ts";
-import { Assembly } from "./assembly.ts";
+import { Assembly, PATIENCE_BYTES } from "./assembly.ts";
 import { LogAuthors } from "./authors.ts";
 import type { AuthorsOptions } from "./authors.ts";
 import { EVICTING, decodeBatch, isAnnouncement } from "./batch.ts";
 import type { Batch } from "./batch.ts";
 import type { LogPosition } from "./journal.ts";
 import type { DocumentPart } from "./part.ts";
-import { PieceCodec, storedSize } from "./pieces.ts";
+import { PIECE_BYTES, PieceCodec, storedSize } from "./pieces.ts";
 import type { OpenedPiece, Piece, SealedPiece } from "./pieces.ts";
 import { readToEnd } from "./read-to-end.ts";
 import { segmentsOf } from "./segments.ts";
@@ -56,7 +56,7 @@ export class DocumentLog {
   unverified: DocumentPart[] = [];
   /** Whether other devices may be asking their users about changes in this log. */
   hadUnverified = false;
-  /** Whether another device is deleting messages that this one has read, before it has replaced them all. */
+  /** See `EVICTING`. */
   isEvictedByOther = false;
   /** Absent until `index` has been called. */
   segments: Segment[] | undefined;
@@ -168,14 +168,26 @@ export class DocumentLog {
    *
    * @throws ProtocolError `Storage` over the quota
    */
-  async post(batch: Batch): Promise<boolean> {
+  post(batch: Batch, budget?: Budget): Promise<boolean> {
+    return this.#upload(encode(batch), budget);
+  }
+
+  /** Posts zeros, which compress to little, until every reader has abandoned the stalled uploads. Their authors then start again. */
+  async abandonUploads(): Promise<void> {
+    for (let sent = 0; sent <= PATIENCE_BYTES && !this.#assembly.isIdle; sent += PIECE_BYTES)
+      await this.#upload(new Uint8Array(PIECE_BYTES), "headroom");
+  }
+
+  async #upload(bytes: Uint8Array, budget: Budget | undefined): Promise<boolean> {
     const own: OwnUpload = { upload: this.#codec.newUpload(), unread: [] };
     this.#own = own;
-    for (const sealed of this.#codec.seal(own.upload, encode(batch))) {
+    for (const sealed of this.#codec.seal(own.upload, bytes)) {
       const { message } = sealed;
       if (this.#isClosed) return false;
       own.unread.push(sealed);
-      await this.#unlessClosed(this.logs.append(this.#codec.channel, message, "until-truncated"));
+      await this.#unlessClosed(
+        this.logs.append(this.#codec.channel, message, "until-truncated", budget),
+      );
     }
     const { interruptions } = this;
     const isOver = (): boolean =>
@@ -188,14 +200,25 @@ export class DocumentLog {
     return this.#unlessClosed(this.logs.truncate(this.#codec.channel, cursor));
   }
 
-  /** Downloads the log again to find its `segments`. */
-  index(): Promise<void> {
-    const pages = readToEnd(this.logs, this.#codec.channel, this.#options.onPage);
-    const keep = (all: readonly LogPage[]): void => {
-      this.segments = segmentsOf(all, this.#codec);
-      this.bytes = this.segments.reduce((sum, { bytes }) => sum + bytes, 0);
+  erase(range: LogRange): Promise<void> {
+    return this.#unlessClosed(this.logs.erase(this.#codec.channel, range));
+  }
+
+  /** Downloads the log again to find its `segments`. They stay absent if it has changes that `read` may not have seen. */
+  async index(): Promise<void> {
+    if (this.segments?.at(-1)?.cursor === this.cursor) return;
+    const keep = async (pages: readonly LogPage[]): Promise<void> => {
+      // As a device that a recovery adds would judge them.
+      const authors = new LogAuthors({ ...this.#options, position: undefined });
+      const segments = segmentsOf(pages, this.#codec, authors, this.#options.open.device.id);
+      const bytes = segments.reduce((sum, one) => sum + one.bytes, 0);
+      const isRead = (): boolean => bytes === 0 || this.cursor === segments.at(-1)?.cursor;
+      await waitUntil(() => isRead() || this.isCurrent || this.#isClosed, this.#progress);
+      if (isRead()) [this.segments, this.bytes] = [segments, bytes];
     };
-    return this.#unlessClosed(pages.then(keep));
+    this.segments = undefined;
+    const pages = readToEnd(this.logs, this.#codec.channel, this.#options.onPage);
+    await this.#unlessClosed(pages.then(keep));
   }
 
   close(): void {

@@ -27,7 +27,6 @@ export class DocumentLogs {
   isSurveying = false;
   /** Whether the unsent changes may include some that a relay had acknowledged. After a restart, that is unknown. */
   mayHaveLost: boolean;
-  isEvicting = false;
   /**
    * After `replaceKey`, the old logs stay until the guardians can recover the current key, which may take months. What
    * they hold counts as posted meanwhile, so that the account needs no space for a second copy.
@@ -39,6 +38,7 @@ export class DocumentLogs {
   readonly #logs = new Map<string, DocumentLog>();
   #currentId: string;
   #hasReadOthers = false;
+  #isEvicting = false;
 
   constructor(options: LogsOptions) {
     const { open, library } = options;
@@ -83,7 +83,7 @@ export class DocumentLogs {
   /** Nothing while reading could not resume at the cursors. */
   get positions(): Positions | undefined {
     const canResume = this.all.every((log) => log.isBetweenUploads);
-    return canResume && !this.isEvicting && !this.all.some((log) => log.needsRereading)
+    return canResume && !this.#isEvicting && !this.all.some((log) => log.needsRereading)
       ? this.#positions()
       : undefined;
   }
@@ -112,27 +112,22 @@ export class DocumentLogs {
   }
 
   /**
-   * Returns whether the relay has all that it had. If not, or after a crash, the device reads each log from its start,
-   * because a cursor behind the deleted messages would show no gap.
+   * Returns whether it has rewritten every log. If not, or after a crash, the device reads each log from its start,
+   * because a cursor behind the deleted messages would show neither the log's size nor a missing tombstone.
    */
-  async evict(current: DocumentLog): Promise<boolean> {
-    const [open, logs] = [this.#open, [...this.old, current]];
-    let isWhole = false;
-    for (const log of logs) if (log.segments === undefined) await log.index();
+  async evict(current: DocumentLog, isKeyKept: () => boolean): Promise<boolean> {
+    const [open, library, { old }] = [this.#open, this.#library, this];
+    const mayContinue = (): boolean => this.current === current;
+    let isDone = false;
     try {
-      this.#library.save(rewound(this.#positions()));
-      this.isEvicting = true;
-      this.#options.wake();
+      library.save(rewound(this.#positions()));
+      this.#isEvicting = true;
       await open.storage.disk.settle();
-      const mayStop = (): boolean => open.closing.aborted;
-      isWhole = await new Eviction(this.#library, current, () => this.current === current).run(
-        logs,
-        mayStop,
-      );
-      return isWhole;
+      isDone = await new Eviction({ library, current, old, mayContinue, isKeyKept }).run();
+      return isDone;
     } finally {
-      if (this.isEvicting && !isWhole) this.readAgain();
-      [this.isEvicting, current.segments] = [false, undefined];
+      if (this.#isEvicting && !isDone) this.readAgain();
+      [this.#isEvicting, current.segments] = [false, undefined];
     }
   }
 

@@ -15,12 +15,13 @@ import type { DocumentLogs } from "./logs.ts";
 import { sizeOf } from "./part.ts";
 import type { DocumentPart } from "./part.ts";
 import { PIECE_BYTES } from "./pieces.ts";
+import { partsIn } from "./segments.ts";
 
 /** A log may be this much more than twice the size of the documents. */
 const SLACK_BYTES = 32 * 1024;
 /** The size of a batch once the relay has refused one. */
 const LAST_BYTES = 4096;
-const MAX_DISTURBED = 3;
+const EVICTION_ATTEMPTS = 3;
 /** The following are in epochs. */
 const MAX_RETRY = 30;
 /** After a survey, each online device waits this much longer than the one before it, which may post the same. */
@@ -50,7 +51,8 @@ export class Uploader {
   #hold: { readonly end: number; pieces: number } | undefined;
   /** Until the relay has everything, another eviction gains nothing unless the documents have shrunk. */
   #sizeAtEviction = Infinity;
-  #disturbedEvictions = 0;
+  #failedEvictions = 0;
+  #stopWatching: (() => void) | undefined;
   /** The library does not track which detached parts the relay has, so a survey posts them all. */
   #owesDetached = false;
   /** Whether the relay has refused a batch since space was last freed. */
@@ -167,7 +169,7 @@ export class Uploader {
     const { open, library, logs } = this.#options;
     const isMoving = !logs.keepsOld && logs.old.some(({ bytes }) => bytes > 0);
     const indexed = logs.old.flatMap(({ segments = [] }) =>
-      segments.flatMap(({ documents }) => [...documents.keys()]),
+      segments.flatMap(partsIn).map(({ id }) => id),
     );
     const unsent = [...new Set([...indexed, ...library.unsent()])].flatMap((id) => {
       const history = library.documents.get(id);
@@ -200,7 +202,7 @@ export class Uploader {
     let isTrimmed = false;
     for (const old of logs.old) {
       const { segments = [] } = old;
-      const end = segments.findIndex(({ documents }) => [...documents.keys()].some(isNeeded));
+      const end = segments.findIndex((one) => partsIn(one).some(({ id }) => isNeeded(id)));
       const count = end < 0 ? segments.length : end;
       if (count === 0 || !old.isUnderstood || !this.#mayRetire()) continue;
       const gone = segments.splice(0, count);
@@ -253,8 +255,8 @@ export class Uploader {
   }
 
   /**
-   * Over the quota, there is no space to post a replacement first. The logs are rewritten all the same if all documents are
-   * sure to fit in their place, and either one message restores what they held or the application has removed documents.
+   * Over the quota, the logs are rewritten if all documents are sure to fit in their place, and either that takes only one
+   * message or the application has removed documents.
    */
   #mayEvict(): boolean {
     const { open, library, logs } = this.#options;
@@ -273,24 +275,34 @@ export class Uploader {
     const { open, library, logs } = this.#options;
     const [log, { size }] = [logs.current, library];
     if (log === undefined) return false;
-    const isWhole = await logs.evict(log);
+    // The documents leave an old log only once the relay has the escrow of their new key.
+    await open.relay?.accountChannel.storedSets.flushOverQuota();
+    const isDone = await logs.evict(log, () => this.#isKeyKept());
     open.relay?.accountChannel.storedSets.flush();
-    // The waste of one that was disturbed is worth a few more.
-    this.#disturbedEvictions = isWhole ? 0 : this.#disturbedEvictions + 1;
-    if (isWhole || this.#disturbedEvictions >= MAX_DISTURBED) this.#sizeAtEviction = size;
+    this.#failedEvictions = isDone ? 0 : this.#failedEvictions + 1;
+    if (isDone || this.#failedEvictions % EVICTION_ATTEMPTS === 0) this.#sizeAtEviction = size;
+    this.#stopWatching?.();
+    // The next connection may be steadier, or lead to an upgraded relay.
+    if (!isDone) this.#stopWatching = log.logs.onConnect(() => (this.#sizeAtEviction = Infinity));
     return true;
   }
 
   /** Whether the current log can stand in for the old ones, even if this device is lost. */
   #mayRetire(): boolean {
-    const { open, library, logs } = this.#options;
+    const { library, logs } = this.#options;
+    return this.#isKeyKept() && logs.isCurrent && !library.hasUnsaved && this.#mayDropOldKeys();
+  }
+
+  /** Whether the relay or the guardians have the escrow of the current key. */
+  #isKeyKept(): boolean {
+    const { open } = this.#options;
     const { packages, recoverySet } = partsOf(open.account);
-    const isKeyKept =
+    return (
       open.relay?.accountChannel.storedSets.isComplete === true ||
       open.ledger.state.constitution.keys
         .flatMap(({ keyset }) => packages.recoverable(keyset) ?? [])
-        .some((shared) => recoverySet.isAcknowledgedFor(shared));
-    return isKeyKept && logs.isCurrent && !library.hasUnsaved && this.#mayDropOldKeys();
+        .some((shared) => recoverySet.isAcknowledgedFor(shared))
+    );
   }
 
   /** A recovery must find the current key before the log of an old one goes. */
@@ -299,7 +311,7 @@ export class Uploader {
     const isNeeded = logs.old.some(({ bytes }) => bytes > 0);
     if (this.#awaitsGuardians()) return false;
     const { isComplete, isRefused } = open.relay?.accountChannel.storedSets ?? {};
-    // Over the quota, the escrow reaches the relay only once there is space.
+    // Over the quota, the eviction posts the escrow.
     return !isNeeded || isComplete === true || isRefused === true;
   }
 
@@ -338,7 +350,7 @@ function overQuota(
     code: "Storage",
     reason: "LimitExceeded",
     what: "documents are not syncing: the account is over its quota at the relay",
-    todo: `Ask the relay's operator to raise the quota, or ${first}remove documents. This device keeps the changes and sends them when there is space`,
+    todo: `Ask the relay's operator to raise the quota, or ${first}remove documents (the oldest first, if the relay has version 0.3 or earlier). This device keeps the changes and sends them when there is space`,
     where: { device: open.device.id },
     cause,
   });

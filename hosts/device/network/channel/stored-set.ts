@@ -13,7 +13,7 @@ import { list, record, text } from "../../../../runtime/schema.ts";
 import type { Schema } from "../../../../runtime/schema.ts";
 import { batches } from "../../../../runtime/ledger/sync/batches.ts";
 import type { TimeSource } from "../../../../runtime/time/time-source.ts";
-import type { LogClient, LogPage } from "../../../wire/log-client.ts";
+import type { Budget, LogClient, LogPage } from "../../../wire/log-client.ts";
 import { MAX_BATCH_EVENTS, readBatch } from "./event-batch.ts";
 import type { PositionStore } from "../../disk/mailbox-position.ts";
 import { BATCH_BYTES, RETRY_AFTER } from "./mailbox-outbox.ts";
@@ -124,6 +124,12 @@ export class StoredSet {
     if (!this.#mayPost()) return;
     this.#post(this.#missing(this.#contents.events()));
     this.#save();
+  }
+
+  /** As `flush`, in the relay's headroom. The next tick repeats and reports a refusal. */
+  async flushOverQuota(): Promise<void> {
+    const lacking = this.#contents.events().filter(({ hash }) => !this.#held.has(nameOf(hash)));
+    if (this.#mayPost()) await this.#append(lacking, "headroom").catch(() => undefined);
   }
 
   /** Deletes the log, once its successor under a new channel key is complete. */
@@ -242,10 +248,10 @@ export class StoredSet {
       });
   }
 
-  async #append(events: readonly SignedEvent[]): Promise<void> {
+  async #append(events: readonly SignedEvent[], budget?: Budget): Promise<void> {
     const all = events.map(({ bytes }) => bytes);
     const messages = batches(all, MAX_BATCH_EVENTS, BATCH_BYTES, ({ length }) => length);
-    await Promise.all(messages.map((batch) => this.#send(batch)));
+    await Promise.all(messages.map((batch) => this.#send(batch, budget)));
   }
 
   async #replace(events: readonly SignedEvent[]): Promise<void> {
@@ -255,11 +261,12 @@ export class StoredSet {
     await this.#logs.truncate(this.#channel, cursor);
   }
 
-  #send(batch: readonly Uint8Array[]): Promise<void> {
+  #send(batch: readonly Uint8Array[], budget?: Budget): Promise<void> {
     return this.#logs.append(
       this.#channel,
       this.#options.relayChannel.seal(encode(batch)),
       this.#contents.isPermanent ? "permanent" : "until-truncated",
+      budget,
     );
   }
 

@@ -59,6 +59,10 @@ export class StoredSets {
     for (const set of this.#all) set.flush();
   }
 
+  async flushOverQuota(): Promise<void> {
+    await Promise.all(this.#all.map((set) => set.flushOverQuota()));
+  }
+
   close(): void {
     this.#stopWatching?.();
     for (const set of this.#all) set.close();

@@ -108,8 +108,8 @@ export async function pair(seed = 1) {
 }
 
 /** One phone with a document, which the guardian bob can recover. */
-export async function guarded() {
-  const world = new World();
+export async function guarded(options?: { readonly cooldown: number }) {
+  const world = new World(1, options);
   const home = await world.account(["phone"], ["bob"]);
   await world.run(home.makeKey("dkd", { members: ["phone"], threshold: 1 }));
   await world.run(home.entrust("dkd", { members: ["bob"], threshold: 1 }));

@@ -6,7 +6,7 @@ import { appOn, guarded, noise, recoverOn, reopen } from "./apps.ts";
 import type { Note } from "./apps.ts";
 
 async function evicting(size: number, hasLaptop = false) {
-  const { world, app } = await guarded();
+  const { world, app } = await guarded({ cooldown: 10 });
   if (hasLaptop) await world.add("phone", "laptop");
   const urls = [];
   world.relay.pageBytes = 64 * 1024;
@@ -35,8 +35,8 @@ async function midway({ world }: Scene, action: () => void) {
 
 async function lostInRecovery({ world, urls }: Scene) {
   for (const name of ["phone", "laptop"]) world.crash(name);
-  world.relay.quota = Infinity;
   await recoverOn(world, "phone", "new");
+  world.relay.quota = Infinity;
   const app = appOn(world, "new");
   await app.flush();
   return urls.filter((url) => !app.network.status().urls.includes(url));
@@ -50,12 +50,12 @@ describe.each(sampled(1, [400_000, 300_000, 150_000]))("with documents of %i byt
     expect(await lostInRecovery(scene)).toEqual([]);
   });
 
-  it("a device that is lost in the middle says so before, and takes at most three with it", async () => {
+  it("a device that is lost in the middle takes none with it", async () => {
     const scene = await evicting(size);
     const home = scene.world.home("phone");
     await midway(scene, () => scene.world.offline("phone"));
-    expect(await home.status()).toHaveProperty("recoverable", false);
-    expect((await lostInRecovery(scene)).length).toBeLessThanOrEqual(3);
+    expect(await home.status()).toHaveProperty("recoverable", true);
+    expect(await lostInRecovery(scene)).toEqual([]);
   });
 });
 
@@ -76,8 +76,8 @@ it("two devices that both lack space get it", async () => {
   expect(await lostInRecovery(scene)).toEqual([]);
 });
 
-it("a device that is lost in the middle takes few notes with it if their edits are interleaved", async () => {
-  const { world, app } = await guarded();
+it("a device that is lost in the middle takes no edit with it if the notes' edits are interleaved", async () => {
+  const { world, app } = await guarded({ cooldown: 10 });
   // With this many documents open, a change arrives by the Repo's own timer, which the world's clock does not drive.
   vi.useFakeTimers({ toFake: ["Date", "setTimeout", "clearTimeout"] });
   onTestFinished(() => void vi.useRealTimers());
@@ -97,5 +97,5 @@ it("a device that is lost in the middle takes few notes with it if their edits a
   expect(await lostInRecovery({ world, app, urls })).toEqual([]);
   const [recovered, counts] = [appOn(world, "new"), new Array<number>()];
   for (const url of urls) counts.push(Object.keys(await recovered.read(url)).length);
-  expect(counts.filter((count) => count === 6).length).toBeGreaterThanOrEqual(14);
+  expect(counts.filter((count) => count === 6)).toHaveLength(30);
 });

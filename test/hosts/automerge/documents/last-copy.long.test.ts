@@ -1,0 +1,110 @@
+/** Freeing space at a full quota never deletes the last copy of a flushed change. */
+import { expect, it } from "vitest";
+import { sampled } from "../../../seed.ts";
+import { appOn, guarded, noise, recoverOn, reopen } from "./apps.ts";
+
+/** The removed document is the newest, so that deleting from the start of the log gains nothing at first. */
+async function full(size = 270_000) {
+  const { world, app, url } = await guarded({ cooldown: 10 });
+  world.relay.pageBytes = 64 * 1024;
+  const large = await app.create({ blob: noise(size) });
+  for (const one of [url, large]) await app.type(one, 1);
+  const removed = await app.create({ blob: noise(500_000, 2) });
+  await world.pass(60);
+  world.relay.quota = world.relay.storedBytes();
+  const expectKept = async (name: string) => {
+    const { read } = appOn(world, name);
+    expect(await read(url)).toEqual({ a: 1, count: 1 });
+    expect(await read(large)).toHaveProperty("count", 1);
+  };
+  /** Calls back after each write to the relay's database. */
+  const onWrite = (callback: () => void) => {
+    world.relay.onAppend = callback;
+    world.relay.onTruncate = (_host, _channel, truncate) => {
+      truncate();
+      callback();
+    };
+  };
+  return { world, app, url, large, removed, expectKept, onWrite };
+}
+
+it.each(["phone", "recovered"])(
+  "a recovery finds all, wherever the %s device stops",
+  async (name) => {
+    const { world, app, removed, expectKept, onWrite } = await full();
+    if (name !== "phone") await recoverOn(world, "phone", name);
+    const { network, flush } = name === "phone" ? app : appOn(world, name);
+    await world.close("bob");
+    const [guardian, points] = [world.backup("bob"), new Array<() => void>()];
+    onWrite(() => points.push(world.relay.backup()));
+    network.remove(removed);
+    await flush();
+    onWrite(() => undefined);
+    expect(points.length).toBeGreaterThan(6);
+    world.crash(name);
+    for (const [at, restoreRelay] of sampled(3, [...points.entries()])) {
+      restoreRelay();
+      world.restore("bob", guardian, { isImage: true });
+      await world.open("bob");
+      await recoverOn(world, name, `new-${at}`);
+      await expectKept(`new-${at}`);
+      const next = appOn(world, `new-${at}`);
+      next.network.remove(removed);
+      await next.create({ b: 2 });
+      for (const one of ["bob", `new-${at}`]) world.crash(one);
+    }
+  },
+);
+
+it("a crash at each point in turn loses nothing, and does not use up the headroom", async () => {
+  const { world, app, removed, expectKept, onWrite } = await full(900_000);
+  app.network.remove(removed);
+  app.repo.create({ blob: noise(20_000, 3) });
+  for (let limit = 1; ; limit += 1) {
+    let writes = 0;
+    onWrite(() => (writes += 1) === limit && world.crash("phone"));
+    if (!(await world.within(() => writes >= limit, 60))) break;
+    await reopen(world, "phone");
+  }
+  onWrite(() => undefined);
+  await appOn(world, "phone").create({ blob: noise(20_000, 4) });
+  await recoverOn(world, "phone", "new");
+  await expectKept("new");
+});
+
+it.each(["upgraded", "rid of the oldest documents"])(
+  "a relay without headroom keeps all, and has space once it is %s",
+  async (remedy) => {
+    const { world, app, url, large, removed } = await full();
+    world.relay.version = "0.3";
+    const before = world.relay.stored();
+    app.network.remove(removed);
+    await expect(app.flush()).rejects.toThrow("the oldest first");
+    expect(before.filter((message) => !world.relay.stored().includes(message))).toEqual([]);
+    if (remedy === "upgraded") {
+      world.relay.version = "current";
+      world.relay.restart();
+    } else for (const one of [url, large]) app.network.remove(one);
+    await app.create({ blob: noise(20_000, 3) });
+  },
+);
+
+it("an upload that another device has begun arrives whole", async () => {
+  const { world, app, removed, onWrite } = await full();
+  world.relay.quota = Infinity;
+  await world.add("phone", "laptop");
+  const laptop = appOn(world, "laptop");
+  await world.pass(60);
+  onWrite(() => world.offline("laptop"));
+  const { url } = laptop.repo.create({ blob: noise(270_000, 3) });
+  await world.pass(10);
+  onWrite(() => undefined);
+  world.relay.quota = world.relay.storedBytes();
+  app.network.remove(removed);
+  await app.flush();
+  world.online("laptop");
+  await laptop.flush();
+  world.crash("laptop");
+  await recoverOn(world, "phone", "new");
+  expect(await appOn(world, "new").read(url)).toHaveProperty("blob");
+});
