@@ -113,8 +113,8 @@ export class Rewrap {
   async #needsRotation(): Promise<boolean> {
     const [context, held] = [this.#context, await this.keys.all()];
     if (this.keys.currentIds().length > 0) return false;
-    const kinds = held.map((key) => this.keys.kindOf(key));
-    const knowsHistory = kinds.includes("regular") && !kinds.includes(undefined);
+    const kinds = new Set(held.map((key) => this.keys.kindOf(key)));
+    const knowsHistory = kinds.has("regular") && !kinds.has(undefined);
     const isAlone = voterIds(context).length === 1;
     return knowsHistory || isAlone || context.hooks.isRelayUnread?.() !== true;
   }

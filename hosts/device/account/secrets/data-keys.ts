@@ -142,7 +142,7 @@ export class DataKeys {
 
   #generation(kind: KeyKind): string {
     const { former } = this.#context.ledger.state.constitution;
-    const removed = former.filter(({ kind }) => kind === "device").map(({ id }) => id);
+    const removed = former.filter((one) => one.kind === "device").map(({ id }) => id);
     const hash = toHex(labelled("aura/data-key/generation/v1", ...removed.toSorted()));
     return kind === "interim" ? INTERIM + hash : hash;
   }
@@ -153,7 +153,8 @@ export async function saveHandover(device: Device, encoded: Uint8Array): Promise
   const reading = readCbor(encoded, { maxBytes: encoded.length, maxDepth: 4 });
   // The keys also arrive through the ledger.
   if (!reading.ok || !fits(handover, reading.value)) return;
-  const { keys, current } = reading.value;
+  const handed: Handover = reading.value;
+  const { keys, current } = handed;
   await saveDataKeys(device, keys);
   await device.erasable.save(HANDED_FILE, encode({ version: 2, current }));
 }
