@@ -63,7 +63,11 @@ import { dueShareReports } from "./key-change/missing-shares.ts";
 import { startHighMarks } from "./recovery-set/lost-history.ts";
 import { warnOfUnit } from "./calls.ts";
 
-type Parts = KeyContext & { readonly dataKeys: DataKeys; readonly rewrap: Rewrap };
+type Parts = KeyContext & {
+  readonly isRemovalPending: () => boolean;
+  readonly dataKeys: DataKeys;
+  readonly rewrap: Rewrap;
+};
 
 const contexts = new WeakMap<AccountDevice, Parts>();
 
@@ -129,7 +133,8 @@ export class AccountDevice {
     this.#locks.respond();
     this.#context = keyContext(context);
     const rewrap = new Rewrap(this.#context);
-    contexts.set(this, { ...this.#context, dataKeys: rewrap.keys, rewrap });
+    const isRemovalPending = (): boolean => this.#recoveries.outcomes.isRemovalPending();
+    contexts.set(this, { isRemovalPending, ...this.#context, dataKeys: rewrap.keys, rewrap });
     this.#rewrap = rewrap;
     rewrap.start();
     this.#encryption = new Encryption(context, rewrap, "application");

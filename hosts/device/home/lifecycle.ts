@@ -343,6 +343,8 @@ export class OpenDevice {
     const { options, device, ledger, storage } = this;
     const onError = (error: unknown): void => {
       if (this.catchUp === undefined && !this.isClosed) options.onError(error);
+      // No event marks this device's refusal to follow a recovery.
+      if (error instanceof ProtocolError && error.code === "NotAdmitted") this.notify();
     };
     const account = new AccountDevice({
       ...options,

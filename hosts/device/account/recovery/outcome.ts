@@ -20,6 +20,22 @@ import { confirmRecovery } from "./release.ts";
 /** Epochs for a committed session to write its end records before the roster changes under it. */
 const WIND_DOWN = 3;
 
+const REJOIN = "join again from a new folder under a new name";
+const DIVERGED = "this device cannot follow, because the account has changed here meanwhile";
+/** Why a member does not follow, and the remedy. A device that stays a voter blocks invitations, so it cannot just rejoin. */
+const LEFT_OUT = {
+  removed: ["this device was removed from it", REJOIN],
+  refused: [
+    "this device has not agreed, and no longer belongs to the same account",
+    "restart the application and approve the recovery",
+  ],
+  diverged: [
+    DIVERGED,
+    `export this device's documents, have one of those guardians call recover with it as lost, and ${REJOIN}`,
+  ],
+  guardianDiverged: [DIVERGED, REJOIN],
+} as const;
+
 export class RecoveryOutcomes {
   readonly #context: KeyContext;
   /** Sessions whose outcome the application has been given. */
@@ -84,6 +100,20 @@ export class RecoveryOutcomes {
     return dealers.length >= shared.threshold;
   }
 
+  /** Whether a committed recovery removes a device, and this one has yet to follow it or refuse. */
+  isRemovalPending(): boolean {
+    const { recoveries, ledger } = this.#context;
+    return recoveries.sessions
+      .all()
+      .some(
+        (attempt) =>
+          !this.#followed.has(attempt.id) &&
+          attempt.params.remove.some(({ device }) => ledger.state.member(device) !== undefined) &&
+          this.isAuthentic(attempt) &&
+          this.#endorsedBase(attempt) !== undefined,
+      );
+  }
+
   /**
    * A device that a recovery has removed keeps its old constitution, by which it could give out the same values and
    * tokens as the new devices.
@@ -132,7 +162,7 @@ export class RecoveryOutcomes {
       return () => this.#adopt(attempt, admittedOn);
     if (!this.isAuthentic(attempt)) return undefined;
     if (remove.some((one) => one.device === device.id))
-      return async () => this.#tell(attempt, "this device was removed from it");
+      return async () => this.#tell(attempt, "removed");
     const base =
       this.#endorsedBase(attempt) ??
       (attempt.expires === undefined ? (admittedOn ?? constitution) : undefined);
@@ -143,11 +173,7 @@ export class RecoveryOutcomes {
       idsOf(constitution.voters),
     );
     if (!wereAllAsked || (!isGuardian && base.hash !== constitution.hash))
-      return async () =>
-        this.#tell(
-          attempt,
-          "this device cannot follow, because the account has changed here meanwhile",
-        );
+      return async () => this.#tell(attempt, isGuardian ? "guardianDiverged" : "diverged");
     return isGuardian ? () => this.#adopt(attempt, base) : () => this.#askSurvivor(attempt, base);
   }
 
@@ -181,8 +207,7 @@ export class RecoveryOutcomes {
     const isWanted = await confirmRecovery(this.#context, attempt.id, recoveries.request(attempt), {
       signal,
     });
-    if (!isWanted)
-      this.#tell(attempt, "this device has not agreed, and no longer belongs to the same account");
+    if (!isWanted) this.#tell(attempt, "refused");
     else if (ledger.state.constitution.hash === base.hash) await this.#adopt(attempt, base);
   }
 
@@ -203,15 +228,16 @@ export class RecoveryOutcomes {
     this.#context.onRoster?.(roster);
   }
 
-  #tell(attempt: Attempt, consequence: string): void {
+  #tell(attempt: Attempt, outcome: keyof typeof LEFT_OUT): void {
     const { recoveries, onError, device } = this.#context;
+    const [consequence, remedy] = LEFT_OUT[outcome];
     this.#followed.add(attempt.id);
     const { add } = recoveries.request(attempt);
     onError(
       new ProtocolError({
         code: "NotAdmitted",
         what: `the guardians ${recoveries.dealersOf(attempt).join(", ")} have recovered the account to ${add.join(", ")}, and ${consequence}`,
-        todo: "If you asked for that, join again from a new folder under a new name. If not, contact the guardians: the entrusted keys are in other hands",
+        todo: `If you asked for that, ${remedy}. If not, contact the guardians: the entrusted keys are in other hands`,
         where: { device: device.id },
       }),
     );

@@ -66,10 +66,14 @@ export class DocumentLogs {
     return this.all.find(({ outdated }) => outdated !== undefined)?.outdated;
   }
 
-  /** Whether the device has read the account's own messages, and so knows of every removal that the relay does. */
+  /** Whether the device has read the account's own messages, and has followed every removal that the relay knows of. */
   get knowsMembers(): boolean {
-    const { relay } = this.#open;
-    return relay?.isBehind() === false && relay.accountChannel.board.aheadOfDevice().length === 0;
+    const { relay, account } = this.#open;
+    return (
+      relay?.isBehind() === false &&
+      !partsOf(account).isRemovalPending() &&
+      relay.accountChannel.board.aheadOfDevice().length === 0
+    );
   }
 
   /**

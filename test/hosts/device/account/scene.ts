@@ -15,8 +15,9 @@ export class Scene extends World {
   static async create(
     devices: readonly string[],
     guardians: readonly string[] = [],
+    options: { readonly cooldown?: number } = {},
   ): Promise<Scene> {
-    const scene = new Scene();
+    const scene = new Scene(1, options);
     onTestFinished(() => assert.deepEqual(scene.errors, []));
     await scene.account(devices, guardians);
     await scene.settle();

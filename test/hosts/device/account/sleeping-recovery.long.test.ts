@@ -1,0 +1,151 @@
+/** Recoveries during which people close the application. */
+import { expect, it } from "vitest";
+import { appOn } from "../../automerge/documents/apps.ts";
+import { DAY, HOUR } from "../world/world.ts";
+import { Scene, of } from "./scene.ts";
+
+/** The phone is lost, bob has started a recovery, and only the new device is open. */
+async function started(
+  guardians: readonly string[],
+  threshold = guardians.length,
+  cooldown = 2 * DAY,
+) {
+  const w = await Scene.create(["laptop", "phone"], guardians, { cooldown });
+  await w.run(w.on("phone").makeKey("dkd", of(2, "laptop", "phone")));
+  await w.run(w.on("phone").entrust("dkd", of(threshold, ...guardians)));
+  await w.settle();
+  await w.close("laptop", "phone", ...guardians.slice(1));
+  await w.recover("bob", "new", ["phone"]);
+  await w.settle();
+  await w.close("bob");
+  return w;
+}
+
+async function attemptOn(w: Scene, name: string) {
+  return (await w.home(name).status()).recoveries.at(-1);
+}
+
+it("runs the cooldown while the guardians are closed, and names each when its step is next", async () => {
+  const w = await started(["bob", "cy"]);
+  const { subscribe, snapshot } = w.home("new");
+  subscribe(() => undefined);
+  expect(snapshot().recoverable).toBe(false);
+  await w.pass(DAY);
+  expect(snapshot().recoveries).toMatchObject([{ waitingFor: ["cy"] }]);
+  const cooldownEndsAt = w.clock.now + 2 * DAY + 1;
+  await w.visit("cy");
+  expect(snapshot().recoveries).toMatchObject([{ waitingFor: [], cooldownEndsAt }]);
+  await w.pass(2 * DAY);
+  for (const next of ["bob", "cy", "bob"]) {
+    expect(snapshot().recoveries).toMatchObject([{ state: "open", waitingFor: [next] }]);
+    await w.visit(next);
+  }
+  await w.open("laptop");
+  await w.pass(60);
+  for (const name of ["laptop", "new"])
+    expect(await w.home(name).status()).toMatchObject({
+      recoveries: [{ state: "adopted" }],
+      keys: [of(2, "laptop", "new")],
+    });
+});
+
+it("lets no guardian deal sooner than a cooldown after its own approval", async () => {
+  const w = await started(["bob", "cy", "di"], 2);
+  await w.visit("cy");
+  await w.pass(2 * DAY);
+  for (const name of ["bob", "di"]) await w.open(name);
+  await w.pass(2 * DAY - HOUR);
+  expect(await attemptOn(w, "new")).toMatchObject({ state: "open" });
+  await w.pass(2 * HOUR);
+  expect(await attemptOn(w, "new")).toMatchObject({ state: "adopted" });
+});
+
+it.each([2, 30])(
+  "counts a veto that came while the guardians were closed for %i days",
+  async (days) => {
+    const w = await started(["bob", "cy"], 2, days * DAY);
+    await w.close("new");
+    await w.visit("cy");
+    w.device("laptop").policy = { recovery: () => false };
+    await w.visit("laptop");
+    await w.pass((days + 1) * DAY);
+    for (const name of ["bob", "cy", "new"]) await w.open(name);
+    await w.pass(60);
+    expect(await attemptOn(w, "new")).toMatchObject({ state: "failed" });
+    expect(await w.on("new").shares.all()).toEqual([]);
+  },
+);
+
+it("has a guardian open the resharing, as version 0.3 needs to follow", async () => {
+  const w = await started(["bob"]);
+  await w.pass(3 * DAY);
+  await w.visit("bob");
+  const { ledger } = w.on("new").agent;
+  const session = ledger.state.sessions().find((one) => one.participants["proposer"] === "bob");
+  expect(ledger.events({ session: session?.id ?? "", step: "opened" })).toMatchObject([
+    { author: "bob" },
+  ]);
+});
+
+it("tells of a commit that nobody has read within the relay's retention", async () => {
+  const w = await started(["bob", "cy", "di"], 2);
+  await w.visit("cy");
+  await w.close("new");
+  await w.pass(3 * DAY);
+  await w.visit("bob", "new", "cy", "bob", "new", "bob");
+  await w.pass(40 * DAY);
+  for (const name of ["di", "cy", "laptop", "new"]) {
+    await w.open(name);
+    await w.pass(30);
+    expect(await attemptOn(w, name)).toMatchObject({ state: "adopted" });
+    await w.close(name);
+  }
+});
+
+it("keeps a survivor's edits from the removed device while its user has not answered", async () => {
+  const w = await started(["bob"]);
+  await w.pass(3 * DAY);
+  await w.visit("bob");
+  const answer = w.sleep(HOUR).then(() => true);
+  w.device("laptop").policy = { recovery: () => answer };
+  await w.open("laptop");
+  const { repo, edit, network } = appOn(w, "laptop");
+  const { url } = repo.create({});
+  await edit(url, { text: "after" });
+  await w.pass(600);
+  expect(await attemptOn(w, "laptop")).toMatchObject({ state: "committed" });
+  expect(network.status().unsent).toBe(1);
+  await w.pass(HOUR);
+  expect(await appOn(w, "new").read(url)).toEqual({ text: "after" });
+});
+
+it("lists attempts oldest first after a restart", async () => {
+  const w = await started(["bob"]);
+  const names = ["second", "third", "fourth"];
+  await w.open("bob");
+  for (const name of names) {
+    await w.recover("bob", name, ["phone"]);
+    await w.settle();
+    await w.close(name);
+  }
+  await w.close("bob");
+  const { recoveries } = await (await w.open("bob")).status();
+  expect(recoveries.flatMap(({ add }) => add)).toEqual(["new", ...names]);
+});
+
+it("lets a survivor that has refused send its edits, and follow after a restart", async () => {
+  const w = await started(["bob"]);
+  await w.pass(3 * DAY);
+  await w.visit("bob");
+  w.device("laptop").policy = { recovery: () => w.sleep(600).then(() => false) };
+  await w.open("laptop");
+  const url = await appOn(w, "laptop").create({ text: "mine" });
+  expect(String(w.device("laptop").errors.splice(0))).toContain(
+    "restart the application and approve",
+  );
+  await w.close("laptop");
+  w.device("laptop").policy = {};
+  await w.open("laptop");
+  await w.pass(120);
+  expect(await appOn(w, "new").read(url)).toEqual({ text: "mine" });
+});
