@@ -45,6 +45,7 @@ import { mailboxPosition } from "../disk/mailbox-position.ts";
 import { setPosition } from "../network/channel/stored-set.ts";
 import type { RecoveryContents } from "../network/channel/stored-sets.ts";
 import { bytes, record } from "../../../runtime/schema.ts";
+import { decidesRecovery } from "../account/recovery/record.ts";
 import { moveNotes } from "../account/recovery-set/recovery-set.ts";
 import { switchNotes, switchesOf } from "../account/recovery-set/relay-switches.ts";
 
@@ -251,6 +252,7 @@ function recoveryContents({ ledger, store, isWhole }: Storage): RecoveryContents
       isPermanent: false,
       events: () => recordEvents(ledger),
       delayAfter: (event) => delayAfter(ledger, event),
+      isUrgent: ({ session }) => decidesRecovery(ledger, session),
       position: positionStore(store, "recovery-set-position", setPosition, isWhole),
     },
   };

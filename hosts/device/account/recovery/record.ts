@@ -4,22 +4,22 @@ import type { Ledger, SignedEvent } from "../../../../runtime/index.ts";
 import { recentSessions } from "../../../../runtime/ledger/live.ts";
 import { endorsements } from "../../../../runtime/membership/endorsement.ts";
 
-/** By protocol, the roles of the sponsor and of the new devices. */
+/** By protocol, the roles of the guardians and of the new devices. */
 const ROLES: ReadonlyMap<string, readonly [string, string]> = new Map([
   ["recovery", ["sponsor", "seeker"]],
-  ["resharing", ["proposer", "member"]],
+  ["resharing", ["dealer", "member"]],
 ]);
 
-/** False once the sponsor or a new device has been removed. */
+/** Whether the session is a recovery, or hands a key from guardians to devices. False once either side has been removed. */
 export function decidesRecovery({ state }: Ledger, session: string): boolean {
   const { protocol = "", participants = {} } = state.session(session) ?? {};
-  const [sponsors, added] = (ROLES.get(protocol) ?? []).map((role) =>
+  const [guardians, added] = (ROLES.get(protocol) ?? []).map((role) =>
     membersOf(participants, role),
   );
-  if (sponsors === undefined || added === undefined) return session === endorsements.session;
+  if (guardians === undefined || added === undefined) return session === endorsements.session;
   const isGuardian = (id: string): boolean => state.member(id)?.kind === "guardian";
   return (
-    sponsors.every(isGuardian) &&
+    guardians.some(isGuardian) &&
     !added.some(isGuardian) &&
     state.constitution.former.every(({ id }) => !added.includes(id))
   );

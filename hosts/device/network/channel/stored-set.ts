@@ -44,6 +44,8 @@ export interface SetContents {
   readonly events: () => readonly SignedEvent[];
   /** Epochs within which to look at the set again after this event; nothing if it cannot change the set. */
   readonly delayAfter: (event: SignedEvent) => number | undefined;
+  /** Whether the event must reach the relay even over the quota. It takes the other missing events along. */
+  readonly isUrgent?: (event: SignedEvent) => boolean;
   readonly position?: PositionStore<SetPosition>;
 }
 
@@ -228,7 +230,9 @@ export class StoredSet {
   }
 
   #post(events: readonly SignedEvent[]): void {
-    if (events.length > 0) this.#track(events, this.#append(events));
+    const isUrgent = events.some((event) => this.#contents.isUrgent?.(event) === true);
+    if (events.length > 0)
+      this.#track(events, this.#append(events, isUrgent ? "headroom" : undefined));
   }
 
   #track(events: readonly SignedEvent[], request: Promise<void>): void {

@@ -149,3 +149,18 @@ it("lets a survivor that has refused send its edits, and follow after a restart"
   await w.pass(120);
   expect(await appOn(w, "new").read(url)).toEqual({ text: "mine" });
 });
+
+it("needs no two members online together when the account is at its quota", async () => {
+  const w = await started(["bob", "cy"], 2, HOUR);
+  await w.close("new");
+  w.relay.quota = w.relay.storedBytes();
+  await w.visit("cy", "bob", "new", "cy", "bob", "new", "bob");
+  for (const name of ["new", "laptop"]) {
+    await w.open(name);
+    await w.pass(30);
+    expect(await attemptOn(w, name)).toMatchObject({ state: "adopted" });
+    await w.close(name);
+  }
+  const reported = [...w.devices.values()].flatMap(({ errors }) => errors.splice(0));
+  for (const error of reported) expect(String(error)).toContain("quota");
+});
