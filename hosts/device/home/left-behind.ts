@@ -9,6 +9,7 @@ import type { PendingWork } from "../account/reconcile.ts";
 import type { ChannelNotice } from "../network/channel/notice.ts";
 import type { OpenDevice } from "./lifecycle.ts";
 import { guardiansOf } from "../account/sharing.ts";
+import { isUnheardSinceRestore } from "../account/recovery-set/lost-history.ts";
 import { voterIds } from "../account/calls.ts";
 
 /** Epochs for the votes or the proof of a removal to arrive after its announcement. */
@@ -44,7 +45,11 @@ export function pendingMembership(open: OpenDevice): readonly PendingWork[] {
 /** A later move of the relay is announced under the key that this device lacks. */
 function pendingKey(open: OpenDevice): readonly PendingWork[] {
   const accountChannel = open.relay?.accountChannel;
-  if (accountChannel?.board.awaitsKey(accountChannel.kept) !== true) return [];
+  if (accountChannel === undefined) return [];
+  const { board, kept } = accountChannel;
+  // A voter replaces a key that it cannot open, perhaps at a relay that the others have left.
+  const isUnanswered = board.hasReplacedKey(kept) && isAlone(open) && isUnheardSinceRestore(open);
+  if (!board.awaitsKey(kept) && !isUnanswered) return [];
   const waitingFor = voterIds(open).filter((id) => id !== open.device.id);
   const error =
     "If the account has moved, pass the new URL as `relay` to Home.open (aura device open --relay)";

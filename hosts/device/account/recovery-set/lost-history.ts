@@ -24,6 +24,7 @@ import { integer, record } from "../../../../runtime/schema.ts";
 import { batches } from "../../../../runtime/ledger/sync/batches.ts";
 import { voterIds } from "../calls.ts";
 import { onClose } from "../context.ts";
+import { MAX_SKEW } from "../../../../protocols/locking/rules.ts";
 import type { AccountContext } from "../context.ts";
 import type { DueWork } from "../reconcile.ts";
 import { secretNotes } from "../secret-records.ts";
@@ -217,4 +218,18 @@ function isFarAbove(
   value: number = lastValue(ledger, step),
 ): boolean {
   return Math.min(value, MAX_OFFSET) > floorOf(ledger, step) + SKIP_SIZE[kindOf(step)] / 2;
+}
+
+/** Whether this device has been restored, and has no later event of another voter. */
+export function isUnheardSinceRestore({
+  ledger,
+  device,
+}: Pick<AccountContext, "ledger" | "device">): boolean {
+  const restore = restoreNotes.read(ledger).findLast(({ author }) => author === device.id);
+  return (
+    restore !== undefined &&
+    ledger.state.constitution.voters
+      .flatMap(({ id }) => (id === device.id ? [] : ledger.ends(id)))
+      .every((hash) => (ledger.get(hash)?.epoch ?? 0) < restore.epoch + MAX_SKEW)
+  );
 }

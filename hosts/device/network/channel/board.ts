@@ -129,6 +129,16 @@ export class Board {
     return this.#requested.size > 0 && this.hasMovedFrom(kept);
   }
 
+  /** Whether this device has announced the current channel key in place of another one. */
+  hasReplacedKey(kept: ChannelSecret): boolean {
+    return (
+      this.#holding(kept)?.from === this.#reader.device.id &&
+      this.#notices.some(
+        (said) => said.left === kept.left && !isOf(said, kept) && this.#isGood(said),
+      )
+    );
+  }
+
   /** Asks the other devices for the current channel key, if this is not it. */
   async requestKey(kept: ChannelSecret): Promise<void> {
     if (this.hasMovedFrom(kept))

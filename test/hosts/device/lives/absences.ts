@@ -36,8 +36,8 @@ export function returnWhenDue(life: Life): Promise<void> {
 export async function adoptWhereAdvised(life: Life): Promise<void> {
   const { world } = life;
   for (const id of life.healthy) {
+    await followMove(life, id);
     const { pending } = await life.home(id).status();
-    if (pending.some(({ kind }) => kind === "channel-key")) await followMove(life, id);
     if (pending.every(({ kind }) => kind !== "membership")) continue;
     assert(life.lacksProof(id), `${id} is told to adopt a roster without a drawn fault`);
     const source = life.members.find((other) => other !== id && life.isCurrent(other));
@@ -45,12 +45,15 @@ export async function adoptWhereAdvised(life: Life): Promise<void> {
     life.note(`${id}: adopt the roster of ${source}, as advised`);
     await world.run(life.home(id).adopt(life.home(source).account.agent.ledger.state.roster));
     await world.pass(40);
+    await followMove(life, id);
   }
 }
 
 /** A restored member cannot read the announcement of a move that followed a rotation of the channel key. */
 async function followMove(life: Life, id: string): Promise<void> {
   const { world } = life;
+  const { pending } = await life.home(id).status();
+  if (pending.every(({ kind }) => kind !== "channel-key")) return;
   const host = life.movedTo.findLast((one) => world.relay.hasClients(one));
   if (host === undefined || life.machine(id).wasRestored !== true) return;
   life.note(`${id}: open with the relay ${host}, as advised`);

@@ -9,6 +9,7 @@ afterEach(() => void vi.restoreAllMocks());
 it.each([
   [2, ["addGuardian", "makeKey", "entrust", "backup", "recoverAll", "recoverAll", "restore"]],
   [1, ["addDevice", "addDevice", "backup", "lost", "addDevice", "lost", "restore"]],
+  [1, ["addDevice", "addDevice", "backup", "adopt", "moveRelay", "restore"]],
 ] as const)("keeps every invariant in life %i: %j", async (seed, script) => {
   expect(await scriptedLife(seed, script)).toContainEqual(expect.stringMatching(/restore/));
 });
