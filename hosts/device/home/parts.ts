@@ -45,7 +45,7 @@ import { mailboxPosition } from "../disk/mailbox-position.ts";
 import { setPosition } from "../network/channel/stored-set.ts";
 import type { RecoveryContents } from "../network/channel/stored-sets.ts";
 import { bytes, record } from "../../../runtime/schema.ts";
-import { decidesRecovery } from "../account/recovery/record.ts";
+import { decidesRecovery } from "../account/recovery-set/recovery-events.ts";
 import { moveNotes } from "../account/recovery-set/recovery-set.ts";
 import { switchNotes, switchesOf } from "../account/recovery-set/relay-switches.ts";
 

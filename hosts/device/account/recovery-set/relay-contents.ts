@@ -6,7 +6,7 @@ import { grouped } from "../../../../runtime/ledger/grouped.ts";
 import { copies } from "../../../../runtime/ledger/kept-notes.ts";
 import { recentEvents } from "../../../../runtime/ledger/live.ts";
 import { PACKAGES_SESSION } from "../packages.ts";
-import { decidesRecovery, recoveryEvents } from "../recovery/record.ts";
+import { decidesRecovery, recoveryEvents } from "./recovery-events.ts";
 import { SECRETS_SESSION, secretNotes } from "../secret-records.ts";
 import { guardiansOf } from "../sharing.ts";
 import { counterAndLockVotes } from "./lost-history.ts";
