@@ -14,7 +14,7 @@ const withoutRelay = ["askGuardians", "recoverWithoutRelay"] as const;
 
 /** A short life that depends on each kind of follow-up. */
 const scripts: Readonly<Record<string, readonly OperationName[]>> = {
-  rewrap: ["encrypt", "addDevice"],
+  rewrap: ["addDevice", "encrypt"],
   "revoke-tickets": ["addDevice", "tickets"],
   retention: ["addDevice", "expireHistory"],
   consent: ["addDevice", "makeKey"],
