@@ -64,7 +64,7 @@ import { startHighMarks } from "./recovery-set/lost-history.ts";
 import { warnOfUnit } from "./calls.ts";
 
 type Parts = KeyContext & {
-  readonly isRemovalPending: () => boolean;
+  readonly outcomes: Recoveries["outcomes"];
   readonly dataKeys: DataKeys;
   readonly rewrap: Rewrap;
 };
@@ -133,8 +133,6 @@ export class AccountDevice {
     this.#locks.respond();
     this.#context = keyContext(context);
     const rewrap = new Rewrap(this.#context);
-    const isRemovalPending = (): boolean => this.#recoveries.outcomes.isRemovalPending();
-    contexts.set(this, { isRemovalPending, ...this.#context, dataKeys: rewrap.keys, rewrap });
     this.#rewrap = rewrap;
     rewrap.start();
     this.#encryption = new Encryption(context, rewrap, "application");
@@ -160,6 +158,8 @@ export class AccountDevice {
 
     this.#keyChanges = new KeyChanges(this.#context, rewrap, this.#locks);
     this.#recoveries = new Recoveries(this.#context, this.#keyChanges.resharings, rewrap);
+    const { outcomes } = this.#recoveries;
+    contexts.set(this, { ...this.#context, dataKeys: rewrap.keys, rewrap, outcomes });
     this.#sponsor = new Sponsor(this.#context, this.#recoveries);
   }
 

@@ -343,7 +343,7 @@ export class OpenDevice {
     const { options, device, ledger, storage } = this;
     const onError = (error: unknown): void => {
       if (this.catchUp === undefined && !this.isClosed) options.onError(error);
-      // No event marks this device's refusal to follow a recovery.
+      // No event marks that this device does not follow a recovery, which its documents wait to know.
       if (error instanceof ProtocolError && error.code === "NotAdmitted") this.notify();
     };
     const account = new AccountDevice({

@@ -27,7 +27,7 @@ const LEFT_OUT = {
   removed: ["this device was removed from it", REJOIN],
   refused: [
     "this device has not agreed, and no longer belongs to the same account",
-    "restart the application and approve the recovery",
+    "restart the application and approve the recovery in policy.recovery.isWanted: until then, a lost device can read what this one writes",
   ],
   diverged: [
     DIVERGED,
@@ -38,9 +38,8 @@ const LEFT_OUT = {
 
 export class RecoveryOutcomes {
   readonly #context: KeyContext;
-  /** Sessions whose outcome the application has been given. */
-  readonly #followed = new Set<string>();
-  readonly #rolledBack = new Set<string>();
+  /** By session, the outcome that the application has been given. */
+  readonly #outcomes = new Map<string, "adopted" | "rolledBack" | keyof typeof LEFT_OUT>();
 
   constructor(context: KeyContext) {
     this.#context = context;
@@ -100,18 +99,19 @@ export class RecoveryOutcomes {
     return dealers.length >= shared.threshold;
   }
 
-  /** Whether a committed recovery removes a device, and this one has yet to follow it or refuse. */
-  isRemovalPending(): boolean {
+  /** Set while a committed recovery has removed a device that is still a member here, unless this device's user has refused it. */
+  unfollowedRemoval(): "pending" | "diverged" | undefined {
     const { recoveries, ledger } = this.#context;
-    return recoveries.sessions
+    const attempt = recoveries.sessions
       .all()
-      .some(
-        (attempt) =>
-          !this.#followed.has(attempt.id) &&
-          attempt.params.remove.some(({ device }) => ledger.state.member(device) !== undefined) &&
-          this.isAuthentic(attempt) &&
-          this.#endorsedBase(attempt) !== undefined,
+      .find(
+        (one) =>
+          this.#outcomes.get(one.id) !== "refused" &&
+          one.params.remove.some(({ device }) => ledger.state.member(device) !== undefined) &&
+          this.isAuthentic(one) &&
+          this.#endorsedBase(one) !== undefined,
       );
+    return attempt && (this.#outcomes.get(attempt.id) === "diverged" ? "diverged" : "pending");
   }
 
   /**
@@ -140,14 +140,15 @@ export class RecoveryOutcomes {
     const work: DueWork[] = [];
     for (const attempt of this.#context.recoveries.sessions.all()) {
       const run = await stepOf(attempt);
-      if (run !== undefined) work.push({ subject: attempt.id, waitingFor: [], run });
+      if (run !== undefined)
+        work.push({ subject: attempt.id, waitingFor: [this.#context.device.id], run });
     }
     return work;
   }
 
   async #nextStep(attempt: Attempt): Promise<DueWork["run"]> {
     const { recoveries, device, ledger } = this.#context;
-    if (this.#followed.has(attempt.id)) return undefined;
+    if (this.#isSettled(attempt)) return undefined;
     if (!recoveries.isCommitted(attempt)) return this.#rollback(attempt);
     const { constitution } = ledger.state;
     const { add, remove } = attempt.params;
@@ -218,20 +219,26 @@ export class RecoveryOutcomes {
     )?.();
     await reconciler.until(() => !this.#isPlaying(attempt), { deadline: time.epoch() + WIND_DOWN });
     const roster = recoveries.rosterAfter(attempt, base);
-    if (!this.#followed.has(attempt.id)) beforeAdopting(this.#context, roster.constitution);
-    this.#move(this.#followed, attempt, roster);
+    if (!this.#isSettled(attempt)) beforeAdopting(this.#context, roster.constitution);
+    this.#move(attempt, "adopted", roster);
   }
 
-  #move(done: Set<string>, { id }: Attempt, roster: AccountRoster): void {
-    if (done.has(id) || this.#context.signal.aborted) return;
-    done.add(id);
+  /** A guardian that has rolled back may still hear of the commit. */
+  #isSettled({ id }: Attempt): boolean {
+    return (this.#outcomes.get(id) ?? "rolledBack") !== "rolledBack";
+  }
+
+  #move(attempt: Attempt, outcome: "adopted" | "rolledBack", roster: AccountRoster): void {
+    const isDone = this.#isSettled(attempt) || this.#outcomes.get(attempt.id) === outcome;
+    if (isDone || this.#context.signal.aborted) return;
+    this.#outcomes.set(attempt.id, outcome);
     this.#context.onRoster?.(roster);
   }
 
   #tell(attempt: Attempt, outcome: keyof typeof LEFT_OUT): void {
     const { recoveries, onError, device } = this.#context;
     const [consequence, remedy] = LEFT_OUT[outcome];
-    this.#followed.add(attempt.id);
+    this.#outcomes.set(attempt.id, outcome);
     const { add } = recoveries.request(attempt);
     onError(
       new ProtocolError({
@@ -255,9 +262,9 @@ export class RecoveryOutcomes {
     if (!hasFailed || (await device.erasable.load(mark)) === undefined) return undefined;
     const before = this.#admittedOn(attempt) && changedBack(ledger.state.roster);
     if (before !== undefined)
-      return this.#rolledBack.has(attempt.id)
+      return this.#outcomes.has(attempt.id)
         ? undefined
-        : async () => this.#move(this.#rolledBack, attempt, before);
+        : async () => this.#move(attempt, "rolledBack", before);
     // The mark goes once the rollback is stored, so that a retry with the same device is not rolled back too.
     if (recoveries.baseOf(attempt) === undefined) await device.erasable.erase(mark);
     return undefined;

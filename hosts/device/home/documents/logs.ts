@@ -71,7 +71,7 @@ export class DocumentLogs {
     const { relay, account } = this.#open;
     return (
       relay?.isBehind() === false &&
-      !partsOf(account).isRemovalPending() &&
+      partsOf(account).outcomes.unfollowedRemoval() === undefined &&
       relay.accountChannel.board.aheadOfDevice().length === 0
     );
   }

@@ -17,6 +17,10 @@ const OBSTACLES = {
     "the account has continued from a change of members that this device cannot verify, such as a manual override",
     "If this device is still a member and the owner confirms the change, adopt the roster of a current member. Otherwise save its documents with documents(home).export()",
   ],
+  diverged: [
+    "this device cannot follow a recovery, and the device that it has removed could read them",
+    "Save them with documents(home).export(), and import the file on the recovery's new device",
+  ],
   guardian: ["a guardian has no keys for them", "Use documents on the account's devices"],
   noRelay: ["this account has no relay", "Pass `relay` to Home.open to give it one"],
   noLogs: [
@@ -59,6 +63,7 @@ export class Obstacles {
 
   /** The device reads on, because the proof may yet arrive. */
   #suspected(): Kind | undefined {
+    if (partsOf(this.#open.account).outcomes.unfollowedRemoval() === "diverged") return "diverged";
     if (devicesAhead(this.#open).length > 0) return "leftBehind";
     return this.#logs.current?.shutsOutDevice === true ? "removed" : undefined;
   }

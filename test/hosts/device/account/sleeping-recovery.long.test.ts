@@ -1,5 +1,7 @@
 /** Recoveries during which people close the application. */
 import { expect, it } from "vitest";
+import { signatures } from "../../../../runtime/crypto/signature.ts";
+import { changedByHand } from "../../../../runtime/index.ts";
 import { appOn } from "../../automerge/documents/apps.ts";
 import { DAY, HOUR } from "../world/world.ts";
 import { Scene, of } from "./scene.ts";
@@ -163,4 +165,24 @@ it("needs no two members online together when the account is at its quota", asyn
   }
   const reported = [...w.devices.values()].flatMap(({ errors }) => errors.splice(0));
   for (const error of reported) expect(String(error)).toContain("quota");
+});
+
+it("sends no edit from a survivor that cannot follow, and recovers without it as advised", async () => {
+  const w = await started(["bob"]);
+  await w.pass(3 * DAY);
+  await w.visit("bob");
+  w.offline("laptop");
+  const laptop = await w.open("laptop");
+  const add = [
+    { id: "cy", kind: "guardian", signingKey: signatures.keyPair(new Uint8Array(32)).publicKey },
+  ] as const;
+  await w.run(laptop.adopt(changedByHand(laptop.account.agent.ledger, { add })));
+  w.online("laptop");
+  await w.pass(60);
+  await expect(appOn(w, "laptop").create({})).rejects.toThrow("cannot follow a recovery");
+  expect(String(w.device("laptop").errors.splice(0))).toContain("call recover with it as lost");
+  await w.close("laptop");
+  await w.open("bob");
+  await w.run((await w.recover("bob", "laptop2", ["laptop"])).recovered);
+  expect(await w.home("new").status()).toMatchObject({ keys: [of(2, "laptop2", "new")] });
 });
