@@ -60,13 +60,17 @@ export function readMailbox(
   });
 }
 
-/** Posts one event in a mailbox that this device does not read. */
+/** Posts one event in a mailbox that this device does not read. Nobody would post it again, so it does not expire. */
 export function postEvent(
   logs: LogClient,
   relayChannel: RelayChannel,
   event: Uint8Array,
 ): Promise<void> {
-  return logs.append(relayChannel.document("events"), relayChannel.seal(encode([event])));
+  return logs.append(
+    relayChannel.document("events"),
+    relayChannel.seal(encode([event])),
+    "permanent",
+  );
 }
 
 function refillRequest(relayChannel: RelayChannel): Uint8Array {

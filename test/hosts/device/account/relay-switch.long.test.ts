@@ -70,3 +70,13 @@ it("notices a switch that version 0.3 has made", async () => {
   await reopen(w, "bob", NEW);
   await expectRecoverable(w, true);
 });
+
+it("tells a member that stays closed past the relay's retention", async () => {
+  const w = await entrusted("phone");
+  await w.close("phone");
+  await reopen(w, "bob", NEW);
+  w.relay.expire();
+  await w.open("phone");
+  await w.pass(60);
+  await expectRecoverable(w, false);
+});
