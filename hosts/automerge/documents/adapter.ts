@@ -30,7 +30,8 @@ export interface DocumentsAdapter extends NetworkAdapterInterface {
   readonly subscribe: (listener: () => void) => () => void;
   /**
    * Resolves once every change made so far is on this device's disk, also offline. The changes then survive a power cut
-   * or a closed tab, and are sent when the device is next open and online.
+   * or a closed tab, and are sent when the device is next open and online. A new document counts once the
+   * `sharePolicy` has allowed it.
    *
    * @throws ProtocolError `Storage` on a full disk, `InvalidState` if the device closes first
    */

@@ -78,3 +78,8 @@ export async function standBy(
     deadline: time.epoch() + 4 * ROUND_TRIP * candidates.indexOf(device.id),
   });
 }
+
+/** The expiry of a plan's dealings to guardians, which also ties them to the plan. */
+export function dealingExpiry({ params }: Plan): number {
+  return params.deadline + WEEK;
+}

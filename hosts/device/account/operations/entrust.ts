@@ -11,6 +11,7 @@ import {
   CATCH_UP,
   ROUND_TRIP,
   WEEK,
+  dealingExpiry,
   generatesKey,
   isUpgraded,
   standBy,
@@ -164,9 +165,7 @@ export class Entrusting {
     if (!plan.params.automatic) return Infinity;
     const steps = packages.resharings
       .all()
-      .filter(
-        ({ leader, expires }) => leader === plan.leader && expires === plan.params.deadline + WEEK,
-      )
+      .filter(({ leader, expires }) => leader === plan.leader && expires === dealingExpiry(plan))
       .flatMap(({ id }) => ledger.events({ session: id }));
     const latest = Math.max(this.#openedAt(plan), ...steps.map(({ epoch }) => epoch));
     const patience = plan.leader === device.id ? RESTART_AFTER : TAKE_OVER_AFTER;
@@ -222,7 +221,11 @@ export class Entrusting {
           await this.#catchUp();
           if (!this.#isStalled(plan)) return;
         }
-        playing.cancel("the key goes first to the guardians that have answered");
+        playing.cancel(
+          isHeldUp
+            ? "the key goes first to the guardians that have answered"
+            : "the dealing has stalled",
+        );
         await Promise.allSettled([playing.result]);
         await this.#refresh(key.keyset, [device.id]);
       };

@@ -7,7 +7,7 @@ import { equalBytes } from "../../../../runtime/crypto/hash.ts";
 import { membersOf } from "../../../../runtime/event/session.ts";
 import { show } from "../../../../runtime/event/show.ts";
 import { isOutdated } from "../../../../protocols/key-change/checks.ts";
-import { WEEK } from "../key-change/context.ts";
+import { dealingExpiry } from "../key-change/context.ts";
 import type { KeyContext, Plan } from "../key-change/context.ts";
 import type { Execution } from "../key-change/plan-runner.ts";
 import { remainingKeys } from "../key-change/quorums.ts";
@@ -87,7 +87,7 @@ export class GuardianDealing {
     const { agent, device, packages, time } = this.#context;
     const share = await sourceShare(this.#context, key.keyset);
     const params = { ...aboutKey(share.publicPackage), nextThreshold: key.threshold };
-    const expires = plan.params.deadline + WEEK;
+    const expires = dealingExpiry(plan);
     const resumed = packages.resharings
       .open(time.epoch())
       .find(
