@@ -159,9 +159,10 @@ export class Recoveries {
     const attempt = recoveries.sessions.get(session);
     if (attempt !== undefined && this.#isSuperseded(attempt))
       return rejected("AccountChanged", SUPERSEDED);
-    return attempt === undefined || this.#isVetoed(attempt)
-      ? rejected("Vetoed", "the owner has vetoed the recovery")
-      : accepted;
+    if (attempt === undefined || this.#isVetoed(attempt))
+      return rejected("Vetoed", "the owner has vetoed the recovery");
+    await this.outcomes.endorse(attempt);
+    return accepted;
   }
 
   async #respond(invitation: RecoveryInvitation): Promise<void> {

@@ -49,12 +49,8 @@ export class RecoveryOutcomes {
       ledger.subscribe(() => reconciler.wake(), { session: endorsements.session }),
     );
     reconciler.add({
-      kind: "endorse",
-      due: () => this.#due((attempt) => this.#endorsement(attempt)),
-    });
-    reconciler.add({
       kind: "record",
-      due: () => this.#due(async (attempt) => this.#opening(attempt)),
+      due: () => this.#due(async (attempt) => this.#opening(attempt) ?? this.#endorsement(attempt)),
     });
     reconciler.add({
       kind: "recovery",
@@ -286,15 +282,24 @@ export class RecoveryOutcomes {
     return session && (async () => writeOpening({ ...this.#context, session }));
   }
 
-  /** Guardians endorse when they deal, so that they need not come online again for it. */
+  /** Call it before this guardian deals. It may be closed right after that step, and not return for a year. */
+  async endorse(attempt: Attempt): Promise<void> {
+    const write = await this.#missingEndorsement(attempt);
+    await write?.();
+  }
+
+  /** For a sponsor that has not dealt, or a guardian that dealt with an earlier version. */
   async #endorsement(attempt: Attempt): Promise<DueWork["run"]> {
+    return this.#hasTakenPart(attempt) ? this.#missingEndorsement(attempt) : undefined;
+  }
+
+  async #missingEndorsement(attempt: Attempt): Promise<DueWork["run"]> {
     const { recoveries, ledger, device, shares } = this.#context;
     const isEndorsed = (): boolean =>
       endorsements
         .read(ledger)
         .some(({ author, payload }) => author === device.id && payload.session === attempt.id);
-    if (!guardiansOf(ledger).includes(device.id) || isEndorsed() || !this.#hasTakenPart(attempt))
-      return undefined;
+    if (!guardiansOf(ledger).includes(device.id) || isEndorsed()) return undefined;
     const base = recoveries.adopted(attempt)?.base ?? this.#admittedOn(attempt);
     const share = base && (await shares.of(attempt.params.packageHash));
     if (base === undefined || share === undefined) return undefined;

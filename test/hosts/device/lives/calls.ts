@@ -40,7 +40,6 @@ const BACKGROUND: ReadonlySet<string> = new Set([
   "revoke-tickets",
   "retention",
   "rewrap",
-  "endorse",
   "record",
   "erase",
   "documents",

@@ -4,6 +4,7 @@ import { Reconciler } from "../../../../hosts/device/account/reconcile.ts";
 import type { FollowUp } from "../../../../hosts/device/account/reconcile.ts";
 
 import { RecoverySet } from "../../../../hosts/device/account/recovery-set/recovery-set.ts";
+import { RecoveryOutcomes } from "../../../../hosts/device/account/recovery/outcome.ts";
 import { scriptedLife } from "./run.ts";
 import type { OperationName } from "./run.ts";
 
@@ -26,7 +27,6 @@ const scripts: Readonly<Record<string, readonly OperationName[]>> = {
   recovery: [...entrusted, "recoverAll"],
   "session-epoch": [...entrusted, "recoverAll"],
   restore: [...entrusted, "makeKey", "recoverAll"],
-  endorse: ["addGuardian", ...entrusted, "recoverInTurns"],
   "recovery-set": [...entrusted, "encrypt", "recoverAll"],
   "high-marks": [...entrusted, "guardiansLeave", "countFar", ...withoutRelay],
 };
@@ -39,8 +39,7 @@ it("has a life for every follow-up", async () => {
   expect(new Set(add.mock.calls.map(([{ kind }]) => kind))).toEqual(new Set(Object.keys(scripts)));
 });
 
-it.each(Object.entries(scripts))("fails a life without %s", async (kind, script) => {
-  await scriptedLife(1, script);
+function switchOff(kind: string): void {
   const add: Reconciler["add"] = Reflect.get(Reconciler.prototype, "add");
   vi.spyOn(Reconciler.prototype, "add").mockImplementation(function (
     this: Reconciler,
@@ -48,7 +47,21 @@ it.each(Object.entries(scripts))("fails a life without %s", async (kind, script)
   ) {
     if (followUp.kind !== kind) add.call(this, followUp);
   });
+}
+
+it.each(Object.entries(scripts))("fails a life without %s", async (kind, script) => {
+  await scriptedLife(1, script);
+  switchOff(kind);
   await expect(scriptedLife(1, script)).rejects.toThrow(/^life 1: /);
+});
+
+it("fails a life in which a guardian deals without having endorsed", async () => {
+  const script = ["addGuardian", ...entrusted, "recoverInTurns"] as const;
+  // The follow-up would make up for it, unless the guardian is closed in between.
+  switchOff("record");
+  await scriptedLife(1, script);
+  vi.spyOn(RecoveryOutcomes.prototype, "endorse").mockResolvedValue();
+  await expect(scriptedLife(1, script)).rejects.toThrow(/^.*a receipt does not prove/);
 });
 
 it("fails a life with acknowledgements switched off", async () => {
