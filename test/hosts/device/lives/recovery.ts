@@ -142,7 +142,7 @@ export async function recover(life: Life, recovery: Recovery): Promise<void> {
     const outcome = await attempt(life, request, true);
     if ("value" in outcome) {
       if (attendance !== "by visits") break;
-      await visitUntilOver(life, id, [...prospect.guardians, ...survivors]);
+      await visitUntilOver(life, id, [...prospect.guardians, ...survivors], tries === 1);
       if (life.devices.includes(id)) break;
       await summon(life, prospect.guardians);
     } else requireCause(request, outcome);

@@ -44,9 +44,10 @@ export async function visitUntilOver(
   life: Life,
   id: string,
   helpers: readonly string[],
+  mayForget: boolean,
 ): Promise<void> {
   const { world } = life;
-  const forgottenAt = life.varies(0.2) ? life.chance.below(7) : Infinity;
+  const forgottenAt = mayForget && life.varies(0.2) ? life.chance.below(7) : Infinity;
   await world.pass(15);
   const awake = life.open.filter((one) => (one === id ? !life.varies(0.4) : life.varies(0.2)));
   const closeOthers = async (): Promise<void> => {
