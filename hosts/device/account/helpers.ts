@@ -7,6 +7,7 @@ import type { Call } from "./calls.ts";
 import { onlineMembers } from "./context.ts";
 import type { AccountContext } from "./context.ts";
 import { ifDeviceIsLost } from "./advice.ts";
+import { guardiansOf } from "./sharing.ts";
 
 /** Waits until `needed` of the devices are online, and returns those that are. */
 export async function findOnline(
@@ -53,7 +54,9 @@ export function remainingHolders(
   throw call.error(
     "InvalidState",
     what,
-    "Recover the account through its guardians, or call replaceKey",
+    guardiansOf(ledger).length > 0
+      ? "Recover the account through its guardians, or call replaceKey"
+      : "Call replaceKey for a new key",
     removed,
   );
 }

@@ -39,7 +39,8 @@ function faultOf({ self, session, device, params, participants }: RecoveryContex
   if (show(participants.owner.toSorted()) !== show(voters)) return "not all who can veto are asked";
   if (show(participants.seeker) !== show(added)) return "it names other new devices than it admits";
   if (params.vetoes > terms.vetoes) return `${terms.vetoes} of the owner's devices can veto it`;
-  return params.cooldown < terms.cooldown ? `its cooldown is under ${terms.cooldown}` : undefined;
+  if (params.cooldown >= terms.cooldown) return undefined;
+  return `the sponsor's cooldown is ${params.cooldown} epochs and this guardian's is ${terms.cooldown} epochs, so the sponsor should start again with the longer one`;
 }
 
 /** A guardian who has not approved, or not in time, takes no part in the rest. */

@@ -166,7 +166,11 @@ describe("a guardian takes no part, whatever its holder would say, where", () =>
   const other = votingKeyOf(votesOf("mallory", 2));
   const graceKey = makeDevice("grace").signing.publicKey;
   it.each<[string, Changes & { params?: Partial<RecoveryParams> }, RegExp, number?]>([
-    ["the cooldown is short", { params: { cooldown: 47 } }, /its cooldown is under 48/],
+    [
+      "the cooldown is short",
+      { params: { cooldown: 47 } },
+      /is 47 epochs and this guardian's is 48 epochs/,
+    ],
     ["many vetoes are needed", { params: { vetoes: 2 } }, /1 of the owner's devices can veto it/],
     [
       "a device is not asked that could veto",

@@ -146,7 +146,7 @@ describe("after a veto", () => {
     const scene = sceneOf(2, 3, { owners: 3 });
     await vetoed(scene, { bob: 5 });
     const { endings } = await vetoed(scene, {}, { nonce: 1, params: { cooldown, vetoes: 3 } });
-    expect(errorOf(endings["guardian of erin"]).what).toMatch(/cooldown is under 144/);
+    expect(errorOf(endings["guardian of erin"]).what).toMatch(/guardian's is 144 epochs/);
   });
 });
 

@@ -154,7 +154,9 @@ it("a recovery that waits says which guardian has refused it, and why", async ()
   for (const name of ["phone", "di"]) await w.close(name);
   await w.recover("bob", "new");
   await w.pass(60);
-  const refusals = [{ guardian: "cy", why: expect.stringContaining("cooldown is under 432000") }];
+  const refusals = [
+    { guardian: "cy", why: expect.stringContaining("guardian's is 432000 epochs") },
+  ];
   for (const name of ["bob", "new"])
     expect((await w.home(name).status()).recoveries).toMatchObject([
       { state: "open", waitingFor: ["di"], refusals },
