@@ -5,11 +5,18 @@ import { secondsOf } from "../../dsl/duration.ts";
 import { ProtocolError } from "../../dsl/errors.ts";
 import type { Asking } from "../../protocols/index.ts";
 
-export type Ask = (question: string, asking: Asking) => Promise<boolean>;
+export interface AskOptions extends Asking {
+  /** Whether a device that closes without an answer asks again when it reopens. */
+  readonly isRepeated?: boolean;
+}
+
+export type Ask = (question: string, options: AskOptions) => Promise<boolean>;
 
 export interface CommandContext {
   readonly home: Home;
   readonly cwd: string;
+  /** The recovery cooldown, in seconds. */
+  readonly cooldown: number;
   readonly ask: Ask;
   readonly print: (line: string) => void;
   readonly warn: (line: string) => void;

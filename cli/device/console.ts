@@ -1,24 +1,27 @@
 /** The interactive device: reads commands and answers, and prints results and questions. */
 import { Home } from "../../hosts/device/index.ts";
-import type { OpenHomeOptions } from "../../hosts/device/index.ts";
+import type { HomeStatus, OpenHomeOptions } from "../../hosts/device/index.ts";
 import type { CommandHost } from "../../codegen/command.ts";
 import { ProtocolError } from "../../dsl/errors.ts";
+import type { RecoveryRequest } from "../../protocols/index.ts";
 import type { Notice, Observer, TimeSource } from "../../runtime/index.ts";
 import type { Ask, CommandContext, Commands } from "./command.ts";
+import { DEFAULT_COOLDOWN, saveCooldown, savedCooldown } from "./cooldown.ts";
 import { lockCommands, ticketCommands } from "./coordination.ts";
 import type { Keyboard } from "./keyboard.ts";
 import { keyCommands, linkCommands, sharingCommands } from "./keys.ts";
 import { memberCommands, recoveryCommands } from "./members.ts";
-import { COOLDOWN, askedPolicy } from "./policy.ts";
+import { askedPolicy } from "./policy.ts";
 import { overrideCommands } from "./override.ts";
 import { Questions } from "./questions.ts";
+import { declinedLine, isSponsoring, removedLine } from "./recovery.ts";
 import { lossLine, statusCommands } from "./status.ts";
 
 export interface ConsoleOptions extends Omit<OpenHomeOptions, "policy" | "onError"> {
   readonly time: TimeSource;
   /** Approves every request without asking. */
   readonly agrees: boolean;
-  /** Epochs in which a recovery can be vetoed. */
+  /** Epochs in which a recovery can be vetoed. It replaces the one saved in the folder. */
   readonly cooldown?: number | undefined;
 }
 
@@ -41,11 +44,17 @@ export class DeviceConsole {
   readonly #commands: Commands;
   readonly #running = new Set<AbortController>();
   #isWatching = false;
+  #closesAsSponsor = false;
 
-  private constructor(host: CommandHost, home: Home, questions: Questions, ask: Ask) {
+  private constructor(
+    host: CommandHost,
+    questions: Questions,
+    { home, ask, cooldown }: Pick<CommandContext, "home" | "ask" | "cooldown">,
+  ) {
     const context: CommandContext = {
       home,
       ask,
+      cooldown,
       cwd: host.cwd,
       print: (line) => host.out(escaped(line)),
       warn: (line) => host.error(line),
@@ -80,17 +89,22 @@ export class DeviceConsole {
   }
 
   static async open(
-    { agrees, cooldown, ...options }: ConsoleOptions,
+    { agrees, cooldown: given, ...options }: ConsoleOptions,
     host: CommandHost,
   ): Promise<DeviceConsole> {
+    const chosen = given ?? (await savedCooldown(options));
+    const cooldown = chosen ?? DEFAULT_COOLDOWN;
     const questions = new Questions((line) => host.out(escaped(line)), options.time);
     const ask: Ask = async (...question) => agrees || questions.ask(...question);
     let opened: DeviceConsole | undefined = undefined;
-    const policy = askedPolicy(
+    const policy = askedPolicy({
       ask,
-      () => (opened === undefined ? "" : opened.#context.home.id),
       cooldown,
-    );
+      own: () => (opened === undefined ? "" : opened.#context.home.id),
+      onDeclined: (request) => {
+        if (opened !== undefined) void opened.#declined(request);
+      },
+    });
     const observe: Observer = (notice) => {
       options.observe?.(notice);
       if (opened !== undefined && opened.#isWatching)
@@ -98,12 +112,13 @@ export class DeviceConsole {
     };
     const onError = (error: unknown): void => host.error(messageOf(error));
     const home = await Home.open({ ...options, policy, observe, onError });
+    if (given !== undefined) await saveCooldown(options, given).catch(onError);
     host.out(`${home.id} is running. Type help to list the commands.`);
-    if (cooldown === undefined && home.constitution.members.some(({ kind }) => kind === "guardian"))
+    if (chosen === undefined && home.constitution.members.some(({ kind }) => kind === "guardian"))
       host.out(
-        `The recovery cooldown is ${COOLDOWN}s. For a longer one, pass --cooldown at every start.`,
+        `The recovery cooldown is ${DEFAULT_COOLDOWN}s. For a longer one, reopen with --cooldown, which is saved.`,
       );
-    opened = new DeviceConsole(host, home, questions, ask);
+    opened = new DeviceConsole(host, questions, { home, ask, cooldown });
     return opened;
   }
 
@@ -123,8 +138,38 @@ export class DeviceConsole {
     await new Promise(() => undefined);
   }
 
-  close(): Promise<void> {
-    return this.#context.home.close();
+  async close(): Promise<void> {
+    const { home, print } = this.#context;
+    const status = await this.#status();
+    this.#questions.close();
+    this.#closesAsSponsor = isSponsoring(home.id, status);
+    if (this.#closesAsSponsor) print("The recovery continues when you reopen.");
+    await home.close();
+  }
+
+  /** For wording a message, which must not fail on a closed or damaged device. */
+  #status(): Promise<HomeStatus> {
+    const { home } = this.#context;
+    return home.status().catch(home.snapshot);
+  }
+
+  async #declined(request: RecoveryRequest): Promise<void> {
+    const { home, print } = this.#context;
+    print(declinedLine(home.id, request, await this.#status()));
+  }
+
+  /** Replaces the library's advice where it does not fit, and rethrows every other error. */
+  async #explain(command: string, error: unknown): Promise<void> {
+    const { home, warn } = this.#context;
+    if (!(error instanceof ProtocolError) || error.code === "InvalidInput") throw error;
+    if (command === "recover" && this.#closesAsSponsor) return;
+    if (error.reason === "Paused")
+      return warn(
+        `The device closed during ${command}. Reopen it, and type status to see what is pending.`,
+      );
+    const removed = removedLine(home.id, await this.#status());
+    if (removed === undefined) throw error;
+    warn(escaped(`${removed} (${error.what})`));
   }
 
   async #execute(name: string, words: readonly string[], text: string): Promise<void> {
@@ -140,7 +185,9 @@ export class DeviceConsole {
     const running = command.run({ words, text, signal: cancel.signal });
     if (running === undefined) return;
     this.#running.add(cancel);
-    await running.finally(() => this.#running.delete(cancel));
+    await running
+      .finally(() => this.#running.delete(cancel))
+      .catch((error: unknown) => this.#explain(own, error));
   }
 
   async #passphrase(keyboard: Keyboard, words: readonly string[]): Promise<void> {
@@ -165,7 +212,10 @@ export class DeviceConsole {
         methods === undefined ? summary : `${summary} (${methods.join(", ")})`,
       );
     row("passphrase [remove]", "set, change or remove the passphrase of this device's keys");
-    row("yes, no", "answer the current question; no vetoes a recovery");
+    row(
+      "yes, no",
+      "answer the current question; no vetoes a recovery on an owner's device, and on a guardian declines only its part",
+    );
     row("quit", "close the device");
   }
 

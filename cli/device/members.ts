@@ -2,6 +2,7 @@
 import type { DeviceInvitation } from "../../hosts/device/index.ts";
 import type { CommandContext, Commands } from "./command.ts";
 import { durationIn } from "./command.ts";
+import { durationInWords } from "./recovery.ts";
 
 const LIFETIME = "3d";
 
@@ -61,7 +62,7 @@ export function memberCommands({ home, print }: CommandContext): Commands {
   };
 }
 
-export function recoveryCommands({ home, print }: CommandContext): Commands {
+export function recoveryCommands({ home, print, cooldown }: CommandContext): Commands {
   return {
     recover: {
       usage: "[lost devices]",
@@ -76,6 +77,9 @@ export function recoveryCommands({ home, print }: CommandContext): Commands {
           signal,
         });
         showCode(print, recovery, LIFETIME);
+        print(
+          `The cooldown is ${durationInWords(cooldown)}, or three times that after a veto. Guardians with a longer --cooldown will refuse.`,
+        );
         await recovery.joined;
         await recovery.withdraw();
         print("The new device has joined. Type status to follow the recovery.");

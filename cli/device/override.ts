@@ -69,7 +69,9 @@ async function override(
     )
     .map(({ keyset }) => keyset);
   const cost =
-    stranded.length === 0 ? "" : ` Too few shares will be left of ${stranded.join(", ")}.`;
+    stranded.length === 0
+      ? ""
+      : ` Too few shares will be left of ${stranded.join(", ")}: these keys, and all keys derived from them, are lost for good.`;
   const question = `This removes ${remove.join(", ")} for good, without a vote.${cost} Continue?`;
   if (!(await ask(question, { signal }))) return print(UNCHANGED);
   await home.adopt(changedByHand(home.account.agent.ledger, { remove }));

@@ -1,18 +1,23 @@
 /** The questions that `aura device` asks its user. */
 import type { KeyChange, Policy } from "../../hosts/device/index.ts";
 import { accepted, rejected } from "../../dsl/index.ts";
-import type { Asking } from "../../protocols/index.ts";
+import type { Asking, RecoveryRequest } from "../../protocols/index.ts";
 import { keyFingerprint } from "../../runtime/index.ts";
 import type { Proposal } from "../../runtime/index.ts";
 import { toText } from "./command.ts";
 import type { Ask } from "./command.ts";
+import { recoveryQuestion } from "./recovery.ts";
 import { anyOf } from "./status.ts";
 
-/** In seconds. In an app, it is days: so long, a device that is not lost can object to a recovery. */
-export const COOLDOWN = 60;
+interface PolicyOptions {
+  readonly ask: Ask;
+  /** The device's id, once it is open. A command typed here needs no approval here. */
+  readonly own: () => string;
+  readonly cooldown: number;
+  readonly onDeclined: (request: RecoveryRequest) => void;
+}
 
-/** @param own the device's id, once it is on: what was typed there is not asked again */
-export function askedPolicy(ask: Ask, own: () => string, cooldown: number = COOLDOWN): Policy {
+export function askedPolicy({ ask, own, cooldown, onDeclined }: PolicyOptions): Policy {
   const verdict = async (question: string, asking: Asking) =>
     (await ask(question, asking)) ? accepted : rejected("Refused", "its user refused");
   return {
@@ -32,13 +37,11 @@ export function askedPolicy(ask: Ask, own: () => string, cooldown: number = COOL
           ),
     recovery: {
       cooldown,
-      isWanted: ({ sponsor, add, remove, code }, asking) =>
-        ask(
-          code === undefined
-            ? `${sponsor} gives the account to ${add.join(", ")}, and removes ${remove.join(", ")}. Is that right?`
-            : `${sponsor} gives the account to ${add.join(", ")}. Do the new device and all guardians show ${code}?`,
-          asking,
-        ),
+      isWanted: async (request, { signal }) => {
+        const isWanted = await ask(recoveryQuestion(request), { signal, isRepeated: true });
+        if (!isWanted && !signal.aborted) onDeclined(request);
+        return isWanted;
+      },
     },
     sign: ({ coordinator, purpose, message }, asking) => {
       const text = JSON.stringify(new TextDecoder().decode(message));

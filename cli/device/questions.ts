@@ -1,9 +1,10 @@
 /** What a device asks its holder: one question at a time, so that an answer is to the one on the screen. */
-import type { Asking } from "../../protocols/index.ts";
 import type { TimeSource } from "../../runtime/index.ts";
+import type { AskOptions } from "./command.ts";
 
 interface Question {
   readonly text: string;
+  readonly isRepeated: boolean;
   readonly answer: (isYes: boolean) => void;
 }
 
@@ -15,6 +16,7 @@ export class Questions {
   readonly #time: TimeSource;
   readonly #open: Question[] = [];
   #doubtfulUntil = -Infinity;
+  #isClosing = false;
 
   constructor(say: (line: string) => void, time: TimeSource) {
     this.#say = say;
@@ -22,10 +24,10 @@ export class Questions {
   }
 
   /** The answer to a question that is withdrawn is no. */
-  async ask(text: string, { signal }: Asking): Promise<boolean> {
+  async ask(text: string, { signal, isRepeated = false }: AskOptions): Promise<boolean> {
     if (signal.aborted) return false;
     return new Promise((answer) => {
-      const question = { text, answer };
+      const question = { text, isRepeated, answer };
       signal.addEventListener("abort", () => this.#withdraw(question), { once: true });
       if (this.#open.push(question) === 1) this.#show();
     });
@@ -40,12 +42,20 @@ export class Questions {
     this.#show();
   }
 
+  /** Call it before the device closes and withdraws its questions. It answers none, because a no can be a veto. */
+  close(): void {
+    this.#isClosing = true;
+    if (this.#open[0]?.isRepeated === false) this.#say("That question was left unanswered.");
+    if (this.#open.some(({ isRepeated }) => isRepeated))
+      this.#say("You will be asked again when you reopen, unless the recovery has ended by then.");
+  }
+
   #withdraw(question: Question): void {
     const at = this.#open.indexOf(question);
     if (at < 0) return;
     this.#open.splice(at, 1);
     question.answer(false);
-    if (at > 0) return;
+    if (at > 0 || this.#isClosing) return;
     this.#doubtfulUntil = this.#time.epoch() + TYPING;
     this.#say("That question no longer needs an answer.");
     this.#show();
@@ -53,6 +63,6 @@ export class Questions {
 
   #show(): void {
     const [first] = this.#open;
-    if (first !== undefined) this.#say(`${first.text} Type yes or no.`);
+    if (first !== undefined && !this.#isClosing) this.#say(`${first.text} Type yes or no.`);
   }
 }

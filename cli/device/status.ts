@@ -1,6 +1,7 @@
 /** Commands that show the state of the account. */
 import type { HomeStatus, Sharing } from "../../hosts/device/index.ts";
 import type { CommandContext, Commands } from "./command.ts";
+import { durationInWords, removedLine } from "./recovery.ts";
 
 export function statusCommands({ home, print }: CommandContext): Commands {
   return {
@@ -8,7 +9,10 @@ export function statusCommands({ home, print }: CommandContext): Commands {
       usage: "",
       summary: "show members, keys, recoverability and pending work",
       run: async () => {
-        for (const line of statusLines(await home.status())) print(line);
+        const status = await home.status();
+        const removed = removedLine(home.id, status);
+        if (removed !== undefined) print(`${removed} The status below is from before the removal.`);
+        for (const line of statusLines(status)) print(line);
       },
     },
     devices: {
@@ -36,6 +40,20 @@ export function lossLine({ lost, survivors, confirmed }: HomeStatus["losses"][nu
     : `${lost} is reported lost. Both ${both} must confirm it.`;
 }
 
+/** An epoch of `aura device` is a second. */
+function withoutEpochs(text: string): string {
+  return text.replaceAll(/\b(\d+) epochs\b/g, (_, count: string) => durationInWords(Number(count)));
+}
+
+function whyUnusable(keyset: string, { pending }: HomeStatus): string {
+  const work = pending.filter(
+    ({ kind, subject }) => subject === keyset && (kind === "reshare" || kind === "restore"),
+  );
+  if (work.length === 0) return "too few shares left";
+  const awaited = [...new Set(work.flatMap(({ waitingFor }) => waitingFor))].join(", ");
+  return `not usable yet: ${awaited === "" ? "keep the devices open" : `open ${awaited}`} to finish resharing it`;
+}
+
 function statusLines(status: HomeStatus): readonly string[] {
   const waiting = (ids: readonly string[]): string =>
     ids.length === 0 ? "" : `, waiting for ${ids.join(", ")}`;
@@ -55,7 +73,7 @@ function statusLines(status: HomeStatus): readonly string[] {
         ...(key.hasShare ? [] : ["no share on this device"]),
         ...(key.loweredFrom === undefined ? [] : [`threshold lowered from ${key.loweredFrom}`]),
         ...(key.missing === undefined ? [] : [`share lost on ${key.missing.join(", ")}`]),
-        ...(key.usable ? [] : ["too few shares left"]),
+        ...(key.usable ? [] : [whyUnusable(key.keyset, status)]),
       ].join("; "),
     ),
     ...status.guardians.flatMap(({ id, behindSince }) =>
@@ -68,7 +86,7 @@ function statusLines(status: HomeStatus): readonly string[] {
     ),
     ...status.recoveries.flatMap(({ add, state, waitingFor, cooldownEndsAt, refusals = [] }) => [
       `Recovery to ${add.join(", ")}: ${state}${cooldownEndsAt !== undefined && waitingFor.length === 0 ? `, in its cooldown until ${new Date(cooldownEndsAt * 1000).toUTCString()}` : waiting(waitingFor)}`,
-      ...refusals.map(({ guardian, why }) => `  ${guardian}: ${why}`),
+      ...refusals.map(({ guardian, why }) => `  ${guardian}: ${withoutEpochs(why)}`),
     ]),
     ...status.losses.map(lossLine),
     ...status.forks.map(

@@ -4,7 +4,10 @@ import { tmpdir } from "node:os";
 import { PassThrough } from "node:stream";
 import { beforeEach, expect, it, onTestFinished } from "vitest";
 import { createAccount, needsPassphrase } from "../../hosts/device/index.ts";
+import { platformOf } from "../../hosts/device/home/platform.ts";
+import { writeWhole } from "../../runtime/platform/files.ts";
 import { DeviceConsole } from "../../cli/device/console.ts";
+import { savedCooldown } from "../../cli/device/cooldown.ts";
 import { Keyboard } from "../../cli/device/keyboard.ts";
 import { Questions } from "../../cli/device/questions.ts";
 import { virtualClock } from "../../runtime/index.ts";
@@ -36,7 +39,15 @@ async function sitAt(name: string, agrees: boolean, cooldown?: number) {
     return said.splice(index(), 1).join();
   };
   const answers = (line: string, what: RegExp): Promise<string> => (type(line), hears(what));
-  return { type, hears, answers, said, quit: () => world.run(console.close()) };
+  /** Types status until it has the line. */
+  const shows = async (what: RegExp): Promise<string> => {
+    for (let tries = 0; tries < 40 && !said.some((line) => what.test(line)); tries += 1) {
+      await world.pass(30);
+      await answers("status", /^Relay/);
+    }
+    return hears(what);
+  };
+  return { type, hears, answers, shows, said, quit: () => world.run(console.close()) };
 }
 
 it("encrypts, counts, links, issues tickets and sets a passphrase", async () => {
@@ -102,7 +113,10 @@ it("follows the advice for one lost device of two, up to a working key", async (
     expect(await laptop.answers(line, /aura device: override/)).not.toMatch(/abandonKeys|guardian/);
   await bob.answers("override phone", /bob has no vote/);
   await laptop.answers("override laptop", /among the other members/);
-  await laptop.answers("override phone", /Too few shares will be left of dkd/);
+  await laptop.answers(
+    "override phone",
+    /Too few shares will be left of dkd.*derived.*lost for good/,
+  );
   await laptop.answers("no", /Nothing was changed/);
   await laptop.answers("override phone", /Continue\?/);
   await laptop.answers("yes", /have bob adopt it/);
@@ -145,6 +159,75 @@ it("recovers a phone after two days, while the guardians quit and return", async
   await owner.answers("replace dkd", /has a new dkd key/);
   owner.said.length = 0;
   await owner.answers("status", /^Guardian cy must come online/);
+});
+
+it("remembers the latest cooldown, and refuses a damaged one", async () => {
+  await create("ann");
+  const options = world.device("ann").options();
+  expect(await savedCooldown(options)).toBeUndefined();
+  for (const cooldown of [DAY, 600, undefined]) await (await sitAt("ann", false, cooldown)).quit();
+  expect(await savedCooldown(options)).toBe(600);
+  const { files } = await platformOf(options).openDisk(options.folder, () => undefined, {});
+  writeWhole(files, options.folder, "cli-cooldown", Buffer.from("60"));
+  await expect(sitAt("ann", false)).rejects.toThrow(/is damaged.*--cooldown/);
+  await (await sitAt("ann", false, DAY)).quit();
+  expect(await savedCooldown(options)).toBe(DAY);
+});
+
+it("advises no guardians to an account without them", async () => {
+  const members = ["laptop", "phone"];
+  await world.run((await world.account(members)).makeKey("dkd", { members, threshold: 2 }));
+  await world.close(...members);
+  const laptop = await sitAt("laptop", true);
+  await laptop.answers("override phone", /continues without/);
+  await laptop.answers("status", /too few shares left/);
+  await laptop.answers("derive mail ada", /without phone. Call replaceKey/);
+});
+
+/** Bob, whose saved cooldown is five minutes, starts to recover the phone. All others but the new device are closed. */
+async function recovering(guardians: readonly string[]) {
+  const members = ["laptop", "phone"];
+  const home = await world.account(members, [...guardians]);
+  await world.run(home.makeKey("dkd", { members, threshold: 2 }));
+  await world.run(home.entrust("dkd", { members: guardians, threshold: 2 }));
+  await world.close(...members, ...guardians);
+  await (await sitAt("bob", true, 300)).quit();
+  const bob = await sitAt("bob", true);
+  await world.run(world.join("new", await bob.answers("recover phone", /aura device join/)));
+  await bob.hears(/^The cooldown is 5 minutes/);
+  return { bob, owner: await sitAt("new", true) };
+}
+
+it("explains a refusal, a no and a quit during a recovery", async () => {
+  const { bob } = await recovering(["bob", "cy", "di", "ed"]);
+  const undecided = await sitAt("cy", false);
+  await undecided.hears(/cooldown is 5 minutes. Do the new device/);
+  await undecided.quit();
+  await undecided.hears(/^You will be asked again/);
+  expect(undecided.said.join()).not.toMatch(/no longer needs|declined/);
+  const cy = await sitAt("cy", false);
+  await cy.hears(/Do the new device/);
+  await cy.answers("no", /only this guardian's part.*bob must type recover again/);
+  await sitAt("di", true, 2 * DAY);
+  await bob.shows(/di: .*is 5 minutes and this guardian's is 2 days.*longer one/);
+  await bob.quit();
+  await bob.hears(/^The recovery continues when you reopen/);
+  expect(bob.said.join()).not.toContain("invitation");
+  const laptop = await sitAt("laptop", false);
+  await laptop.hears(/cooldown is 5 minutes, during which no is a veto/);
+  await laptop.answers("no", /^This device vetoes/);
+});
+
+it("says whom to open after a recovery, and tells the removed device", async () => {
+  const { owner } = await recovering(["bob", "cy"]);
+  await sitAt("cy", true);
+  await owner.shows(/^Key dkd.*not usable yet: open laptop to finish/);
+  const phone = await sitAt("phone", false);
+  await phone.hears(/have recovered the account/);
+  await phone.answers("derive mail ada", /^This device was removed/);
+  phone.said.length = 0;
+  await phone.answers("status", /^Relay/);
+  expect(phone.said[0]).toMatch(/^This device was removed/);
 });
 
 it("a laptop invites a phone, and the two derive a key when both say yes", async () => {

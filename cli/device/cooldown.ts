@@ -1,0 +1,49 @@
+/** Remembers `--cooldown` in a file of the device's folder, which `Home.open` and earlier releases ignore. */
+import { ProtocolError } from "../../dsl/errors.ts";
+import { stored } from "../../hosts/device/disk/storage.ts";
+import { platformOf } from "../../hosts/device/home/platform.ts";
+import type { HomeFolder } from "../../hosts/device/index.ts";
+import { hasFile, writeWhole } from "../../runtime/platform/files.ts";
+import type { Files } from "../../runtime/platform/files.ts";
+
+/** In seconds. A real account needs days, so that a device that is not lost has time to veto. */
+export const DEFAULT_COOLDOWN = 60;
+
+const FILE = "cli-cooldown";
+
+/** @throws ProtocolError `Storage` if the saved value is damaged */
+export async function savedCooldown(home: HomeFolder): Promise<number | undefined> {
+  const path = `${home.folder}/${FILE}`;
+  const bytes = await withFiles(home, `${path} cannot be read`, (files) =>
+    hasFile(files, home.folder, FILE) ? files.read(path) : undefined,
+  );
+  if (bytes === undefined) return undefined;
+  // The unit shows that no digits were cut off.
+  const seconds = /^([1-9]\d{0,7})s\s*$/.exec(new TextDecoder().decode(bytes))?.[1];
+  if (seconds !== undefined) return Number(seconds);
+  throw new ProtocolError({
+    code: "Storage",
+    what: `the recovery cooldown saved in ${path} is damaged`,
+    todo: "Open the device with --cooldown to replace it",
+  });
+}
+
+/** Call it while the device is open, so that no other process writes. */
+export function saveCooldown(home: HomeFolder, seconds: number): Promise<void> {
+  return withFiles(home, `the cooldown cannot be saved in ${home.folder}`, (files) =>
+    writeWhole(files, home.folder, FILE, new TextEncoder().encode(`${seconds}s\n`)),
+  );
+}
+
+async function withFiles<Result>(
+  home: HomeFolder,
+  failure: string,
+  use: (files: Files) => Result,
+): Promise<Result> {
+  const disk = await platformOf(home).openDisk(home.folder, () => undefined, {});
+  try {
+    return stored(failure, () => use(disk.files));
+  } finally {
+    await disk.close();
+  }
+}

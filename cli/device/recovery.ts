@@ -1,0 +1,63 @@
+/** What the interactive device says about a recovery. */
+import type { HomeStatus } from "../../hosts/device/index.ts";
+import type { RecoveryRequest } from "../../protocols/index.ts";
+import { durationText } from "../duration.ts";
+
+const UNITS: Readonly<Record<string, string>> = { d: "day", h: "hour", m: "minute", s: "second" };
+
+/** Such as `1 day 12 hours`. */
+export function durationInWords(seconds: number): string {
+  return durationText(seconds).replaceAll(
+    /(\d+)([dhms])/g,
+    (_, count: string, unit: string) => `${count} ${UNITS[unit]}${count === "1" ? "" : "s"}`,
+  );
+}
+
+export function recoveryQuestion({
+  sponsor,
+  add,
+  remove,
+  code,
+  cooldown,
+}: RecoveryRequest): string {
+  const gives = `${sponsor} gives the account to ${add.join(", ")}`;
+  const wait = `The cooldown is ${durationInWords(cooldown)}`;
+  return code === undefined
+    ? `${gives}, and removes ${remove.join(", ")}. ${wait}, during which no is a veto. Is that right?`
+    : `${gives}. ${wait}. Do the new device and all guardians show ${code}?`;
+}
+
+/** The effect of a no, which depends on this device's role. */
+export function declinedLine(
+  own: string,
+  { sponsor, add, code }: RecoveryRequest,
+  { recoveries }: HomeStatus,
+): string {
+  const state = recoveries.findLast(
+    (one) => one.sponsor === sponsor && one.add.join() === add.join(),
+  )?.state;
+  if (state === "committed" || state === "adopted")
+    return "You have declined, but the guardians have already committed this recovery. Contact them if it is wrong.";
+  if (code === undefined)
+    return "This device vetoes the recovery. Keep it open until status shows that the recovery has failed: after an earlier veto, that takes a quorum of your devices.";
+  if (add.includes(own))
+    return `This device has declined the account. For another attempt, ${sponsor} must type recover again.`;
+  if (sponsor === own)
+    return "You have declined this guardian's part. Type cancel-recovery to end the recovery for all, or recover to start again.";
+  return `You have declined only this guardian's part: the others may still complete the recovery. For ${own} to take part, ${sponsor} must type recover again.`;
+}
+
+/** A removed device never adopts the recovery, so its own ledger still lists it as a member. */
+export function removedLine(own: string, { recoveries }: HomeStatus): string | undefined {
+  const recovery = recoveries.find(
+    ({ state, remove }) => state === "committed" && remove.includes(own),
+  );
+  if (recovery === undefined) return undefined;
+  return `This device was removed from the account by a recovery to ${recovery.add.join(", ")}. If you asked for that, join again from a new folder under a new name. If not, contact the guardians.`;
+}
+
+export function isSponsoring(own: string, { recoveries }: HomeStatus): boolean {
+  return recoveries.some(
+    ({ sponsor, state }) => sponsor === own && (state === "open" || state === "committed"),
+  );
+}
