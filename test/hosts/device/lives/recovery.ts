@@ -24,7 +24,7 @@ export interface Prospect {
   /** A threshold for each key. The first is the sponsor. */
   readonly guardians: readonly string[];
   readonly secrets: readonly { readonly readers: Set<string> }[];
-  /** Other work was under way, which may end the first attempt. */
+  /** A change that a fault or an absence has interrupted was under way, which may end the first attempt. */
   readonly isContested: boolean;
   readonly sessionEpoch: number;
   /** The keysets replaced since. The guardians may lack the new keys, and must bring back everything else. */
@@ -139,13 +139,18 @@ export async function recover(life: Life, recovery: Recovery): Promise<void> {
     assert(tries <= 3, "the recovery fails although the owner follows the advice");
     if (life.open.includes(id)) await life.world.close(id);
     if (life.open.includes(request.on)) await followLosses(life, request.on);
+    const isContested = prospect.isContested && tries === 1;
     const outcome = await attempt(life, request, true);
     if ("value" in outcome) {
       if (attendance !== "by visits") break;
-      await visitUntilOver(life, id, [...prospect.guardians, ...survivors], tries === 1);
+      await visitUntilOver(life, id, {
+        helpers: [...prospect.guardians, ...survivors],
+        mayForget: tries === 1,
+        isContested,
+      });
       if (life.devices.includes(id)) break;
       await summon(life, prospect.guardians);
-    } else requireCause(request, outcome);
+    } else if (!isContested) requireCause(request, outcome);
     await outlastFaults(life);
     await awaitRecovery(life, request.on);
     if (life.devices.includes(id)) await awaitRecovery(life, id);

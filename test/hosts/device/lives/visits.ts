@@ -34,17 +34,20 @@ async function visit(life: Life, ids: readonly string[]): Promise<void> {
   await life.world.pass(VISIT);
 }
 
-/**
- * Continues a recovery that the new device has just joined, until it is complete or has failed. It may fail only if
- * everybody has forgotten it past its expiry.
- *
- * @param helpers the guardians and surviving devices that come when they are asked
- */
+interface Visits {
+  /** The guardians and surviving devices that the owner asks first. */
+  readonly helpers: readonly string[];
+  /** Everybody may forget the attempt until it has expired. */
+  readonly mayForget: boolean;
+  /** A change that a fault or an absence has interrupted may still finish, which ends the attempt. */
+  readonly isContested: boolean;
+}
+
+/** Continues a recovery that the new device has just joined, until it is complete or has failed. */
 export async function visitUntilOver(
   life: Life,
   id: string,
-  helpers: readonly string[],
-  mayForget: boolean,
+  { helpers, mayForget, isContested }: Visits,
 ): Promise<void> {
   const { world } = life;
   const forgottenAt = mayForget && life.varies(0.2) ? life.chance.below(7) : Infinity;
@@ -61,18 +64,33 @@ export async function visitUntilOver(
     await world.run(open(life, id));
     await world.pass(20);
     const { recoveries, pending } = await life.home(id).status();
-    const { state, waitingFor = [] } = recoveries.findLast(({ add }) => add.includes(id)) ?? {};
-    const work = pending.filter(({ kind }) => [...FOLLOW_UPS, "rewrap"].includes(kind));
+    const {
+      state,
+      waitingFor = [],
+      cooldownEndsAt = 0,
+    } = recoveries.findLast(({ add }) => add.includes(id)) ?? {};
+    const work = pending.filter(({ kind }) => FOLLOW_UPS.includes(kind));
     life.note(`  ${id} says ${state}, waiting for [${waitingFor.join()}] ${JSON.stringify(work)}`);
     if (state === "failed" || state === undefined)
-      return assert(round >= forgottenAt, "the recovery fails although everybody comes when asked");
-    if (state === "adopted" && work.every(({ kind }) => kind === "rewrap")) return;
+      return assert(
+        round >= forgottenAt || isContested,
+        "the recovery fails although everybody comes when asked",
+      );
+    if (state === "adopted" && work.length === 0) return;
     const named = state === "open" ? waitingFor : work.flatMap((one) => one.waitingFor);
-    const coming = helpers.filter((one) => named.includes(one));
+    // Once enough guardians have approved, the recovery needs those, whoever they are.
+    const asked = cooldownEndsAt > 0 ? life.guardians : helpers;
+    const coming = asked.filter((one) => named.includes(one));
     if (state === "open" && named.length === 0) {
       assert((cooldowns += 1) === 1, "the cooldown is over, and the status names nobody");
       await closeOthers();
-      await world.pass(world.cooldown);
+      const left = cooldownEndsAt - world.clock.now;
+      // A veto triples the cooldown, and a guardian's clock may be ahead.
+      assert(
+        left <= (life.model.hasRefused ? 3 : 1) * world.cooldown + HOUR,
+        "the cooldown is too long",
+      );
+      await world.pass(left);
     }
     // The owner has the devices at hand together. Each guardian comes alone.
     const devices = coming.filter((one) => !life.guardians.includes(one));
