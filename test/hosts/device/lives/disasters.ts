@@ -87,7 +87,9 @@ async function removeLost(
 /** The members that are at hand adopt the roster. The others learn of it when they return. */
 async function override(life: Life, on: string, gone: readonly string[]): Promise<void> {
   if (life.hasFault(on)) await outlastFaults(life);
-  const roster = changedByHand(life.home(on).account.agent.ledger, { remove: gone });
+  const roster = changedByHand(life.home(on).account.agent.ledger, {
+    remove: life.withUnjoined(gone),
+  });
   life.model.overrides += 1;
   for (const id of life.healthy) {
     life.note(`${id}: adopt a roster without ${gone.join()}`);

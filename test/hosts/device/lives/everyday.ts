@@ -128,7 +128,13 @@ async function lock(life: Life, id: string): Promise<void> {
 }
 
 async function tickets(life: Life, on: string): Promise<void> {
-  const ticket = await call(life, { on, what: "issueTicket", run: (home) => home.issueTicket() });
+  // It must outlast the difference between two clocks.
+  const lifetime = 2 * HOUR;
+  const ticket = await call(life, {
+    on,
+    what: "issueTicket",
+    run: (home) => home.issueTicket({ lifetime }),
+  });
   if (ticket === undefined) return;
   const checker = life.pick([on, ...life.healthy.filter((id) => life.isCurrent(id))]);
   const { pending } = await life.home(checker).status();

@@ -155,6 +155,11 @@ export class Life {
     return this.devices.filter((id) => this.open.includes(id) && this.isCurrent(id));
   }
 
+  /** The lost devices, and any whose vote has passed after a fault had ended its join. Nobody has those either. */
+  withUnjoined(gone: readonly string[]): readonly string[] {
+    return [...new Set([...gone, ...this.devices.filter((id) => !this.machines.has(id))])];
+  }
+
   hasFault(id: string): boolean {
     return [...this.faults].some((fault) => fault.id === id && fault.kind !== "cancels");
   }

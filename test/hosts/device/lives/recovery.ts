@@ -128,7 +128,6 @@ export async function recover(life: Life, recovery: Recovery): Promise<void> {
   const id = life.newMachine("new");
   const { attendance = life.faults.size === 0 && life.varies(0.6) ? "by visits" : "together" } =
     recovery;
-  const request = recovering(life, id, { ...recovery, attendance });
   const survivors = life.devices.filter((device) => !gone.includes(device));
   for (const { keyset } of life.constitution.keys)
     life.model.allowThreshold(keyset, "devices", survivors.length + 1);
@@ -137,6 +136,7 @@ export async function recover(life: Life, recovery: Recovery): Promise<void> {
   if (attendance !== "together") await outlastFaults(life);
   for (let tries = 1; !life.devices.includes(id); tries += 1) {
     assert(tries <= 3, "the recovery fails although the owner follows the advice");
+    const request = recovering(life, id, { prospect, gone: life.withUnjoined(gone), attendance });
     if (life.open.includes(id)) await life.world.close(id);
     if (life.open.includes(request.on)) await followLosses(life, request.on);
     const isContested = prospect.isContested && tries === 1;
