@@ -52,9 +52,11 @@ export async function visitUntilOver(
   const { world } = life;
   const forgottenAt = mayForget && life.varies(0.2) ? life.chance.below(7) : Infinity;
   await world.pass(15);
-  const awake = life.open.filter((one) => (one === id ? !life.varies(0.4) : life.varies(0.2)));
+  const awake = new Set(
+    life.open.filter((one) => (one === id ? !life.varies(0.4) : life.varies(0.2))),
+  );
   const closeOthers = async (): Promise<void> => {
-    for (const one of life.open) if (!awake.includes(one)) await world.run(close(life, one, 0));
+    for (const one of life.open) if (!awake.has(one)) await world.run(close(life, one, 0));
   };
   let cooldowns = 0;
   await closeOthers();
