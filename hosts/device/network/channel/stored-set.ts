@@ -66,6 +66,8 @@ export interface StoredSetOptions {
 
 /** Epochs. The events of other members wait, because their authors usually post them. */
 const OTHERS_AFTER = 15;
+/** The most epochs between two attempts at a relay that refuses. */
+const MAX_PAUSE = 600;
 /** Superseded events that are tolerated beyond the size of the set. */
 const SLACK = 32;
 
@@ -85,7 +87,8 @@ export class StoredSet {
   /** Events from the log that the ledger holds only in memory. The position is not saved while there are any. */
   readonly #waiting = new Set<string>();
   #cursor: string;
-  #refusedAt = -Infinity;
+  /** The epochs of the first and the last refusal since an append has succeeded. */
+  #refused: { readonly first: number; readonly last: number } | undefined;
   #timer: { readonly epoch: number; readonly cancel: () => void } | undefined;
   #stopReading: (() => void) | undefined;
   /** Whether the log has had a gap since the last look at it. The authors of what it lacks may be offline. */
@@ -113,7 +116,7 @@ export class StoredSet {
 
   /** Whether the last append failed, as over the quota. */
   get isRefused(): boolean {
-    return this.#refusedAt > -Infinity && !this.isComplete;
+    return this.#refused !== undefined && !this.isComplete;
   }
 
   /** Looks at the set again, after the roster changed without an event. */
@@ -213,9 +216,10 @@ export class StoredSet {
     // The first page of the next connection wakes the set again.
     if (!this.#logs.isConnected()) this.isCurrent = false;
     if (!this.#mayPost()) return;
-    if (now < this.#refusedAt + RETRY_AFTER) return this.#wake(RETRY_AFTER);
     const events = this.#contents.events();
     const missing = this.#missing(events);
+    const pause = this.#retryAt(missing) - now;
+    if (pause > 0) return this.#wake(pause);
     const dueAt = ({ hash, author }: SignedEvent): number =>
       this.#hasLost || author === device ? now : (this.#due.get(hash) ?? now + OTHERS_AFTER);
     this.#due = new Map(missing.map((event) => [event.hash, dueAt(event)]));
@@ -229,10 +233,21 @@ export class StoredSet {
     this.#save();
   }
 
+  /** A quota can stay full for weeks, so the pause grows with the time since the first refusal. */
+  #retryAt(missing: readonly SignedEvent[]): number {
+    if (this.#refused === undefined) return -Infinity;
+    const { first, last } = this.#refused;
+    const grown = this.#hasUrgent(missing) ? 0 : Math.floor((last - first) / 10);
+    return last + Math.min(Math.max(RETRY_AFTER, grown), MAX_PAUSE);
+  }
+
+  #hasUrgent(events: readonly SignedEvent[]): boolean {
+    return events.some((event) => this.#contents.isUrgent?.(event) === true);
+  }
+
   #post(events: readonly SignedEvent[]): void {
-    const isUrgent = events.some((event) => this.#contents.isUrgent?.(event) === true);
     if (events.length > 0)
-      this.#track(events, this.#append(events, isUrgent ? "headroom" : undefined));
+      this.#track(events, this.#append(events, this.#hasUrgent(events) ? "headroom" : undefined));
   }
 
   #track(events: readonly SignedEvent[], request: Promise<void>): void {
@@ -240,12 +255,12 @@ export class StoredSet {
     for (const { hash } of events) this.#inFlight.add(hash);
     const refused = (error: unknown): void => {
       const isClosing = error instanceof ProtocolError && error.code === "Aborted";
-      if (!isClosing && this.#refusedAt === -Infinity) onError(error);
-      this.#refusedAt = time.epoch();
+      if (!isClosing && this.#refused === undefined) onError(error);
+      this.#refused = { first: this.#refused?.first ?? time.epoch(), last: time.epoch() };
       if (!isClosing) this.#options.onProgress();
     };
     void request
-      .then(() => void (this.#refusedAt = -Infinity), refused)
+      .then(() => void (this.#refused = undefined), refused)
       .finally(() => {
         for (const { hash } of events) this.#inFlight.delete(hash);
         this.#wake(OTHERS_AFTER);
