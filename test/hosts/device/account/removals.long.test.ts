@@ -58,18 +58,28 @@ it("names only offline devices when the leaving one cannot make up the quorum", 
   });
 });
 
-it("shows whom `lost` waits for, and refuses a second loss that leaves no quorum", async () => {
-  const w = await Scene.create(four);
-  await w.close("c", "d");
-  const first = w.home("a").lost("c");
-  await w.pass(DAY);
-  expect((await w.home("a").status()).pending).toEqual([
-    { kind: "removal", subject: "c", waitingFor: ["d"] },
-  ]);
-  await expect(w.run(w.home("a").lost("d"), 1)).rejects.toThrow(/recover\(\["c","d"\]\)/);
-  await w.open("d");
-  await w.run(first, 100);
-});
+it.each([
+  [["bob"], 'recover(["c","d"])'],
+  [[], ". Use changedByHand"],
+])(
+  "shows whom `lost` waits for, and refuses a second loss that leaves no quorum, with guardians %j",
+  async (guardians, advice) => {
+    const w = await Scene.create(four, guardians);
+    for (const guardian of guardians) {
+      await w.run(w.on("a").makeKey("dkd", of(1, "a")));
+      await w.run(w.on("a").entrust("dkd", of(1, guardian)));
+    }
+    await w.close("c", "d");
+    const first = w.home("a").lost("c");
+    await w.pass(DAY);
+    expect((await w.home("a").status()).pending).toEqual([
+      { kind: "removal", subject: "c", waitingFor: ["d"] },
+    ]);
+    await expect(w.run(w.home("a").lost("d"), 1)).rejects.toThrow(advice);
+    await w.open("d");
+    await w.run(first, 100);
+  },
+);
 
 it("shows every other call that waits", async () => {
   const w = await Scene.create(["laptop", "phone", "tablet"]);
