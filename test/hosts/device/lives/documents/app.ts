@@ -43,7 +43,7 @@ export class App {
 }
 
 /** Opening the documents in a `Repo` would repair what an idle device has to get right alone. */
-export function copyOnDisk(home: Home, machine: SimulatedHome): Copy {
+function copyOnDisk(home: Home, machine: SimulatedHome): Copy {
   const { device, options } = requireHome(home, "copy");
   const files = machine.disk.mount(
     () => true,

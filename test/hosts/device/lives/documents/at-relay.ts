@@ -10,15 +10,17 @@ import type { Part } from "../../../../../hosts/device/home/documents/part.ts";
 import { PieceCodec } from "../../../../../hosts/device/home/documents/pieces.ts";
 import { getOrMake } from "../../../../../runtime/get-or-make.ts";
 import type { Life } from "../life.ts";
-import { copyOnDisk, load } from "./app.ts";
+import { load } from "./app.ts";
 import { DELETED, covers, shows } from "./model.ts";
 import type { Copy } from "./model.ts";
 
-/** Notes the data keys of the open devices. */
+/** Notes the data keys of the devices, including one that is closing. */
 export async function collectKeys(life: Life): Promise<void> {
-  for (const id of life.open) {
+  for (const id of life.machines.keys()) {
     const { account, device } = requireHome(life.home(id), "the test");
-    for (const key of await partsOf(account).dataKeys.all())
+    for (const key of await partsOf(account)
+      .dataKeys.all()
+      .catch(() => []))
       getOrMake(life.model.documents.codecs, key.id, () => new PieceCodec(key, device));
   }
 }
@@ -44,21 +46,20 @@ export function copyAtRelay({ world, model }: Life, host: string): Copy {
   return new Map([...documents].map(([url, parts]) => [url, fieldsOf(parts)]));
 }
 
-/** Whatever a device deletes at a relay is still there, or on the disk of a member. */
+/** Whatever a device deletes at a relay is still there in another place, since the device may be lost next. */
 export function watchTruncations(life: Life): void {
   const model = life.model.documents;
   life.world.relay.onTruncate = (host, channel, truncate) => {
     if ([...model.codecs.values()].every((codec) => codec.channel !== channel)) return truncate();
     const before = copyAtRelay(life, host);
     truncate();
-    const after = copyAtRelay(life, host);
-    const gone = model.edits.filter(
-      (edit) => edit.wasAtRelay === true && shows(before, edit) && !covers(after, edit),
-    );
-    const disks = (gone.length > 0 ? [...life.machines.keys()] : []).map((id) =>
-      copyOnDisk(life.home(id), life.world.device(id)),
-    );
-    for (const edit of gone.filter((one) => disks.every((copy) => !covers(copy, one))))
-      model.violations.push(`the last copy of ${model.nameOf(edit)} was deleted`);
+    const compare = (): void => {
+      const after = copyAtRelay(life, host);
+      for (const edit of model.edits)
+        if (edit.wasAtRelay === true && shows(before, edit) && !covers(after, edit))
+          model.violations.push(`the last copy of ${model.nameOf(edit)} was deleted`);
+    };
+    // The copy may be under a key that is new to the model.
+    void collectKeys(life).then(compare);
   };
 }
