@@ -28,6 +28,7 @@ const scripts: Readonly<Record<string, readonly OperationName[]>> = {
   "session-epoch": [...entrusted, "recoverAll"],
   restore: [...entrusted, "makeKey", "recoverAll"],
   "recovery-set": [...entrusted, "encrypt", "recoverAll"],
+  relay: [...entrusted, "switchRelay", "recoverAll"],
   "high-marks": [...entrusted, "guardiansLeave", "countFar", ...withoutRelay],
 };
 

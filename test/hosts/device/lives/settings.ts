@@ -33,6 +33,22 @@ export async function moveRelay(
   if (moved !== undefined) life.relayHost = host;
 }
 
+/** One device is opened with another relay. The other members follow only if their status tells them to. */
+async function switchRelay(life: Life, on: string): Promise<void> {
+  const { world } = life;
+  life.relayHost = `${life.newName("relay")}.invalid`;
+  life.movedTo.push(life.relayHost);
+  for (const id of new Set([on, ...life.members])) {
+    const { pending, recoverable } = await life.home(id).status();
+    assert(id === on || !recoverable, `${id} says recoverable at a relay that ${on} has left`);
+    if (id !== on && pending.every(({ kind }) => kind !== "relay")) continue;
+    life.note(`${id}: open with the relay ${life.relayHost}`);
+    await world.close(id);
+    await world.run(life.start(id, { relay: `ws://${life.relayHost}` }));
+    await world.pass(60);
+  }
+}
+
 async function setRetention(life: Life, retention: number): Promise<void> {
   life.note(`restart the devices with a retention of ${retention} epochs`);
   life.remember();
@@ -95,6 +111,7 @@ export const settings = {
       life.faults.size > 0 ? undefined : () => setRetention(life, life.pick([DAY, 40 * DAY])),
   },
   moveRelay: onDevice(2, (life, on) => moveRelay(life, on)),
-  // Scripted lives only: it assumes that everybody is online.
+  // Scripted lives only: these assume that everybody is online.
+  switchRelay: onDevice(0, switchRelay),
   expireHistory: onDevice(0, expireHistory),
 } satisfies Record<string, Operation>;
