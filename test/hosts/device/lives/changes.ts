@@ -73,6 +73,9 @@ const makeKey: Plan = (life, { status: { keys } }) => {
   const sharing = { ...sharingAmong(life, life.devices, on), ...drawPace(life) };
   return () => {
     life.model.allowThreshold(keyset, "devices", sharing.threshold);
+    // A new key goes to the guardians of the others, even if that happens only after a failed `entrust`.
+    for (const { guardians } of keys)
+      if (guardians) life.model.allowThreshold(keyset, "guardians", guardians.threshold);
     return call(life, {
       ...change,
       on,
