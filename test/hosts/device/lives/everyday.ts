@@ -135,7 +135,7 @@ async function tickets(life: Life, on: string): Promise<void> {
     what: "issueTicket",
     run: (home) => home.issueTicket({ lifetime }),
   });
-  if (ticket === undefined) return;
+  if (ticket === undefined || !life.open.includes(on)) return;
   const checker = life.pick([on, ...life.healthy.filter((id) => life.isCurrent(id))]);
   const { pending } = await life.home(checker).status();
   await call(life, {
