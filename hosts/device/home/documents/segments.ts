@@ -45,7 +45,9 @@ export function segmentsOf(
   const uploads = new Map<string, Upload>();
   const segments = pages.map(({ cursor, messages }) => {
     const start: Segment = { cursor, bytes: 0, uploads: new Set() };
-    for (const message of messages.filter((one) => !authors.readFence(one))) {
+    for (const message of messages) {
+      // A fence shuts out only the pieces that follow it.
+      if (authors.readFence(message)) continue;
       const opened = codec.open(message);
       start.bytes += storedSize(message);
       if (opened.kind !== "piece") continue;

@@ -88,8 +88,15 @@ async function recoverBeforeRestore(life: Life, id: string, loseAll: Loss): Prom
 function recoverAtQuota(freeBytes: number): Plan {
   return aroundLoss(async (life, id, loseAll) => {
     const [{ world }, host] = [life, hostOf(life, id)];
+    const { url } = change(life, id);
     await attachPhotos(life, id, 8);
     await flush(life, id);
+    // A short last message shares its page with the fence that follows it.
+    if (life.hasRepo(id) && life.app(id).handles.has(url)) {
+      change(life, id, url);
+      await life.world.run(life.app(id).save());
+      await flush(life, id);
+    }
     life.note(`${host} has ${freeBytes} bytes left`);
     world.relay.quota = world.relay.storedBytes(host) + freeBytes;
     const next = await loseAll();
