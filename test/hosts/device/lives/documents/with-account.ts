@@ -106,7 +106,7 @@ function recoverAtQuota(freeBytes: number): Plan {
       const urls = listed(life, next).slice(-3);
       assert(urls.length > 0, "nothing syncs although every document is removed");
       assert.equal(status().error?.reason, "LimitExceeded");
-      for (const url of urls) await deleteDocument(life, next, url);
+      for (const one of urls) await deleteDocument(life, next, one);
     }
     world.relay.quota = Infinity;
     for (const { errors } of world.devices.values())
