@@ -3,18 +3,16 @@ import { ProtocolError } from "../../../../dsl/index.ts";
 import { present } from "../../../../dsl/present.ts";
 import { planRecovery, recoveryProtocol } from "../../../../protocols/index.ts";
 import type { KeyShare } from "../../../../protocols/index.ts";
-import { amended } from "../../../../runtime/account/amendment.ts";
-import { votedConstitutions } from "../../../../runtime/membership/voted.ts";
-import { changedBack } from "../../../../runtime/index.ts";
-import type { AccountRoster, SessionRun } from "../../../../runtime/index.ts";
+import type { SessionRun } from "../../../../runtime/index.ts";
 import { voterIds } from "../calls.ts";
 import { CATCH_UP, WEEK } from "../key-change/context.ts";
 import type { KeyContext } from "../key-change/context.ts";
 import type { NewRecovery } from "../options.ts";
 import type { Attempt } from "../recovery-log.ts";
+import { beforeAdmission } from "../recovery/admission.ts";
 import { awaitedIn, cooldownStart, remainingGuardians } from "../recovery/progress.ts";
 import { retiresReplacedKeys } from "../secret-records.ts";
-import { guardiansOf, idsOf, withoutFormer } from "../sharing.ts";
+import { guardiansOf, withoutFormer } from "../sharing.ts";
 import { hasApproved } from "../../../../protocols/recovery/account.ts";
 import type { Recoveries } from "./recover.ts";
 
@@ -165,32 +163,14 @@ export class Sponsor {
     });
     for (const run of running) run.cancel("the recovery was withdrawn");
     await Promise.allSettled(running.map(({ result }) => result));
-    const isClear = (): boolean => this.#beforeAdmission() === undefined;
+    const isClear = (): boolean => beforeAdmission(ledger) === undefined;
     await reconciler.until(isClear, { deadline: time.epoch() + CATCH_UP });
     // A crash may have come between admitting a device and opening its session.
-    const before = this.#beforeAdmission();
+    const before = beforeAdmission(ledger);
     if (before !== undefined) onRoster?.(before);
     await reconciler.until(isClear, { deadline: time.epoch() + CATCH_UP });
     for (const attempt of recoveries.sessions.all())
       await this.#recoveries.outcomes.follow(attempt);
-  }
-
-  /** The previous roster, if the latest change did nothing but admit devices without a vote, and nobody voted for it. */
-  #beforeAdmission(): AccountRoster | undefined {
-    const { ledger } = this.#context;
-    const { constitution, roster } = ledger.state;
-    const before = changedBack(roster);
-    if (before === undefined) return undefined;
-    const known = new Set(idsOf(before.constitution.members));
-    const add = constitution.devices.filter(
-      ({ id, votingKey }) => !known.has(id) && votingKey === undefined,
-    );
-    const isVoted = votedConstitutions(ledger).has(constitution.hash);
-    const isAdmission =
-      add.length > 0 &&
-      constitution.previous === before.constitution.hash &&
-      amended(before.constitution, { add }, () => []).hash === constitution.hash;
-    return isAdmission && !isVoted ? before : undefined;
   }
 
   #expired(attempt: Attempt): ProtocolError {

@@ -1,9 +1,12 @@
-/** A sponsor admits the new device before it opens the session. This undoes the admission if no session follows. */
+/** A sponsor admits the new device before it opens the session. This handles an admission that no session follows. */
+import { amended } from "../../../../runtime/account/amendment.ts";
 import { fromHex, toHex } from "../../../../runtime/crypto/hash.ts";
 import { changedBack } from "../../../../runtime/index.ts";
-import type { AccountRoster } from "../../../../runtime/index.ts";
+import type { AccountRoster, Ledger } from "../../../../runtime/index.ts";
+import { votedConstitutions } from "../../../../runtime/membership/voted.ts";
 import type { KeyContext } from "../key-change/context.ts";
-import type { DueWork } from "../reconcile.ts";
+import type { DueWork, PendingWork } from "../reconcile.ts";
+import { guardiansOf, idsOf } from "../sharing.ts";
 
 /** Holds the hash of the constitution that admits the device. */
 const MARK = "sponsor-admission";
@@ -54,4 +57,34 @@ export class SponsorAdmission {
     };
     return [{ subject: "admission", waitingFor: [], run }];
   }
+}
+
+/** The previous roster, if the latest change did nothing but admit devices without a vote, and nobody voted for it. */
+export function beforeAdmission(ledger: Ledger): AccountRoster | undefined {
+  const { constitution, roster } = ledger.state;
+  const before = changedBack(roster);
+  if (before === undefined) return undefined;
+  const known = new Set(idsOf(before.constitution.members));
+  const add = constitution.devices.filter(
+    ({ id, votingKey }) => !known.has(id) && votingKey === undefined,
+  );
+  const isAdmission =
+    add.length > 0 &&
+    constitution.previous === before.constitution.hash &&
+    amended(before.constitution, { add }, () => []).hash === constitution.hash;
+  return isAdmission && !votedConstitutions(ledger).has(constitution.hash) ? before : undefined;
+}
+
+/** What a new device waits for until it hears of its session. Only the session tells it which guardian is the sponsor. */
+export function pendingOpening({ ledger, device, recoveries }: KeyContext): readonly PendingWork[] {
+  const [before, waitingFor] = [beforeAdmission(ledger), guardiansOf(ledger)];
+  if (before === undefined || waitingFor.length === 0) return [];
+  const known = [
+    ...idsOf(before.constitution.members),
+    ...recoveries.sessions.all().flatMap((attempt) => recoveries.request(attempt).add),
+  ];
+  if (known.includes(device.id)) return [];
+  const error =
+    "The recovery has not reached this device yet. The guardian that made the code must come online, and call recover again if its status shows no open recovery";
+  return [{ kind: "recovery", subject: device.id, waitingFor, error }];
 }

@@ -186,3 +186,24 @@ it("sends no edit from a survivor that cannot follow, and recovers without it as
   await w.run((await w.recover("bob", "laptop2", ["laptop"])).recovered);
   expect(await w.home("new").status()).toMatchObject({ keys: [of(2, "laptop2", "new")] });
 });
+
+it("tells the new device whom to ask if the sponsor is killed right after the join", async () => {
+  const w = await Scene.create(["phone"], ["bob"], { cooldown: DAY });
+  await w.run(w.on("phone").makeKey("dkd", of(1, "phone")));
+  await w.run(w.on("phone").entrust("dkd", of(1, "bob")));
+  await w.settle();
+  await w.close("phone");
+  const { code } = await w.run(w.home("bob").recover());
+  await w.run(w.join("new", code).then(() => w.crash("bob")));
+  const home = await w.open("new");
+  await w.pass(HOUR);
+  const pending = async () =>
+    (await home.status()).pending.filter(({ kind }) => kind === "recovery");
+  expect(await attemptOn(w, "new")).toBeUndefined();
+  expect(await pending()).toMatchObject([{ subject: "new", waitingFor: ["bob"] }]);
+  await w.visit("bob");
+  expect(await pending()).toMatchObject([{ waitingFor: [] }]);
+  await w.pass(DAY);
+  await w.visit("bob");
+  expect(await attemptOn(w, "new")).toMatchObject({ state: "adopted" });
+});

@@ -14,7 +14,7 @@ import { outlastFaults } from "./faults.ts";
 import { checkSecretsOn } from "./invariants.ts";
 import type { Life, Operation } from "./life.ts";
 import { allOf, holdersOf } from "./prediction.ts";
-import { FOLLOW_UPS, openBriefly, visitUntilOver } from "./visits.ts";
+import { FOLLOW_UPS, awaitOpening, openBriefly, visitUntilOver } from "./visits.ts";
 
 /** What a recovery must bring back, going by one device's status at the moment of the loss. */
 export interface Prospect {
@@ -143,11 +143,12 @@ export async function recover(life: Life, recovery: Recovery): Promise<void> {
     const outcome = await attempt(life, request, true);
     if ("value" in outcome) {
       if (attendance !== "by visits") break;
-      await visitUntilOver(life, id, {
-        helpers: [...prospect.guardians, ...survivors],
-        mayForget: tries === 1,
-        isContested,
-      });
+      if (await awaitOpening(life, id, request.on))
+        await visitUntilOver(life, id, {
+          helpers: [...prospect.guardians, ...survivors],
+          mayForget: tries === 1,
+          isContested,
+        });
       if (life.devices.includes(id)) break;
       await summon(life, prospect.guardians);
     } else if (!isContested) requireCause(request, outcome);

@@ -43,6 +43,32 @@ interface Visits {
   readonly isContested: boolean;
 }
 
+/**
+ * Follows the advice for a sponsor that was closed right after the join.
+ *
+ * @returns false if it was closed before it had opened the session, so that it must call `recover` again
+ */
+export async function awaitOpening(life: Life, id: string, sponsor: string): Promise<boolean> {
+  const isOpenOn = async (member: string): Promise<boolean> =>
+    (await life.home(member).status()).recoveries.some(
+      ({ add, state }) => add.includes(id) && state === "open",
+    );
+  await life.world.pass(15);
+  if (life.open.includes(sponsor)) return true;
+  await life.world.run(open(life, id));
+  await life.world.pass(20);
+  if (await isOpenOn(id)) return true;
+  const { recoveries, pending } = await life.home(id).status();
+  assert(
+    recoveries.some(({ add }) => add.includes(id)) ||
+      pending.some(({ kind, waitingFor }) => kind === "recovery" && waitingFor.includes(sponsor)),
+    "the new device's status says nothing of its recovery",
+  );
+  await life.world.run(open(life, sponsor));
+  await life.world.pass(VISIT);
+  return isOpenOn(sponsor);
+}
+
 /** Continues a recovery that the new device has just joined, until it is complete or has failed. */
 export async function visitUntilOver(
   life: Life,
@@ -51,7 +77,6 @@ export async function visitUntilOver(
 ): Promise<void> {
   const { world } = life;
   const forgottenAt = mayForget && life.varies(0.2) ? life.chance.below(7) : Infinity;
-  await world.pass(15);
   const awake = new Set(
     life.open.filter((one) => (one === id ? !life.varies(0.4) : life.varies(0.2))),
   );
