@@ -2,6 +2,8 @@
 import assert from "node:assert/strict";
 import type { HomeStatus } from "../../../../hosts/device/index.ts";
 import { ProtocolError } from "../../../../dsl/index.ts";
+import type { KeyShare } from "../../../../protocols/index.ts";
+import { getOrMake } from "../../../../runtime/get-or-make.ts";
 import { toHex } from "../../../../runtime/index.ts";
 import { DAY, HOUR } from "../world/world.ts";
 import { adoptWhereAdvised } from "./absences.ts";
@@ -88,6 +90,7 @@ async function divergence(life: Life, isTogether: boolean): Promise<string | und
 
 /** A member that says `recoverable` has not been left behind, and the guardians that it counts have their shares. */
 async function checkRecoverable(life: Life): Promise<void> {
+  const shares = new Map<string, Promise<readonly KeyShare[]>>();
   for (const id of life.healthy) {
     const { recoverable, keys, pending } = await life.home(id).status();
     if (!recoverable) continue;
@@ -96,24 +99,24 @@ async function checkRecoverable(life: Life): Promise<void> {
       `${id} says recoverable, but the account has continued without it`,
     );
     for (const { keyset, guardians } of life.isCurrent(id) ? keys : []) {
+      const key = life.constitution.keys.find((one) => one.keyset === keyset);
+      const isOfKey = ({ publicPackage }: KeyShare): boolean =>
+        key !== undefined && toHex(publicPackage.groupKey) === toHex(key.groupKey);
       const held = await Promise.all(
-        (guardians?.members ?? []).map((guardian) => mayHoldShare(life, guardian, keyset)),
+        (guardians?.members ?? []).map((one) => getOrMake(shares, one, () => sharesOn(life, one))),
       );
       assert(
-        held.filter(Boolean).length >= (guardians?.threshold ?? 0),
+        held.filter((own) => own.some(isOfKey)).length >= (guardians?.threshold ?? 0),
         `${id} says recoverable, but too few guardians hold ${keyset}`,
       );
     }
   }
 }
 
-/** The folder of a closed guardian cannot be read. A recovery puts those to the test. */
-async function mayHoldShare(life: Life, guardian: string, keyset: string): Promise<boolean> {
-  if (!life.healthy.includes(guardian)) return life.machines.has(guardian);
-  const key = life.constitution.keys.find((one) => one.keyset === keyset);
-  return (await life.home(guardian).account.shares.all()).some(
-    ({ publicPackage }) => toHex(publicPackage.groupKey) === (key && toHex(key.groupKey)),
-  );
+async function sharesOn(life: Life, id: string): Promise<readonly KeyShare[]> {
+  if (life.healthy.includes(id)) return life.home(id).account.shares.all();
+  if (!life.machines.has(id)) return [];
+  return life.world.device(id).storedShares(life.machine(id).passphrase);
 }
 
 /** No two devices ever adopt different constitutions at one height. */

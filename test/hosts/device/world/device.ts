@@ -1,4 +1,5 @@
 /** One simulated machine with its disk, clock, network and user. */
+import { storeOf } from "../../../../hosts/device/home/folder.ts";
 import { PLATFORM } from "../../../../hosts/device/home/platform.ts";
 import type { Platform } from "../../../../hosts/device/home/platform.ts";
 import type {
@@ -9,6 +10,9 @@ import type {
 } from "../../../../hosts/device/index.ts";
 import type { RandomBytes } from "../../../../dsl/action.ts";
 import { accepted } from "../../../../dsl/index.ts";
+import { present } from "../../../../dsl/present.ts";
+import { KeptShares } from "../../../../protocols/index.ts";
+import type { KeyShare } from "../../../../protocols/index.ts";
 import { seededEntropy } from "../../../../runtime/crypto/entropy.ts";
 import type { TimeSource } from "../../../../runtime/index.ts";
 import { Chance } from "../../../../runtime/simulator/world/chance.ts";
@@ -85,6 +89,19 @@ export class SimulatedHome {
       policy: this.#policy(),
       onError: (error) => void (isAlive() && this.errors.push(error)),
     };
+  }
+
+  /** Reads a copy of the disk, so a closed device stays as it is. */
+  storedShares(passphrase?: string): Promise<readonly KeyShare[]> {
+    const copy = new DeviceDisk(() => 0);
+    copy.restore(this.disk.backup(), true);
+    const files = copy.mount(
+      () => true,
+      () => undefined,
+    );
+    return new KeptShares(
+      storeOf({ folder: "/aura", ...present({ passphrase }) }, files).erasable,
+    ).all();
   }
 
   /** Cuts the power. The dead `Home` is closed without disk or network, only so that its pending calls reject. */
