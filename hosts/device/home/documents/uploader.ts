@@ -255,20 +255,19 @@ export class Uploader {
   }
 
   /**
-   * Over the quota, the logs are rewritten if all documents are sure to fit in their place, and either that takes only one
-   * message or the application has removed documents.
+   * Over the quota, the logs are rewritten if documents have no space to leave an old log. A single log is rewritten if all
+   * documents are sure to fit in its place, and either that takes only one message or the application has removed documents.
    */
   #mayEvict(): boolean {
     const { open, library, logs } = this.#options;
     const [log, { size }] = [logs.current, library];
     const isSafe = logs.all.every(({ isUnderstood }) => isUnderstood) && this.#mayDropOldKeys();
     if (log === undefined || !this.#mayPost(log) || !isSafe || open.isClosed) return false;
-    if (log.isEvictedByOther) return false;
-    const total = logs.all.reduce((sum, { bytes }) => sum + bytes, 0);
-    const isBrief = total === log.bytes && library.postedSize <= PIECE_BYTES;
+    if (log.isEvictedByOther || this.#sizeAtEviction < size + SLACK_BYTES) return false;
+    if (logs.old.some(({ bytes }) => bytes > 0)) return true;
+    const isBrief = library.postedSize <= PIECE_BYTES;
     const isAsked = [...library.documents.values()].some(({ isRemoved }) => isRemoved);
-    const gains = Math.min(total, this.#sizeAtEviction) >= size + SLACK_BYTES;
-    return gains && (isBrief || isAsked);
+    return log.bytes >= size + SLACK_BYTES && (isBrief || isAsked);
   }
 
   async #evict(): Promise<boolean> {

@@ -108,3 +108,12 @@ it("an upload that another device has begun arrives whole", async () => {
   await recoverOn(world, "phone", "new");
   expect(await appOn(world, "new").read(url)).toHaveProperty("blob");
 });
+
+it("moves a document that is larger than the free space to a new key", async () => {
+  const { world, expectKept } = await full();
+  world.relay.quota += 250_000;
+  await recoverOn(world, "phone", "new");
+  await appOn(world, "new").create({ b: 2 });
+  await recoverOn(world, "new", "newer");
+  await expectKept("newer");
+});
