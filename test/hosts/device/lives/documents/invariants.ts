@@ -78,17 +78,25 @@ export async function acceptWhereAdvised(life: Life): Promise<void> {
     if (!pending.some(({ error }) => error?.includes("resolveUnverified") === true)) continue;
     const { network } = life.app(id);
     await life.world.pass(20);
-    const { errors } = life.world.device(id);
-    const isQuestion = (error: unknown) =>
-      error instanceof ProtocolError && error.reason === "Unverified";
-    errors.push(...errors.splice(0).filter((error) => !isQuestion(error)));
+    dismissQuestion(life, id);
     if (!isQuestion(network.status().error)) continue;
     const before = observe(life, id);
     life.note(`${id}: accept unverified changes, as advised`);
     network.resolveUnverified("accept");
     assert.notDeepEqual(observe(life, id), before, `${id} asked about changes that it had`);
     await life.world.pass(20);
+    // The answer also settles the question on the devices whose user could not answer.
+    for (const other of life.devices) if (life.hasFault(other)) dismissQuestion(life, other);
   }
+}
+
+function isQuestion(error: unknown): boolean {
+  return error instanceof ProtocolError && error.reason === "Unverified";
+}
+
+function dismissQuestion(life: Life, id: string): void {
+  const { errors } = life.world.device(id);
+  errors.push(...errors.splice(0).filter((error) => !isQuestion(error)));
 }
 
 /** Reads a device's disk. It has lost no edit, and has none that a removal rules out. */
