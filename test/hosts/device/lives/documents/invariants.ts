@@ -85,8 +85,8 @@ export async function acceptWhereAdvised(life: Life): Promise<void> {
     network.resolveUnverified("accept");
     assert.notDeepEqual(observe(life, id), before, `${id} asked about changes that it had`);
     await life.world.pass(20);
-    // The answer also settles the question on the devices whose user could not answer.
-    for (const other of life.devices) if (life.hasFault(other)) dismissQuestion(life, other);
+    // The answer also settles the question on the other devices.
+    for (const other of life.devices) dismissQuestion(life, other);
   }
 }
 
