@@ -8,6 +8,7 @@ import { LogAuthors } from "../../../../../hosts/device/home/documents/authors.t
 import * as copy from "../../../../../hosts/device/home/documents/copy.ts";
 import { DocumentCustody } from "../../../../../hosts/device/home/documents/custody.ts";
 import { FormerRelayList } from "../../../../../hosts/device/disk/former-relays.ts";
+import * as recoveryEvents from "../../../../../hosts/device/account/recovery-set/recovery-events.ts";
 import { StoredSets } from "../../../../../hosts/device/network/channel/stored-sets.ts";
 import { scriptedLife } from "../run.ts";
 
@@ -85,6 +86,8 @@ it("fails a life in which a device leaves with unsent changes", async () => {
 
 it("fails a life in which freeing the quota waits for the escrow, which waits for the quota", async () => {
   const script = [...written, "recoverAtQuota"] as const;
+  // Otherwise the escrow travels with the recovery's events, which do not wait for the quota.
+  vi.spyOn(recoveryEvents, "decidesRecovery").mockReturnValue(false);
   await scriptedLife(1, script);
   vi.spyOn(StoredSets.prototype, "isRefused", "get").mockReturnValue(false);
   await expect(scriptedLife(1, script)).rejects.toThrow(/^.*nothing syncs/);
