@@ -136,9 +136,10 @@ function removeWithUnsent(life: Life, view: View): ReturnType<Plan> {
   };
 }
 
+/** Restores only the current relay. A former one would lose the announcement of the move, and the owner must then pass `relay`. */
 const planRestore: Plan = (life) => {
-  const isSameHost =
-    life.model.documents.relayBackup?.host === hostOf(life, life.pick(life.callers));
+  const hosts = [life.relayHost, hostOf(life, life.pick(life.callers))];
+  const isSameHost = hosts.every((host) => host === life.model.documents.relayBackup?.host);
   return isSameHost ? () => restoreRelay(life) : undefined;
 };
 
