@@ -101,7 +101,12 @@ function on(
 ): Operation {
   const plan: Operation["plan"] = (life) => {
     const ids = candidates(life);
-    return ids.length === 0 ? undefined : () => run(life, life.pick(ids));
+    if (ids.length === 0) return undefined;
+    return async () => {
+      const id = life.pick(ids);
+      // A fault that is drawn after the plan may switch the device off.
+      if (candidates(life).includes(id)) await run(life, id);
+    };
   };
   return candidates === openDevices
     ? { weight, plan }
@@ -121,7 +126,7 @@ function removedDevices(life: Life): readonly string[] {
 
 function withDocument(run: typeof deleteDocument | typeof open) {
   return async (life: Life, id: string): Promise<void> => {
-    const urls = life.open.includes(id) ? listed(life, id) : [];
+    const urls = listed(life, id);
     if (urls.length > 0) await run(life, id, life.pick(urls));
   };
 }
