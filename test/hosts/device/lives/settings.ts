@@ -1,8 +1,10 @@
 /** Passphrases, the relay's address, retention and clocks. */
 import assert from "node:assert/strict";
+import { requireHome } from "../../../../hosts/automerge/documents/require-home.ts";
 import { makeReceipt } from "../../../../runtime/receipt/make.ts";
 import { DAY } from "../world/world.ts";
 import { call } from "./calls.ts";
+import { hostOf } from "./documents/at-relay.ts";
 import { onDevice } from "./everyday.ts";
 import type { Life, Operation } from "./life.ts";
 import { allOf } from "./prediction.ts";
@@ -24,13 +26,18 @@ export async function moveRelay(
   host = `${life.newName("relay")}.invalid`,
 ): Promise<void> {
   life.movedTo.push(host);
+  const from = hostOf(life, on);
+  const channel = requireHome(life.home(on), "the test").relay?.accountChannel.moves.channel ?? "";
+  const announcements = (): number => life.world.relay.messages(channel, from).length;
+  const before = announcements();
   const moved = await call(life, {
     on,
     what: `moveRelay ${host}`,
     wants: [allOf([on])],
     run: (home, options) => home.moveRelay(`ws://${host}`, options),
   });
-  if (moved !== undefined) life.relayHost = host;
+  // A move that was announced takes effect, even if the call was cancelled or its device crashed.
+  if (moved !== undefined || announcements() > before) life.relayHost = host;
 }
 
 /** One device is opened with another relay. The other members follow only if their status tells them to. */
