@@ -10,6 +10,7 @@ import { waitUntil } from "../../../runtime/time/wait-until.ts";
 import type { AccountContext } from "./context.ts";
 import { AWAIT_RECOVERY } from "./keys.ts";
 import type { DeviceChoice } from "./options.ts";
+import { unlessRemoved } from "./own-removal.ts";
 import { isSameSet } from "./sharing.ts";
 import { warnOnce } from "../../../runtime/warning.ts";
 
@@ -56,8 +57,8 @@ export function warnOfUnit(method: string, until: unknown): void {
 
 /** One call of an operation. */
 export class Call {
-  /** Fires when the caller cancels. */
-  readonly signal: AbortSignal;
+  /** Fires when the caller cancels and, within `retryIfStale`, when this device is removed. */
+  signal: AbortSignal;
   readonly #context: AccountContext;
   readonly #name: string;
 
@@ -163,7 +164,14 @@ export class Call {
    * Repeats an attempt that failed because this device's view was out of date, as it is just after connecting: the
    * session named an earlier key package, membership or one-time sealing key.
    */
-  async retryIfStale<Result>(attempt: () => Promise<Result>): Promise<Result> {
+  retryIfStale<Result>(attempt: () => Promise<Result>): Promise<Result> {
+    return unlessRemoved(this.#context, this.#name, this.signal, (signal) => {
+      this.signal = signal;
+      return this.#repeat(attempt);
+    });
+  }
+
+  async #repeat<Result>(attempt: () => Promise<Result>): Promise<Result> {
     const { ledger, signal: closing } = this.#context;
     for (let attempts = 1; ; attempts += 1) {
       const { hash } = ledger.state.constitution;

@@ -53,6 +53,7 @@ import type {
   Sharing,
   SignedStatement,
 } from "./options.ts";
+import { unlessRemoved } from "./own-removal.ts";
 import { checkPolicy } from "./policy.ts";
 import { Reconciler } from "./reconcile.ts";
 import type { DataKeys } from "./secrets/data-keys.ts";
@@ -170,13 +171,17 @@ export class AccountDevice {
 
   /** Waits until the keys that a former member held have been reshared. */
   async reshared({ signal }: Pick<KeyChangeOptions, "signal"> = {}): Promise<void> {
-    await this.#keyChanges.removals.reshared(signal);
+    await unlessRemoved(this.#context, "resharing", signal, (stop) =>
+      this.#keyChanges.removals.reshared(stop),
+    );
     await this.#rewrap.settle();
   }
 
   /** After this device has adopted a recovery, waits until every entrusted key is back and old tickets are refused. */
   recovered({ signal }: Pick<KeyChangeOptions, "signal"> = {}): Promise<void> {
-    return this.#recoveries.completion.completed(signal);
+    return unlessRemoved(this.#context, "the recovery", signal, (stop) =>
+      this.#recoveries.completion.completed(stop),
+    );
   }
 
   /** Retries pending follow-up work now. Call it when `connected` changes; `Home` does. */

@@ -8,6 +8,7 @@ import { because } from "../../../../runtime/membership/proposal-notes.ts";
 import { requirePace } from "../../../../runtime/session/open/arguments.ts";
 import { onlineMembers } from "../context.ts";
 import type { KeyChangeOptions } from "../options.ts";
+import { unlessRemoved } from "../own-removal.ts";
 import { idsOf, requireSharing } from "../sharing.ts";
 import { isOutdated } from "../../../../protocols/key-change/checks.ts";
 import { ROUND_TRIP, WEEK, generatesKey, isUpgraded, takesLock } from "./context.ts";
@@ -53,9 +54,15 @@ export class PlanRunner {
 
   /** Returns false if the plan has to be made again with the leaving device. */
   async tryPlan(draft: Draft | undefined, options: Proposing): Promise<boolean> {
-    const { agent, device } = this.#context;
     if (draft === undefined) return true;
     const params = this.#plan(draft, options);
+    return unlessRemoved(this.#context, describePlan(params), options.signal, (signal) =>
+      this.#run(params, { ...options, signal }),
+    );
+  }
+
+  async #run(params: KeyPlan, options: Proposing): Promise<boolean> {
+    const { agent, device } = this.#context;
     const { session, result } = agent.start(keyChangeProtocol, {
       params,
       participants: { proposer: device.id },
@@ -68,8 +75,7 @@ export class PlanRunner {
     } catch (error) {
       if (this.#needingLeaver.delete(session.id)) return false;
       // A device that has removed itself cannot write the session's end record.
-      if (!params.remove.includes(device.id) || !this.#isDone(params))
-        throw skewBehind(error) ?? error;
+      if (!this.#hasLeft(params)) throw skewBehind(error) ?? error;
     }
     return true;
   }
@@ -250,6 +256,13 @@ export class PlanRunner {
       what: `${describePlan(params)} needs the consent of ${leavers.join(", ")}`,
       todo: "Nothing: the change is proposed again",
     });
+  }
+
+  /** Whether this device has left as it planned. If another device removed it first, the others reshare its keys. */
+  #hasLeft(plan: KeyPlan): boolean {
+    const { ledger, device } = this.#context;
+    const isGone = plan.remove.includes(device.id) && ledger.state.member(device.id) === undefined;
+    return isGone && (plan.operation === "remove" || this.#isDone(plan));
   }
 
   #isDone(plan: KeyPlan): boolean {
