@@ -31,8 +31,9 @@ function printedItem(item: SessionItem, dot: string): string {
     case "parallel":
       return `( ${item.blocks.map(({ items }) => printed(items, dot)).join(" || ")} )`;
     case "again":
-    case "abort":
       return item.label;
+    case "abort":
+      return item.role === undefined ? "abort" : `abort{${item.role}}`;
   }
 }
 
@@ -162,7 +163,7 @@ describe("parseSession", () => {
         }
         expect(parseSession(printed(tree))).toEqual(tree);
       }),
-      { numRuns: 3000 },
+      { numRuns: 3000, examples: [["abort{b}"]] },
     );
   });
 
