@@ -61,6 +61,7 @@ export default defineConfig({
       { extends: true, test: { name: "install", include: install, sequence: { groupOrder: 2 } } },
     ],
     globalSetup: "test/run-folder.ts",
+    setupFiles: "test/seed-properties.ts",
     reporters: ["default", new SummaryReporter()],
     sequence: { sequencer: SlowFirst },
     testTimeout: timeout,

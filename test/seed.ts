@@ -2,10 +2,15 @@
 import { relative } from "node:path";
 import { expect } from "vitest";
 
-/** The seed of the run: `SEED` of the environment, if it is set. Says how to run this test file again with it. */
-export function seedOfRun(): number {
+/** `SEED` of the environment, if it is set. */
+export function chooseSeed(): number {
   const given = Number(process.env["SEED"] ?? Number.NaN);
-  const seed = Number.isSafeInteger(given) ? given : sized(1, Math.floor(Math.random() * 2 ** 31));
+  return Number.isSafeInteger(given) ? given : sized(1, Math.floor(Math.random() * 2 ** 31));
+}
+
+/** Chooses a seed, and says how to run this test file again with it. */
+export function seedOfRun(): number {
+  const seed = chooseSeed();
   const file = relative(process.cwd(), expect.getState().testPath ?? "");
   console.info(`seed ${seed}; to replay: SEED=${seed} npx vitest run ${file}`);
   return seed;
