@@ -14,7 +14,7 @@ import { outlastFaults } from "./faults.ts";
 import { checkSecretsOn } from "./invariants.ts";
 import type { Life, Operation } from "./life.ts";
 import { allOf, holdersOf } from "./prediction.ts";
-import { FOLLOW_UPS, awaitOpening, openBriefly, visitUntilOver } from "./visits.ts";
+import { FOLLOW_UPS, attemptsOn, awaitOpening, openBriefly, visitUntilOver } from "./visits.ts";
 
 /** What a recovery must bring back, going by one device's status at the moment of the loss. */
 export interface Prospect {
@@ -140,10 +140,11 @@ export async function recover(life: Life, recovery: Recovery): Promise<void> {
     if (life.open.includes(id)) await life.world.close(id);
     if (life.open.includes(request.on)) await followLosses(life, request.on);
     const isContested = prospect.isContested && tries === 1;
+    const earlier = life.open.includes(request.on) ? await attemptsOn(life, request.on, id) : 0;
     const outcome = await attempt(life, request, true);
     if ("value" in outcome) {
       if (attendance !== "by visits") break;
-      if (await awaitOpening(life, id, request.on))
+      if (await awaitOpening(life, id, request.on, earlier))
         await visitUntilOver(life, id, {
           helpers: [...prospect.guardians, ...survivors],
           mayForget: tries === 1,

@@ -46,19 +46,21 @@ interface Visits {
 /**
  * Follows the advice for a sponsor that was closed right after the join.
  *
+ * @param earlier the sponsor's `attemptsOn` before this attempt
  * @returns false if it was closed before it had opened the session, so that it must call `recover` again
  */
-export async function awaitOpening(life: Life, id: string, sponsor: string): Promise<boolean> {
-  const isOpenOn = async (member: string): Promise<boolean> =>
-    (await life.home(member).status()).recoveries.some(
-      ({ add, state }) => add.includes(id) && state === "open",
-    );
+export async function awaitOpening(
+  life: Life,
+  id: string,
+  sponsor: string,
+  earlier: number,
+): Promise<boolean> {
   await life.world.pass(15);
   if (life.open.includes(sponsor)) return true;
   await life.world.run(open(life, id));
   await life.world.pass(20);
-  if (await isOpenOn(id)) return true;
   const { recoveries, pending } = await life.home(id).status();
+  if (recoveries.some(({ add, state }) => add.includes(id) && state === "open")) return true;
   assert(
     recoveries.some(({ add }) => add.includes(id)) ||
       pending.some(({ kind, waitingFor }) => kind === "recovery" && waitingFor.includes(sponsor)),
@@ -66,7 +68,13 @@ export async function awaitOpening(life: Life, id: string, sponsor: string): Pro
   );
   await life.world.run(open(life, sponsor));
   await life.world.pass(VISIT);
-  return isOpenOn(sponsor);
+  return (await attemptsOn(life, sponsor, id)) > earlier;
+}
+
+/** How many recoveries for the new device an open member knows, in any state. */
+export async function attemptsOn(life: Life, member: string, id: string): Promise<number> {
+  const { recoveries } = await life.home(member).status();
+  return recoveries.filter(({ add }) => add.includes(id)).length;
 }
 
 /** Continues a recovery that the new device has just joined, until it is complete or has failed. */
