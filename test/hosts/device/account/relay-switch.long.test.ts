@@ -80,3 +80,18 @@ it("tells a member that stays closed past the relay's retention", async () => {
   await w.pass(60);
   await expectRecoverable(w, false);
 });
+
+it("names a guardian that missed a move because the old relay lost its database", async () => {
+  const w = await entrusted("phone");
+  await w.close("bob");
+  await w.run(w.home("phone").moveRelay(NEW));
+  w.relay.wipe("relay.invalid");
+  await w.visit("bob");
+  expect(await w.home("phone").status()).toMatchObject({
+    recoverable: false,
+    guardians: [{ id: "bob", behindSince: expect.any(Number) }],
+  });
+  await w.open("bob", { relay: NEW });
+  await w.pass(60);
+  await expectRecoverable(w, true);
+});
