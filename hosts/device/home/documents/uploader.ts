@@ -255,8 +255,8 @@ export class Uploader {
   }
 
   /**
-   * Over the quota, the logs are rewritten if documents have no space to leave an old log. A single log is rewritten if all
-   * documents are sure to fit in its place, and either that takes only one message or the application has removed documents.
+   * Over the quota, the logs are rewritten only if all documents fit in their place. A single log must also shrink, and either
+   * take only one message or hold removed documents.
    */
   #mayEvict(): boolean {
     const { open, library, logs } = this.#options;
@@ -264,7 +264,8 @@ export class Uploader {
     const isSafe = logs.all.every(({ isUnderstood }) => isUnderstood) && this.#mayDropOldKeys();
     if (log === undefined || !this.#mayPost(log) || !isSafe || open.isClosed) return false;
     if (log.isEvictedByOther || this.#sizeAtEviction < size + SLACK_BYTES) return false;
-    if (logs.old.some(({ bytes }) => bytes > 0)) return true;
+    const total = logs.all.reduce((sum, { bytes }) => sum + bytes, 0);
+    if (total > log.bytes) return size <= total + SLACK_BYTES;
     const isBrief = library.postedSize <= PIECE_BYTES;
     const isAsked = [...library.documents.values()].some(({ isRemoved }) => isRemoved);
     return log.bytes >= size + SLACK_BYTES && (isBrief || isAsked);

@@ -1,7 +1,7 @@
 /** Freeing space at a full quota never deletes the last copy of a flushed change. */
 import { expect, it } from "vitest";
 import { sampled } from "../../../seed.ts";
-import { appOn, guarded, noise, recoverOn, reopen } from "./apps.ts";
+import { appOn, guarded, noise, pair, recoverOn, reopen } from "./apps.ts";
 
 /** The removed document is the newest, so that deleting from the start of the log gains nothing at first. */
 async function full(size = 270_000) {
@@ -116,4 +116,28 @@ it("moves a document that is larger than the free space to a new key", async () 
   await appOn(world, "new").create({ b: 2 });
   await recoverOn(world, "new", "newer");
   await expectKept("newer");
+});
+
+it("does not fill the headroom with a refused edit when the key changes", async () => {
+  const { world, laptop: app } = await pair();
+  world.relay.pageBytes = 64 * 1024;
+  const [large, small] = [await app.create({ blob: noise(100_000) }), await app.create({ a: 1 })];
+  await world.pass(60);
+  world.relay.quota = world.relay.storedBytes() + 200_000;
+  await app.edit(large, { more: noise(400_000, 2) });
+  // So many changes are merged into a snapshot, which includes the refused edit.
+  const handle = await app.find(large);
+  for (let count = 0; count < 1200; count += 1)
+    handle.change((doc) => Object.assign(doc, { count }));
+  for (const last of [1, 2]) {
+    await app.edit(large, { last });
+    await world.pass(30);
+  }
+  await world.run(world.home("laptop").removeDevice("phone"));
+  await world.pass(120);
+  const before = world.relay.storedBytes();
+  expect(before).toBeLessThan(world.relay.quota);
+  await app.edit(small, { blob: noise(2000, 5) });
+  await world.pass(120);
+  expect(world.relay.storedBytes()).toBeGreaterThan(before + 2000);
 });
