@@ -162,7 +162,7 @@ export class Call {
 
   /**
    * Repeats an attempt that failed because this device's view was out of date, as it is just after connecting: the
-   * session named an earlier key package, membership or one-time sealing key.
+   * session named an earlier key package, membership or one-time sealing key. The removal of this device ends the attempts.
    */
   retryIfStale<Result>(attempt: () => Promise<Result>): Promise<Result> {
     return unlessRemoved(this.#context, this.#name, this.signal, (signal) => {

@@ -23,8 +23,10 @@ export interface AccountContext extends AccountDeviceOptions {
   readonly shares: KeptShares;
   readonly keys: AccountKeys;
   readonly reconciler: Reconciler;
-  /** Set by `Home`. */
+  /** Set by the parts that are constructed later, mostly by `Home`. */
   readonly hooks: {
+    /** Whether a committed recovery has removed this device. */
+    isReplaced?: () => boolean;
     /** Sends the documents that only this device has. */
     beforeLeaving?: ((leaving: Leaving) => Promise<void>) | undefined;
     /** The epoch at which this device was opened with another relay, until the ledger shows that. */

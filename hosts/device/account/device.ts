@@ -390,7 +390,9 @@ export class AccountDevice {
 
   /** Invalidates all tickets by bumping the session epoch, as a recovery does. A quorum of devices must be online. */
   async revokeTickets(options?: CallOptions): Promise<void> {
-    return this.#tickets.revoke(options);
+    return unlessRemoved(this.#context, "revoking tickets", options?.signal, (signal) =>
+      this.#tickets.revoke({ signal }),
+    );
   }
 
   /**

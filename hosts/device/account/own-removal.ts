@@ -1,8 +1,8 @@
 /** Ends a waiting call when its own device is removed, since the other members no longer answer it. */
 import { ProtocolError } from "../../../dsl/errors.ts";
-import { anySignal } from "../../../runtime/time/signals.ts";
+import { lossReports, lossesIn } from "../../../runtime/membership/loss.ts";
+import { anySignal, isSignal } from "../../../runtime/time/signals.ts";
 import type { AccountContext } from "./context.ts";
-import { idsOf } from "./sharing.ts";
 
 /**
  * Runs the work with a signal that also fires if this device is removed meanwhile.
@@ -11,29 +11,45 @@ import { idsOf } from "./sharing.ts";
  * @throws ProtocolError `InvalidState` if the work fails after that removal
  */
 export async function unlessRemoved<Result>(
-  { ledger, device }: AccountContext,
+  context: AccountContext,
   name: string,
   signal: AbortSignal | undefined,
   work: (signal: AbortSignal) => Promise<Result>,
 ): Promise<Result> {
+  const { ledger, device, reconciler } = context;
   const removal = new AbortController();
-  const isMember = (): boolean => ledger.state.member(device.id) !== undefined;
-  const wasMember = isMember();
-  const unsubscribe = ledger.subscribe(() => {
-    if (wasMember && !isMember()) removal.abort();
-  });
+  const check = (): void => {
+    if (isRemoved(context)) removal.abort();
+  };
+  // A call that starts after the removal may need no other member.
+  const stops = isRemoved(context)
+    ? []
+    : [reconciler.watch(check), ledger.subscribe(check, { session: lossReports.session })];
+  const given = signal ?? removal.signal;
   try {
-    return await work(signal ? anySignal([signal, removal.signal]) : removal.signal);
+    // A polyfill's signal cannot be combined.
+    return await work(isSignal(given) ? anySignal([given, removal.signal]) : given);
   } catch (cause) {
     if (!removal.signal.aborted) throw cause;
     throw new ProtocolError({
       code: "InvalidState",
       what: `${name} cannot finish here: ${device.id} was removed`,
-      todo: `Use one of the account's devices: ${idsOf(ledger.state.constitution.voters).join(", ")}`,
+      todo: "Use one of the account's remaining devices",
       where: { device: device.id },
       cause,
     });
   } finally {
-    unsubscribe();
+    for (const stop of stops) stop();
   }
+}
+
+/** A device that was reported lost, or replaced in a recovery, stays a member in its own constitution. */
+function isRemoved({ ledger, device, hooks }: AccountContext): boolean {
+  return (
+    ledger.state.member(device.id) === undefined ||
+    lossesIn(ledger).some(
+      ({ outcome }) => outcome?.constitution.former.some(({ id }) => id === device.id) === true,
+    ) ||
+    hooks.isReplaced?.() === true
+  );
 }

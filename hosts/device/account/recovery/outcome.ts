@@ -43,7 +43,8 @@ export class RecoveryOutcomes {
 
   constructor(context: KeyContext) {
     this.#context = context;
-    const { ledger, reconciler, signal } = context;
+    const { ledger, reconciler, signal, hooks } = context;
+    hooks.isReplaced = () => this.#replacement() !== undefined;
     onClose(
       signal,
       ledger.subscribe(() => reconciler.wake(), { session: endorsements.session }),
@@ -116,12 +117,7 @@ export class RecoveryOutcomes {
    */
   requireNotReplaced(action: string): void {
     const { recoveries, device } = this.#context;
-    const attempt = recoveries.sessions
-      .all()
-      .find(
-        (one) =>
-          one.params.remove.some((each) => each.device === device.id) && this.isAuthentic(one),
-      );
+    const attempt = this.#replacement();
     if (attempt === undefined) return;
     const { add } = recoveries.request(attempt);
     throw new ProtocolError({
@@ -130,6 +126,17 @@ export class RecoveryOutcomes {
       todo: "Use one of the account's devices, or join again from a new folder under a new name",
       where: { device: device.id },
     });
+  }
+
+  /** The committed recovery that has removed this device. */
+  #replacement(): Attempt | undefined {
+    const { recoveries, device } = this.#context;
+    return recoveries.sessions
+      .all()
+      .find(
+        (one) =>
+          one.params.remove.some((each) => each.device === device.id) && this.isAuthentic(one),
+      );
   }
 
   async #due(stepOf: (attempt: Attempt) => Promise<DueWork["run"]>): Promise<readonly DueWork[]> {

@@ -7,7 +7,6 @@ const never = () => new Promise<boolean>(() => undefined);
 const REMOVED = {
   code: "InvalidState",
   what: expect.stringContaining("phone was removed"),
-  todo: expect.stringContaining("desk, laptop"),
 };
 
 /** The tablet and the guardian are closed. */
@@ -20,7 +19,11 @@ async function scene() {
 }
 
 /** Checks that all the calls wait, and returns their outcomes a moment after the phone's removal. */
-async function afterRemoval(w: Scene, calls: Record<string, Promise<unknown>>) {
+async function afterRemoval(
+  w: Scene,
+  calls: Record<string, Promise<unknown>>,
+  remove: () => Promise<unknown> = () => w.run(w.on("laptop").change({ remove: ["phone"] })),
+) {
   const outcomes: Record<string, unknown> = {};
   for (const [name, call] of Object.entries(calls))
     call.then(
@@ -29,7 +32,7 @@ async function afterRemoval(w: Scene, calls: Record<string, Promise<unknown>>) {
     );
   await w.pass(300);
   expect(outcomes).toEqual({});
-  await w.run(w.on("laptop").change({ remove: ["phone"] }));
+  await remove();
   await w.pass(2);
   return outcomes;
 }
@@ -65,4 +68,41 @@ it("resolves the device's own removal, if another device was faster", async () =
   const w = await scene();
   const leaving = w.on("phone").removeDevice("phone", { pace });
   expect(await afterRemoval(w, { leaving })).toEqual({ leaving: "resolved" });
+});
+
+it("rejects a vote that the device began while offline", async () => {
+  const w = await scene();
+  await w.open("tablet");
+  w.offline("phone");
+  await w.run(w.on("laptop").change({ remove: ["phone"] }));
+  const revoking = w.on("phone").revokeTickets();
+  w.online("phone");
+  await expect(w.run(revoking)).rejects.toMatchObject(REMOVED);
+});
+
+it("rejects a call on a device that the other two report as lost", async () => {
+  const w = await Scene.create(["phone", "laptop", "desk"], ["bob"]);
+  await w.run(w.on("phone").makeKey("sig", of(2, "phone", "laptop", "desk")));
+  await w.close("bob");
+  const entrust = w.on("phone").entrust("sig", of(1, "bob"));
+  const report = () => w.run(w.home("laptop").lost("phone"));
+  expect(await afterRemoval(w, { entrust }, report)).toMatchObject({ entrust: REMOVED });
+  expect(w.device("phone").errors.splice(0)).toHaveLength(1);
+});
+
+it("rejects a call on a device that a recovery replaces, which can still use a key alone", async () => {
+  const w = await Scene.create(["phone", "laptop"], ["bob"], { cooldown: 10 });
+  await w.run(w.on("phone").makeKey("dkd", of(1, "phone")));
+  await w.run(w.on("phone").entrust("dkd", of(1, "bob")));
+  await w.close("laptop");
+  const makeKey = w.on("phone").makeKey("link", { ...of(2, "phone", "laptop"), pace });
+  const recover = async () => {
+    w.offline("phone");
+    await w.run((await w.recover("bob", "new")).recovered);
+    w.online("phone");
+    await w.pass(60);
+  };
+  expect(await afterRemoval(w, { makeKey }, recover)).toMatchObject({ makeKey: REMOVED });
+  expect(w.device("phone").errors.splice(0)).toHaveLength(1);
+  expect(await w.run(w.on("phone").derive(MAIL))).toEqual(await w.run(w.on("new").derive(MAIL)));
 });
