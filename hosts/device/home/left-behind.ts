@@ -131,15 +131,10 @@ function reachesVoter({ ledger, device, network }: OpenDevice): boolean {
 
 function isUnexplained(open: OpenDevice): boolean {
   const { relay, ledger, account } = open;
-  const { recoveries } = partsOf(account);
   return (
     relay?.state() !== "loading" &&
     !open.isBeforeRecovery() &&
     lossesIn(ledger).every(({ outcome }) => outcome === undefined) &&
-    recoveries.sessions
-      .all()
-      .every(
-        (attempt) => !recoveries.isCommitted(attempt) || recoveries.adopted(attempt) !== undefined,
-      )
+    !partsOf(account).outcomes.hasUnadopted()
   );
 }

@@ -96,6 +96,24 @@ export class RecoveryOutcomes {
     return dealers.length >= shared.threshold;
   }
 
+  /**
+   * Whether a committed recovery is not adopted here, and this device can follow it or say why it does not. It can do
+   * neither if it has missed an earlier change, such as a manual override.
+   */
+  hasUnadopted(): boolean {
+    const { recoveries } = this.#context;
+    const isUnderstood = (attempt: Attempt): boolean =>
+      this.#admittedOn(attempt) !== undefined ||
+      attempt.id === this.#replacement()?.id ||
+      (this.isAuthentic(attempt) && this.#knownBase(attempt) !== undefined);
+    return recoveries.sessions
+      .all()
+      .some(
+        (one) =>
+          recoveries.isCommitted(one) && recoveries.adopted(one) === undefined && isUnderstood(one),
+      );
+  }
+
   /** Set while a committed recovery has removed a device that is still a member here, unless this device's user has refused it. */
   unfollowedRemoval(): "pending" | "diverged" | undefined {
     const { recoveries, ledger } = this.#context;
@@ -167,9 +185,7 @@ export class RecoveryOutcomes {
     if (!this.isAuthentic(attempt)) return undefined;
     if (remove.some((one) => one.device === device.id))
       return async () => this.#tell(attempt, "removed");
-    const base =
-      this.#endorsedBase(attempt) ??
-      (attempt.expires === undefined ? (admittedOn ?? constitution) : undefined);
+    const base = this.#knownBase(attempt);
     if (base === undefined) return undefined;
     const isGuardian = guardiansOf(ledger).includes(device.id);
     const wereAllAsked = isSameSet(
@@ -194,6 +210,12 @@ export class RecoveryOutcomes {
       .resharingsOf(attempt)
       .flatMap(({ id }) => ledger.events({ session: id, authors: [device.id] }))
       .some(({ step }) => ["DistributeSubShare", "Acknowledge", "Finalize"].includes(step));
+  }
+
+  /** The constitution that the recovery changes. A format 1 recovery has no expiry and no endorsements. */
+  #knownBase(attempt: Attempt): Constitution | undefined {
+    const assumed = this.#admittedOn(attempt) ?? this.#context.ledger.state.constitution;
+    return this.#endorsedBase(attempt) ?? (attempt.expires === undefined ? assumed : undefined);
   }
 
   #endorsedBase(attempt: Attempt): Constitution | undefined {

@@ -207,3 +207,25 @@ it("tells the new device whom to ask if the sponsor is killed right after the jo
   await w.visit("bob");
   expect(await attemptOn(w, "new")).toMatchObject({ state: "adopted" });
 });
+
+it("tells a guardian that slept through an override and a recovery to adopt the roster", async () => {
+  const w = await Scene.create(["phone", "laptop"], ["bob", "cy"], { cooldown: 10 });
+  await w.run(w.on("phone").makeKey("dkd", of(1, "phone")));
+  await w.run(w.on("phone").entrust("dkd", of(1, "bob")));
+  await w.close("laptop", "cy");
+  const roster = changedByHand(w.on("phone").agent.ledger, { remove: ["laptop"] });
+  for (const name of ["phone", "bob"]) await w.run(w.home(name).adopt(roster));
+  await w.pass(60);
+  await w.close("phone");
+  await w.run((await w.recover("bob", "new")).recovered);
+  await w.pass(60);
+  const cy = await w.open("cy");
+  await w.pass(HOUR);
+  expect(await cy.status()).toMatchObject({
+    recoverable: false,
+    pending: [{ kind: "membership", error: expect.stringContaining("adopt") }],
+  });
+  await w.run(cy.adopt(w.on("new").agent.ledger.state.roster));
+  await w.pass(60);
+  expect(await cy.status()).toMatchObject({ recoveries: [{ state: "adopted" }], pending: [] });
+});
