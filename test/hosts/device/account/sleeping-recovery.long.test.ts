@@ -229,3 +229,26 @@ it("tells a guardian that slept through an override and a recovery to adopt the 
   await w.pass(60);
   expect(await cy.status()).toMatchObject({ recoveries: [{ state: "adopted" }], pending: [] });
 });
+
+it("refuses the lost device's tickets although no copy of its last revocation is left", async () => {
+  const w = await Scene.create(["phone"], ["bob"], { cooldown: 10 });
+  await w.run(w.on("phone").makeKey("dkd", of(1, "phone")));
+  await w.run(w.on("phone").entrust("dkd", of(1, "bob")));
+  const revoked = await w.run(w.on("phone").issueTicket());
+  await w.settle();
+  await w.close("bob");
+  await w.run(w.on("phone").revokeTickets());
+  const latest = await w.run(w.on("phone").issueTicket());
+  await w.close("phone");
+  w.relay.wipe();
+  await w.open("bob");
+  await w.run((await w.recover("bob", "new")).recovered);
+  await w.open("phone");
+  await w.pass(20);
+  for (const ticket of [revoked, latest])
+    await expect(w.run(w.on("new").checkTicket(ticket))).rejects.toMatchObject({
+      code: "NotAdmitted",
+      what: expect.not.stringContaining("expired"),
+    });
+  expect(String(w.device("phone").errors.splice(0))).toContain("this device was removed");
+});

@@ -134,6 +134,7 @@ export async function recover(life: Life, recovery: Recovery): Promise<void> {
   life.note(`status() ${prospect.isPromised ? "said recoverable" : "waited for the guardians"}`);
   await summon(life, prospect.guardians);
   if (attendance !== "together") await outlastFaults(life);
+  const sessionEpoch = survivingEpoch(life, prospect, survivors);
   for (let tries = 1; !life.devices.includes(id); tries += 1) {
     assert(tries <= 3, "the recovery fails although the owner follows the advice");
     const request = recovering(life, id, { prospect, gone: life.withUnjoined(gone), attendance });
@@ -160,8 +161,17 @@ export async function recover(life: Life, recovery: Recovery): Promise<void> {
   await life.world.settle();
   for (const { readers } of prospect.secrets) readers.add(id);
   life.model.dropUnreadable();
-  await checkRecovered(life, id, prospect);
+  await checkRecovered(life, id, { ...prospect, sessionEpoch });
   if (attendance === "in turns") life.world.online(...prospect.guardians);
+}
+
+/** A revocation that only the lost devices and a wiped relay knew is gone. Their tickets end with their membership. */
+function survivingEpoch(life: Life, prospect: Prospect, survivors: readonly string[]): number {
+  if (!life.model.isRelayWiped) return prospect.sessionEpoch;
+  const known = [...prospect.guardians, ...survivors].map(
+    (id) => life.machines.get(id)?.home?.account.agent.ledger.state.sessionEpoch ?? 0,
+  );
+  return Math.min(prospect.sessionEpoch, Math.max(...known));
 }
 
 /** Every entrusted key, secret and document is back, and counters and locks continue. */
