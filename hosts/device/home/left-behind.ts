@@ -50,7 +50,8 @@ function pendingKey(open: OpenDevice): readonly PendingWork[] {
   // A voter replaces a key that it cannot open, perhaps at a relay that the others have left.
   const isUnanswered = board.hasReplacedKey(kept) && isAlone(open) && isUnheardSinceRestore(open);
   if (!board.awaitsKey(kept) && !isUnanswered) return [];
-  const waitingFor = voterIds(open).filter((id) => id !== open.device.id);
+  const guardians = board.omits(kept, open.device.id) ? guardiansOf(open.ledger) : [];
+  const waitingFor = [...voterIds(open), ...guardians].filter((id) => id !== open.device.id);
   const error =
     "If the account has moved, pass the new URL as `relay` to Home.open (aura device open --relay)";
   return [{ kind: "channel-key", subject: "relay", waitingFor, error }];

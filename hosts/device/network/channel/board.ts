@@ -9,6 +9,7 @@ import type { Device } from "../../../../runtime/event/device.ts";
 import { eventHash } from "../../../../runtime/event/envelope.ts";
 import type { SignedEvent } from "../../../../runtime/event/envelope.ts";
 import { getOrMake } from "../../../../runtime/get-or-make.ts";
+import type { Member } from "../../../../runtime/index.ts";
 import type { MemoryLedger } from "../../../../runtime/ledger/memory.ts";
 import { nameOfKey, offeredBy } from "../../../../runtime/session/sealing/offers.ts";
 import type { RelayClient, RelayLog } from "../../../wire/relay-client.ts";
@@ -89,8 +90,11 @@ export class Board {
       this.#save(said);
       return undefined;
     }
-    const key = await openNotice(said, this.#reader, this.#requested.get(said.left));
-    return key && { roomKey: key, left: said.left, boardKey: this.#key };
+    for (const one of [said, ...this.#forwarded(said)]) {
+      const key = await openNotice(one, this.#reader, this.#requested.get(said.left));
+      if (key !== undefined) return { roomKey: key, left: said.left, boardKey: this.#key };
+    }
+    return undefined;
   }
 
   /** Whether the account, of which this device is still a member, uses another channel key. */
@@ -141,8 +145,18 @@ export class Board {
 
   /** Asks the other devices for the current channel key, if this is not it. */
   async requestKey(kept: ChannelSecret): Promise<void> {
-    if (this.hasMovedFrom(kept))
-      await this.#request(this.#reader.ledger.state.constitution.former.length);
+    if (!this.hasMovedFrom(kept)) return;
+    const { ledger, device } = this.#reader;
+    const left = ledger.state.constitution.former.length;
+    // The request's secret ends with this process, and a guardian may answer days later.
+    if (!this.#requested.has(left) && this.omits(kept, device.id))
+      this.#post(this.#lastOffer(device.id));
+    await this.#request(left);
+  }
+
+  /** Whether the current key's announcer did not know the member. Only guardians know the new device of a recovery. */
+  omits(kept: ChannelSecret, id: string): boolean {
+    return this.#holding(kept)?.boxes.every(({ to }) => to !== id) === true;
   }
 
   async #request(left: number): Promise<void> {
@@ -172,14 +186,15 @@ export class Board {
 
   /**
    * Posts this device's sealing key. One that has a vote writes a notice, too: of the relay channel that it is in, or
-   * of a new one where somebody who has left knows that.
+   * of a new one where somebody who has left knows that. Other members only forward or repeat a voter's.
    */
   async write(kept: ChannelSecret): Promise<void> {
     const { ledger, device } = this.#reader;
     this.#post(this.#lastOffer(device.id));
     this.postMembership();
     const { voters, former } = ledger.state.constitution;
-    if (!voters.some(({ id }) => id === device.id)) return this.#repeatNotice(kept);
+    if (!voters.some(({ id }) => id === device.id) && !this.#mustForward(kept))
+      return this.#repeatNotice(kept);
     const key = kept.left === former.length ? kept.roomKey : device.random(CHANNEL_KEY_BYTES);
     const notice = await makeNotice(
       this.#reader,
@@ -207,6 +222,28 @@ export class Board {
     const { former } = this.#reader.ledger.state.constitution;
     const said = this.#holding(kept);
     return said?.left === former.length && isOf(said, kept) && !this.#answersAll(said);
+  }
+
+  /** Whether a member that the announcement omits has asked for the key, and nobody has forwarded it yet. */
+  #mustForward(kept: ChannelSecret): boolean {
+    const said = this.#holding(kept);
+    if (said === undefined || !this.owesKey(kept)) return false;
+    const boxes = this.#forwarded(said).flatMap((one) => one.boxes);
+    return requesters(this.#reader, this.#requests).some(
+      ({ to, name }) =>
+        to !== this.#reader.device.id &&
+        this.omits(kept, to) &&
+        boxes.every(({ key }) => key !== name),
+    );
+  }
+
+  /** The notices in which members without a vote pass on the announced key. Its commitment binds them to that key. */
+  #forwarded({ left, commitment }: ChannelNotice): readonly ChannelNotice[] {
+    const { members, voters } = this.#reader.ledger.state.constitution;
+    const others = members.filter(({ id }) => voters.every((voter) => voter.id !== id));
+    return this.#notices.filter(
+      (one) => one.left === left && one.commitment === commitment && this.#isFrom(others, one),
+    );
   }
 
   #answersAll({ boxes }: ChannelNotice): boolean {
@@ -261,7 +298,11 @@ export class Board {
 
   /** Of a device with a vote: else whoever asks for a recovery could lead the guardians away from those who can veto it. */
   #isGood(said: ChannelNotice): boolean {
-    const author = this.#reader.ledger.state.constitution.voters.find(({ id }) => id === said.from);
+    return this.#isFrom(this.#reader.ledger.state.constitution.voters, said);
+  }
+
+  #isFrom(authors: readonly Member[], said: ChannelNotice): boolean {
+    const author = authors.find(({ id }) => id === said.from);
     // No notice could come after one with the highest of all numbers.
     if (author === undefined || said.serial >= this.#notices.length) return false;
     return getOrMake(this.#isSigned, said, () =>

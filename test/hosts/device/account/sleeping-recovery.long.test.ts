@@ -252,3 +252,31 @@ it("refuses the lost device's tickets although no copy of its last revocation is
     });
   expect(String(w.device("phone").errors.splice(0))).toContain("this device was removed");
 });
+
+it.each([0, 1, 2, 3])(
+  "continues if a survivor rotates the channel key before visit %i",
+  async (rotatesAt) => {
+    const w = await Scene.create(["laptop", "phone", "old"], ["bob"], { cooldown: DAY });
+    await w.run(w.on("phone").makeKey("dkd", of(2, "laptop", "phone")));
+    await w.run(w.on("phone").entrust("dkd", of(1, "bob")));
+    await w.run(w.on("phone").change({ remove: ["old"] }));
+    await w.pass(2);
+    // The rotation for that removal is still due.
+    await w.close("laptop", "phone", "old");
+    await w.recover("bob", "new", ["phone"]);
+    await w.settle();
+    await w.close("bob", "new");
+    await w.pass(DAY);
+    for (let round = 0; round < 6; round += 1) {
+      if (round === rotatesAt) await w.visit("laptop");
+      await w.visit("bob", "new");
+    }
+    for (const name of ["laptop", "new"]) await w.open(name);
+    await w.pass(120);
+    for (const name of ["laptop", "new"])
+      expect(await w.home(name).status()).toMatchObject({
+        recoveries: [{ state: "adopted" }],
+        keys: [of(2, "laptop", "new")],
+      });
+  },
+);
