@@ -6,6 +6,7 @@ import type { ProtocolError } from "../../../dsl/errors.ts";
 import { lossesIn } from "../../../runtime/membership/loss.ts";
 import { partsOf } from "../account/device.ts";
 import type { PendingWork } from "../account/reconcile.ts";
+import { isNewcomer } from "../network/channel/key-forward.ts";
 import type { ChannelNotice } from "../network/channel/notice.ts";
 import type { OpenDevice } from "./lifecycle.ts";
 import { guardiansOf } from "../account/sharing.ts";
@@ -50,8 +51,9 @@ function pendingKey(open: OpenDevice): readonly PendingWork[] {
   // A voter replaces a key that it cannot open, perhaps at a relay that the others have left.
   const isUnanswered = board.hasReplacedKey(kept) && isAlone(open) && isUnheardSinceRestore(open);
   if (!board.awaitsKey(kept) && !isUnanswered) return [];
-  const guardians = board.omits(kept, open.device.id) ? guardiansOf(open.ledger) : [];
-  const waitingFor = [...voterIds(open), ...guardians].filter((id) => id !== open.device.id);
+  const waitingFor = isNewcomer(open.ledger, open.device.id)
+    ? guardiansOf(open.ledger)
+    : voterIds(open).filter((id) => id !== open.device.id);
   const error =
     "If the account has moved, pass the new URL as `relay` to Home.open (aura device open --relay)";
   return [{ kind: "channel-key", subject: "relay", waitingFor, error }];

@@ -13,6 +13,7 @@ import type { Member } from "../../../../runtime/index.ts";
 import type { MemoryLedger } from "../../../../runtime/ledger/memory.ts";
 import { nameOfKey, offeredBy } from "../../../../runtime/session/sealing/offers.ts";
 import type { RelayClient, RelayLog } from "../../../wire/relay-client.ts";
+import { isNewcomer, makeForward, readForward } from "./key-forward.ts";
 import { makeKeyRequest, readKeyRequest, requesters } from "./key-request.ts";
 import type { KeyRequest } from "./key-request.ts";
 import { commitmentTo, isSignedWith, makeNotice, openNotice, readNotice } from "./notice.ts";
@@ -44,6 +45,7 @@ export class Board {
   readonly #lastNotice: BoardOptions["lastNotice"];
   #saved: ChannelNotice | undefined;
   readonly #notices: ChannelNotice[] = [];
+  readonly #forwards: ChannelNotice[] = [];
   readonly #requests: KeyRequest[] = [];
   /** This device's requests, by the number of former members. */
   readonly #requested = new Map<number, { readonly name: string; readonly secret: Uint8Array }>();
@@ -67,8 +69,10 @@ export class Board {
       for (const opened of letters.flatMap((sealed) => this.relayChannel.open(sealed) ?? [])) {
         const notice = readNotice(opened);
         const request = readKeyRequest(opened);
+        const forward = readForward(opened);
         if (notice !== undefined) this.#notices.push(notice);
         else if (request !== undefined) this.#requests.push(request);
+        else if (forward !== undefined) this.#forwards.push(forward);
         else events.push(opened);
       }
       for (const event of events) this.#posted.add(eventHash(event));
@@ -148,15 +152,10 @@ export class Board {
     if (!this.hasMovedFrom(kept)) return;
     const { ledger, device } = this.#reader;
     const left = ledger.state.constitution.former.length;
-    // The request's secret ends with this process, and a guardian may answer days later.
-    if (!this.#requested.has(left) && this.omits(kept, device.id))
+    // A guardian that has left the old channel may lack this device's last offer.
+    if (!this.#requested.has(left) && isNewcomer(ledger, device.id))
       this.#post(this.#lastOffer(device.id));
     await this.#request(left);
-  }
-
-  /** Whether the current key's announcer did not know the member. Only guardians know the new device of a recovery. */
-  omits(kept: ChannelSecret, id: string): boolean {
-    return this.#holding(kept)?.boxes.every(({ to }) => to !== id) === true;
   }
 
   async #request(left: number): Promise<void> {
@@ -193,8 +192,8 @@ export class Board {
     this.#post(this.#lastOffer(device.id));
     this.postMembership();
     const { voters, former } = ledger.state.constitution;
-    if (!voters.some(({ id }) => id === device.id) && !this.#mustForward(kept))
-      return this.#repeatNotice(kept);
+    if (ledger.state.member(device.id)?.kind === "guardian") await this.#forward(kept);
+    if (!voters.some(({ id }) => id === device.id)) return this.#repeatNotice(kept);
     const key = kept.left === former.length ? kept.roomKey : device.random(CHANNEL_KEY_BYTES);
     const notice = await makeNotice(
       this.#reader,
@@ -224,25 +223,24 @@ export class Board {
     return said?.left === former.length && isOf(said, kept) && !this.#answersAll(said);
   }
 
-  /** Whether a member that the announcement omits has asked for the key, and nobody has forwarded it yet. */
-  #mustForward(kept: ChannelSecret): boolean {
+  /** Answers each newcomer's request once. Any other requester may be a device that the announcer has removed. */
+  async #forward(kept: ChannelSecret): Promise<void> {
+    const { ledger, device } = this.#reader;
     const said = this.#holding(kept);
-    if (said === undefined || !this.owesKey(kept)) return false;
-    const boxes = this.#forwarded(said).flatMap((one) => one.boxes);
-    return requesters(this.#reader, this.#requests).some(
-      ({ to, name }) =>
-        to !== this.#reader.device.id &&
-        this.omits(kept, to) &&
-        boxes.every(({ key }) => key !== name),
+    if (said === undefined || !this.owesKey(kept)) return;
+    const sent = this.#forwarded(said).flatMap(({ from, boxes }) =>
+      from === device.id ? boxes : [],
     );
+    for (const requester of requesters(this.#reader, this.#requests))
+      if (isNewcomer(ledger, requester.to) && sent.every(({ key }) => key !== requester.name))
+        this.#log.append(this.relayChannel.seal(await makeForward(this.#reader, kept, requester)));
   }
 
-  /** The notices in which members without a vote pass on the announced key. Its commitment binds them to that key. */
+  /** The members' forwards of the announced key. Its commitment keeps them from passing on another. */
   #forwarded({ left, commitment }: ChannelNotice): readonly ChannelNotice[] {
-    const { members, voters } = this.#reader.ledger.state.constitution;
-    const others = members.filter(({ id }) => voters.every((voter) => voter.id !== id));
-    return this.#notices.filter(
-      (one) => one.left === left && one.commitment === commitment && this.#isFrom(others, one),
+    const { members } = this.#reader.ledger.state.constitution;
+    return this.#forwards.filter(
+      (one) => one.left === left && one.commitment === commitment && this.#isFrom(members, one),
     );
   }
 

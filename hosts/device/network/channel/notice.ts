@@ -72,26 +72,43 @@ export interface Recipient {
 
 /** A notice of a relay channel's secret, to all members of the account that can be sealed to. */
 export async function makeNotice(
-  { device, ledger, logId }: NoticeReader,
+  reader: NoticeReader,
   serial: number,
   plaintext: Uint8Array,
   requesters: readonly Recipient[] = [],
 ): Promise<Uint8Array> {
-  const { random, id: from } = device;
+  const { device, ledger } = reader;
   const { members, former, voters } = ledger.state.constitution;
-  const about = { from, left: former.length, serial, commitment: commitmentTo(plaintext) };
-  const boxes: Box[] = [];
-  const offers = members.flatMap(({ id: to }) =>
-    offeredBy(ledger, to)
-      .slice(0, 1)
-      .map((offer) => ({ ...offer, to })),
-  );
+  const offers = members.flatMap(({ id }) => lastOfferOf(ledger, id));
   // Nobody could answer the key request of a sole device that is restored from an older backup.
   const own =
     voters.length === 1
-      ? [{ to: from, key: await sealingKeyOf(ownSecret(device)), name: OWN }]
+      ? [{ to: device.id, key: await sealingKeyOf(ownSecret(device)), name: OWN }]
       : [];
-  for (const { to, key, name } of [...offers, ...requesters, ...own].slice(0, MAX_BOXES)) {
+  return sealNotice(reader, { left: former.length, serial }, plaintext, [
+    ...offers,
+    ...requesters,
+    ...own,
+  ]);
+}
+
+export function lastOfferOf(ledger: Ledger, to: string): readonly Recipient[] {
+  return offeredBy(ledger, to)
+    .slice(0, 1)
+    .map((offer) => ({ ...offer, to }));
+}
+
+/** A signed notice for exactly these recipients. */
+export async function sealNotice(
+  { device, ledger, logId }: NoticeReader,
+  { left, serial }: Pick<ChannelNotice, "left" | "serial">,
+  plaintext: Uint8Array,
+  recipients: readonly Recipient[],
+): Promise<Uint8Array> {
+  const { random, id: from } = device;
+  const about = { from, left, serial, commitment: commitmentTo(plaintext) };
+  const boxes: Box[] = [];
+  for (const { to, key, name } of recipients.slice(0, MAX_BOXES)) {
     const aad = aadOf(logId, about, to);
     const letter = { recipient: key, info: INFO, aad, plaintext, entropy: random(64) };
     // Whoever offers a malformed key is told nothing, and holds nobody up.

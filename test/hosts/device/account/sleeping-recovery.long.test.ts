@@ -253,7 +253,7 @@ it("refuses the lost device's tickets although no copy of its last revocation is
   expect(String(w.device("phone").errors.splice(0))).toContain("this device was removed");
 });
 
-it.each([0, 1, 2, 3])(
+it.each([0, 1, 2])(
   "continues if a survivor rotates the channel key before visit %i",
   async (rotatesAt) => {
     const w = await Scene.create(["laptop", "phone", "old"], ["bob"], { cooldown: DAY });

@@ -1,0 +1,38 @@
+/**
+ * A guardian passes the channel key to the new device of a recovery, which the voter that rotated the key does not know.
+ * The notice is wrapped, so that no version takes it for an announcement.
+ */
+import type { Ledger } from "../../../../runtime/ledger/ledger.ts";
+import { bytes, fits, oneOf, record } from "../../../../runtime/schema.ts";
+import { encode, readCbor } from "../../../../runtime/value/cbor.ts";
+import type { ChannelSecret } from "../../transport/place.ts";
+import { lastOfferOf, readNotice, sealNotice } from "./notice.ts";
+import type { ChannelNotice, NoticeReader, Recipient } from "./notice.ts";
+
+const schema = record({ version: oneOf(2), forwarded: bytes() });
+
+/** Whether a recovery has admitted the device, and has not given it a vote yet. */
+export function isNewcomer({ state }: Ledger, id: string): boolean {
+  return (
+    state.member(id)?.kind === "device" &&
+    state.constitution.voters.every((voter) => voter.id !== id)
+  );
+}
+
+/** Also seals to the requester's last offer, since the secret of a request does not outlast a restart. */
+export async function makeForward(
+  reader: NoticeReader,
+  { left, roomKey }: ChannelSecret,
+  requester: Recipient,
+): Promise<Uint8Array> {
+  const recipients = [...lastOfferOf(reader.ledger, requester.to), requester];
+  const forwarded = await sealNotice(reader, { left, serial: 0 }, roomKey, recipients);
+  return encode({ version: 2, forwarded });
+}
+
+export function readForward(encoded: Uint8Array): ChannelNotice | undefined {
+  const reading = readCbor(encoded, { maxBytes: 8192, maxDepth: 1 });
+  return reading.ok && fits(schema, reading.value)
+    ? readNotice(reading.value.forwarded)
+    : undefined;
+}
