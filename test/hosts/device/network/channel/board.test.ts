@@ -107,3 +107,15 @@ it("a key request is owed a quick answer only when no rotation is pending", asyn
   expect(alice.owesKey(rotated)).toBe(false);
   expect(alice.owesKey(kept)).toBe(false);
 });
+
+it("a guardian forwards the key to a device without a vote, and to no other requester", async () => {
+  const { boardOf } = await departure();
+  const [alice, dave, frank] = [boardOf("alice"), boardOf("dave"), boardOf("frank")];
+  await alice.write(kept);
+  const rotated = found(await alice.direction(kept));
+  for (const board of [frank, dave]) await board.requestKey(kept);
+  expect(await frank.direction(kept)).toBeUndefined();
+  await boardOf("grace").write(rotated);
+  expect(await frank.direction(kept)).toEqual(rotated);
+  expect(await dave.direction(kept)).toBeUndefined();
+});
