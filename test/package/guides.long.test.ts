@@ -29,7 +29,12 @@ const commands: Readonly<Record<string, string>> = {
 };
 
 function node(project: string, ...args: readonly string[]) {
-  return promisify(execFile)(process.execPath, args, { cwd: project, timeout: 180_000 });
+  // On Node 24, automerge-repo's throttle causes this warning whenever a call comes late.
+  const quiet = "--disable-warning=TimeoutNegativeWarning";
+  return promisify(execFile)(process.execPath, [quiet, ...args], {
+    cwd: project,
+    timeout: 180_000,
+  });
 }
 
 /** What `check` returns while `diff` is applied to the file. */
