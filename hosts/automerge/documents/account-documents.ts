@@ -70,8 +70,7 @@ export class AccountDocuments {
   async save(): Promise<void> {
     const { open, repos, sync } = this;
     open.requireOpen();
-    // Each further edit restarts a `Repo`'s timer, so only asking is sure to get a document's changes.
-    await repos.collect(open.closing, Infinity);
+    await repos.collect(open.closing);
     open.requireOpen();
     await sync.persist();
   }
