@@ -70,7 +70,8 @@ export class AccountDocuments {
   async save(): Promise<void> {
     const { open, repos, sync } = this;
     open.requireOpen();
-    await repos.collect(open.closing);
+    // Each further edit restarts a `Repo`'s timer, so only asking is sure to get a document's changes.
+    await repos.collect(open.closing, Infinity);
     open.requireOpen();
     await sync.persist();
   }

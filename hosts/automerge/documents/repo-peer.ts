@@ -45,6 +45,10 @@ export class RepoPeer {
     [this.#library, this.port] = [library, port];
   }
 
+  get documentCount(): number {
+    return this.#sessions.size;
+  }
+
   /** Whether the `Repo` has the document open, or has asked for it. */
   hasOpened(id: string): boolean {
     return this.#sessions.has(id);

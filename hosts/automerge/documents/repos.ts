@@ -17,8 +17,10 @@ const PATIENCE = { copy: 2, offline: 5, part: 45 };
 const [NEXT_PIECE, NEXT_UPLOAD] = [30, 3];
 /** The following are in milliseconds. A `Repo` loads its storage's id before it connects. */
 const CONNECT_WAIT_MS = 3000;
-/** A `Repo` asks its `sharePolicy` before it offers a new document. */
-const POLICY_WAIT_MS = 50;
+/** A `Repo` asks its `sharePolicy` before it offers a new document, and sends a change within 100 ms. */
+const [POLICY_WAIT_MS, CHANGE_WAIT_MS] = [50, 120];
+/** With more documents open, waiting for the changes costs less than asking for them. */
+const MAX_POLLED = 32;
 
 export class Repos {
   /** Each says whether a `Repo` has an adapter that it has not connected yet. */
@@ -30,9 +32,6 @@ export class Repos {
   /** The documents that the device had before it began to read. */
   readonly #copies: ReadonlySet<string>;
   #wasCurrent = false;
-  /** The latest poll that has begun. It can miss later edits, so further callers share the next one. */
-  #lastPoll: Promise<void> = Promise.resolve();
-  #nextPoll: Promise<void> | undefined;
 
   constructor(open: OpenDevice, library: DocumentLibrary) {
     [this.#open, this.#library] = [open, library];
@@ -56,7 +55,7 @@ export class Repos {
 
   /** Takes the `Repo`'s last changes first. */
   async detach(peer: RepoPeer): Promise<void> {
-    await this.#poll([peer]);
+    await this.#collectFrom([peer], MAX_POLLED);
     if (this.#peers.delete(peer)) peer.port.close();
   }
 
@@ -64,17 +63,13 @@ export class Repos {
    * Resolves when the changes that the `Repo`s have made so far are in the library.
    *
    * @param signal ends the wait for a `Repo` that has not connected. Without one, the wait is brief.
+   * @param maxPolled a `Repo` with more open documents is not asked, but given time to send its changes
    */
-  async collect(signal?: AbortSignal): Promise<void> {
+  async collect(signal?: AbortSignal, maxPolled: number = MAX_POLLED): Promise<void> {
     const epoch = signal === undefined ? this.#after(CONNECT_WAIT_MS) : Infinity;
     const deadline = { time: this.#open.clock, epoch };
     await waitUntil(() => this.areConnected, { watch: this.#arrivals.watch, deadline, signal });
-    this.#nextPoll ??= Promise.allSettled([this.#lastPoll]).then(() => {
-      this.#nextPoll = undefined;
-      this.#lastPoll = this.#poll([...this.#peers]);
-      return this.#lastPoll;
-    });
-    await this.#nextPoll;
+    await this.#collectFrom([...this.#peers], maxPolled);
   }
 
   /** A document that no `Repo` has open is sent to one only if it needs a snapshot, or `isNeeded`. */
@@ -135,10 +130,10 @@ export class Repos {
     return (this.#library.documents.get(id)?.parts.length ?? 0) > 0;
   }
 
-  /** Asks for every open document. No wait can replace that, because each edit restarts the timer on which a `Repo` sends. */
-  async #poll(peers: readonly RepoPeer[]): Promise<void> {
-    for (const peer of peers) peer.poll();
-    const end = this.#after(POLICY_WAIT_MS);
+  async #collectFrom(peers: readonly RepoPeer[], maxPolled: number): Promise<void> {
+    const few = peers.filter(({ documentCount }) => documentCount <= maxPolled);
+    for (const peer of few) peer.poll();
+    const end = this.#after(few.length < peers.length ? CHANGE_WAIT_MS : POLICY_WAIT_MS);
     await new Promise<void>((resolve) => this.#open.clock.at(end, resolve, "deadline"));
     for (const { port } of peers) await port.drained();
   }
