@@ -38,6 +38,7 @@ export interface DocumentsAdapter extends NetworkAdapterInterface {
   readonly save: () => Promise<void>;
   /**
    * Resolves once the relay has every change made so far. While the relay is unreachable, it waits.
+   * If the `Repo` has opened more than 32 documents, and one changes on every turn of the event loop, await `save` first.
    *
    * @throws ProtocolError an `error` of `status()` that prevents this, such as `Storage` over the quota
    */

@@ -19,7 +19,7 @@ const [NEXT_PIECE, NEXT_UPLOAD] = [30, 3];
 const CONNECT_WAIT_MS = 3000;
 /** A `Repo` asks its `sharePolicy` before it offers a new document, and sends a change within 100 ms. */
 const [POLICY_WAIT_MS, CHANGE_WAIT_MS] = [50, 120];
-/** With more documents open, waiting for the changes costs less than asking for them. */
+/** With more documents open, only `save` asks for their changes: asking blocks the thread, and reloads evicted documents. */
 const MAX_POLLED = 32;
 
 export class Repos {
