@@ -132,12 +132,14 @@ export async function aMoment(): Promise<void> {
  * Runs the task to its end. It starts asynchronously.
  *
  * @param off drops the task at its next resumption
- * @throws ProtocolError `Aborted` in that case
+ * @param onWake called when a pause ends, before the task continues
+ * @throws ProtocolError `Aborted` if it is dropped
  */
 export async function drive<Result>(
   task: Task<Result>,
   off?: AbortSignal,
   onPause?: (pause: Pause) => void,
+  onWake?: () => void,
 ): Promise<Result> {
   let take = (): Result => {
     throw new TypeError("a task has ended without a result");
@@ -147,7 +149,7 @@ export async function drive<Result>(
   for (let next = running.next(); next.done !== true; next = running.next()) {
     const { until } = next.value;
     onPause?.(next.value);
-    await new Promise<void>((resolve) => until(resolve));
+    await new Promise<void>((resolve) => until(() => resolve(onWake?.())));
     if (off?.aborted !== true) continue;
     running.return();
     throw new ProtocolError({

@@ -15,6 +15,7 @@ import { abortCauseOf } from "../../runtime/session/finish/abort-record.ts";
 import type { Notice } from "../../runtime/session/observe/notices.ts";
 import type { Progress } from "../../runtime/session/observe/progress.ts";
 import type { SessionRun } from "../../runtime/session/host/run.ts";
+import { isSending } from "../../runtime/session/observe/activity.ts";
 import { nowOf } from "../../runtime/time/time-source.ts";
 import { waitUntil } from "../../runtime/time/wait-until.ts";
 import { PartyLedger } from "../wire/ledger.ts";
@@ -204,9 +205,7 @@ export class ClientRoles {
       options: { progress, time },
       stored,
     } = this.#options;
-    const isResting = (): boolean =>
-      progress.pauses.every(({ wake, calls = [] }) => wake !== undefined || calls.length > 0);
-    await waitUntil(isResting, {
+    await waitUntil(() => !isSending(progress.activity), {
       watch: progress.watch,
       deadline: { time, epoch: secondAfter(time, 1) },
     });

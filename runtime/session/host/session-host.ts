@@ -137,7 +137,9 @@ export class SessionHost {
       roleOptions.map((role) => {
         const tell = (pause?: Pause): void => more.progress?.pause(role.script.role, pause);
         const task = siblings.follow(role.script.role, roleTask(role));
-        return (this.hosting.drive ?? drive)(task, off, tell).finally(tell);
+        const wake = (): void => more.progress?.wake(role.script.role);
+        wake();
+        return (this.hosting.drive ?? drive)(task, off, tell, wake).finally(tell);
       }),
     );
     const failures = endings.filter((ending) => ending.status === "rejected");

@@ -1,9 +1,10 @@
 /** What an application can follow of one run: its notices, the values that its roles know, and its open prompts. */
 import type { Prompt, Values } from "../../../dsl/prompt.ts";
 import type { Participants } from "../../../dsl/role.ts";
-import { isLocal } from "../../task.ts";
 import type { Pause, WakeCondition } from "../../task.ts";
 import { Notifier } from "../../time/notifier.ts";
+import { activityOf, busiest } from "./activity.ts";
+import type { Activity } from "./activity.ts";
 import type { Notice } from "./notices.ts";
 
 /** How a run of `connect` stands with its server. For any other run, both are false. */
@@ -44,6 +45,8 @@ export class Progress implements RunProgress {
   open: readonly Prompt[] = [];
   readonly #notices: Notice[] = [];
   readonly #pauses = new Map<string, Pause | undefined>();
+  /** The roles whose latest pause has ended. */
+  readonly #woken = new Set<string>();
   readonly #changes = new Notifier();
   readonly watch = this.#changes.watch;
   #isOver = false;
@@ -59,10 +62,15 @@ export class Progress implements RunProgress {
     return conditions.filter(({ kind, from }) => kind !== "EpochReached" && from.length > 0);
   }
 
+  /** `idle` also if no role runs. */
+  get activity(): Activity {
+    return this.#woken.size > 0 ? "advancing" : busiest(this.pauses.map(activityOf));
+  }
+
   /** Whether every role waits for a message, a time or input, and none computes. */
   get isWaiting(): boolean {
-    const isWaiting = ({ wake, isAsking }: Pause): boolean =>
-      wake !== undefined && (isAsking === true || !wake().some(isLocal));
+    const isWaiting = (pause: Pause): boolean =>
+      pause.isAsking === true || activityOf(pause) === "idle";
     return this.pauses.length > 0 && this.pauses.every(isWaiting);
   }
 
@@ -116,8 +124,14 @@ export class Progress implements RunProgress {
     this.#dropped += this.#notices.splice(0, this.#notices.length - count).length;
   }
 
+  /** The role continues. Listeners hear of it with its next pause. */
+  wake(role: string): void {
+    this.#woken.add(role);
+  }
+
   /** Without a pause, the role has stopped. */
   pause(role: string, pause?: Pause): void {
+    this.#woken.delete(role);
     this.#pauses.set(role, pause);
     this.#changes.notify();
   }

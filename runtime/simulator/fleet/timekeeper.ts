@@ -1,5 +1,6 @@
 /** Moves a fleet's time, but only while its roles rest. */
 import type { Awaitable } from "../../../dsl/action.ts";
+import { activityOf } from "../../session/observe/activity.ts";
 import type { Pause } from "../../task.ts";
 import { drive } from "../../task.ts";
 import { soon } from "../../time/wall-clock.ts";
@@ -34,19 +35,18 @@ export class Timekeeper {
 
   /** Runs tasks as a device does, and notes what they wait for. */
   driver(forActions: Patience | undefined, patience: Patience): typeof drive {
-    return (task, off, onPause) => {
+    return (task, off, onPause, onWake) => {
       let resume: (() => void) | undefined;
       const note = (pause?: Pause): void => {
         resume?.();
         this.wake();
         if (pause === undefined) return;
-        const { calls = [], wake } = pause;
-        if (forActions !== undefined) this.#actions.add(calls, forActions);
-        if (calls.length === 0 && wake === undefined)
+        if (forActions !== undefined) this.#actions.add(pause.calls ?? [], forActions);
+        if (activityOf(pause) === "working")
           this.#otherWork.add([new Promise<void>((resolve) => (resume = resolve))], patience);
         onPause?.(pause);
       };
-      return drive(task, off, note).finally(note);
+      return drive(task, off, note, onWake).finally(note);
     };
   }
 

@@ -1,0 +1,37 @@
+/** The one definition of when roles are idle, for every host. */
+import { isLocal } from "../../task.ts";
+import type { Pause } from "../../task.ts";
+
+/**
+ * From the busiest to the quietest:
+ *
+ * - `advancing`: a role has been woken, and reports again without waiting for anything.
+ * - `working`: a role waits for encryption, a check, storage or `save`.
+ * - `acting`: a role waits for one of the application's actions.
+ * - `held`: a role waits for its host, as for the backlog.
+ * - `idle`: every role waits for a message, a time or a person.
+ */
+const ACTIVITIES = ["advancing", "working", "acting", "held", "idle"] as const;
+
+export type Activity = (typeof ACTIVITIES)[number];
+
+export function activityOf({ wake, calls = [] }: Pause): Activity {
+  if (calls.length > 0) return "acting";
+  if (wake === undefined) return "working";
+  return wake().some((each) => isLocal(each) && each.isExternal !== true) ? "held" : "idle";
+}
+
+/** The activity of several roles together. */
+export function busiest(activities: readonly Activity[]): Activity {
+  return ACTIVITIES.find((each) => activities.includes(each)) ?? "idle";
+}
+
+/** Whether a role may be about to send a message for which it needs no further action. */
+export function isSending(activity: Activity): boolean {
+  return activity === "advancing" || activity === "working";
+}
+
+/** The epoch in which the first of these waits ends by itself, or `Infinity`. */
+export function firstTimer(pauses: readonly Pause[]): number {
+  return Math.min(...pauses.flatMap(({ wake }) => wake?.() ?? []).map(({ epoch }) => epoch));
+}
