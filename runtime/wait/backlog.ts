@@ -1,5 +1,6 @@
 /** The events that a device's relay or server holds for it, and that it has not applied yet. */
 import type { SessionState } from "../account/sessions.ts";
+import type { Lateness } from "./lateness.ts";
 
 export type BacklogScope = Pick<SessionState, "id" | "participants">;
 
@@ -11,6 +12,8 @@ export interface Backlog {
   watch(wake: () => void): () => void;
   /** On a server: whether an answer that was stored before this deadline has yet to become a message. */
   readonly holds?: (deadline: number) => boolean;
+  /** @internal On a server: the time in which its roles were not run. */
+  readonly lateness?: Lateness;
   /** On a client: when it last sent events that had waited for a connection, or `-Infinity`. */
   readonly lateDelivery?: () => number;
   /** The part that concerns one session, if the host can tell. On such a part, it adds a session that the first calls. */

@@ -5,6 +5,7 @@ import type { Task, WakeCondition } from "../task.ts";
 import { nowOf } from "../time/time-source.ts";
 import type { DueOrder, TimeSource } from "../time/time-source.ts";
 import type { Backlog } from "./backlog.ts";
+import type { Awaited } from "./lateness.ts";
 
 /** What wakes every wait of a role. */
 export interface WaitScope {
@@ -27,6 +28,8 @@ export interface Watch<Answer, Late> extends WaitScope {
   readonly check: () => Answer | undefined;
   /** The end of the wait in epochs, or `Infinity`. Events that arrive at that moment still count. */
   readonly deadline: number;
+  /** Set for a wait between a server's roles. The server's lateness extends its deadline. */
+  readonly awaited?: Awaited | undefined;
   readonly atDeadline: () => Late;
   readonly order?: DueOrder;
   /** Subscribes to other sources of change, and returns how to unsubscribe. */
@@ -48,6 +51,8 @@ export interface Watch<Answer, Late> extends WaitScope {
 /** Checks after each event that is admitted or retracted, and once more at the deadline. */
 export function* waitFor<Answer, Late>(watch: Watch<Answer, Late>): Task<Answer | Late> {
   const { time, deadline, judge, check, atDeadline, onWaiting, order, isBusy } = watch;
+  const lateness = deadline === Infinity ? undefined : watch.backlog?.lateness;
+  let removeTimer: (() => void) | undefined;
   let changes = 0;
   let isHeld = false;
   let wakeUp = (): void => undefined;
@@ -63,6 +68,7 @@ export function* waitFor<Answer, Late>(watch: Watch<Answer, Late>): Task<Answer 
     isNews = true;
     wake();
   });
+  const unfollow = watch.awaited && lateness?.watch(wake);
   const since = time.epoch();
   const condition = (): WakeCondition => conditionOf(watch, since);
   const until = (resume: () => void): void => {
@@ -71,7 +77,8 @@ export function* waitFor<Answer, Late>(watch: Watch<Answer, Late>): Task<Answer 
       resume();
     };
     const isTimed = deadline !== Infinity && !isHeld;
-    const cancel = isTimed ? time.at(deadline, wakeUp, order ?? "deadline") : () => undefined;
+    if (isTimed) removeTimer ??= lateness?.addTimer(() => endOf(watch));
+    const cancel = isTimed ? time.at(endOf(watch), wakeUp, order ?? "deadline") : () => undefined;
     disarm = () => {
       wakeUp = () => undefined;
       cancel();
@@ -81,12 +88,13 @@ export function* waitFor<Answer, Late>(watch: Watch<Answer, Late>): Task<Answer 
     for (;;) {
       const seen = changes;
       if (judge !== undefined) yield* judge();
+      if (removeTimer !== undefined && nowOf(time) >= deadline) lateness?.checkTimers();
       const answer = check();
       if (answer !== undefined) return answer;
       if (changes !== seen) continue;
       if (isDue(watch)) return atDeadline();
       // The backlog's end wakes a wait that is past its deadline.
-      isHeld = nowOf(time) >= deadline && isHeldBack(watch);
+      isHeld = nowOf(time) >= endOf(watch) && isHeldBack(watch);
       const mustTell = isNews;
       isNews = false;
       if (mustTell) onWaiting(condition);
@@ -98,6 +106,8 @@ export function* waitFor<Answer, Late>(watch: Watch<Answer, Late>): Task<Answer 
     }
   } finally {
     disarm();
+    removeTimer?.();
+    unfollow?.();
     unwatch?.();
     for (const stop of stops) stop();
   }
@@ -105,13 +115,19 @@ export function* waitFor<Answer, Late>(watch: Watch<Answer, Late>): Task<Answer 
 
 /** Whether the deadline has passed. The awaited events may be in the backlog, so that is read first. */
 export function isDue(watch: Timing): boolean {
-  return nowOf(watch.time) >= watch.deadline && !isHeldBack(watch);
+  return nowOf(watch.time) >= endOf(watch) && !isHeldBack(watch);
 }
 
-type Timing = Pick<Watch<unknown, unknown>, "time" | "deadline" | "backlog">;
+/** The deadline, extended by the server's lateness. */
+export function endOf({ deadline, awaited, backlog }: Omit<Timing, "time">): number {
+  return (awaited && backlog?.lateness?.extended(deadline, awaited)) ?? deadline;
+}
 
-function isHeldBack({ deadline, backlog }: Timing): boolean {
-  return backlog?.isUnread() === true || backlog?.holds?.(deadline) === true;
+type Timing = Pick<Watch<unknown, unknown>, "time" | "deadline" | "awaited" | "backlog">;
+
+function isHeldBack(watch: Timing): boolean {
+  const { backlog } = watch;
+  return backlog?.isUnread() === true || backlog?.holds?.(endOf(watch)) === true;
 }
 
 function subscribe(
@@ -129,9 +145,9 @@ function subscribe(
 }
 
 function conditionOf(watch: Watch<unknown, unknown>, since: number): WakeCondition {
-  const { kind, place, deadline, need, missing, have = () => 0 } = watch;
+  const { kind, place, need, missing, have = () => 0 } = watch;
   const { step = "" } = place;
-  const epoch = Math.floor(deadline);
+  const epoch = Math.floor(endOf(watch));
   const condition = { kind, step, epoch, from: missing(), have: have(), need, since };
   return watch.isExternal ? { ...condition, isExternal: true } : condition;
 }

@@ -13,7 +13,7 @@ import { placeOf } from "../role/role-env.ts";
 import type { Question } from "./asking.ts";
 import { checkAnswer } from "./check-answer.ts";
 import type { ValidAnswer } from "./check-answer.ts";
-import { peersDeadline } from "./peers-deadline.ts";
+import { nextMessages, peersDeadline } from "./peers-deadline.ts";
 
 /**
  * Stands for an action of a contract that a person performs. Each call becomes a prompt in `run.prompts()`. Pass it as
@@ -50,6 +50,11 @@ function* askPerson(question: Question): Task<{ readonly value: unknown } | unde
   const skipped = SKIPPED + key;
   if (journal.recovered(skipped) !== undefined) return undefined;
   const open = new OpenPrompt(question);
+  const closePrompt = env.backlog?.lateness?.addPrompt({
+    session: env.session.id,
+    labels: [question.step.label, ...nextMessages({ ...question.state, outer: [] })],
+    since: env.keepDeadline(`opened ${key}`, env.time.epoch()),
+  });
   let isShown = false;
   try {
     const end = yield* waitFor({
@@ -68,6 +73,7 @@ function* askPerson(question: Question): Task<{ readonly value: unknown } | unde
     });
     if ("over" in end) {
       if (end.over instanceof ProtocolError) throw end.over;
+      closePrompt?.("expired");
       open.close();
       journal.record(skipped, "");
       yield* journal.flush();
@@ -77,6 +83,7 @@ function* askPerson(question: Question): Task<{ readonly value: unknown } | unde
     open.close(end);
     return end;
   } finally {
+    closePrompt?.("withdrawn");
     open.close();
   }
 }

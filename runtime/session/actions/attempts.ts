@@ -8,7 +8,7 @@ import type { Task } from "../../task.ts";
 import { backoff } from "../../time/backoff.ts";
 import { MAX_SECONDS, epochsIn } from "../../time/durations.ts";
 import { nowOf } from "../../time/time-source.ts";
-import { waitFor } from "../../wait/watch.ts";
+import { endOf, waitFor } from "../../wait/watch.ts";
 import type { Watch } from "../../wait/watch.ts";
 import { keepError, keptError } from "../journal/answers.ts";
 import { tellError } from "../journal/orphan.ts";
@@ -77,10 +77,15 @@ export class Attempts {
     const deadline = Math.floor(retryAt);
     if (retryAt > nowOf(this.#env.time))
       notices.tell(step, { kind: "waiting", from: [], have: 0, need: 0, deadline, attempt });
-    const isInTime = Math.max(retryAt, nowOf(this.#env.time)) < needed.deadline;
+    const isInTime = Math.max(retryAt, nowOf(this.#env.time)) < endOf(needed);
     const wait = waitFor({
       ...needed,
-      ...(isInTime && { deadline: retryAt, atDeadline: () => DUE, order: "work" }),
+      ...(isInTime && {
+        deadline: retryAt,
+        awaited: undefined,
+        atDeadline: () => DUE,
+        order: "work",
+      }),
       kind: "EpochReached",
       missing: () => [],
     });

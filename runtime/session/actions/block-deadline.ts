@@ -9,6 +9,7 @@ import { turnIn } from "../../interpreter/turns.ts";
 import { nowOf } from "../../time/time-source.ts";
 import { startAgain } from "../../wait/aborts.ts";
 import type { Watch } from "../../wait/watch.ts";
+import { awaitedOnServer } from "../role/awaited.ts";
 import { nodesOf } from "../role/computed.ts";
 import type { RoleEnv } from "../role/role-env.ts";
 
@@ -32,11 +33,15 @@ export function withBlockDeadline(
   if (typeof within !== "number" || state === undefined) return watch;
   const proposed = Math.max(nowOf(env.time) + within, env.minDeadline ?? 0);
   const what = `its action did not answer within ${within} epochs`;
+  const kept = (): number => getOrMake(deadlines, state, () => env.keepDeadline(call, proposed));
   return {
     ...watch,
     // An action that answers at once needs no entry in the journal.
     get deadline() {
-      return getOrMake(deadlines, state, () => env.keepDeadline(call, proposed));
+      return kept();
+    },
+    get awaited() {
+      return awaitedOnServer(env, [], kept() - within, [step.label]);
     },
     atDeadline: () =>
       new ProtocolError({ code: "Timeout", what, todo: startAgain, where: watch.place }),

@@ -15,6 +15,8 @@ import type { InterpreterState } from "../../interpreter/instruction.ts";
 import { turnIn } from "../../interpreter/turns.ts";
 import { calledScripts, nodesWithin } from "../../monitor/local-types.ts";
 import { nowOf } from "../../time/time-source.ts";
+import { endOf } from "../../wait/watch.ts";
+import { awaitedOnServer } from "../role/awaited.ts";
 import type { RoleEnv } from "../role/role-env.ts";
 import type { Question } from "./asking.ts";
 
@@ -40,9 +42,9 @@ export function nextDeadline(env: RoleEnv): number {
   const left = writes.filter((node) => !sent.has(node.label) || repeated.includes(node));
   const labels = left.map(({ label }) => label);
   const position = { env, callees: () => [], turn: 0, isAwaited: () => false };
-  const ends = Object.values(scripts)
-    .flatMap(({ steps }) => pathsTo(labels, steps, []))
-    .map((path) => endOfWait(position, path));
+  const ends = Object.values(scripts).flatMap(({ role, steps }) =>
+    pathsTo(labels, steps, []).map((path) => endOfWait(position, path, role)),
+  );
   // A peer may be waiting inside a call, whose session is not known yet.
   const called = nodes.flatMap(({ label = "" }) => Object.values(calledScripts(scripts, label)));
   const inCalls = nodesWithin(called)
@@ -57,7 +59,7 @@ export function nextDeadline(env: RoleEnv): number {
 /** In epochs; `Infinity` if nobody waits. */
 export function peersDeadline(question: Question): number {
   const { env, state, watch } = question;
-  const labels = firstWrites(remaining(state));
+  const labels = nextMessages(state);
   const position: Position = {
     env,
     callees: question.callees,
@@ -65,12 +67,17 @@ export function peersDeadline(question: Question): number {
     isAwaited: (label, iteration) =>
       labels.includes(label) && iteration >= iterationOf(state.performed, "write", label),
   };
-  const byRole = Object.values(env.scripts).map(({ steps }) =>
-    pathsTo(labels, steps, []).map((path) => endOfWait(position, path)),
+  const byRole = Object.values(env.scripts).map(({ role, steps }) =>
+    pathsTo(labels, steps, []).map((path) => endOfWait(position, path, role)),
   );
   // At a choice, a peer waits as long as the slowest branch allows.
   const ends = byRole.flatMap((each) => (each.length === 0 ? [] : Math.max(...each)));
-  return Math.min(watch.deadline, ...ends);
+  return Math.min(endOf(watch), ...ends);
+}
+
+/** The labels of the messages that the role may send next. */
+export function nextMessages(state: InterpreterState): readonly string[] {
+  return firstWrites(remaining(state));
 }
 
 /** The current node and those after it. */
@@ -106,7 +113,11 @@ function pathsTo(labels: readonly string[], body: ScriptBody, earlier: ScriptBod
   });
 }
 
-function endOfWait({ env, callees, turn, isAwaited }: Position, [wait, before]: Path): number {
+function endOfWait(
+  { env, callees, turn, isAwaited }: Position,
+  [wait, before]: Path,
+  peer: string,
+): number {
   const { ledger, session, time, call } = env;
   const passed = new Set([
     openedStep,
@@ -126,11 +137,13 @@ function endOfWait({ env, callees, turn, isAwaited }: Position, [wait, before]: 
   const sleeps = before.slice(
     before.findLastIndex((node) => "event" in node || raced.includes(node)) + 1,
   );
-  return [...sleeps.filter((node) => "epochs" in node), wait].reduce(
+  const deadline = [...sleeps.filter((node) => "epochs" in node), wait].reduce(
     (end, node) => {
       const amounts = amountsOf(node, session, turn);
       return "what" in amounts ? end : end + amounts.within + amounts.epochs;
     },
     start + (call?.delayAt?.(wait.label ?? "") ?? 0),
   );
+  const awaited = awaitedOnServer(env, [peer], start, [wait.label ?? ""]);
+  return endOf({ deadline, awaited, backlog: env.backlog });
 }

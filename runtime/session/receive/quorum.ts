@@ -6,7 +6,8 @@ import type { Quorum } from "../../interpreter/wait-rule.ts";
 import type { Task } from "../../task.ts";
 import { abortedError, computeAlike, startAgain, startWithoutBlamed } from "../../wait/aborts.ts";
 import type { SessionWait } from "../../wait/aborts.ts";
-import { isDue } from "../../wait/watch.ts";
+import type { Awaited } from "../../wait/lateness.ts";
+import { endOf, isDue } from "../../wait/watch.ts";
 import type { Watch } from "../../wait/watch.ts";
 import type { StepCollector } from "./step-collector.ts";
 
@@ -23,6 +24,7 @@ export interface QuorumWait extends Quorum {
   readonly scope: SessionWait;
   readonly collector: Judging;
   readonly deadline: number;
+  readonly awaited?: Awaited | undefined;
   /** The devices that a timeout names, given the missing authors. */
   readonly silent: (missing: readonly string[]) => readonly string[];
   /** The error, if a peer has equivocated on an agreed value that this wait builds on. */
@@ -33,7 +35,7 @@ type QuorumEnd = Contributions | ProtocolError;
 
 /** Ends with the contributions that the role continues with, or with the reason why it cannot. */
 export function quorumWatch(wait: QuorumWait): Watch<QuorumEnd, QuorumEnd> {
-  const { collector, need, deadline } = wait;
+  const { collector, need, deadline, awaited } = wait;
   // Not spread: on Node 20 that makes a message cost about 11% more (`npm run bench -- message`).
   const { ledger, sessions, time, signals, place, backlog, onWaiting } = wait.scope;
   return {
@@ -46,6 +48,7 @@ export function quorumWatch(wait: QuorumWait): Watch<QuorumEnd, QuorumEnd> {
     onWaiting,
     need,
     deadline,
+    awaited,
     judge: () => collector.judge(),
     check: () => (collector.count >= need ? collector.accepted() : endBelowQuorum(wait)),
     atDeadline: () => (wait.isOptional ? collector.accepted() : timedOut(wait)),
@@ -57,7 +60,7 @@ export function quorumWatch(wait: QuorumWait): Watch<QuorumEnd, QuorumEnd> {
 
 /** The order of the checks decides which cause an error names: this device's own findings come before peers' aborts. */
 function endBelowQuorum(wait: QuorumWait): QuorumEnd | undefined {
-  const { authors, collector, scope, deadline, isOptional } = wait;
+  const { authors, collector, scope, deadline, awaited, isOptional } = wait;
   const { place, time, backlog } = scope;
   const equivocation = wait.equivocation();
   if (equivocation !== undefined) return equivocation;
@@ -65,7 +68,7 @@ function endBelowQuorum(wait: QuorumWait): QuorumEnd | undefined {
   const tally = { counted: collector.count, declined: uncounted.size, absent: faulty.size };
   if (!isOptional && waitStatus(wait, tally) === "short") return tooFew(wait);
   // Peers with the same deadline may have aborted a moment earlier.
-  if (!isOptional && isDue({ time, deadline, backlog })) return timedOut(wait);
+  if (!isOptional && isDue({ time, deadline, awaited, backlog })) return timedOut(wait);
   const aborts = scope.aborts(isOptional);
   if (aborts.decided) return abortedError(aborts, place, collector.blamed());
   const isSilent = (device: string): boolean =>
@@ -114,10 +117,11 @@ function tooFew(wait: QuorumWait): ProtocolError {
 }
 
 function timedOut(wait: QuorumWait): ProtocolError {
+  const end = endOf({ ...wait, backlog: wait.scope.backlog });
   const missing = wait.silent(missingFrom(wait));
   return new ProtocolError({
     code: "Timeout",
-    what: `${wait.collector.count} of ${wait.need} events arrived by epoch ${Math.floor(wait.deadline)}; not heard from: ${missing.join(", ")}`,
+    what: `${wait.collector.count} of ${wait.need} events arrived by epoch ${Math.floor(end)}; not heard from: ${missing.join(", ")}`,
     todo: "Start a new session when these devices are reachable",
     where: wait.scope.place,
     blamed: wait.collector.blamed(),

@@ -13,7 +13,9 @@ import { waitFor } from "../../wait/watch.ts";
 import type { Watch } from "../../wait/watch.ts";
 import { lostKey } from "../journal/lost-blocks.ts";
 import type { Notices } from "../observe/notices.ts";
+import { awaitedOnServer } from "../role/awaited.ts";
 import type { RaceBlock } from "../role/race-block.ts";
+import { receiversOf } from "../role/receivers.ts";
 import type { RoleEnv } from "../role/role-env.ts";
 import { blockAt, countedName } from "../role/role-env.ts";
 import { slotKey } from "./collectors.ts";
@@ -113,7 +115,12 @@ export class StepWaits {
     const wait = this.#hooks.waitAt(label, from);
     const place = block ? ` ${lostKey(block.options.id)}` : "";
     const missing = authorsOf({ from }, this.#env.session.participants);
-    const { deadline, silent } = this.#limit(`abort ${label}${place}`, instruction, [label], false);
+    const { deadline, awaited, silent } = this.#limit(
+      `abort ${label}${place}`,
+      instruction,
+      [label],
+      false,
+    );
     return waitFor({
       ...wait,
       check: () => {
@@ -122,6 +129,7 @@ export class StepWaits {
         return isOver ? abortedError(aborts, wait.place, []) : undefined;
       },
       deadline,
+      awaited,
       atDeadline: () =>
         new ProtocolError({
           code: "Timeout",
@@ -193,7 +201,10 @@ export class StepWaits {
       const slot = `${label} ${iteration} out`;
       const deadline = this.#deadlines.get(slot) ?? keepDeadline(slot, nowOf(time) + within);
       this.#deadlines.set(slot, deadline);
-      return { ...aborted, deadline, atDeadline: () => "late" };
+      const receivers = receiversOf(this.#env, label);
+      const roles = typeof receivers === "object" ? receivers.map(({ role }) => role) : [];
+      const awaited = awaitedOnServer(this.#env, roles, deadline - within, [label]);
+      return { ...aborted, deadline, awaited, atDeadline: () => "late" };
     }
     const quorum = this.quorumWait(wait);
     this.#deadlines.set(slotKey(wait.wanted), quorum.deadline);
@@ -236,7 +247,7 @@ export class StepWaits {
     const { collectors, waitAt } = this.#hooks;
     const { wanted } = instruction;
     const { authors, need, isOptional } = quorumOf(instruction, this.#env.session.participants);
-    const { slot, within, deadline, silent } = this.#limit(
+    const { slot, within, deadline, awaited, silent } = this.#limit(
       slotKey(wanted),
       instruction,
       [wanted.label],
@@ -250,6 +261,7 @@ export class StepWaits {
       slot,
       within,
       deadline,
+      awaited,
       silent,
       collector: collectors.of(wanted),
       equivocation: () => collectors.equivocation(wanted.label),
@@ -273,18 +285,22 @@ export class StepWaits {
   /** When a wait for one of these steps ends, and whom it then reports. */
   #limit(
     slot: string,
-    { within, isDelayed }: Pick<EventsWait, "within" | "isDelayed">,
+    wait: EventsWait | Of<"AwaitBranch" | "AwaitAbort">,
     labels: readonly string[],
     isOptional: boolean,
-  ): ReplyLimit & Pick<QuorumWait, "silent"> {
+  ): ReplyLimit & Pick<QuorumWait, "awaited" | "silent"> {
+    const { within, isDelayed } = wait;
+    const { from } = "wanted" in wait ? wait.wanted : wait;
     const { time, minDeadline = 0, call, keepDeadline } = this.#env;
     const delay = call ? Math.max(...labels.map((label) => call.delayAt?.(label) ?? 0)) : 0;
     const fresh = Math.max(nowOf(time) + within + delay, isOptional ? 0 : minDeadline);
+    const deadline = this.#deadlines.get(slot) ?? keepDeadline(slot, fresh);
     return {
       slot,
       // The other contributions to its own step are no reply to this role.
       within: this.#deadlines.has(slot) ? 0 : within + delay,
-      deadline: this.#deadlines.get(slot) ?? keepDeadline(slot, fresh),
+      deadline,
+      awaited: awaitedOnServer(this.#env, [from], deadline - within - delay, labels),
       silent: (missing) => (isDelayed === true ? silentBehind(missing, this.#env) : missing),
     };
   }

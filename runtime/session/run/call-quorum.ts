@@ -11,6 +11,7 @@ import { nowOf } from "../../time/time-source.ts";
 import { abortedError } from "../../wait/aborts.ts";
 import { awaitReply } from "../receive/reply.ts";
 import type { ReplyLimit } from "../receive/reply.ts";
+import { awaitedOnServer } from "../role/awaited.ts";
 import { placeOf } from "../role/role-env.ts";
 import type { MemberCall } from "./member-call.ts";
 import type { Stages } from "./stages.ts";
@@ -100,6 +101,7 @@ function* awaitQuorum(
     ...wait,
     check,
     deadline,
+    awaited: awaitedOnServer(stages.env, [family], deadline - within),
     atDeadline: () => tooFew(collecting, calls, need, within),
     listen: (wake) => {
       listeners.add(wake);

@@ -114,7 +114,7 @@ class Ballot {
       const isFirst = !("vote" in standing);
       const until = isFirst ? this.#leader.deadline : this.#pauseBefore(round);
       const isReady = isFirst ? leader !== undefined : !standing.isSplit;
-      if (isReady || isDue({ ...this.#leader.scope, deadline: until }))
+      if (isReady || this.#isDue(until))
         return { round, vote: isFirst ? this.#leader.collector.count > 0 : standing.vote };
       if (until < this.#deadline) return { until };
     }
@@ -131,6 +131,11 @@ class Ballot {
     return until;
   }
 
+  #isDue(deadline: number): boolean {
+    const { scope, awaited } = this.#leader;
+    return isDue({ ...scope, deadline, awaited });
+  }
+
   #failure(): ProtocolError | undefined {
     const { scope, collector } = this.#leader;
     const { place } = scope;
@@ -138,7 +143,7 @@ class Ballot {
     const staying = this.#family.filter((member) => !aborts.left.includes(member));
     if (staying.length < majorityOf(this.#family))
       return abortedError(aborts, place, collector.blamed());
-    if (!isDue({ ...this.#leader.scope, deadline: this.#deadline })) return undefined;
+    if (!this.#isDue(this.#deadline)) return undefined;
     const missing = this.#missing();
     const { label, from } = this.#wait.wanted;
     return new ProtocolError({

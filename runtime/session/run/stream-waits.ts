@@ -11,9 +11,10 @@ import type { Instruction, Wanted } from "../../interpreter/instruction.ts";
 import type { Task } from "../../task.ts";
 import { nowOf } from "../../time/time-source.ts";
 import { abortWatch, startAgain } from "../../wait/aborts.ts";
-import { waitFor } from "../../wait/watch.ts";
+import { endOf, waitFor } from "../../wait/watch.ts";
 import { serverRoles } from "../finish/served.ts";
 import { awaitReply } from "../receive/reply.ts";
+import { awaitedOnServer } from "../role/awaited.ts";
 import type { RoleEnv } from "../role/role-env.ts";
 import { isScheduled } from "../role/scheduled.ts";
 import type { Stages } from "./stages.ts";
@@ -68,6 +69,8 @@ export function* awaitLeader(stages: Stages, stream: Stream, wait: Wait): Task<W
   const slot = `leader ${label} ${all.map(({ iteration }) => iteration).join()}`;
   const within = wait.within + delay;
   let deadline = env.keepDeadline(slot, Math.max(nowOf(time) + within, minDeadline));
+  const labels = all.map((wanted) => wanted.label);
+  const awaited = awaitedOnServer(env, [from], deadline - within, labels);
   const scope = abort.waitAt(label, from);
   const hasLeft = yield* awaitReply(env, { slot, within, deadline }, (until) => {
     deadline = until;
@@ -78,13 +81,15 @@ export function* awaitLeader(stages: Stages, stream: Stream, wait: Wait): Task<W
         return ledger.events(left).some((event) => past.isComplete(event)) || undefined;
       },
       deadline,
+      awaited,
       atDeadline: () => false,
       kind: "NewEvents",
       need: 1,
       missing: () => authors,
     };
   });
-  return hasLeft ? undefined : { ...wait, within: Math.max(0, deadline - nowOf(time)) - delay };
+  const end = endOf({ ...scope, deadline, awaited });
+  return hasLeft ? undefined : { ...wait, within: Math.max(0, end - nowOf(time)) - delay };
 }
 
 /**

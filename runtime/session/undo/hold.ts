@@ -6,6 +6,7 @@ import { membersOf } from "../../event/session.ts";
 import { hasOnceStep, isOnceInContract, nodesWithin } from "../../monitor/local-types.ts";
 import type { Task } from "../../task.ts";
 import { abortedError, abortWatch, startAgain } from "../../wait/aborts.ts";
+import type { Awaited } from "../../wait/lateness.ts";
 import { waitFor } from "../../wait/watch.ts";
 import { abortCauseOf } from "../finish/abort-record.ts";
 import type { Finishing, Hold } from "../finish/complete.ts";
@@ -29,6 +30,7 @@ import {
   sendersOf,
   standingOf,
 } from "../finish/standing.ts";
+import { awaitedOnServer } from "../role/awaited.ts";
 import { longestRun, sessionDuration } from "../role/duration.ts";
 import { placeOf } from "../role/role-env.ts";
 import type { RoleEnv } from "../role/role-env.ts";
@@ -97,17 +99,16 @@ function serverHold(role: Finishing): Hold | undefined {
     needsRecord: true,
     *wait(label) {
       requestTallies(role);
-      const failure = yield* awaitMessages(
-        role,
-        label,
-        keepDeadline("messages", time.epoch() + longestRun(env)),
-      );
+      const span = longestRun(env);
+      const end = keepDeadline("messages", time.epoch() + span);
+      const failure = yield* awaitMessages(role, label, end, awaitedOnServer(env, [], end - span));
       if (failure !== undefined || !hasUndo) return failure;
       const deadline = keepDeadline(
         "hold",
         Math.min(time.epoch() + CLIENTS_WITHIN, doubtEnd(role)),
       );
-      const error = yield* awaitDeciders(role, label, acting, deadline);
+      const awaited = awaitedOnServer(env, Object.keys(scripts), deadline - CLIENTS_WITHIN);
+      const error = yield* awaitDeciders(role, label, acting, deadline, awaited);
       return error === "late" ? timeout(role, label) : error;
     },
   };
@@ -136,6 +137,7 @@ function* awaitMessages(
   role: Finishing,
   label: string,
   deadline: number,
+  awaited?: Awaited,
 ): Task<ProtocolError | undefined> {
   const { env, abort } = role;
   let senders: readonly Standing[] = [];
@@ -158,6 +160,7 @@ function* awaitMessages(
     ...abort.waitAt(label),
     listen: followCalls(env),
     check,
+    awaited,
     deadline,
     atDeadline: () => timeout(role, label),
     kind: "NewEvents",
@@ -208,7 +211,8 @@ export function* holdCall(
   if (isCollector) return yield* awaitSteps(role, label, Infinity);
   const patience = Math.max(sessionDuration(env, 0), COMPARE_WITHIN);
   const deadline = env.keepDeadline("hold", env.time.epoch() + patience);
-  const error = yield* awaitSteps(role, label, deadline);
+  const awaited = awaitedOnServer(env, Object.keys(env.scripts), deadline - patience);
+  const error = yield* awaitSteps(role, label, deadline, isRequired(role), awaited);
   return error ?? (yield* awaitReceivers(role, label, CALLEE_GRACE));
 }
 
@@ -218,10 +222,11 @@ function* awaitSteps(
   label: string,
   deadline: number,
   areStepsEnough = isRequired(role),
+  awaited?: Awaited,
 ): Task<ProtocolError | undefined> {
   const acting = (each: Standing): boolean =>
     areStepsEnough ? !each.isThrough : each.completion === undefined;
-  const error = yield* awaitDeciders(role, label, acting, deadline);
+  const error = yield* awaitDeciders(role, label, acting, deadline, awaited);
   return error === "late" ? timeout(role, label) : error;
 }
 
@@ -241,6 +246,7 @@ function* awaitDeciders(
   label: string,
   isAwaited: (standing: Standing) => boolean,
   deadline: number,
+  awaited?: Awaited,
 ): Task<ProtocolError | "late" | undefined> {
   const { env, abort } = role;
   let missing: readonly string[] = [];
@@ -261,6 +267,7 @@ function* awaitDeciders(
     ...abort.waitAt(label),
     listen: followCalls(env),
     check,
+    awaited,
     // An offline peer that only has to receive must not turn a finished session into an expired one.
     deadline: Math.min(deadline, (env.session.expires ?? Infinity) - 1),
     atDeadline: () => "late" as const,

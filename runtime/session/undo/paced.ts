@@ -2,7 +2,7 @@
 import { recordStep } from "../../event/record.ts";
 import type { Task } from "../../task.ts";
 import { nowOf } from "../../time/time-source.ts";
-import { waitFor } from "../../wait/watch.ts";
+import { endOf, waitFor } from "../../wait/watch.ts";
 import type { Watch } from "../../wait/watch.ts";
 
 const FREE_CHECKS = 32;
@@ -10,7 +10,7 @@ const BUSY = Symbol("busy");
 
 /** As `waitFor`. After many checks, the next waits for an epoch, unless a role of the session records its end. */
 export function* waitPaced<Answer, Late>(watch: Watch<Answer, Late>): Task<Answer | Late> {
-  const { ledger, sessions, time, deadline } = watch;
+  const { ledger, sessions, time } = watch;
   for (let checks = FREE_CHECKS; ; checks = 2) {
     const end = yield* waitFor({
       ...watch,
@@ -26,7 +26,8 @@ export function* waitPaced<Answer, Late>(watch: Watch<Answer, Late>): Task<Answe
           if (hasRecord) wake();
         }),
       check: () => hasRecord || undefined,
-      deadline: Math.min(deadline, nowOf(time) + 1),
+      deadline: Math.min(endOf(watch), nowOf(time) + 1),
+      awaited: undefined,
       atDeadline: () => true,
       onWaiting: () => undefined,
     });

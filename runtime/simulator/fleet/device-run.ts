@@ -10,6 +10,7 @@ import type { PromptingRun, RunOptions } from "../../session/host/run.ts";
 import { SessionHost } from "../../session/host/session-host.ts";
 import { isOverFor, sessionOn } from "../../session/journal/erase.ts";
 import type { Orphan } from "../../session/journal/orphan.ts";
+import { firstTimer } from "../../session/observe/activity.ts";
 import { Progress } from "../../session/observe/progress.ts";
 import { Cancellation, cancelled } from "../../session/run/cancel.ts";
 import { renewKey } from "../../session/sealing/one-time-keys.ts";
@@ -18,6 +19,8 @@ import { anySignal } from "../../time/signals.ts";
 import { waitUntil } from "../../time/wait-until.ts";
 import { abortedError } from "../../wait/aborts.ts";
 import type { Backlog } from "../../wait/backlog.ts";
+import { Lateness } from "../../wait/lateness.ts";
+import type { Outage } from "../../wait/outages.ts";
 import type { Begun } from "../world/begin-trial.ts";
 import type { SimulatedDevice } from "../world/device.ts";
 import type { SimulatedGroup } from "../world/group.ts";
@@ -62,6 +65,8 @@ export class DeviceRun {
   #readers = 0;
   /** It was stopped at a prompt, which its next process shows again. */
   #hadPrompt = false;
+  /** For a server that has stopped: its outages, and from when its roles could have acted. */
+  #asleep: { readonly outages: readonly Outage[]; readonly due: number } | undefined;
 
   constructor(device: SimulatedDevice, options: DeviceRunOptions) {
     this.device = device;
@@ -96,14 +101,14 @@ export class DeviceRun {
 
   /** Call for each process of the device. */
   open(): void {
-    const { begun, group, backlog, drive: driver, isOffline } = this.#options;
+    const { begun, group, drive: driver, isOffline } = this.#options;
     const { signal: off } = (this.#off = new AbortController());
     const { rule, settings } = hostingIn(this.device, begun);
     const host = new SessionHost(
       {
         ...placeIn(this.device, begun),
         off,
-        backlog,
+        backlog: rule.server === this.device.id ? this.#serverBacklog() : this.#options.backlog,
         // What happens in a process that has stopped reaches nobody.
         onOrphan: (orphan) => void (off.aborted || this.#orphans.push(orphan)),
         onError: (error) => void (off.aborted || this.#errors.push(error)),
@@ -129,6 +134,12 @@ export class DeviceRun {
 
   stop(): void {
     this.#hadPrompt = this.hasPrompt;
+    const lateness = this.#host?.options.backlog?.lateness;
+    if (lateness !== undefined && !this.#off.signal.aborted) {
+      const { activity, pauses } = this.#progress;
+      const due = activity === "idle" ? firstTimer(pauses) : this.device.time.epoch();
+      this.#asleep = { outages: lateness.outages, due };
+    }
     this.#off.abort();
   }
 
@@ -136,6 +147,13 @@ export class DeviceRun {
   loseClient(): void {
     if (this.#host?.hasReturned(this.#options.begun.session) !== true)
       this.#cancelling.abort(new Cancellation("Disconnected", "the client left"));
+  }
+
+  #serverBacklog(): Backlog {
+    const { id, time } = this.device;
+    const lateness = new Lateness(time, [id], this.#asleep?.outages);
+    lateness.begin(this.#asleep?.due)();
+    return { isUnread: () => false, watch: () => () => undefined, lateness };
   }
 
   /** A `Home` does not resume a session that was aborted in its absence, even if its roles could still reach their end. */

@@ -1,0 +1,98 @@
+/**
+ * A server's lateness is nobody's fault: time in which its roles could have acted, but were not run, counts against no
+ * deadline between them. Sleeps, waits for clients and the deadlines of open prompts keep running.
+ */
+import { Notifier } from "../time/notifier.ts";
+import type { TimeSource } from "../time/time-source.ts";
+import { extendedBy, withOutage } from "./outages.ts";
+import type { Outage } from "./outages.ts";
+
+/** The messages that a wait is for, or that a prompt leads to. */
+export interface Awaited {
+  readonly session: string;
+  readonly labels: readonly string[];
+  /** The epoch at which the wait began or the prompt opened, also if that was before a restart. */
+  readonly since: number;
+}
+
+/** The epochs by which a timer may be late in a process that is only busy. */
+const JITTER = 1;
+
+/** One for all of the server's roles in a session. The host stores `outages`, and reports those that no timer shows. */
+export class Lateness {
+  readonly #changes = new Notifier();
+  /** Calls back when a deadline may have moved closer. */
+  readonly watch: Notifier["watch"] = this.#changes.watch;
+  readonly #time: TimeSource;
+  readonly #parties: readonly string[];
+  readonly #ongoing = new Set<{ readonly from: number }>();
+  /** Each with the epoch at which it expired, or `Infinity` while it is open. */
+  readonly #prompts = new Map<Awaited, number>();
+  readonly #timers = new Set<() => number>();
+  #past: readonly Outage[];
+
+  /** @param parties the ids of the server's parties */
+  constructor(time: TimeSource, parties: readonly string[], earlier: readonly Outage[] = []) {
+    this.#time = time;
+    this.#parties = parties;
+    this.#past = earlier;
+  }
+
+  /** An outage that has not ended counts until now. */
+  get outages(): readonly Outage[] {
+    let all = this.#past;
+    for (const { from } of this.#ongoing) all = withOutage(all, [from, this.#time.epoch()]);
+    return all;
+  }
+
+  isOwn(parties: readonly string[]): boolean {
+    return parties.every((party) => this.#parties.includes(party));
+  }
+
+  /** Begins an outage, and returns how to end it. */
+  begin(from: number = this.#time.epoch()): () => void {
+    const outage = { from: Math.floor(from) };
+    this.#ongoing.add(outage);
+    return () => void (this.#ongoing.delete(outage) && this.#add(outage.from));
+  }
+
+  /** A wait for the answer to an open prompt is extended only by the outages before that prompt opened. */
+  extended(deadline: number, { session, labels, since }: Awaited): number {
+    const { outages } = this;
+    if (outages.length === 0) return deadline;
+    const openings = [...this.#prompts]
+      .filter(([prompt, end]) => prompt.session === session && since < end)
+      .flatMap(([prompt]) =>
+        prompt.labels.some((each) => labels.includes(each)) ? prompt.since : [],
+      );
+    const until = openings.length === 0 ? Infinity : Math.max(...openings);
+    return extendedBy(outages, deadline, since, until);
+  }
+
+  /** Registers an open prompt, and returns how to close it. The waits for one that has expired get no further time. */
+  addPrompt(prompt: Awaited): (end: "expired" | "withdrawn") => void {
+    const spansOutage = (): boolean => this.outages.some(([, to]) => to > prompt.since);
+    this.#prompts.set(prompt, Infinity);
+    if (spansOutage()) this.#changes.notify();
+    return (end) => {
+      if (end === "expired" && spansOutage()) this.#prompts.set(prompt, this.#time.epoch());
+      else if (this.#prompts.get(prompt) === Infinity) this.#prompts.delete(prompt);
+    };
+  }
+
+  /** Registers a wait that ends at the given epoch, and returns how to remove it. */
+  addTimer(end: () => number): () => void {
+    this.#timers.add(end);
+    return () => void this.#timers.delete(end);
+  }
+
+  /** Call before a wait ends by time. An overdue timer shows that the process was suspended or lacked its lease. */
+  checkTimers(): void {
+    const first = Math.floor(Math.min(...Array.from(this.#timers, (end) => end())));
+    if (first + JITTER < this.#time.epoch()) this.#add(first);
+  }
+
+  #add(from: number): void {
+    this.#past = withOutage(this.#past, [from, this.#time.epoch()]);
+  }
+}

@@ -1,0 +1,40 @@
+/** The periods in which a server's roles could have acted but were not run, and how they extend a deadline. */
+
+/** In whole epochs. A list of outages is sorted, and none overlaps another. */
+export type Outage = readonly [from: number, to: number];
+
+/** A stream is woken any number of times, and each write of its session repeats the list. */
+const MAX_OUTAGES = 16;
+
+export function withOutage(outages: readonly Outage[], [from, to]: Outage): readonly Outage[] {
+  if (to <= from) return outages;
+  const before = outages.filter(([, end]) => end < from);
+  const after = outages.filter(([start]) => start > to);
+  const touched = outages.slice(before.length, outages.length - after.length).flat();
+  const merged: Outage = [Math.min(from, ...touched), Math.max(to, ...touched)];
+  const all = [...before, merged, ...after];
+  return all.length > MAX_OUTAGES ? withoutShortest(all) : all;
+}
+
+/** The deadline of a wait whose time stands still during the outages between `since` and `until`. */
+export function extendedBy(
+  outages: readonly Outage[],
+  deadline: number,
+  since: number,
+  until = Infinity,
+): number {
+  return outages.reduce((end, [from, to]) => {
+    const start = Math.max(from, Math.floor(since));
+    return start < Math.floor(end) ? end + Math.max(0, Math.min(to, until) - start) : end;
+  }, deadline);
+}
+
+/** Adds the shortest outage to the next one, so that a wait that spans both keeps all its time. */
+function withoutShortest(outages: readonly Outage[]): readonly Outage[] {
+  const lengths = outages.slice(0, -1).map(([from, to]) => to - from);
+  const length = Math.min(...lengths);
+  const shortest = lengths.indexOf(length);
+  return outages
+    .toSpliced(shortest, 1)
+    .map(([from, to], at) => [at === shortest ? from - length : from, to]);
+}
