@@ -125,17 +125,10 @@ function earliestEnd(
 
 /** The steps that take time, along the branches and turns that were taken, up to the first choice that is still open. */
 function pathOf({ moments }: Written, all: readonly ShownStep[]): readonly Visit[] {
-  const slots = new Map<string, Writes>();
-  for (const [at, { lane, slot }] of moments.entries()) {
-    if (slot === undefined) continue;
-    const key = `${slot.label} ${slot.turn}`;
-    slots.set(key, new Map(slots.get(key)).set(lane, at));
-  }
+  const slots = writesBySlot(moments);
   const turns = new Map<string, number>();
   const writesOf = ({ label }: ShownStep): Writes =>
     slots.get(`${label} ${turns.get(label) ?? 0}`) ?? new Map();
-  const told = (steps: readonly ShownStep[]) =>
-    flatSteps(steps).filter(({ kind }) => kind === "tells");
   const begun = (steps: readonly ShownStep[]): number =>
     Math.min(...told(steps).flatMap((step) => [...writesOf(step).values()]));
   const path: Visit[] = [];
@@ -168,22 +161,50 @@ function pathOf({ moments }: Written, all: readonly ShownStep[]): readonly Visit
     skip(step, 1);
     return winner === undefined ? step : undefined;
   };
-  const visit = (step: ShownStep): ShownStep | undefined => {
-    const { kind, label, parts } = step;
-    const inside = parts.flatMap(({ steps }) => steps);
-    if (kind === "again" || kind === "gives up") return step;
-    if (kind === "choice") return choose(step);
-    if (step.stride !== undefined) return race(step, step.stride);
-    if (kind === "tells" || kind === "sleeps" || kind === "runs") {
-      path.push({ ...step, writes: writesOf(step) });
-      skip(step, 1);
-    }
+  const loop = (label: string, inside: readonly ShownStep[]): ShownStep | undefined => {
     for (;;) {
-      const isLast = kind !== "loop" || begun(inside) === Infinity;
+      const isLast = begun(inside) === Infinity;
       const exit = walk(inside);
       if (isLast || exit?.kind !== "again" || exit.label !== label) return exit;
     }
   };
+  const visit = (step: ShownStep): ShownStep | undefined => {
+    const inside = step.parts.flatMap(({ steps }) => steps);
+    switch (step.kind) {
+      case "again":
+      case "gives up":
+        return step;
+      case "choice":
+        return choose(step);
+      case "loop":
+        return loop(step.label, inside);
+      case "side by side":
+        return step.stride === undefined ? walk(inside) : race(step, step.stride);
+      case "tells":
+      case "sleeps":
+      case "runs":
+        path.push({ ...step, writes: writesOf(step) });
+        skip(step, 1);
+        return walk(inside);
+      case "computes":
+      case "looks":
+        return undefined;
+    }
+  };
   walk(all);
   return path;
+}
+
+function writesBySlot(moments: Written["moments"]): ReadonlyMap<string, Writes> {
+  const slots = new Map<string, Writes>();
+  for (const [at, { lane, slot }] of moments.entries()) {
+    if (slot === undefined) continue;
+    const key = `${slot.label} ${slot.turn}`;
+    slots.set(key, new Map(slots.get(key)).set(lane, at));
+  }
+  return slots;
+}
+
+function told(steps: readonly ShownStep[]): readonly ShownStep[] {
+  return flatSteps(steps).filter(({ kind }) => kind === "tells");
 }

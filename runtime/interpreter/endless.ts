@@ -1,9 +1,11 @@
 /** Finds the streams of a script that only a cancellation can end. */
-import { allNodes, bodiesIn } from "../../dsl/projection/script.ts";
+import { allNodes } from "../../dsl/projection/script.ts";
 import type { RaceNode, Script, ScriptBody, ScriptNode } from "../../dsl/projection/script.ts";
 import { isRaceNode } from "../../dsl/projection/race-node.ts";
 import { UNTIL_CANCELLED } from "../../dsl/stream.ts";
 import { blocksOf } from "../event/race.ts";
+import { skip, visit } from "./fold.ts";
+import type { Cases } from "./fold.ts";
 
 /** The labels of those loops, without the loops of called scripts. */
 export function endlessLoops({ steps }: Script): ReadonlySet<string> {
@@ -38,11 +40,26 @@ export function winnersAt({ first, blocks }: RaceNode, role: string): readonly s
 
 /** Whether some path reaches the end of the list, or a `Return`. */
 function canEnd(body: ScriptBody): boolean {
-  return body.every((node: ScriptNode) => {
-    if (node.instruction === "Branch") return Object.values(node.branches).some(canEnd);
-    if (isRaceNode(node))
-      return blocksOf(node.label).some((name) => canEnd(node.blocks[name] ?? []));
-    const isJump = ["Again", "Abort", "AwaitAbort"].includes(node.instruction);
-    return !isJump && bodiesIn<ScriptNode>(node).every(canEnd);
-  });
+  return body.every((node) => visit(node, true, PASSES));
 }
+
+/** Whether some path leads past a node. */
+const PASSES: Cases<boolean> = {
+  Branch: ({ branches }) => Object.values(branches).some(canEnd),
+  Loop: ({ steps }) => canEnd(steps),
+  Fork: ({ blocks }) => Object.values(blocks).every(canEnd),
+  Race: ({ label, blocks }) => blocksOf(label).some((name) => canEnd(blocks[name] ?? [])),
+  Again: () => false,
+  Abort: () => false,
+  AwaitAbort: () => false,
+  WriteToLedger: skip,
+  AwaitEvent: skip,
+  AwaitThreshold: skip,
+  Compute: skip,
+  GetLedgerState: skip,
+  GetCurrentEpoch: skip,
+  CheckForEvent: skip,
+  WaitEpochs: skip,
+  RunSubProtocol: skip,
+  Return: skip,
+};

@@ -11,6 +11,8 @@ import { wonStep, messageLabel } from "../../event/race.ts";
 import { openedStep } from "../../event/record.ts";
 import { amountsOf } from "../../interpreter/amount.ts";
 import { iterationOf } from "../../interpreter/counts.ts";
+import { foldBack, skip, visit } from "../../interpreter/fold.ts";
+import type { Cases } from "../../interpreter/fold.ts";
 import type { InterpreterState } from "../../interpreter/instruction.ts";
 import { turnIn } from "../../interpreter/turns.ts";
 import { calledScripts, nodesWithin } from "../../monitor/local-types.ts";
@@ -89,28 +91,66 @@ function remaining({ outer, frames }: InterpreterState): ScriptBody {
 
 /** The labels that the role may write first. */
 function firstWrites(body: ScriptBody): readonly string[] {
-  for (const node of body) {
-    if (node.instruction === "WriteToLedger" || node.instruction === "Abort") return [node.label];
-    if (node.instruction === "RunSubProtocol" || node.instruction === "Again") break;
-    const inside = bodiesIn<ScriptNode>(node).flatMap(firstWrites);
-    if (inside.length > 0) return inside;
-  }
-  return [];
+  const inside = (node: ScriptNode, later: readonly string[]): readonly string[] => {
+    const labels = bodiesIn<ScriptNode>(node).flatMap(firstWrites);
+    return labels.length > 0 ? labels : later;
+  };
+  return foldBack<readonly string[]>(body, [], {
+    WriteToLedger: ({ label }) => [label],
+    Abort: ({ label }) => [label],
+    RunSubProtocol: () => [],
+    Again: () => [],
+    Branch: inside,
+    Loop: inside,
+    Fork: inside,
+    Race: inside,
+    AwaitEvent: skip,
+    AwaitThreshold: skip,
+    Compute: skip,
+    GetLedgerState: skip,
+    GetCurrentEpoch: skip,
+    CheckForEvent: skip,
+    WaitEpochs: skip,
+    AwaitAbort: skip,
+    Return: skip,
+  });
 }
 
+/** The waits of a peer for any of these labels. `earlier` has the nodes that can come before `body`. */
 function pathsTo(labels: readonly string[], body: ScriptBody, earlier: ScriptBody): Path[] {
-  return body.flatMap((node, index) => {
-    const inside = allNodes([node]);
-    if (!inside.some(({ label = "" }) => labels.includes(label))) return [];
-    // An earlier iteration of a loop comes before; a parallel block does not.
-    const before = [
-      ...earlier.filter((each) => node.instruction !== "Fork" || !inside.includes(each)),
-      ...(node.instruction === "Loop" ? inside : []),
-      ...allNodes(body.slice(0, index)),
-    ];
-    if (node.instruction !== "WriteToLedger" && "within" in node) return [[node, before] as const];
-    return bodiesIn<ScriptNode>(node).flatMap((inner) => pathsTo(labels, inner, before));
-  });
+  const none = (): Path[] => [];
+  const wait = (node: ScriptNode, passed: ScriptBody): Path[] => [[node, [...earlier, ...passed]]];
+  const inside = (node: ScriptNode, before: ScriptBody): Path[] =>
+    bodiesIn<ScriptNode>(node).flatMap((inner) => pathsTo(labels, inner, before));
+  // An earlier iteration of a loop comes before a wait; a parallel block does not.
+  const parallel = (node: ScriptNode, passed: ScriptBody): Path[] => {
+    const blocks = allNodes([node]);
+    return inside(node, [...earlier.filter((each) => !blocks.includes(each)), ...passed]);
+  };
+  const cases: Cases<ScriptBody, Path[]> = {
+    AwaitEvent: wait,
+    AwaitThreshold: wait,
+    AwaitAbort: wait,
+    RunSubProtocol: (node, passed) => ("within" in node ? wait(node, passed) : []),
+    Branch: (node, passed) => inside(node, [...earlier, ...passed]),
+    Loop: (node, passed) => inside(node, [...earlier, ...allNodes<ScriptNode>([node]), ...passed]),
+    Fork: parallel,
+    Race: parallel,
+    WriteToLedger: none,
+    Compute: none,
+    GetLedgerState: none,
+    GetCurrentEpoch: none,
+    CheckForEvent: none,
+    WaitEpochs: none,
+    Again: none,
+    Abort: none,
+    Return: none,
+  };
+  return body.flatMap((node, index) =>
+    allNodes([node]).some(({ label = "" }) => labels.includes(label))
+      ? visit(node, allNodes(body.slice(0, index)), cases)
+      : [],
+  );
 }
 
 function endOfWait(

@@ -1,8 +1,15 @@
 /** What a role has left to do after the last message that it is known to have sent, read from its script alone. The peers' table uses this. */
 import { allNodes, bodiesIn, isEventWrite } from "../../../dsl/projection/script.ts";
-import type { RaceNode, Script, ScriptBody, ScriptNode } from "../../../dsl/projection/script.ts";
-import { isRaceNode } from "../../../dsl/projection/race-node.ts";
+import type {
+  EventWrite,
+  RaceNode,
+  Script,
+  ScriptBody,
+  ScriptNode,
+} from "../../../dsl/projection/script.ts";
 import { wonStep } from "../../event/race.ts";
+import { fold, foldBack, skip } from "../../interpreter/fold.ts";
+import type { Cases, NodeOf } from "../../interpreter/fold.ts";
 
 export interface Remaining {
   /** On some path it still sends a message, runs an action of its own, or can be vetoed. */
@@ -58,42 +65,45 @@ class Walk {
   }
 
   body(body: ScriptBody, after: Remaining, loops: Loops): Remaining {
-    return body.reduceRight((next, node) => this.#node(node, next, loops), after);
+    const local = (node: LocalStep, next: Remaining): Remaining =>
+      isAction(node) ? both([next, ACTING]) : next;
+    return foldBack<Remaining>(body, after, {
+      WriteToLedger: (node, next) => this.#write(node, next),
+      Compute: local,
+      WaitEpochs: local,
+      RunSubProtocol: ({ onAbort }, next) =>
+        onAbort === undefined ? { ...next, mayAct: true, maySend: true } : next,
+      Branch: ({ branches }, next) =>
+        either(Object.values(branches).map((branch) => this.body(branch, next, loops))),
+      Loop: ({ label, steps }, next) => {
+        const iteration = new Walk(this.#role, [], this.#over).body(steps, next, loops);
+        return this.body(steps, next, new Map(loops).set(label, iteration));
+      },
+      Again: ({ label }) => loops.get(label) ?? NO_PATH,
+      Fork: ({ blocks }, next) => this.#fork(Object.values(blocks), next, loops),
+      Race: (node, next) => this.#race(node, next, loops),
+      Abort: (node) => remainingAtAbort(node, this.#over),
+      AwaitAbort: (node) => remainingAtAbort(node, this.#over),
+      Return: () => NOTHING,
+      AwaitEvent: skip,
+      AwaitThreshold: skip,
+      GetLedgerState: skip,
+      GetCurrentEpoch: skip,
+      CheckForEvent: skip,
+    });
   }
 
-  #node(node: ScriptNode, next: Remaining, loops: Loops): Remaining {
-    const isOver = this.#over.has(node.label ?? "");
-    switch (node.instruction) {
-      case "WriteToLedger":
-        if (node.label === this.#sent.at(-1)) this.afterLast.push(next);
-        if (isOver) return next;
-        return node.only === undefined ? SENDING : { ...next, mayAct: true, maySend: true };
-      case "Abort":
-      case "AwaitAbort":
-        return isOver ? NOTHING : { ...SENDING, maySend: node.instruction === "Abort" };
-      case "RunSubProtocol":
-        return node.onAbort === undefined ? { ...next, mayAct: true, maySend: true } : next;
-      case "Return":
-        return NOTHING;
-      case "Again":
-        return loops.get(node.label) ?? NO_PATH;
-      case "Branch":
-        return either(Object.values(node.branches).map((body) => this.body(body, next, loops)));
-      case "Loop": {
-        const iteration = new Walk(this.#role, [], this.#over).body(node.steps, next, loops);
-        return this.body(node.steps, next, new Map(loops).set(node.label, iteration));
-      }
-      case "Fork":
-        if (!isRaceNode(node)) return this.#fork(Object.values(node.blocks), next, loops);
-        if (raceMarks(node, this.#role).includes(this.#sent.at(-1) ?? ""))
-          this.afterLast.push(next);
-        if (node.first !== this.#role)
-          return this.#fork(trailingBlocks(node), next, loops, perhaps);
-        if (wonStep(node.label) === this.#sent.at(-1)) this.afterLast.push(next);
-        return SENDING;
-      default:
-        return isAction(node) ? { ...next, mayAct: true, mustAct: true } : next;
-    }
+  #write({ label, only }: EventWrite, next: Remaining): Remaining {
+    if (label === this.#sent.at(-1)) this.afterLast.push(next);
+    if (this.#over.has(label)) return next;
+    return only === undefined ? SENDING : { ...next, mayAct: true, maySend: true };
+  }
+
+  #race(node: RaceNode, next: Remaining, loops: Loops): Remaining {
+    const isArbiter = node.first === this.#role;
+    const marks = isArbiter ? [wonStep(node.label)] : raceMarks(node, this.#role);
+    if (marks.includes(this.#sent.at(-1) ?? "")) this.afterLast.push(next);
+    return isArbiter ? SENDING : this.#fork(trailingBlocks(node), next, loops, perhaps);
   }
 
   /** The blocks advance independently, so each is read from its own last message. */
@@ -119,10 +129,18 @@ class Walk {
   }
 }
 
-/** What everyone computes has no side effect. */
-export function isAction(node: ScriptNode): boolean {
-  if (node.instruction === "WaitEpochs") return node.vetoedBy !== undefined;
-  return node.instruction === "Compute" && node.given === undefined;
+export type LocalStep = NodeOf<"Compute" | "WaitEpochs">;
+
+/** Whether the step can have a side effect or be vetoed. A value that everyone computes has no side effect. */
+export function isAction(node: LocalStep): boolean {
+  return node.instruction === "WaitEpochs" ? node.vetoedBy !== undefined : node.given === undefined;
+}
+
+export function remainingAtAbort(
+  { instruction, label }: NodeOf<"Abort" | "AwaitAbort">,
+  over: ReadonlySet<string>,
+): Remaining {
+  return over.has(label) ? NOTHING : { ...SENDING, maySend: instruction === "Abort" };
 }
 
 /** The labels of a role's messages. In a race, the arbiter's record stands for those that it waits for. */
@@ -131,13 +149,31 @@ export function messagesIn(
   role: string,
   more: typeof raceMarks = () => [],
 ): readonly string[] {
-  return body.flatMap((node) => {
-    if (node.instruction === "WriteToLedger") return node.label;
-    if (!isRaceNode(node)) return messagesIn(bodiesIn<ScriptNode>(node).flat(), role, more);
-    return node.first === role
-      ? wonStep(node.label)
-      : [...messagesIn(trailingBlocks(node).flat(), role, more), ...more(node, role)];
-  });
+  const inside = (node: ScriptNode, labels: readonly string[]): readonly string[] =>
+    fold(bodiesIn<ScriptNode>(node).flat(), labels, cases);
+  const cases: Cases<readonly string[]> = {
+    WriteToLedger: ({ label }, labels) => [...labels, label],
+    Race: (node, labels) =>
+      node.first === role
+        ? [...labels, wonStep(node.label)]
+        : [...fold(trailingBlocks(node).flat(), labels, cases), ...more(node, role)],
+    Branch: inside,
+    Loop: inside,
+    Fork: inside,
+    AwaitEvent: skip,
+    AwaitThreshold: skip,
+    Compute: skip,
+    GetLedgerState: skip,
+    GetCurrentEpoch: skip,
+    CheckForEvent: skip,
+    WaitEpochs: skip,
+    RunSubProtocol: skip,
+    Again: skip,
+    Abort: skip,
+    AwaitAbort: skip,
+    Return: skip,
+  };
+  return fold(body, [], cases);
 }
 
 /** The labels of the messages that show how far a role has come. */

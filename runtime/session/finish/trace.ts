@@ -22,6 +22,8 @@ import { membersOf } from "../../event/session.ts";
 import type { Session } from "../../event/session.ts";
 import { getOrMake } from "../../get-or-make.ts";
 import { amountsOf } from "../../interpreter/amount.ts";
+import { skip, visit } from "../../interpreter/fold.ts";
+import type { Cases, NodeOf } from "../../interpreter/fold.ts";
 import { leading } from "../../interpreter/frames.ts";
 import { arrivalAt, turnIn } from "../../interpreter/turns.ts";
 import type { Arrival } from "../../interpreter/turns.ts";
@@ -37,9 +39,10 @@ import {
   NOTHING,
   perhaps,
   remainingAfter,
+  remainingAtAbort,
   SENDING,
 } from "./remaining.ts";
-import type { Remaining } from "./remaining.ts";
+import type { LocalStep, Remaining } from "./remaining.ts";
 
 /** Which steps count: those that the session needs, or also optional messages and calls. */
 export type Counted = "needed" | "all";
@@ -56,8 +59,6 @@ interface Path extends Traced, Pick<Arrival, "turns" | "latest"> {
   /** It skips the following nodes, up to the end of the script or of this loop. */
   readonly exit?: string | undefined;
 }
-
-type Of<Kind> = Extract<ScriptNode, { readonly instruction: Kind }>;
 
 const END = "the end";
 const IDLE: Traced = { left: NOTHING, hasWritten: false };
@@ -100,6 +101,26 @@ class Tracer {
   /** The waits of all roles that can end without some message. */
   readonly #partial: readonly EventWait[];
   readonly #known = new Map<string, number>();
+  readonly #cases: Cases<Path, Path | readonly Path[]> = {
+    WriteToLedger: (node, path) => this.#write(node, path),
+    AwaitEvent: (node, path) => this.#pastMessage(node, path),
+    AwaitThreshold: (node, path) => this.#pastMessage(node, path),
+    Compute: pastLocalStep,
+    WaitEpochs: pastLocalStep,
+    RunSubProtocol: (node, path) => this.#call(node, path),
+    Branch: (node, path) =>
+      "given" in node ? this.#sharedChoice(node, path) : this.#choice(node, path),
+    Loop: (node, path) => this.#loop(node, path),
+    Again: ({ label }, path) => ({ ...path, exit: label }),
+    Fork: (node, path) => this.#fork(node, path),
+    Race: (node, path) => this.#race(node, path),
+    Abort: (node, path) => this.#abort(node, path),
+    AwaitAbort: (node, path) => this.#abort(node, path),
+    Return: (_, path) => ({ ...path, exit: END }),
+    GetLedgerState: skip,
+    GetCurrentEpoch: skip,
+    CheckForEvent: skip,
+  };
 
   constructor(course: Course, script: Script, device: string, counted: Counted) {
     this.#course = course;
@@ -138,7 +159,7 @@ class Tracer {
     return { ...path, turns, latest };
   }
 
-  #take({ decide, only, branches }: Of<"Branch">, name: string, path: Path): readonly Path[] {
+  #take({ decide, only, branches }: NodeOf<"Branch">, name: string, path: Path): readonly Path[] {
     return this.body(branches[name] ?? [], [
       (decide ?? only) === undefined ? path : this.#arrive(path, name),
     ]);
@@ -147,34 +168,11 @@ class Tracer {
   #node(node: ScriptNode, from: Path): Path | readonly Path[] {
     const isUnderWay = node.instruction === "AwaitThreshold" && node.from === this.#script.role;
     const path = isStep(node) && !isUnderWay ? this.#arrive(from, node.label ?? "") : from;
-    switch (node.instruction) {
-      case "WriteToLedger":
-        return this.#write(node, path);
-      case "AwaitEvent":
-      case "AwaitThreshold":
-        return this.#pastMessage(node, path);
-      case "RunSubProtocol":
-        return this.#call(node, path);
-      case "Abort":
-      case "AwaitAbort": {
-        const left = this.#course.over.has(node.label)
-          ? NOTHING
-          : { ...SENDING, maySend: node.instruction === "Abort" };
-        return { ...followedBy(path, left), exit: END };
-      }
-      case "Return":
-        return { ...path, exit: END };
-      case "Again":
-        return { ...path, exit: node.label };
-      case "Branch":
-        return "given" in node ? this.#sharedChoice(node, path) : this.#choice(node, path);
-      case "Loop":
-        return this.#loop(node, path);
-      case "Fork":
-        return isRaceNode(node) ? this.#race(node, path) : this.#fork(node, path);
-      default:
-        return isAction(node) ? followedBy(path, ACTING) : path;
-    }
+    return visit(node, path, this.#cases);
+  }
+
+  #abort(node: NodeOf<"Abort" | "AwaitAbort">, path: Path): Path {
+    return { ...followedBy(path, remainingAtAbort(node, this.#course.over)), exit: END };
   }
 
   #pastMessage(node: EventWrite | EventWait, path: Path): Path {
@@ -209,7 +207,7 @@ class Tracer {
     return Math.max("atLeast" in amounts ? amounts.atLeast : 0, 1);
   }
 
-  #sharedChoice(node: Of<"Branch">, path: Path): readonly Path[] {
+  #sharedChoice(node: NodeOf<"Branch">, path: Path): readonly Path[] {
     const known = this.#course.branches(node.label);
     const taken = known[iterationAt(node, path)];
     return (taken === undefined ? Object.keys(node.branches) : [taken]).flatMap((name) =>
@@ -218,7 +216,7 @@ class Tracer {
   }
 
   /** The branch whose first message comes first. That of another branch belongs to a later iteration. */
-  #choice(node: Of<"Branch">, path: Path): readonly Path[] {
+  #choice(node: NodeOf<"Branch">, path: Path): readonly Path[] {
     const branches = Object.entries(node.branches).map(([name, body]) => ({
       name,
       firsts: leading(body).flatMap((head) =>
@@ -243,7 +241,7 @@ class Tracer {
     return this.#course.env.past.isBefore(one.hash, other.hash);
   }
 
-  #loop({ label, steps, atMost }: Of<"Loop">, first: Path): readonly Path[] {
+  #loop({ label, steps, atMost }: NodeOf<"Loop">, first: Path): readonly Path[] {
     const seen = new Set<string>();
     const ends: Path[] = [];
     for (let open = [first]; open.length > 0 && !this.isCut;) {
@@ -286,7 +284,7 @@ class Tracer {
   }
 
   /** An event in one block says nothing about the steps of another. */
-  #fork({ blocks }: Of<"Fork">, path: Path): readonly Path[] {
+  #fork({ blocks }: NodeOf<"Fork">, path: Path): readonly Path[] {
     let joined: readonly Path[] = [{ ...path, ...IDLE }];
     for (const block of Object.values(blocks))
       joined = this.#distinct(
@@ -367,6 +365,10 @@ class Tracer {
 function eventsAt({ toEach, toOnly, addressed }: EventWrite, { participants }: Session): number {
   if (toEach === undefined || toOnly !== undefined) return 1;
   return membersOf(participants, toEach).length - (addressed ? 1 : 0);
+}
+
+function pastLocalStep(node: LocalStep, path: Path): Path {
+  return isAction(node) ? followedBy(path, ACTING) : path;
 }
 
 function followedBy(path: Path, left: Remaining, hasWritten = false): Path {

@@ -3,12 +3,15 @@
  * role's cooldown stays in the session until that cooldown is over.
  */
 import type { ProtocolError } from "../../../dsl/errors.ts";
+import { present } from "../../../dsl/present.ts";
 import { allNodes, bodiesIn } from "../../../dsl/projection/script.ts";
 import type { Script, ScriptBody, ScriptNode } from "../../../dsl/projection/script.ts";
 import { labelOf } from "../../event/addressed.ts";
 import { abortedStep, completedStep, confirmedStep } from "../../event/record.ts";
 import { membersOf } from "../../event/session.ts";
 import { amountsOf } from "../../interpreter/amount.ts";
+import { visit } from "../../interpreter/fold.ts";
+import type { Cases } from "../../interpreter/fold.ts";
 import { reachable } from "../../interpreter/frames.ts";
 import type { Frames } from "../../interpreter/frames.ts";
 import type { Task } from "../../task.ts";
@@ -134,20 +137,41 @@ function stepsAfter(
 }
 
 /** Labels of the writes that the step `label` can follow, or run in parallel with. */
-function writesBefore(label: string, body: ScriptBody, outer: Frames = []): readonly string[] {
-  return body.flatMap((node, index) => {
-    const parent = outer.at(-1);
-    const owner = parent?.body[parent.index];
-    const loop = owner?.instruction === "Loop" ? { loop: owner.label } : {};
-    const frames = [...outer, { body, index, ...loop }];
-    if (node.instruction === "WriteToLedger") {
-      return contains(reachable(frames, []), label) ? [node.label] : [];
-    }
-    if (node.instruction === "Fork" && contains([node], label)) {
-      return allNodes<ScriptNode>([node]).flatMap((each) => each.label ?? []);
-    }
-    return bodiesIn<ScriptNode>(node).flatMap((inner) => writesBefore(label, inner, frames));
-  });
+function writesBefore(
+  label: string,
+  body: ScriptBody,
+  outer: Frames = [],
+  loop?: string,
+): readonly string[] {
+  const none = (): readonly string[] => [];
+  const inside = (node: ScriptNode, frames: Frames): readonly string[] =>
+    bodiesIn<ScriptNode>(node).flatMap((inner) => writesBefore(label, inner, frames));
+  const parallel = (node: ScriptNode, frames: Frames): readonly string[] =>
+    contains([node], label)
+      ? allNodes([node]).flatMap((each) => each.label ?? [])
+      : inside(node, frames);
+  const cases: Cases<Frames, readonly string[]> = {
+    WriteToLedger: (node, frames) => (contains(reachable(frames, []), label) ? [node.label] : []),
+    Branch: inside,
+    Loop: (node, frames) => writesBefore(label, node.steps, frames, node.label),
+    Fork: parallel,
+    Race: parallel,
+    AwaitEvent: none,
+    AwaitThreshold: none,
+    Compute: none,
+    GetLedgerState: none,
+    GetCurrentEpoch: none,
+    CheckForEvent: none,
+    WaitEpochs: none,
+    RunSubProtocol: none,
+    Again: none,
+    Abort: none,
+    AwaitAbort: none,
+    Return: none,
+  };
+  return body.flatMap((node, index) =>
+    visit(node, [...outer, { body, index, ...present({ loop }) }], cases),
+  );
 }
 
 function contains(body: ScriptBody, label: string): boolean {

@@ -2,6 +2,8 @@
 import { bodiesIn } from "../../../dsl/projection/script.ts";
 import type { ScriptBody, ScriptNode } from "../../../dsl/projection/script.ts";
 import { amountsOf } from "../../interpreter/amount.ts";
+import type { Amounts } from "../../interpreter/amount.ts";
+import { fold, skip } from "../../interpreter/fold.ts";
 import type { ScriptSession } from "../../interpreter/instruction.ts";
 import type { RoleEnv } from "./role-env.ts";
 
@@ -37,30 +39,46 @@ export function longestRun({ scripts, session }: Pick<RoleEnv, "scripts" | "sess
 
 /** A callee's params are unknown here: spans that need them count as `unknown`, and loops as one iteration. */
 function durationOf(body: ScriptBody, session: ScriptSession, iteration = 0, unknown = 0): number {
-  let total = 0;
-  for (const node of body) {
-    const timed = "atLeast" in node ? withoutQuorum(node) : node;
-    const amounts = {
-      within: unknown,
-      epochs: 0,
-      atMost: 1,
-      ...amountsOf(timed, session, iteration),
-    };
-    total += amounts.within * ("failover" in node ? 3 : 1) + amounts.epochs;
-    if (node.instruction === "RunSubProtocol") {
-      total += durationOf(node.script.steps, { ...session, params: undefined }, 0, unknown);
-    } else if (node.instruction === "Loop") {
-      const ends = [0, amounts.atMost - 1].map((each) =>
-        durationOf(node.steps, session, each, unknown),
-      );
-      total += amounts.atMost * Math.max(...ends);
-    } else {
-      total += Math.max(
-        ...bodiesIn<ScriptNode>(node).map((each) => durationOf(each, session, iteration, unknown)),
-      );
-    }
-  }
-  return total;
+  const amountsAt = (node: ScriptNode): Omit<Amounts, "atLeast"> => ({
+    within: unknown,
+    epochs: 0,
+    atMost: 1,
+    ...amountsOf("atLeast" in node ? withoutQuorum(node) : node, session, iteration),
+  });
+  const timed = (node: ScriptNode, total: number): number => {
+    const { within, epochs } = amountsAt(node);
+    return total + (within * ("failover" in node ? 3 : 1) + epochs);
+  };
+  const slowest = (node: ScriptNode, total: number): number =>
+    total +
+    Math.max(
+      ...bodiesIn<ScriptNode>(node).map((each) => durationOf(each, session, iteration, unknown)),
+    );
+  return fold<number>(body, 0, {
+    WriteToLedger: timed,
+    AwaitEvent: timed,
+    AwaitThreshold: timed,
+    AwaitAbort: timed,
+    WaitEpochs: timed,
+    RunSubProtocol: (node, total) =>
+      timed(node, total) +
+      durationOf(node.script.steps, { ...session, params: undefined }, 0, unknown),
+    Loop: (node, total) => {
+      const { within, atMost } = amountsAt(node);
+      const ends = [0, atMost - 1].map((each) => durationOf(node.steps, session, each, unknown));
+      return total + within + atMost * Math.max(...ends);
+    },
+    Branch: slowest,
+    Fork: slowest,
+    Race: slowest,
+    Compute: skip,
+    GetLedgerState: skip,
+    GetCurrentEpoch: skip,
+    CheckForEvent: skip,
+    Again: skip,
+    Abort: skip,
+    Return: skip,
+  });
 }
 
 /** A sleep as long as the node's wait. A callee's quorum cannot be resolved in the caller's session. */
