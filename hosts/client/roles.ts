@@ -2,9 +2,9 @@
 import type { ProtocolError } from "../../dsl/errors.ts";
 import type { Device } from "../../runtime/event/device.ts";
 import type { SignedEvent } from "../../runtime/event/envelope.ts";
-import { completedStep } from "../../runtime/event/record.ts";
 import { readOrigin } from "../../runtime/event/session.ts";
 import type { Session } from "../../runtime/event/session.ts";
+import { recordsIn } from "../../runtime/ledger/role-records.ts";
 import { serverEnd } from "../../runtime/session/finish/served.ts";
 import type { HostOptions } from "../../runtime/session/host/session-host.ts";
 import { SessionHost } from "../../runtime/session/host/session-host.ts";
@@ -142,13 +142,9 @@ export class ClientRoles {
 
   /** Whether each of these parties has completed all of its roles. */
   haveCompleted(isMeant: (id: string) => boolean): boolean {
-    const [{ ledger }, session] = [this.party, this.session.id];
+    const records = recordsIn(this.party.ledger, this.session.id);
     return this.roster.parties.every(
-      ({ id, roles }) =>
-        !isMeant(id) ||
-        roles.every(
-          (role) => ledger.events({ session, step: completedStep(role), authors: [id] }).length > 0,
-        ),
+      ({ id, roles }) => !isMeant(id) || roles.every((role) => records.endOf(role, id).isCompleted),
     );
   }
 

@@ -35,7 +35,17 @@ export function counted(
       return raised(performed, "call", node.label);
     case "Fork":
       return node.first === undefined ? performed : raised(performed, "race", node.label);
-    default:
+    case "Compute":
+    case "GetLedgerState":
+    case "GetCurrentEpoch":
+    case "CheckForEvent":
+    case "WaitEpochs":
+    case "Branch":
+    case "Loop":
+    case "Again":
+    case "Abort":
+    case "AwaitAbort":
+    case "Return":
       return performed;
   }
 }

@@ -1,18 +1,17 @@
 /** Finds the streams of a script that only a cancellation can end. */
-import { allNodes } from "../../dsl/projection/script.ts";
-import type { RaceNode, Script, ScriptBody, ScriptNode } from "../../dsl/projection/script.ts";
-import { isRaceNode } from "../../dsl/projection/race-node.ts";
+import type { RaceNode, Script, ScriptBody } from "../../dsl/projection/script.ts";
 import { UNTIL_CANCELLED } from "../../dsl/stream.ts";
 import { blocksOf } from "../event/race.ts";
 import { skip, visit } from "./fold.ts";
 import type { Cases } from "./fold.ts";
+import { scriptFacts } from "./script-facts.ts";
 
 /** The labels of those loops, without the loops of called scripts. */
-export function endlessLoops({ steps }: Script): ReadonlySet<string> {
+export function endlessLoops(script: Script): ReadonlySet<string> {
   // Another block ends a stream in a race.
-  const raced = allNodes<ScriptNode>(allNodes(steps).filter(isRaceNode));
+  const { nodes, raced } = scriptFacts(script);
   return new Set(
-    allNodes(steps)
+    nodes
       .filter((node) => !raced.includes(node))
       .flatMap((node) =>
         node.instruction === "Loop" && node.atMost === UNTIL_CANCELLED && !canEnd(node.steps)

@@ -71,9 +71,8 @@ export class SessionIndex {
 
   /** A superset of the events that pass the filter, from the narrowest lists that there are. */
   candidates(filter: EventFilter): Events {
-    const { step, iteration } = filter;
-    const inSlot =
-      step === undefined || iteration === undefined ? undefined : this.#tables.atStep(filter)?.[0];
+    const slots = filter.step === undefined ? undefined : this.#tables.atStep(filter);
+    const inSlot = slots === undefined || slots.length > 1 ? undefined : (slots[0] ?? []);
     if (inSlot !== undefined && inSlot.length <= FEW) return inSlot;
     let narrowest: readonly Events[] = [this.#events];
     let size = this.#events.length;

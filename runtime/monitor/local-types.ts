@@ -1,12 +1,13 @@
 /** The local types of a session, as the monitor asks for them: who may write what at which step. */
 import { isPassed } from "../../dsl/contract.ts";
-import { allNodes } from "../../dsl/projection/script.ts";
 import type { Script, ScriptNode } from "../../dsl/projection/script.ts";
 import { isRaceNode } from "../../dsl/projection/race-node.ts";
 import { rolesPlayedBy } from "../event/session.ts";
 import { getOrMake } from "../get-or-make.ts";
 import type { Participants } from "../../dsl/role.ts";
 import { UNTIL_CANCELLED } from "../../dsl/stream.ts";
+import { protocolFacts } from "../interpreter/protocol-facts.ts";
+import { scriptFacts } from "../interpreter/script-facts.ts";
 
 /** The local scripts of a protocol, by role. */
 export type ScriptsByRole = Readonly<Record<string, Script>>;
@@ -51,7 +52,7 @@ export function localTypes(participants: Participants, scripts: ScriptsByRole): 
 
 function typeOf(script: Script): RoleType {
   const writes = new Map<string, WriteStep[]>();
-  for (const node of allNodes(script.steps)) {
+  for (const node of scriptFacts(script).nodes) {
     if (node.instruction !== "WriteToLedger") continue;
     writes.set(node.label, [...(writes.get(node.label) ?? []), node]);
   }
@@ -60,8 +61,8 @@ function typeOf(script: Script): RoleType {
 
 /** All nodes of these scripts, and of those that they call. */
 export function nodesWithin(scripts: readonly Script[]): readonly ScriptNode[] {
-  return scripts.flatMap(({ steps }) =>
-    allNodes(steps).flatMap((node) =>
+  return scripts.flatMap((script) =>
+    scriptFacts(script).nodes.flatMap((node) =>
       node.instruction === "RunSubProtocol" ? [node, ...nodesWithin([node.script])] : [node],
     ),
   );
@@ -71,14 +72,7 @@ export function nodesWithin(scripts: readonly Script[]): readonly ScriptNode[] {
  * The scripts of the choreography that is called at `label`: those that the callers' scripts hold.
  */
 export function calledScripts(scripts: ScriptsByRole, label: string): ScriptsByRole {
-  const called = Object.values(scripts).flatMap(({ steps }) =>
-    allNodes(steps).flatMap((node) =>
-      node.instruction === "RunSubProtocol" && node.label === label
-        ? [[node.script.role, node.script] as const]
-        : [],
-    ),
-  );
-  return Object.fromEntries(called);
+  return protocolFacts(scripts).callees.get(label) ?? {};
 }
 
 /** Whether these are a contract's scripts, to which a role may add private checks and `undo`. */

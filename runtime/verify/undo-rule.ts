@@ -4,10 +4,10 @@ import type { SignedEvent } from "../event/envelope.ts";
 import type { EventFilter } from "../ledger/filter.ts";
 import { hasOnceStep, hasUndoSteps } from "../monitor/local-types.ts";
 import type { Finishing } from "../session/finish/complete.ts";
-import { Confirmation } from "../session/finish/confirmation.ts";
 import { isLateCancellation, serverRoles } from "../session/finish/served.ts";
-import { decisiveRoles, requiredRoles, sendersOf } from "../session/finish/standing.ts";
+import { sendersOf } from "../session/finish/standing.ts";
 import { deviceHosting } from "../session/journal/hosting.ts";
+import { decisiveRoles, requiredRoles } from "../session/role/required-roles.ts";
 import {
   awaitedCommitters,
   commitPointsOf,
@@ -63,13 +63,13 @@ export class UndoRule {
   }
 
   get requiredRoles(): readonly string[] {
-    return requiredRoles(this.#role);
+    return requiredRoles(this.#role.env);
   }
 
   /** The further roles whose events the server's rule reads. Ask before any ledger is given. */
   get servedRoles(): readonly string[] {
     const senders = sendersOf(this.#role).map(({ role }) => role);
-    return [...serverRoles(this.#role.env), ...decisiveRoles(this.#role), ...senders];
+    return [...serverRoles(this.#role.env), ...decisiveRoles(this.#role.env), ...senders];
   }
 
   /** What the role does with its steps once it has aborted; `undefined` while it is in doubt. */
@@ -178,7 +178,7 @@ function roleOf(
     },
     writer: { writeStep: (): void => undefined },
   });
-  return { ...role, confirmation: new Confirmation(role.env) };
+  return role;
 }
 
 function standIn(parts: object): Finishing;

@@ -3,8 +3,8 @@ import { ProtocolError } from "../../../dsl/errors.ts";
 import { present } from "../../../dsl/present.ts";
 import { CONTINUED } from "../../../runtime/event/continued.ts";
 import { rolesPlayedBy } from "../../../runtime/event/session.ts";
+import { recordsIn } from "../../../runtime/ledger/role-records.ts";
 import { DeviceAgent } from "../../../runtime/session/open/agent.ts";
-import { hasEnded } from "../../../runtime/session/journal/secret.ts";
 import { loggable } from "../../../runtime/value/loggable.ts";
 import { relayOf } from "../../wire/inbox-address.ts";
 import type { Card } from "./card.ts";
@@ -201,7 +201,9 @@ export class OpenSession {
 
   #hasEnded(device: string): boolean {
     const [{ ledger }, { session }] = [this.agent, this.stored.charter];
-    return this.#roles(device).every((role) => hasEnded({ ledger, device }, session, role));
+    return this.#roles(device).every(
+      (role) => recordsIn(ledger, session).endOf(role, device).hasEnded,
+    );
   }
 
   #isExpired(): boolean {

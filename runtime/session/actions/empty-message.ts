@@ -1,8 +1,8 @@
 /** A message without a schema. Its role may pass an action, which decides only when it is sent. */
 import { isPassed } from "../../../dsl/contract.ts";
 import type { AnyEvent } from "../../../dsl/event.ts";
-import { allNodes } from "../../../dsl/projection/script.ts";
 import type { Script, ScriptNode } from "../../../dsl/projection/script.ts";
+import { scriptFacts } from "../../interpreter/script-facts.ts";
 import { hasPassedSteps, having } from "../../monitor/local-types.ts";
 
 /** By the shape of the schema `nothing`, so that it also holds for another copy of this package. */
@@ -27,7 +27,7 @@ function isEmptyWrite(node: ScriptNode): boolean {
 export function takesOptionalAction(node: ScriptNode, scripts: readonly Script[]): boolean {
   const needsAction = (other: ScriptNode): boolean =>
     other.label === node.label && Object.values(other).some(isPassed);
-  return isEmptyWrite(node) && !scripts.some(({ steps }) => allNodes(steps).some(needsAction));
+  return isEmptyWrite(node) && !scripts.some((each) => scriptFacts(each).nodes.some(needsAction));
 }
 
 const hasEmptyWrite = /* @__PURE__ */ having(isEmptyWrite);

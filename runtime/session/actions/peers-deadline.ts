@@ -3,7 +3,7 @@
  * wrote or received, so the deadline follows from the scripts and the ledger. It is thus the same for a choice and the
  * message that follows it, and after a restart. A peer that was busy or offline began later, and waits longer.
  */
-import { allNodes, bodiesIn, isEventWait, isEventWrite } from "../../../dsl/projection/script.ts";
+import { allNodes, bodiesIn, isEventWait } from "../../../dsl/projection/script.ts";
 import type { ScriptBody, ScriptNode } from "../../../dsl/projection/script.ts";
 import { isRaceNode } from "../../../dsl/projection/race-node.ts";
 import { labelOf } from "../../event/addressed.ts";
@@ -14,6 +14,7 @@ import { iterationOf } from "../../interpreter/counts.ts";
 import { foldBack, skip, visit } from "../../interpreter/fold.ts";
 import type { Cases } from "../../interpreter/fold.ts";
 import type { InterpreterState } from "../../interpreter/instruction.ts";
+import { scriptFacts } from "../../interpreter/script-facts.ts";
 import { turnIn } from "../../interpreter/turns.ts";
 import { calledScripts, nodesWithin } from "../../monitor/local-types.ts";
 import { nowOf } from "../../time/time-source.ts";
@@ -36,12 +37,10 @@ interface Position extends Pick<Question, "env" | "callees"> {
 export function nextDeadline(env: RoleEnv): number {
   const { ledger, session, script, scripts, device, time } = env;
   const now = nowOf(time);
-  const nodes = allNodes(script.steps);
-  const repeated = allNodes(nodes.filter(({ instruction }) => instruction === "Loop"));
+  const { nodes, writes, looped } = scriptFacts(script);
   const own = ledger.events({ session: session.id, authors: [device.id] });
   const sent = new Set(own.map(({ step }) => labelOf(step)));
-  const writes = nodes.filter(isEventWrite);
-  const left = writes.filter((node) => !sent.has(node.label) || repeated.includes(node));
+  const left = writes.filter((node) => !sent.has(node.label) || looped.includes(node));
   const labels = left.map(({ label }) => label);
   const position = { env, callees: () => [], turn: 0, isAwaited: () => false };
   const ends = Object.values(scripts).flatMap(({ role, steps }) =>

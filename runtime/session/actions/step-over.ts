@@ -3,11 +3,12 @@ import { ProtocolError } from "../../../dsl/errors.ts";
 import type { ErrorPlace } from "../../../dsl/errors.ts";
 import { allNodes, isEventWrite } from "../../../dsl/projection/script.ts";
 import type { ScriptNode } from "../../../dsl/projection/script.ts";
-import { abortedStep, completedStep, confirmedStep } from "../../event/record.ts";
 import { membersOf } from "../../event/session.ts";
 import { nodeOf, reachable } from "../../interpreter/frames.ts";
 import type { Instruction, InterpreterState } from "../../interpreter/instruction.ts";
 import { addresseesAt } from "../../interpreter/request.ts";
+import { recordsIn } from "../../ledger/role-records.ts";
+import type { RoleEnd } from "../../ledger/role-records.ts";
 import { startAgain } from "../../wait/aborts.ts";
 import { receiversOf } from "../role/receivers.ts";
 import type { Receiver } from "../role/receivers.ts";
@@ -60,7 +61,7 @@ export function needsTallies(env: RoleEnv, { label, open }: Compute): boolean {
 export function isCallOver(env: RoleEnv): boolean {
   if (env.call?.isOptional !== true) return false;
   const others = playersOf(env).filter(({ role }) => role !== env.script.role);
-  return others.length > 0 && others.every((each) => hasRecord(env, each, abortedStep));
+  return others.length > 0 && others.every((each) => endOf(env, each).abort !== undefined);
 }
 
 export function callOver(where: ErrorPlace): ProtocolError {
@@ -84,14 +85,12 @@ function hasGoneOn(
     .filter((each) => to?.includes(each.device) !== false);
   const heads = ledger.heads(session.id).flatMap((hash) => ledger.get(hash) ?? []);
   const hasPassed = (each: Receiver): boolean =>
-    hasRecord(env, each, completedStep) ||
-    hasRecord(env, each, confirmedStep) ||
-    (readsTallies && hasRecord(env, each, (role) => tallyStep(role, label), iteration)) ||
+    endOf(env, each).hasReturned ||
+    (readsTallies && hasTally(env, each, label, iteration)) ||
     monitor.hasWaited(each, { label, iteration }, heads);
   // A vote has one outcome for all.
   const isAwaited =
-    receivers !== "vote" &&
-    others.some((each) => !hasPassed(each) && !hasRecord(env, each, abortedStep));
+    receivers !== "vote" && others.some((each) => !hasPassed(each) && !endOf(env, each).hasEnded);
   return !isAwaited && others.some(hasPassed);
 }
 
@@ -130,14 +129,16 @@ function playersOf({ session: { participants } }: RoleEnv): readonly Receiver[] 
   );
 }
 
-function hasRecord(
+function endOf({ ledger, session }: RoleEnv, { role, device }: Receiver): RoleEnd {
+  return recordsIn(ledger, session.id).endOf(role, device);
+}
+
+function hasTally(
   { ledger, session }: RoleEnv,
   { role, device }: Receiver,
-  stepOf: (role: string) => string,
-  iteration = 0,
+  label: string,
+  iteration: number,
 ): boolean {
-  return (
-    ledger.events({ session: session.id, step: stepOf(role), iteration, authors: [device] })
-      .length > 0
-  );
+  const step = tallyStep(role, label);
+  return ledger.events({ session: session.id, step, iteration, authors: [device] }).length > 0;
 }

@@ -1,9 +1,9 @@
 /** Waits for a lock that other roles acquire. `lock-gate.ts` finds the steps that must. */
 import { ProtocolError } from "../../../dsl/errors.ts";
 import { labelOf } from "../../event/addressed.ts";
-import { completedStep } from "../../event/record.ts";
 import { membersOf } from "../../event/session.ts";
 import { recentSessions } from "../../ledger/live.ts";
+import { recordsIn } from "../../ledger/role-records.ts";
 import { childSession } from "../../origin/child-session.ts";
 import type { Task } from "../../task.ts";
 import { abortWatch, startAgain } from "../../wait/aborts.ts";
@@ -58,7 +58,6 @@ function isAcquired(
     .events({ session: session.id, authors: [...new Set([...players, device.id])] })
     .some((event) => event.iteration >= iteration && labels.has(labelOf(event.step)));
   if (isEntered) return true;
-  const ends = new Set(Object.keys(acquire.roles).map(completedStep));
   return recentSessions(ledger).some(({ id, protocol }) => {
     if (protocol !== acquire.script.protocol) return false;
     const opened = sessionOn(ledger, id);
@@ -66,6 +65,9 @@ function isAcquired(
     const { params, digest } = opened;
     const call = { ...acquire, script: { protocol, digest }, iteration, params };
     if (childSession(session, call).id !== id) return false;
-    return ledger.events({ session: id, authors: players }).some(({ step }) => ends.has(step));
+    const records = recordsIn(ledger, id);
+    return Object.keys(acquire.roles).some((role) =>
+      players.some((player) => records.endOf(role, player).isCompleted),
+    );
   });
 }

@@ -8,6 +8,7 @@ import type { Script, ScriptNode } from "../../../dsl/projection/script.ts";
 import { iterationOf } from "../../interpreter/counts.ts";
 import { nodeOf } from "../../interpreter/frames.ts";
 import type { InterpreterState } from "../../interpreter/instruction.ts";
+import { scriptFacts } from "../../interpreter/script-facts.ts";
 import type { RoleEnv } from "../role/role-env.ts";
 import { GIVE_LOCK, TAKE_LOCK } from "./session-locks.ts";
 
@@ -44,7 +45,7 @@ export function lockGate(env: RoleEnv): LockGate | undefined {
 }
 
 function sectionsOf({ steps }: Script): readonly CriticalSection[] {
-  const all = allNodes(steps);
+  const all = scriptFacts({ steps }).nodes;
   if (!all.some((node) => isCallOf(GIVE_LOCK, node))) return [];
   const labelsOf = (nodes: readonly ScriptNode[]): readonly string[] =>
     nodes.flatMap(({ label }) => label ?? []);

@@ -2,10 +2,10 @@
  * Keeps sealed values out of `SessionOpened`. Every player computes a call's params itself, so params
  * derived from a sealed value are left off the ledger. Even a hash would let a reader test guesses.
  */
-import { allNodes } from "../../../dsl/projection/script.ts";
 import type { Script, ScriptNode } from "../../../dsl/projection/script.ts";
 import { callAuthor } from "../../interpreter/instruction.ts";
 import type { Action, Facts } from "../../interpreter/instruction.ts";
+import { scriptFacts } from "../../interpreter/script-facts.ts";
 import { watchReads } from "../actions/reads.ts";
 
 export class SealedParams {
@@ -49,13 +49,13 @@ function sealedLabels(script: Script, hasSealedParams: boolean): ReadonlySet<str
     if (node.instruction === "Compute") return hasAccess(node.label, node.given);
     if (node.instruction !== "RunSubProtocol") return "sealed" in node || "sealedTo" in node;
     const inner = sealedLabels(node.script, hasAccess(node.label, node.given));
-    return allNodes(node.script.steps).some(
+    return scriptFacts(node.script).nodes.some(
       ({ instruction, label = "" }) => instruction === "Return" && inner.has(label),
     );
   };
   for (let size = -1; size < labels.size;) {
     size = labels.size;
-    for (const node of allNodes(script.steps)) if (isSealed(node)) labels.add(node.label ?? "");
+    for (const node of scriptFacts(script).nodes) if (isSealed(node)) labels.add(node.label ?? "");
   }
   return labels;
 }

@@ -1,11 +1,13 @@
 /** Aborts a role, and tells its waits about all aborts: its own, its callers' and its peers'. */
 import { ProtocolError } from "../../../dsl/errors.ts";
 import { abortedStep } from "../../event/record.ts";
+import { ownEnd } from "../../ledger/role-records.ts";
 import type { Aborts, SessionWait } from "../../wait/aborts.ts";
 import { fire } from "../../wait/fire.ts";
 import { concealed } from "../actions/own-error.ts";
 import type { Notices } from "../observe/notices.ts";
 import { nodesOf } from "../role/computed.ts";
+import { isDispensableRole } from "../role/required-roles.ts";
 import { blockAt, placeOf } from "../role/role-env.ts";
 import type { RoleEnv } from "../role/role-env.ts";
 import { isBetweenParties, isSealed } from "../sealing/offers.ts";
@@ -13,14 +15,12 @@ import type { EventWriter } from "../send/write.ts";
 import { hasOnceStep } from "../../monitor/local-types.ts";
 import { takesActions } from "../actions/empty-message.ts";
 import { abortRecord } from "./abort-record.ts";
-import type { Confirmation } from "./confirmation.ts";
 import type { EndRecords } from "./end-records.ts";
 
 interface AbortHooks {
   readonly records: EndRecords;
   readonly writer: EventWriter;
   readonly notices: Notices;
-  readonly confirmation: Confirmation;
   /** Fired to stop the role's waits and its running `accept` functions. */
   readonly stopped: AbortController;
   readonly beforeRecord: () => void;
@@ -65,11 +65,7 @@ export class RoleAbort {
       return false;
     const scripts = Object.values(this.env.scripts);
     const mayHaveEffects = hasOnceStep(scripts) || takesActions(scripts);
-    return (
-      this.caller === undefined &&
-      mayHaveEffects &&
-      this.#hooks.confirmation.isDispensable(script.role)
-    );
+    return this.caller === undefined && mayHaveEffects && isDispensableRole(this.env, script.role);
   }
 
   /**
@@ -81,9 +77,9 @@ export class RoleAbort {
     if (this.#failure !== undefined) return this.#failure;
     this.#failure = error;
     this.interrupt();
-    const { records, writer, notices } = this.#hooks;
+    const { writer, notices } = this.#hooks;
     // Nothing may follow a completion.
-    if (records.isCompleted()) return error;
+    if (ownEnd(this.env).isCompleted) return error;
     const { role, abort: event } = this.env.script;
     const step = error.where.step ?? abortedStep(role);
     notices.tellBlame(step);

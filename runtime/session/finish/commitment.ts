@@ -7,11 +7,11 @@
 import * as v from "valibot";
 import { isBytes } from "../../../dsl/built-ins.ts";
 import { event } from "../../../dsl/event.ts";
-import { allNodes } from "../../../dsl/projection/script.ts";
 import type { Script, ScriptNode } from "../../../dsl/projection/script.ts";
 import type { SignedEvent } from "../../event/envelope.ts";
 import { SessionConfirmed, confirmedStep, isConfirmation } from "../../event/record.ts";
 import type { Commitment } from "../../event/record.ts";
+import { scriptFacts } from "../../interpreter/script-facts.ts";
 import { settled } from "../../task.ts";
 import type { Task } from "../../task.ts";
 import type { RoleEnv } from "../role/role-env.ts";
@@ -53,7 +53,7 @@ export function* committedHash(
 
 /** Whether a secret can reach the result, or a value that everyone computes. */
 function agreesOnSecrets({ steps, recursions = [] }: Script): boolean {
-  const nodes = allNodes(steps);
+  const nodes = scriptFacts({ steps }).nodes;
   const read = new Set([
     ...nodes.flatMap(labelsRead),
     ...recursions.flatMap(({ agreed = [] }) => agreed),

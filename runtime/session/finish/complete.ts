@@ -14,6 +14,7 @@ import {
   confirmedStep,
 } from "../../event/record.ts";
 import type { Commitment } from "../../event/record.ts";
+import { ownEnd } from "../../ledger/role-records.ts";
 import { settled } from "../../task.ts";
 import type { Task } from "../../task.ts";
 import { nowOf } from "../../time/time-source.ts";
@@ -94,22 +95,22 @@ export function* complete(
   returned: Returned,
   options: CompleteOptions,
 ): Task<void> {
-  const { env, records, abort, writer, notices, caller } = role;
+  const { env, abort, writer, notices, caller } = role;
   const { role: name } = env.script;
   const step = returned.label ?? completedStep(name);
   yield* role.collectors.judgeRemaining();
   const commitment = yield* commit(role, returned);
   // A role that is replayed after its completion keeps its result.
-  if (caller === undefined && !records.isCompleted()) {
+  if (caller === undefined && !ownEnd(env).isCompleted) {
     const error = yield* awaitOutcome(role, step, commitment, options);
     if (error !== undefined) throw abort.abort(error);
     if (options.save !== undefined) yield* save(role, step, () => options.save?.(returned.result));
-  } else if (role.holdCall !== undefined && !records.isCompleted()) {
+  } else if (role.holdCall !== undefined && !ownEnd(env).isCompleted) {
     const error = yield* role.holdCall(step, () => writeConfirmed(role, commitment));
     if (error !== undefined) throw abort.abort(error);
   }
   caller?.callees.push(role);
-  if (commitment !== undefined && !records.isCompleted()) writeConfirmed(role, commitment);
+  if (commitment !== undefined && !ownEnd(env).isCompleted) writeConfirmed(role, commitment);
   notices.tellBlame(step);
   if (isRequested(env)) writeNote(role, tallyStep(name));
   writer.writeRecord(completedStep(name), SessionCompleted, {
@@ -127,11 +128,11 @@ function* awaitOutcome(
   commitment: Commitment | undefined,
   options: CompleteOptions,
 ): Task<ProtocolError | undefined> {
-  const { env, records } = role;
+  const { env } = role;
   const { siblings, confirmWithin } = options;
   const hold = role.hold();
   const record = (): void => {
-    if (!records.hasConfirmedOrEnded()) writeConfirmed(role, commitment);
+    if (ownEnd(env).afterLastStep === undefined) writeConfirmed(role, commitment);
   };
   const onFollowing = (): void => siblings?.reach(env.script.role, "following");
   siblings?.reach(env.script.role, "returned");
@@ -179,23 +180,20 @@ function* save({ env, abort }: Finishing, label: string, run: () => Awaitable<vo
 }
 
 /** The error, if a required peer has aborted. That ends the session even for a role that has all the events it needs. */
-export function finalAbort(
-  { env, records, confirmation }: Finishing,
-  label: string,
-): ProtocolError | undefined {
-  const aborts = records.finalAborts(confirmation);
+export function finalAbort({ env, records }: Finishing, label: string): ProtocolError | undefined {
+  const aborts = records.finalAborts();
   return aborts.decided ? abortedError(aborts, placeOf(env, label), []) : undefined;
 }
 
 /** Makes the journal durable before the role's last records, and commits to its agreed values. */
 function* commit(
-  { env, results, abort, records, writer }: Finishing,
+  { env, results, abort, writer }: Finishing,
   { result, label, lastStep }: Returned,
 ): Task<Commitment | undefined> {
   try {
     yield* env.secret.journal.flush();
     const commitment = yield* results.commit(result, label);
-    if (commitment !== undefined && !records.hasConfirmedOrEnded())
+    if (commitment !== undefined && ownEnd(env).afterLastStep === undefined)
       yield* results.writeExact(commitment, writer);
     return commitment;
   } catch (error) {
@@ -234,7 +232,7 @@ function* confirm(
   const late = yield* awaitPeers(role, label, {
     judge: () => judgeRemaining(all, checks),
     missing: () =>
-      records.finalAborts(confirmation).decided
+      records.finalAborts().decided
         ? []
         : checks
             .flatMap((check) => check.missing())

@@ -4,13 +4,12 @@
  * each role writes a confirmation and waits for those of its peers.
  */
 import type { Contribution } from "../../../dsl/action.ts";
-import { allNodes, isEventWait } from "../../../dsl/projection/script.ts";
-import { isRaceNode } from "../../../dsl/projection/race-node.ts";
 import type { SignedEvent } from "../../event/envelope.ts";
-import { wonStep } from "../../event/race.ts";
-import { abortedStep, completedStep, openedStep } from "../../event/record.ts";
+import { openedStep } from "../../event/record.ts";
 import { membersOf } from "../../event/session.ts";
-import { isPartial } from "../../interpreter/wait-rule.ts";
+import { protocolFacts } from "../../interpreter/protocol-facts.ts";
+import { causalRecords } from "../../ledger/role-records.ts";
+import { isOptionalRole } from "../role/required-roles.ts";
 import type { RoleEnv } from "../role/role-env.ts";
 
 interface AgreedEvent {
@@ -30,9 +29,6 @@ interface Peer {
 export class Confirmation {
   readonly #env: RoleEnv;
   readonly #peers: readonly Peer[];
-  /** Roles that no step can continue without. */
-  readonly #required: ReadonlySet<string>;
-  readonly #dispensable: ReadonlySet<string>;
   /** The agreed events that this role has counted. */
   readonly #agreed: AgreedEvent[] = [];
   #isDue = false;
@@ -44,50 +40,10 @@ export class Confirmation {
       scripts,
       device: { id: self },
     } = env;
-    const nodes = new Map(
-      Object.values(scripts).map((script) => [script.role, allNodes(script.steps)]),
-    );
-    const all = [...nodes.values()].flat();
-    const partial = all.filter(isEventWait).filter(isPartial);
-    const isNeeded = (role: string): boolean =>
-      all.some((node) =>
-        isRaceNode(node)
-          ? node.first === role
-          : "from" in node && node.from === role && !partial.some((wait) => wait === node),
-      );
-    this.#dispensable = new Set(partial.map(({ from }) => from).filter((role) => !isNeeded(role)));
-    const hasAllScripts = Object.keys(session.participants).every((role) => nodes.has(role));
-    this.#required = new Set(
-      hasAllScripts
-        ? [...nodes.keys()].filter(
-            (role) =>
-              !partial.some(({ from }) => from === role) &&
-              !all.some((node) => "each" in node && node.each === role),
-          )
-        : [],
-    );
-    this.#peers = [...nodes].flatMap(([role, steps]) => {
-      const waits = new Set(
-        steps.flatMap((node) =>
-          isRaceNode(node) ? wonStep(node.label) : "within" in node ? node.label : [],
-        ),
-      );
+    this.#peers = [...protocolFacts(scripts).awaitedSteps].flatMap(([role, waits]) => {
       const devices = membersOf(session.participants, role).filter((device) => device !== self);
       return devices.map((device) => ({ device, role, waits }));
     });
-  }
-
-  /**
-   * Whether some step can continue without the role, or the scripts needed to tell are missing. If so, completion does
-   * not wait for a device of it that has aborted or never wrote.
-   */
-  isOptional(role: string): boolean {
-    return !this.#required.has(role);
-  }
-
-  /** Whether every step that waits for the role can continue without it, and there is such a step. */
-  isDispensable(role: string): boolean {
-    return this.#dispensable.has(role);
   }
 
   /** The role continues with these agreed events. Peers can object until `deadline`. */
@@ -138,9 +94,8 @@ export class Confirmation {
     const events = this.#eventsOf(device);
     const last = events.at(-1);
     if (last === undefined)
-      return this.#env.minDeadline !== undefined || this.isOptional(role) ? [] : shared;
-    const ends = new Set([completedStep(role), abortedStep(role)]);
-    if (events.some(({ step }) => ends.has(step))) return [];
+      return this.#env.minDeadline !== undefined || isOptionalRole(this.#env, role) ? [] : shared;
+    if (causalRecords(this.#env).endOf(role, device).hasEnded) return [];
     return shared.filter(({ event }) => !monitor.hasCounted(last, event));
   }
 

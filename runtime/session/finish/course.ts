@@ -1,15 +1,17 @@
 /** What the ledger shows, at one moment, of a session's messages, choices and calls. */
 import type { Script, ScriptBody } from "../../../dsl/projection/script.ts";
-import { allNodes, isEventWrite } from "../../../dsl/projection/script.ts";
-import { labelOf } from "../../event/addressed.ts";
+import { allNodes } from "../../../dsl/projection/script.ts";
 import type { SignedEvent } from "../../event/envelope.ts";
 import { messageLabel } from "../../event/race.ts";
-import { completedStep, confirmedStep, openedStep } from "../../event/record.ts";
+import { openedStep } from "../../event/record.ts";
 import { callSiteOf, membersOf } from "../../event/session.ts";
 import type { Session } from "../../event/session.ts";
 import { getOrMake } from "../../get-or-make.ts";
+import { scriptFacts } from "../../interpreter/script-facts.ts";
 import type { Ledger } from "../../ledger/ledger.ts";
 import { recentSessions } from "../../ledger/live.ts";
+import { causalRecords } from "../../ledger/role-records.ts";
+import type { RoleRecords } from "../../ledger/role-records.ts";
 import { calledScripts } from "../../monitor/local-types.ts";
 import { sessionOn } from "../journal/erase.ts";
 import type { SharedChoices } from "../role/choices.ts";
@@ -33,6 +35,7 @@ export function courseOf(env: Reader, returned?: string): Course {
 
 export class Course {
   readonly env: Reader;
+  readonly records: RoleRecords;
   /** The messages and calls that a role has waited for before its script returned. */
   readonly over: ReadonlySet<string>;
   /** The number of events. */
@@ -45,6 +48,7 @@ export class Course {
   constructor(env: Reader, choices: SharedChoices | undefined, returned?: string) {
     const { ledger, session, scripts, past } = env;
     this.env = env;
+    this.records = causalRecords(env);
     this.#choices = choices;
     const events = ledger.events({ session: session.id });
     this.size = events.length;
@@ -59,25 +63,17 @@ export class Course {
     }
     const hasReturned = ({ role }: Script): boolean => {
       const device = session.participants[role];
-      return typeof device === "string" && (role === returned || this.hasReturned(role, device));
+      return (
+        typeof device === "string" &&
+        (role === returned || this.records.endOf(role, device).hasReturned)
+      );
     };
     const nodes = Object.values(scripts)
       .filter(hasReturned)
-      .flatMap(({ steps }) => allNodes(steps));
+      .flatMap((script) => scriptFacts(script).nodes);
     this.over = new Set(
       nodes.flatMap((node) => ("from" in node || "script" in node ? node.label : [])),
     );
-  }
-
-  hasReturned(role: string, device: string): boolean {
-    return (
-      this.hasRecord(confirmedStep(role), device) || this.hasRecord(completedStep(role), device)
-    );
-  }
-
-  hasRecord(record: string, device: string): boolean {
-    const events = this.#events.get(labelOf(record))?.get(0) ?? [];
-    return events.some(({ step, author }) => step === record && author === device);
   }
 
   /** The events of one iteration of a step, by any member of the role. */
@@ -126,15 +122,10 @@ export class Course {
 
   /** Outside a loop, a message that only one branch has shows that branch. */
   #shownBy({ role, steps }: Script, choice: string): readonly string[] {
-    const nodes = allNodes(steps);
-    const looped = nodes.flatMap((node) =>
-      node.instruction === "Loop" ? allNodes(node.steps) : [],
-    );
+    const { nodes, looped, writes } = scriptFacts({ steps });
     const node = nodes.find(({ label }) => label === choice);
     if (node?.instruction !== "Branch" || looped.some(({ label }) => label === choice)) return [];
-    const sent = nodes
-      .filter(isEventWrite)
-      .filter(({ label }) => this.messages(role, label, 0).length > 0);
+    const sent = writes.filter(({ label }) => this.messages(role, label, 0).length > 0);
     const unique = sent.filter(
       ({ label }) => sent.filter((each) => each.label === label).length === 1,
     );

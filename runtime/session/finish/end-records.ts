@@ -1,20 +1,15 @@
-/** Reads a session's abort and completion records, and decides what they mean for one role. */
+/** Decides what a session's aborts mean for one running role. */
 import { ProtocolError } from "../../../dsl/errors.ts";
 import type { ErrorPlace } from "../../../dsl/errors.ts";
 import type { SignedEvent } from "../../event/envelope.ts";
-import {
-  SessionCompleted,
-  abortedStep,
-  completedStep,
-  confirmedStep,
-  recordStep,
-} from "../../event/record.ts";
+import { SessionCompleted, abortedStep, recordStep } from "../../event/record.ts";
 import { isUnknownVersionRecord } from "../../event/unknown-version.ts";
+import { ownEnd, recordsIn } from "../../ledger/role-records.ts";
 import { startAgain } from "../../wait/aborts.ts";
 import type { Aborts } from "../../wait/aborts.ts";
+import { isOptionalRole } from "../role/required-roles.ts";
 import type { RoleEnv } from "../role/role-env.ts";
 import { abortCauseOf } from "./abort-record.ts";
-import type { Confirmation } from "./confirmation.ts";
 import { endsWithSteps, isLateCancellation } from "./served.ts";
 
 export class EndRecords {
@@ -82,10 +77,13 @@ export class EndRecords {
    * The aborts, decided only if a required peer has ended the session. A device that joins late then fails too, even if
    * it has every event that it needs. This role's own abort does not count.
    */
-  finalAborts(confirmation: Pick<Confirmation, "isOptional">): Aborts {
+  finalAborts(): Aborts {
     const isEnd = (event: SignedEvent): boolean =>
-      this.#isDecisive(event) && !this.#isOwn(event) && !confirmation.isOptional(roleOf(event));
-    return { ...this.aborts(), decided: this.#validAborts().some(isEnd) && !this.isCompleted() };
+      this.#isDecisive(event) && !this.#isOwn(event) && !isOptionalRole(this.#env, roleOf(event));
+    return {
+      ...this.aborts(),
+      decided: this.#validAborts().some(isEnd) && !ownEnd(this.#env).isCompleted,
+    };
   }
 
   /**
@@ -99,7 +97,7 @@ export class EndRecords {
         (this.#isOwn(event) || (this.#isDecisive(event) && stops(event))) &&
         (this.#counts(event) || monitor.judge(event).status === "waiting"),
     );
-    if (end === undefined || this.isCompleted()) return undefined;
+    if (end === undefined || ownEnd(this.#env).isCompleted) return undefined;
     const aborts = this.aborts();
     if (aborts.decided) return aborts;
     return { by: [end.author], left: [], decided: true, cause: abortCauseOf(end) };
@@ -139,25 +137,16 @@ export class EndRecords {
     return this.#env.session.participants[roleOf(event)] === event.author;
   }
 
-  /** Whether this device has written the completion of this role. */
-  isCompleted(): boolean {
-    return this.#hasWritten(completedStep(this.#env.script.role));
-  }
-
-  /** Whether an earlier run of this role has written its confirmation, completion or abort. */
-  hasConfirmedOrEnded(): boolean {
-    const { role } = this.#env.script;
-    return [confirmedStep, completedStep, abortedStep].some((step) => this.#hasWritten(step(role)));
-  }
-
   /**
    * No new event may follow a role's completion or abort.
    *
    * @throws ProtocolError `Aborted` if the role has ended and the slot is empty
    */
   requireOpen(step: string, iteration: number, where: ErrorPlace): void {
-    const isOver = this.isCompleted() || this.#hasWritten(abortedStep(this.#env.script.role));
-    if (!isOver || this.#hasWritten(step, iteration)) return;
+    if (!ownEnd(this.#env).hasEnded) return;
+    const { ledger, session, device } = this.#env;
+    if (ledger.events({ session: session.id, step, iteration, authors: [device.id] }).length > 0)
+      return;
     throw new ProtocolError({
       code: "Aborted",
       reason: "Failed",
@@ -167,16 +156,9 @@ export class EndRecords {
     });
   }
 
-  /** Whether this device has written an event in the slot. */
-  #hasWritten(step: string, iteration = 0): boolean {
-    const { ledger, session, device } = this.#env;
-    const slot = { session: session.id, step, iteration, authors: [device.id] };
-    return ledger.events(slot).length > 0;
-  }
-
   /**
-   * A completion overrides an abort of the same role and device, whichever came first. An abort counts only once its
-   * past is complete: this device's next event must be able to name it, so that peers can see why it acted.
+   * An abort counts once its past is complete, so that this device's next event can name it and peers can see why it acted.
+   * Only a completion that the monitor accepts overrides it.
    */
   #counts(abort: SignedEvent): boolean {
     const { ledger, session, monitor, past } = this.#env;
@@ -186,11 +168,10 @@ export class EndRecords {
       return false;
     };
     if (!isKnown(abort)) return false;
-    const done = completedStep(roleOf(abort));
-    const slot = { session: session.id, step: done, iteration: 0, authors: [abort.author] };
-    return !ledger
-      .events(slot)
-      .some((event) => isKnown(event) && monitor.judge(event).status === "conforms");
+    const valid = recordsIn(ledger, session.id, (versions) =>
+      versions.find((event) => isKnown(event) && monitor.judge(event).status === "conforms"),
+    );
+    return !valid.endOf(roleOf(abort), abort.author).isCompleted;
   }
 }
 

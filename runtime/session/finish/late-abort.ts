@@ -2,10 +2,10 @@
 import type { ProtocolError } from "../../../dsl/errors.ts";
 import type { Script } from "../../../dsl/projection/script.ts";
 import { abortedStep } from "../../event/record.ts";
+import { recordsIn } from "../../ledger/role-records.ts";
 import { hasUndoSteps } from "../../monitor/local-types.ts";
 import { takesActions } from "../actions/empty-message.ts";
 import { concealed } from "../actions/own-error.ts";
-import { hasEnded } from "../journal/secret.ts";
 import { isBetweenParties, isSealed } from "../sealing/offers.ts";
 import { writeRecordAlone } from "../send/write.ts";
 import { abortRecord } from "./abort-record.ts";
@@ -24,7 +24,7 @@ export function writeLateAbort(
   error: ProtocolError,
 ): void {
   const [{ session, device, ledger }, { role }] = [participant, script];
-  if (hasEnded({ ledger, device: device.id }, session.id, role)) return;
+  if (recordsIn(ledger, session.id).endOf(role, device.id).hasEnded) return;
   const place = { protocol: session.protocol, role, device: device.id };
   const shown = isBetweenParties(ledger) || isSealed([script]) ? concealed(error) : error;
   const payload = abortRecord(shown, [], mayUndo(script));

@@ -10,14 +10,15 @@
  */
 import { ProtocolError } from "../../../dsl/errors.ts";
 import type { ErrorPlace } from "../../../dsl/errors.ts";
-import { allNodes, isEventWait } from "../../../dsl/projection/script.ts";
 import { detached } from "../../event/detached.ts";
 import { equalBytes, labelled, toHex } from "../../crypto/hash.ts";
 import type { SignedEvent } from "../../event/envelope.ts";
 import { saidIn } from "../../event/group-signed.ts";
-import { abortedStep, completedStep, confirmedStep, openedStep } from "../../event/record.ts";
+import { confirmedStep, openedStep } from "../../event/record.ts";
 import type { Commitment } from "../../event/record.ts";
 import { membersOf } from "../../event/session.ts";
+import { scriptFacts } from "../../interpreter/script-facts.ts";
+import { causalRecords } from "../../ledger/role-records.ts";
 import { settled } from "../../task.ts";
 import type { Task } from "../../task.ts";
 import { canonicalText, sameValue } from "../../value/canonical.ts";
@@ -27,12 +28,12 @@ import { secretsIn } from "../../value/secret.ts";
 import { fromWire } from "../../value/wire.ts";
 import { computeAlike } from "../../wait/aborts.ts";
 import type { Notices } from "../observe/notices.ts";
+import { isRequiredToAgree } from "../role/required-roles.ts";
 import { placeOf } from "../role/role-env.ts";
 import type { RoleEnv } from "../role/role-env.ts";
 import { committedHashes, writeComputed } from "../send/computed-record.ts";
 import type { EventWriter } from "../send/write.ts";
 import { commitmentTo, committedHash, toAllOthers } from "./commitment.ts";
-import type { Confirmation } from "./confirmation.ts";
 
 /** Epochs that a role waits for commitments. A peer that finishes later makes the comparison itself. */
 export const COMPARE_WITHIN = 10;
@@ -41,7 +42,6 @@ export const COMPARE_WITHIN = 10;
 const MAX_LINE = 128;
 
 interface ResultCheckHooks {
-  readonly confirmation: Pick<Confirmation, "isOptional">;
   readonly notices: Pick<Notices, "blamed">;
 }
 
@@ -162,7 +162,7 @@ export class ResultCheck {
     if (commitment.sealed !== undefined && Object.keys(commitment.sealed).length === 0)
       return commitment;
     this.#peers = Object.keys(session.participants).flatMap((role) => {
-      const isRequired = this.#isRequired(role);
+      const isRequired = isRequiredToAgree(this.#env, role);
       return membersOf(session.participants, role)
         .filter((device) => device !== self.id || role !== script.role)
         .map((device): Peer => ({ device, role, isRequired, status: "pending" }));
@@ -181,7 +181,10 @@ export class ResultCheck {
     const pending = this.#with("pending");
     if (pending.length === 0 || this.#with("differs").some(({ isRequired }) => isRequired))
       return [];
-    if (this.#isRequired(this.#env.script.role) || this.#peers.some(({ isRequired }) => isRequired))
+    if (
+      isRequiredToAgree(this.#env, this.#env.script.role) ||
+      this.#peers.some(({ isRequired }) => isRequired)
+    )
       return devicesOf(pending.filter(({ isRequired }) => isRequired));
     const hasMajority = 2 * (this.#with("same").length + 1) > this.#peers.length + 1;
     return hasMajority ? [] : devicesOf(pending).filter((device) => this.#hasTakenPart(device));
@@ -192,7 +195,7 @@ export class ResultCheck {
     const [same, differing] = [this.#with("same"), this.#with("differs")];
     if (differing.length === 0) return undefined;
     const isBacked =
-      this.#isRequired(this.#env.script.role) ||
+      isRequiredToAgree(this.#env, this.#env.script.role) ||
       same.some(({ isRequired }) => isRequired) ||
       same.length + 1 > differing.length;
     if (isBacked && !differing.some(({ isRequired }) => isRequired)) return undefined;
@@ -200,15 +203,12 @@ export class ResultCheck {
   }
 
   *#statusOf({ device, role }: Peer): Task<Peer["status"]> {
-    const { ledger, session, past, monitor } = this.#env;
+    const { monitor } = this.#env;
     // Only with its causal past, which shows whether an equivocation caused the difference.
-    const record = (step: string): SignedEvent | undefined =>
-      ledger
-        .events({ session: session.id, step, iteration: 0, authors: [device] })
-        .find((event) => past.isComplete(event));
-    const confirmed = record(confirmedStep(role));
-    const end = confirmed ?? record(completedStep(role));
-    if (end === undefined) return record(abortedStep(role)) === undefined ? "pending" : "unknown";
+    const records = causalRecords(this.#env).endOf(role, device);
+    const confirmed = records.confirmation;
+    const end = confirmed ?? records.completion;
+    if (end === undefined) return records.abort === undefined ? "pending" : "unknown";
     // A record that breaks the protocol is evidence against its author, not against this result.
     if ("violation" in monitor.judge(end)) return "unknown";
     const slot = { step: confirmedStep(role), iteration: 0 };
@@ -231,15 +231,6 @@ export class ResultCheck {
     return this.#peers.filter((peer) => peer.status === status && !blamed.has(peer.device));
   }
 
-  /** Whether each device of the role could end the session anyway, by aborting or by staying silent. */
-  #isRequired(role: string): boolean {
-    const { session, scripts } = this.#env;
-    if (this.#hooks.confirmation.isOptional(role)) return false;
-    if (typeof session.participants[role] === "string") return true;
-    const nodes = Object.values(scripts).flatMap(({ steps }) => allNodes(steps));
-    return nodes.some((node) => isEventWait(node) && node.from === role);
-  }
-
   #hasTakenPart(device: string): boolean {
     const { ledger, session } = this.#env;
     const events = ledger.events({ session: session.id, authors: [device] });
@@ -250,7 +241,7 @@ export class ResultCheck {
   #isOnLedger(result: unknown, label: string | undefined): boolean {
     const { ledger, session, script } = this.#env;
     if (label === undefined) return true;
-    const nodes = allNodes(script.steps).filter((node) => node.label === label);
+    const nodes = scriptFacts(script).nodes.filter((node) => node.label === label);
     if (nodes.some(({ instruction }) => instruction === "RunSubProtocol")) return true;
     const hasPayload = (event: SignedEvent | undefined, value: unknown): boolean =>
       event !== undefined && sameValue(fromWire(saidIn(event.payload)), value);

@@ -4,9 +4,11 @@
  */
 import { ProtocolError } from "../../../dsl/errors.ts";
 import type { SignedEvent } from "../../event/envelope.ts";
-import { abortedStep, completedStep, confirmedStep, readRecord } from "../../event/record.ts";
+import { readRecord } from "../../event/record.ts";
 import { membersOf, rolesPlayedBy } from "../../event/session.ts";
 import type { Ledger } from "../../ledger/ledger.ts";
+import { recordsIn } from "../../ledger/role-records.ts";
+import type { RoleEnd } from "../../ledger/role-records.ts";
 import type { AbortCause } from "../../wait/aborts.ts";
 import { sessionOn } from "../journal/erase.ts";
 import type { Hosting } from "../journal/hosting.ts";
@@ -44,10 +46,10 @@ export function serverState({ hosting: { rule } }: Served): "stopped" | "unknown
 /** The recorded end of the server's roles: their completion, or the error of its clients. A server without a role counts as completed. */
 export function serverEnd(env: Served): "completed" | ProtocolError | undefined {
   const roles = rolesPlayedBy(env.session.participants, env.hosting.rule.server ?? "");
-  const open = roles.filter((role) => serverRecords(env, completedStep(role)).length === 0);
+  const open = roles.map((role) => endOnServer(env, role)).filter((end) => !end.isCompleted);
   if (open.length === 0) return "completed";
   const causes = open
-    .flatMap((role) => serverRecords(env, abortedStep(role)))
+    .flatMap(({ abort }) => abort ?? [])
     .flatMap((abort) => abortCauseOf(abort) ?? []);
   const cause = causes.find(({ reason }) => reason === "OutcomeUnknown") ?? causes[0];
   return cause && serverFailure(cause);
@@ -92,9 +94,12 @@ export function isLateCancellation(env: RoleEnv, abort: SignedEvent): boolean {
   const { device, hosting, past } = env;
   if ([device.id, hosting.rule.server].includes(abort.author)) return false;
   if (!["Cancelled", "Disconnected"].includes(abortCauseOf(abort)?.reason ?? "")) return false;
-  const hasReturnedBefore = (role: string): boolean =>
-    serverRecords(env, completedStep(role)).length > 0 ||
-    serverRecords(env, confirmedStep(role)).some(({ hash }) => !past.isBefore(abort.hash, hash));
+  const hasReturnedBefore = (role: string): boolean => {
+    const { isCompleted, confirmation } = endOnServer(env, role);
+    return (
+      isCompleted || (confirmation !== undefined && !past.isBefore(abort.hash, confirmation.hash))
+    );
+  };
   return serverRoles(env).every(hasReturnedBefore) && areStepsOver(env);
 }
 
@@ -138,11 +143,11 @@ export function awaitsCommitment(env: Served, party: string): boolean {
   const { rule } = env.hosting;
   if (rule.decider === "server" && rule.isOffline?.(party) === true) return false;
   const hasCompared = serverRoles(env).some(
-    (role) => serverRecords(env, confirmedStep(role)).length > 0,
+    (role) => endOnServer(env, role).confirmation !== undefined,
   );
   return !hasCompared || serverEnd(env) !== "completed";
 }
 
-function serverRecords({ ledger, session, hosting }: Served, step: string): readonly SignedEvent[] {
-  return ledger.events({ session: session.id, step, authors: [hosting.rule.server ?? ""] });
+function endOnServer({ ledger, session, hosting }: Served, role: string): RoleEnd {
+  return recordsIn(ledger, session.id).endOf(role, hosting.rule.server ?? "");
 }

@@ -1,13 +1,15 @@
 /** The roles that one host plays in a session have one outcome: none saves or completes while another can still fail. */
 import { ProtocolError } from "../../../dsl/errors.ts";
+import { causalRecords } from "../../ledger/role-records.ts";
 import type { Task } from "../../task.ts";
 import { Notifier } from "../../time/notifier.ts";
 import { abortWatch } from "../../wait/aborts.ts";
 import { waitFor } from "../../wait/watch.ts";
+import { isDispensableRole, isOptionalRole, requiredRoles } from "../role/required-roles.ts";
 import type { RoleAbort } from "./abort.ts";
 import { isServer, isServerAlone } from "./served.ts";
 import type { Role } from "./standing.ts";
-import { abortOf, requiredRoles, standingOf } from "./standing.ts";
+import { abortOf } from "./standing.ts";
 
 /** `returned` roles may still wait for their peers, and `following` ones only for a required role to complete. An error is that of a role that has stopped. */
 type Stage = "running" | "returned" | "following" | "ready" | { readonly error: unknown };
@@ -59,7 +61,7 @@ export function* awaitSiblings(
   label: string,
   confirm: () => void,
 ): Task<ProtocolError | undefined> {
-  const { env, abort, confirmation } = role;
+  const { env, abort } = role;
   const {
     session: { participants },
     device,
@@ -70,17 +72,17 @@ export function* awaitSiblings(
     (name) =>
       name !== script.role &&
       participants[name] === device.id &&
-      (isServer(env) || !confirmation.isDispensable(name)),
+      (isServer(env) || !isDispensableRole(env, name)),
   );
   // Built-in protocols and earlier formats rely on the early completion of their roles.
   if (others.length === 0 || !env.rules.comparesResults) return undefined;
   const stateOf = (name: string): ProtocolError | boolean => {
     const stage = siblings.stageOf(name);
-    const { abort: record, completion } = standingOf(env, name, device.id);
+    const { abort: record, completion } = causalRecords(env).endOf(name, device.id);
     if (record !== undefined) return abortOf(env, label, record);
     if (typeof stage === "object") throw stage.error;
     // An optional role may in turn wait for this one's completion.
-    const isFollowing = stage === "following" && requiredRoles(role).includes(script.role);
+    const isFollowing = stage === "following" && requiredRoles(role.env).includes(script.role);
     return completion !== undefined || stage === "ready" || isFollowing;
   };
   const check = (): ProtocolError | true | undefined => {
@@ -92,7 +94,7 @@ export function* awaitSiblings(
     );
   };
   // A role with an optional message learns from the record that nobody waits for it.
-  const isRead = !isServerAlone(env) || others.some((name) => confirmation.isOptional(name));
+  const isRead = !isServerAlone(env) || others.some((name) => isOptionalRole(env, name));
   if (isRead && check() === undefined) confirm();
   const end = yield* waitFor({
     ...abortWatch(abort.waitAt(label)),

@@ -1,18 +1,19 @@
 /** How far each role of a session has come, as the ledger shows it. */
 import type { ProtocolError } from "../../../dsl/errors.ts";
 import type { Script, ScriptNode } from "../../../dsl/projection/script.ts";
-import { allNodes, isEventWait, isEventWrite } from "../../../dsl/projection/script.ts";
+import { isEventWait, isEventWrite } from "../../../dsl/projection/script.ts";
 import { labelOf } from "../../event/addressed.ts";
 import type { SignedEvent } from "../../event/envelope.ts";
 import { messageLabel } from "../../event/race.ts";
-import { abortedStep, completedStep, confirmedStep } from "../../event/record.ts";
 import { membersOf } from "../../event/session.ts";
+import { scriptFacts } from "../../interpreter/script-facts.ts";
+import { causalRecords } from "../../ledger/role-records.ts";
 import { hasStream } from "../../monitor/local-types.ts";
 import { abortedError } from "../../wait/aborts.ts";
+import { isOptionalRole } from "../role/required-roles.ts";
 import type { RoleEnv } from "../role/role-env.ts";
 import { placeOf } from "../role/role-env.ts";
 import { abortCauseOf } from "./abort-record.ts";
-import type { Confirmation } from "./confirmation.ts";
 import { courseOf } from "./course.ts";
 import type { Course, Reader } from "./course.ts";
 import { messagesIn, progressMarks, remainingAfter } from "./remaining.ts";
@@ -24,7 +25,9 @@ export interface Standing {
   readonly device: string;
   readonly role: string;
   readonly abort: SignedEvent | undefined;
+  /** Absent if the role has also aborted. */
   readonly completion: SignedEvent | undefined;
+  readonly hasEnded: boolean;
   /** Its script has returned. */
   readonly hasFinished: boolean;
   /** It has no message or action left. */
@@ -42,14 +45,6 @@ export interface Standing {
 
 export interface Role {
   readonly env: RoleEnv;
-  readonly confirmation: Confirmation;
-}
-
-/** The single-device roles that no step can do without. */
-export function requiredRoles({ env: { session }, confirmation }: Role): readonly string[] {
-  return Object.keys(session.participants).filter(
-    (role) => typeof session.participants[role] === "string" && !confirmation.isOptional(role),
-  );
 }
 
 /** @param script absent if the session can do without the role's steps, so that only its end counts */
@@ -63,12 +58,10 @@ export function standingOf(
 ): Standing {
   const { ledger, session, past } = env;
   const own = { session: session.id, authors: [device] };
-  const record = (step: string): SignedEvent | undefined =>
-    ledger.events({ ...own, step }).find((event) => past.isComplete(event));
-  const abort = record(abortedStep(role));
-  const completion = abort === undefined ? record(completedStep(role)) : undefined;
-  const hasFinished = (completion ?? record(confirmedStep(role))) !== undefined;
-  const known = { device, role, abort, completion, hasFinished };
+  const end = causalRecords(env).endOf(role, device);
+  const { abort, unopposedCompletion: completion, hasEnded } = end;
+  const hasFinished = (completion ?? end.confirmation) !== undefined;
+  const known = { device, role, abort, completion, hasEnded, hasFinished };
   if (script === undefined)
     return {
       ...known,
@@ -79,7 +72,7 @@ export function standingOf(
       lastMessage: undefined,
       hasCalls: false,
     };
-  const writes = allNodes(script.steps).filter(isEventWrite);
+  const { writes, calls } = scriptFacts(script);
   const labels = new Set(messagesIn(script.steps, role));
   const marks = new Set(progressMarks(script.steps, role));
   const progress = ledger
@@ -112,7 +105,6 @@ export function standingOf(
   // More of the course may yet show that the role had nothing left.
   const isCutShort = !isTimeout && (course === undefined || mustAct || isMidway);
   const hasFailed = abort !== undefined && !isThrough && (mustSend || isCutShort);
-  const hasCalls = allNodes(script.steps).some((node) => node.instruction === "RunSubProtocol");
   return {
     ...known,
     isThrough,
@@ -120,7 +112,7 @@ export function standingOf(
     mustSend: !hasFinished && mustSend,
     hasFailed,
     lastMessage: sent.at(-1),
-    hasCalls,
+    hasCalls: calls.length > 0,
   };
 }
 
@@ -144,7 +136,7 @@ export function sendersOf(role: Role, course: Course = courseOf(role.env)): read
       .map((device) => standingOf(env, script.role, device, script, course))
       .filter(({ maySend }) => maySend);
     // Another member may fill a quorum. If none can, its receiver aborts.
-    const isReplaceable = members.length > 1 && role.confirmation.isOptional(script.role);
+    const isReplaceable = members.length > 1 && isOptionalRole(env, script.role);
     return isReplaceable
       ? senders.map((each) => Object.assign(each, { hasFailed: false }))
       : senders;
@@ -167,15 +159,9 @@ export function receivingFamilies(
       );
     };
   return Object.values(scripts).flatMap(({ role, steps }) =>
-    typeof session.participants[role] !== "string" && allNodes(steps).some(isAwaitedBy(role))
+    typeof session.participants[role] !== "string" &&
+    scriptFacts({ steps }).nodes.some(isAwaitedBy(role))
       ? role
       : [],
-  );
-}
-
-/** The roles whose abort ends the session for all others. */
-export function decisiveRoles({ env: { session }, confirmation }: Role): readonly string[] {
-  return Object.keys(session.participants).filter(
-    (role) => typeof session.participants[role] === "string" && !confirmation.isDispensable(role),
   );
 }

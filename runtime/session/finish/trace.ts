@@ -12,12 +12,10 @@ import type {
   ScriptNode,
 } from "../../../dsl/projection/script.ts";
 import { allNodes, isEventWait, isEventWrite } from "../../../dsl/projection/script.ts";
-import { isRaceNode } from "../../../dsl/projection/race-node.ts";
 import { isStep } from "../../../dsl/projection/turns.ts";
 import { UNTIL_CANCELLED } from "../../../dsl/stream.ts";
 import type { SignedEvent } from "../../event/envelope.ts";
 import { blockIn, wonStep } from "../../event/race.ts";
-import { abortedStep } from "../../event/record.ts";
 import { membersOf } from "../../event/session.ts";
 import type { Session } from "../../event/session.ts";
 import { getOrMake } from "../../get-or-make.ts";
@@ -25,9 +23,10 @@ import { amountsOf } from "../../interpreter/amount.ts";
 import { skip, visit } from "../../interpreter/fold.ts";
 import type { Cases, NodeOf } from "../../interpreter/fold.ts";
 import { leading } from "../../interpreter/frames.ts";
+import { protocolFacts } from "../../interpreter/protocol-facts.ts";
+import { scriptFacts } from "../../interpreter/script-facts.ts";
 import { arrivalAt, turnIn } from "../../interpreter/turns.ts";
 import type { Arrival } from "../../interpreter/turns.ts";
-import { isPartial } from "../../interpreter/wait-rule.ts";
 import type { Course } from "./course.ts";
 import {
   ACTING,
@@ -75,11 +74,11 @@ export function trace(
   device: string,
   counted: Counted,
 ): Traced | undefined {
-  if (course.hasReturned(script.role, device)) return { left: NOTHING, hasWritten: true };
+  if (course.records.endOf(script.role, device).hasReturned)
+    return { left: NOTHING, hasWritten: true };
   const tracer = new Tracer(course, script, device, counted);
-  const nodes = allNodes(script.steps);
-  const raced = allNodes<ScriptNode>(nodes.filter(isRaceNode));
-  const writes = nodes.filter(isEventWrite).filter((node) => !raced.includes(node));
+  const facts = scriptFacts(script);
+  const writes = facts.writes.filter((node) => !facts.raced.includes(node));
   const paths = tracer
     .body(script.steps, [START])
     .filter((path) =>
@@ -127,10 +126,7 @@ class Tracer {
     this.#script = script;
     this.#device = device;
     this.#counted = counted;
-    this.#partial = Object.values(course.env.scripts)
-      .flatMap(({ steps }) => allNodes(steps))
-      .filter(isEventWait)
-      .filter(isPartial);
+    this.#partial = protocolFacts(course.env.scripts).partialWaits;
   }
 
   body(body: ScriptBody, from: readonly Path[]): readonly Path[] {
@@ -341,7 +337,7 @@ class Tracer {
   ): Traced & { readonly callee: Course; readonly hasAborted: boolean } {
     const { left = perhaps(SENDING), hasWritten = false } =
       trace(callee, script, device, this.#counted) ?? {};
-    const hasAborted = callee.hasRecord(abortedStep(script.role), device);
+    const hasAborted = callee.records.endOf(script.role, device).abort !== undefined;
     const isNeeded = callee.env.session.participants[script.role] === device;
     return {
       callee,

@@ -7,13 +7,15 @@ import { present } from "../../../dsl/present.ts";
 import { allNodes, bodiesIn } from "../../../dsl/projection/script.ts";
 import type { Script, ScriptBody, ScriptNode } from "../../../dsl/projection/script.ts";
 import { labelOf } from "../../event/addressed.ts";
-import { abortedStep, completedStep, confirmedStep } from "../../event/record.ts";
 import { membersOf } from "../../event/session.ts";
 import { amountsOf } from "../../interpreter/amount.ts";
 import { visit } from "../../interpreter/fold.ts";
 import type { Cases } from "../../interpreter/fold.ts";
 import { reachable } from "../../interpreter/frames.ts";
 import type { Frames } from "../../interpreter/frames.ts";
+import { scriptFacts } from "../../interpreter/script-facts.ts";
+import { recordsIn } from "../../ledger/role-records.ts";
+import type { RoleEnd } from "../../ledger/role-records.ts";
 import type { Task } from "../../task.ts";
 import { abortWatch, vetoError } from "../../wait/aborts.ts";
 import type { Aborts, SessionWait } from "../../wait/aborts.ts";
@@ -29,7 +31,12 @@ export function vetoesAgainst(label: string, level: RoleAbort, family: string): 
   const vetoes = vetoesIn(level, family);
   if (vetoes.left.length === 0) return vetoes;
   const { script, device } = level.env;
-  const isOver = hasPassed({ level, device: device.id, laterSteps: stepsAfter(label, script) });
+  const isOver = hasPassed({
+    level,
+    device: device.id,
+    role: script.role,
+    laterSteps: stepsAfter(label, script),
+  });
   return isOver ? { ...vetoes, left: [] } : vetoes;
 }
 
@@ -115,25 +122,21 @@ function cooldownsIn(level: RoleAbort): readonly Cooldown[] {
   const { script, scripts, session } = level.env;
   if (typeof session.participants[script.role] === "string") return [];
   return Object.values(scripts).flatMap(({ role, steps }) =>
-    allNodes(steps).flatMap((node) => {
+    scriptFacts({ steps }).nodes.flatMap((node) => {
       if (node.instruction !== "WaitEpochs" || node.vetoedBy !== script.role) return [];
       if (contains(script.steps, node.label)) return [];
-      const laterSteps = stepsAfter(node.label, { role, steps });
+      const laterSteps = stepsAfter(node.label, { steps });
       const sleepers = membersOf(session.participants, role);
       return sleepers.map((device) => ({ level, node, device, role, laterSteps }));
     }),
   );
 }
 
-function stepsAfter(
-  label: string,
-  { role, steps }: Pick<Script, "role" | "steps">,
-): ReadonlySet<string> {
-  const earlier = new Set(writesBefore(label, steps));
-  const later = allNodes(steps).flatMap((each) =>
-    each.instruction === "WriteToLedger" && !earlier.has(each.label) ? [each.label] : [],
+function stepsAfter(label: string, script: Pick<Script, "steps">): ReadonlySet<string> {
+  const earlier = new Set(writesBefore(label, script.steps));
+  return new Set(
+    scriptFacts(script).writes.flatMap((write) => (earlier.has(write.label) ? [] : write.label)),
   );
-  return new Set([...later, confirmedStep(role), completedStep(role)]);
 }
 
 /** Labels of the writes that the step `label` can follow, or run in parallel with. */
@@ -179,34 +182,28 @@ function contains(body: ScriptBody, label: string): boolean {
 }
 
 function isPending(cooldown: Cooldown): boolean {
-  return (
-    !hasPassed(cooldown) && ![completedStep, abortedStep].some((end) => hasEnded(cooldown, end))
-  );
+  return !hasPassed(cooldown) && !sleeperEnd(cooldown).hasEnded;
 }
 
-function hasPassed({ level, device, laterSteps }: Omit<Cooldown, "node" | "role">): boolean {
+function hasPassed({ level, device, role, laterSteps }: Omit<Cooldown, "node">): boolean {
   const { ledger, session } = level.env;
+  if (recordsIn(ledger, session.id).endOf(role, device).hasReturned) return true;
   return ledger
     .events({ session: session.id, authors: [device] })
     .some(({ step }) => laterSteps.has(step) || laterSteps.has(labelOf(step)));
 }
 
-/** Whether the sleeper wrote this end record in the root session. */
-function hasEnded(
-  { level, device, role }: Pick<Cooldown, "level" | "device" | "role">,
-  endStep: (role: string) => string,
-): boolean {
+/** The sleeper's records in the root session. */
+function sleeperEnd({ level, device, role }: Pick<Cooldown, "level" | "device" | "role">): RoleEnd {
   const { ledger, session, call } = level.env;
-  const { caller } = level;
-  if (caller !== undefined) {
-    return hasEnded({ level: caller, device, role: call?.roles[role] ?? role }, endStep);
-  }
-  return ledger.events({ session: session.id, step: endStep(role), authors: [device] }).length > 0;
+  return level.caller === undefined
+    ? recordsIn(ledger, session.id).endOf(role, device)
+    : sleeperEnd({ level: level.caller, device, role: call?.roles[role] ?? role });
 }
 
 /** The sleeper decides whether vetoes came in time, so they count here only once it has aborted. */
 function vetoOf(cooldown: Cooldown, wait: SessionWait): ProtocolError | undefined {
-  if (hasPassed(cooldown) || !hasEnded(cooldown, abortedStep)) return undefined;
+  if (hasPassed(cooldown) || sleeperEnd(cooldown).abort === undefined) return undefined;
   const { level, node } = cooldown;
   const { session, script } = level.env;
   const { atLeast } = { atLeast: 1, ...amountsOf(node, session, 0) };

@@ -2,11 +2,11 @@
 import { event } from "../../../dsl/event.ts";
 import { abortedStep } from "../../event/record.ts";
 import { rolesPlayedBy } from "../../event/session.ts";
+import { recordsIn } from "../../ledger/role-records.ts";
 import { abortPayload } from "../../schema.ts";
 import { abortedError } from "../../wait/aborts.ts";
 import { abortCauseOf, abortRecord } from "../finish/abort-record.ts";
 import { sessionOn } from "../journal/erase.ts";
-import { hasEnded } from "../journal/secret.ts";
 import { writeRecordAlone } from "../send/write.ts";
 import type { Participant } from "../send/write.ts";
 
@@ -20,7 +20,7 @@ export function acknowledgeAbort(participant: Omit<Participant, "session">, id: 
   if (asking === undefined || session === undefined) return;
   const aborts = { by: [], left: [], decided: true, cause: abortCauseOf(asking) };
   for (const role of rolesPlayedBy(session.participants, device.id))
-    if (!hasEnded({ ledger, device: device.id }, id, role))
+    if (!recordsIn(ledger, id).endOf(role, device.id).hasEnded)
       writeRecordAlone(
         { ...participant, session },
         {

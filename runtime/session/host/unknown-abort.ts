@@ -5,9 +5,9 @@ import type { Script } from "../../../dsl/projection/script.ts";
 import { abortedStep } from "../../event/record.ts";
 import { rolesPlayedBy } from "../../event/session.ts";
 import { UNKNOWN_VERSION } from "../../event/unknown-version.ts";
+import { recordsIn } from "../../ledger/role-records.ts";
 import { abortPayload } from "../../schema.ts";
 import { abortRecord } from "../finish/abort-record.ts";
-import { hasEnded } from "../journal/secret.ts";
 import { writeRecordAlone } from "../send/write.ts";
 import type { Participant } from "../send/write.ts";
 
@@ -23,7 +23,7 @@ export function abortUnknownVersion(
   const what = reason === undefined ? UNKNOWN_VERSION : `${UNKNOWN_VERSION}: ${reason}`;
   const refusal = new ProtocolError({ code: "Outdated", reason: "Declined", what, todo: "" });
   const roles = rolesPlayedBy(session.participants, device.id).filter(
-    (role) => !hasEnded({ ledger, device: device.id }, session.id, role),
+    (role) => !recordsIn(ledger, session.id).endOf(role, device.id).hasEnded,
   );
   for (const role of roles)
     writeRecordAlone(participant, {

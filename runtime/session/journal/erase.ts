@@ -2,11 +2,12 @@
 import { ProtocolError } from "../../../dsl/errors.ts";
 import type { SessionState } from "../../account/sessions.ts";
 import type { Device } from "../../event/device.ts";
-import { completedStep, openedStep, readRecord } from "../../event/record.ts";
+import { openedStep, readRecord } from "../../event/record.ts";
 import { rolesPlayedBy } from "../../event/session.ts";
 import type { Session } from "../../event/session.ts";
 import type { Ledger } from "../../ledger/ledger.ts";
 import { recentSessions } from "../../ledger/live.ts";
+import { recordsIn } from "../../ledger/role-records.ts";
 import { drive, settled } from "../../task.ts";
 import type { Task } from "../../task.ts";
 import { waitUntil } from "../../time/wait-until.ts";
@@ -15,7 +16,7 @@ import type { TrackedRole } from "./effects.ts";
 import type { Finality } from "./finality.ts";
 import { Journal, isStored } from "./journal.ts";
 import { RoleEffects } from "./role-effects.ts";
-import { crashCountName, hasEnded, roleSecretName } from "./secret.ts";
+import { crashCountName, roleSecretName } from "./secret.ts";
 
 export interface Eraser {
   readonly device: Device;
@@ -70,7 +71,7 @@ export function isOverFor(
 ): boolean {
   if (status === "Aborted" || status === "TimedOut") return true;
   const roles = rolesPlayedBy(participants, device.id);
-  return roles.every((role) => hasEnded({ ledger, device: device.id }, id, role));
+  return roles.every((role) => recordsIn(ledger, id).endOf(role, device.id).hasEnded);
 }
 
 /** Also true if a journal cannot be read. */
@@ -106,8 +107,7 @@ function reportJournal(
   const session = sessionOn(ledger, id);
   if (session === undefined) return;
   const left = new RoleEffects(effects, { session, role, journal, off });
-  const completion = { session: id, step: completedStep(role), authors: [device.id] };
-  const isCompleted = ledger.events(completion).length > 0;
+  const { isCompleted } = recordsIn(ledger, id).endOf(role, device.id);
   if (isCompleted) left.assumeUsed();
   left.finality = finalityOf?.(left);
   left.dropCommitted();

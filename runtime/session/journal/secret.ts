@@ -4,7 +4,6 @@
  */
 import { ProtocolError } from "../../../dsl/errors.ts";
 import { present } from "../../../dsl/present.ts";
-import { allNodes } from "../../../dsl/projection/script.ts";
 import type { Script } from "../../../dsl/projection/script.ts";
 import { isOver } from "../../account/sessions.ts";
 import { deriveEntropy } from "../../crypto/entropy.ts";
@@ -13,11 +12,13 @@ import { lengthPrefixed, sha256Hex } from "../../crypto/hash.ts";
 import { labelOf } from "../../event/addressed.ts";
 import type { Device } from "../../event/device.ts";
 import { MAX_KEPT_BYTES, memorySecrets } from "../../event/erasable.ts";
-import { abortedStep, completedStep, openedStep } from "../../event/record.ts";
+import { openedStep } from "../../event/record.ts";
 import { rolesPlayedBy } from "../../event/session.ts";
 import type { Session } from "../../event/session.ts";
 import { FORMAT, refuseNewer } from "../../format.ts";
+import { scriptFacts } from "../../interpreter/script-facts.ts";
 import type { Ledger } from "../../ledger/ledger.ts";
+import { ownEnd, recordsIn } from "../../ledger/role-records.ts";
 import { hasStream } from "../../monitor/local-types.ts";
 import {
   anything,
@@ -170,7 +171,7 @@ export function* hasOpenRole(
   const session = ledger.state.session(id);
   const isOpen = session === undefined || !isOver(session);
   for (const role of rolesPlayedBy(participants, device.id)) {
-    if (hasEnded({ ledger, device: device.id }, id, role)) continue;
+    if (recordsIn(ledger, id).endOf(role, device.id).hasEnded) continue;
     if (isOpen || (yield* settled(device.erasable.load(roleSecretName(id, role)))) !== undefined)
       return true;
   }
@@ -183,9 +184,7 @@ export function hasEnded(
   session: string,
   role: string,
 ): boolean {
-  return [completedStep(role), abortedStep(role)].some(
-    (step) => ledger.events({ session, step, iteration: 0, authors: [device] }).length > 0,
-  );
+  return recordsIn(ledger, session).endOf(role, device).hasEnded;
 }
 
 /**
@@ -207,11 +206,8 @@ function lostSecret({ session, script, device }: RoleIdentity): () => never {
 function hasActed({ ledger, device, session, script }: RoleIdentity): boolean {
   const own = ledger.events({ session: session.id, authors: [device.id] });
   if (own.every(({ step }) => step === openedStep)) return false;
-  const written = allNodes(script.steps).flatMap((node) =>
-    node.instruction === "WriteToLedger" ? node.label : [],
-  );
-  const { role } = script;
-  const steps = new Set([...written, completedStep(role), abortedStep(role)]);
+  if (ownEnd({ ledger, device, session, script }).hasEnded) return true;
+  const steps = new Set(scriptFacts(script).writes.map(({ label }) => label));
   return own.some(({ step }) => steps.has(step) || steps.has(labelOf(step)));
 }
 

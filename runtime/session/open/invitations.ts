@@ -11,13 +11,13 @@ import { readOrigin, rolesPlayedBy } from "../../event/session.ts";
 import type { Session } from "../../event/session.ts";
 import type { Ledger } from "../../ledger/ledger.ts";
 import { recentSessions } from "../../ledger/live.ts";
+import { recordsIn } from "../../ledger/role-records.ts";
 import { joinedParams, withParsedParams } from "../../origin/params.ts";
 import { anySignal } from "../../time/signals.ts";
 import { loggable } from "../../value/loggable.ts";
 import type { Backlog } from "../../wait/backlog.ts";
 import type { Settlement } from "../host/settlement.ts";
 import type { RestoredInputs } from "../journal/inputs.ts";
-import { hasEnded } from "../journal/secret.ts";
 import { paramsFault } from "./arguments.ts";
 import { isStillAwaited } from "./late-join.ts";
 import { versionFor } from "./versions.ts";
@@ -244,7 +244,8 @@ export class Invitations<Params, Who extends Participants, Device, Result, Actio
     const roles = rolesPlayedBy(participants, device);
     // A family member may have left a session that continues.
     const undoes = this.#undoes(id) || undefined;
-    if (!undoes && roles.every((role) => hasEnded(this.#options, id, role))) return undefined;
+    if (!undoes && roles.every((role) => recordsIn(ledger, id).endOf(role, device).hasEnded))
+      return undefined;
     for (const event of ledger.events({ session: id, step: openedStep })) {
       const record = readRecord(event);
       if (record.kind !== "opened" || record.origin.kind !== "opened") continue;

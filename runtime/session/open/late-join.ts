@@ -5,9 +5,9 @@ import { rulesFor } from "../../compat/rules.ts";
 import { membersOf, rolesPlayedBy } from "../../event/session.ts";
 import type { Session } from "../../event/session.ts";
 import type { Ledger } from "../../ledger/ledger.ts";
+import { recordsIn } from "../../ledger/role-records.ts";
 import { nodesWithin } from "../../monitor/local-types.ts";
 import type { ScriptsByRole } from "../../monitor/local-types.ts";
-import { hasEnded } from "../journal/secret.ts";
 
 /** Whether an unfinished device waits for a step of this one that no single-device role waited for. */
 export function isStillAwaited(
@@ -28,7 +28,7 @@ export function isStillAwaited(
       .map(({ label }) => label);
   const unfinished = roles.filter((role) =>
     membersOf(participants, role).some(
-      (other) => other !== device && !hasEnded({ ledger, device: other }, id, role),
+      (other) => other !== device && !recordsIn(ledger, id).endOf(role, other).hasEnded,
     ),
   );
   const [settled, awaited] = [labels(singles, isEventWait), labels(unfinished, isEventWait)];

@@ -1,7 +1,7 @@
 /** Cuts the actions that serve several versions of a contract down to those of one. */
 import { isPassed } from "../../../dsl/contract.ts";
-import { allNodes } from "../../../dsl/projection/script.ts";
 import type { Script } from "../../../dsl/projection/script.ts";
+import { scriptFacts } from "../../interpreter/script-facts.ts";
 import type { ScriptsByRole } from "../../monitor/local-types.ts";
 import { isAsk } from "../actions/asking.ts";
 import { takesOptionalAction } from "../actions/empty-message.ts";
@@ -42,7 +42,7 @@ function entriesOf(
   // The script's labels find the methods of a class.
   const labels = new Set([
     ...Object.keys(entries),
-    ...allNodes(script.steps).map(({ label = "" }) => label),
+    ...scriptFacts(script).nodes.map(({ label = "" }) => label),
   ]);
   const entryAt = (label: string): unknown => {
     const entry = fieldOf(entries, label);
@@ -77,7 +77,7 @@ function entriesOf(
 }
 
 function nodesAt(scripts: readonly Script[], label: string) {
-  return scripts.flatMap(({ steps }) => allNodes(steps)).filter((node) => node.label === label);
+  return scripts.flatMap((each) => scriptFacts(each).nodes).filter((node) => node.label === label);
 }
 
 function calleesAt(scripts: readonly Script[], label: string): readonly Script[] {

@@ -3,13 +3,13 @@
  * everyone, the results of calls, and payloads and params that a schema transformed. Another device may hold others, for
  * example in another time zone.
  */
-import { allNodes } from "../../../dsl/projection/script.ts";
 import type { Script, ScriptNode } from "../../../dsl/projection/script.ts";
 import { labelled, toHex } from "../../crypto/hash.ts";
 import { TEXT_DIGITS } from "../../event/computed.ts";
 import { readOrigin } from "../../event/session.ts";
 import type { Session } from "../../event/session.ts";
 import type { Facts, Knowledge } from "../../interpreter/instruction.ts";
+import { scriptFacts } from "../../interpreter/script-facts.ts";
 import type { Describer, Description } from "../../value/exact.ts";
 import { isCopyOf } from "../../value/plain.ts";
 import { fromWire } from "../../value/wire.ts";
@@ -43,7 +43,7 @@ export class ComputedValues {
   constructor(script: Script, session: Session, describer: Describer) {
     this.describer = describer;
     this.#session = session;
-    this.#nodes = allNodes(script.steps);
+    this.#nodes = scriptFacts(script).nodes;
     for (const node of this.#nodes) {
       const isShared = node.instruction === "Compute" && node.given !== undefined;
       if (isShared || node.instruction === "RunSubProtocol") this.labels.add(node.label);
@@ -96,5 +96,7 @@ export class ComputedValues {
 
 /** The steps of a script that have this label. */
 export function nodesOf(script: Script | undefined, label: string): readonly ScriptNode[] {
-  return allNodes(script?.steps ?? []).filter((node) => node.label === label);
+  return script === undefined
+    ? []
+    : scriptFacts(script).nodes.filter((node) => node.label === label);
 }

@@ -1,8 +1,8 @@
 /** Who decides whether an optional message, or a contribution to a quorum, counts. */
-import { allNodes } from "../../../dsl/projection/script.ts";
 import type { ScriptNode } from "../../../dsl/projection/script.ts";
 import { membersOf } from "../../event/session.ts";
 import { getOrMake } from "../../get-or-make.ts";
+import { scriptFacts } from "../../interpreter/script-facts.ts";
 import type { RoleEnv } from "./role-env.ts";
 
 export interface Receiver {
@@ -29,7 +29,7 @@ function findReceivers(
 ): Receivers {
   if (!Object.keys(participants).every((role) => role in scripts)) return undefined;
   const nodes = Object.values(scripts).flatMap(({ role, steps }) =>
-    allNodes(steps).map((node) => ({ role, node })),
+    scriptFacts({ steps }).nodes.map((node) => ({ role, node })),
   );
   // A `check` can find the message at any later time.
   if (nodes.some(({ node }) => "of" in node && node.of === label)) return undefined;

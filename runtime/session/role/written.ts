@@ -1,12 +1,12 @@
 /** What this device has already written in a session. A role that resumes must stay consistent with it. */
 import { labelOf } from "../../event/addressed.ts";
 import type { SignedEvent } from "../../event/envelope.ts";
-import { completedStep, confirmedStep } from "../../event/record.ts";
 import type { Session } from "../../event/session.ts";
 import { getOrMake } from "../../get-or-make.ts";
 import type { FirstEvent, OpenStep } from "../../interpreter/instruction.ts";
 import type { Ledger } from "../../ledger/ledger.ts";
 import { recentEvents } from "../../ledger/live.ts";
+import { ownEnd } from "../../ledger/role-records.ts";
 import type { TimeSource } from "../../time/time-source.ts";
 import type { RoleEnv } from "./role-env.ts";
 
@@ -70,9 +70,8 @@ export function contributionState(
   };
   if (ledger.events(slot).length > 0) return "written";
   const latest = latestIterations(ledger, session, device.id);
-  const hasEnded = latest.has(completedStep(script.role)) || latest.has(confirmedStep(script.role));
   const hasLater = open.later.some(({ step, iteration }) => (latest.get(step) ?? -1) >= iteration);
-  return hasEnded || hasLater ? "passed" : "open";
+  return hasLater || ownEnd({ ledger, session, device, script }).hasReturned ? "passed" : "open";
 }
 
 interface Progress {

@@ -1,9 +1,9 @@
 /** The checks that a host makes before it runs a role, for a `ProtocolContext`, which has no host. */
 import { ProtocolError } from "../../../dsl/errors.ts";
-import { completedStep } from "../../event/record.ts";
 import { membersOf } from "../../event/session.ts";
 import { getOrMake } from "../../get-or-make.ts";
 import type { Ledger } from "../../ledger/ledger.ts";
+import { ownEnd } from "../../ledger/role-records.ts";
 import { hasPassedSteps } from "../../monitor/local-types.ts";
 import type { RoleSecret } from "../journal/secret.ts";
 import type { RoleOptions } from "./options.ts";
@@ -55,13 +55,7 @@ export function requirePlayable(options: RoleOptions): void {
 
 /** @throws ProtocolError `InvalidState` if the role has completed, and has no journal left to replay */
 export function requireUnfinished(options: RoleOptions, { isNew }: RoleSecret): void {
-  const { ledger, session, script, device } = options;
-  const completion = {
-    session: session.id,
-    step: completedStep(script.role),
-    authors: [device.id],
-  };
-  if (isNew && ledger.events(completion).length > 0)
+  if (isNew && ownEnd(options).isCompleted)
     throw refusal(options, {
       code: "InvalidState",
       what: "the role has already completed this session",

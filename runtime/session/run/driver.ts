@@ -10,6 +10,7 @@ import type {
 } from "../../interpreter/instruction.ts";
 import { nodeOf } from "../../interpreter/frames.ts";
 import { isEnding, learnt, proceed, start } from "../../interpreter/interpreter.ts";
+import { ownEnd } from "../../ledger/role-records.ts";
 import { calledScripts, hasStream, hasUndoSteps } from "../../monitor/local-types.ts";
 import { withParsedParams } from "../../origin/params.ts";
 import { sideBySide } from "../../task.ts";
@@ -22,7 +23,7 @@ import { explainTimeout } from "../calls/params-mismatch.ts";
 import { Effects } from "../journal/effects.ts";
 import { eraseRole } from "../journal/erase.ts";
 import { PARAMS, Readings } from "../journal/readings.ts";
-import { beginSecret, hasEnded, nestedSecret } from "../journal/secret.ts";
+import { beginSecret, nestedSecret } from "../journal/secret.ts";
 import type { RoleSecret } from "../journal/secret.ts";
 
 import { blockAt, placeOf } from "../role/role-env.ts";
@@ -84,9 +85,8 @@ export function* thenErase<Result>(options: DriverOptions, task: Task<Result>): 
 
 /** Erases the secret, the journal and the sealing keys of a role that has ended. */
 export function* eraseRoleSecrets(options: DriverOptions): Task<void> {
-  const { ledger, device, session, script } = options;
-  if (hasEnded({ ledger, device: device.id }, session.id, script.role))
-    yield* eraseRole(options, session.id, script.role);
+  const { session, script } = options;
+  if (ownEnd(options).hasEnded) yield* eraseRole(options, session.id, script.role);
   yield* eraseKeys(options, options.session);
 }
 

@@ -1,6 +1,6 @@
 /** Aborts a role when its session expires, so that no device acts in it later. */
 import { ProtocolError } from "../../../dsl/errors.ts";
-import { completedStep } from "../../event/record.ts";
+import { ownEnd } from "../../ledger/role-records.ts";
 import { startAgain } from "../../wait/aborts.ts";
 import type { RoleAbort } from "../finish/abort.ts";
 import type { RoleEnv } from "../role/role-env.ts";
@@ -14,7 +14,7 @@ import type { RoleEnv } from "../role/role-env.ts";
 export function abortAtExpiry(role: RoleAbort): () => void {
   const { env } = role;
   const { session, device, time } = env;
-  if (session.expires === undefined || hasCompleted(env)) return () => undefined;
+  if (session.expires === undefined || ownEnd(env).isCompleted) return () => undefined;
   const todo = `The clock of ${device.id} shows ${time.epoch()}: correct it, or start a session that expires later`;
   if (time.epoch() >= session.expires) throw role.abort(expired(env, todo));
   return time.at(session.expires, () => role.abort(expired(env, startAgain)));
@@ -23,13 +23,9 @@ export function abortAtExpiry(role: RoleAbort): () => void {
 /** The error, if the session has expired. The timer can be late, for example after the process was suspended. */
 export function expiryError(env: RoleEnv): ProtocolError | undefined {
   const { expires } = env.session;
-  const isExpired = expires !== undefined && env.time.epoch() >= expires && !hasCompleted(env);
+  const isExpired =
+    expires !== undefined && env.time.epoch() >= expires && !ownEnd(env).isCompleted;
   return isExpired ? expired(env, startAgain) : undefined;
-}
-
-function hasCompleted({ ledger, session, script, device }: RoleEnv): boolean {
-  const slot = { session: session.id, step: completedStep(script.role), authors: [device.id] };
-  return ledger.events(slot).length > 0;
 }
 
 function expired({ session, script, device }: RoleEnv, todo: string): ProtocolError {

@@ -1,10 +1,11 @@
 /** One member's session of a call with `each`, from its `inputs` to its end. */
 import { ProtocolError } from "../../../dsl/errors.ts";
-import { abortedStep, completedStep } from "../../event/record.ts";
 import { membersOf } from "../../event/session.ts";
 import type { Session } from "../../event/session.ts";
 import { callAuthor } from "../../interpreter/instruction.ts";
 import type { Action, Facts, InstructionResult } from "../../interpreter/instruction.ts";
+import { ownEnd, recordsIn } from "../../ledger/role-records.ts";
+import type { RoleEnd } from "../../ledger/role-records.ts";
 import { isPromise } from "../../task.ts";
 import type { Task } from "../../task.ts";
 import { startAgain } from "../../wait/aborts.ts";
@@ -60,7 +61,7 @@ export class MemberCall {
       if (this.#isStopped) this.stop();
     };
     this.end = plan.kind === "Failed" ? plan : yield* this.#run({ ...plan, onOpen });
-    this.#isOverruled = hadCompleted !== true && this.#hasWritten(abortedStep);
+    this.#isOverruled = hadCompleted !== true && this.#recordedEnd?.abort !== undefined;
     return this.end;
   }
 
@@ -70,7 +71,7 @@ export class MemberCall {
     this.#dropInputs?.();
     const callee = this.#callee;
     // A session that completed before a restart counts, because the member may have read that.
-    const isOver = this.#hasWritten(completedStep) && !this.#hasWritten(abortedStep);
+    const isOver = this.#recordedEnd?.unopposedCompletion !== undefined;
     if (callee === undefined || this.end !== undefined || isOver) return;
     const { protocol, role } = callee.env.script;
     const what = "the caller no longer needs this session";
@@ -78,11 +79,8 @@ export class MemberCall {
     callee.abort(new ProtocolError({ ...init, where: { protocol, role } }));
   }
 
-  #hasWritten(record: (role: string) => string): boolean {
-    if (this.#callee === undefined) return false;
-    const { ledger, session, script, device } = this.#callee.env;
-    const slot = { session: session.id, step: record(script.role), authors: [device.id] };
-    return ledger.events(slot).length > 0;
+  get #recordedEnd(): RoleEnd | undefined {
+    return this.#callee && ownEnd(this.#callee.env);
   }
 
   *#withInputs(isWatched: boolean): Task<CallPlan | Failed> {
@@ -127,11 +125,10 @@ export class MemberCall {
   /** Whether all devices of one role have aborted the session, unless this device completed it before a restart. */
   #isAborted({ id, participants }: Session): boolean {
     const { ledger, device } = this.#stages.env;
-    const hasWritten = (author: string, step: string): boolean =>
-      ledger.events({ session: id, step, authors: [author] }).length > 0;
-    if (hasWritten(device.id, completedStep(this.#plan.script.role))) return false;
+    const records = recordsIn(ledger, id);
+    if (records.endOf(this.#plan.script.role, device.id).isCompleted) return false;
     return Object.keys(participants).some((role) =>
-      membersOf(participants, role).every((each) => hasWritten(each, abortedStep(role))),
+      membersOf(participants, role).every((each) => records.endOf(role, each).abort !== undefined),
     );
   }
 }

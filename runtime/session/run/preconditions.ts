@@ -1,10 +1,11 @@
 /** Checks that scripts can run in a session, before any event is written. */
 import { ProtocolError } from "../../../dsl/errors.ts";
-import { allNodes, bodiesIn } from "../../../dsl/projection/script.ts";
+import { bodiesIn } from "../../../dsl/projection/script.ts";
 import type { Script, ScriptBody, ScriptNode } from "../../../dsl/projection/script.ts";
 import { membersOf } from "../../event/session.ts";
 import type { Session } from "../../event/session.ts";
 import { amountsOf, hasTurns } from "../../interpreter/amount.ts";
+import { scriptFacts } from "../../interpreter/script-facts.ts";
 
 type Planned = Omit<Session, "id" | "account" | "origin">;
 
@@ -34,7 +35,10 @@ function requireSameChoreography(scripts: readonly Script[], session: Planned): 
 
 /** A misspelt role in the participants leaves the real one without a device, and its steps would time out. */
 function requirePlayers(scripts: readonly Script[], { participants, protocol }: Planned): void {
-  const roles = scripts.flatMap(({ role, steps }) => [role, ...allNodes(steps).flatMap(awaitedBy)]);
+  const roles = scripts.flatMap(({ role, steps }) => [
+    role,
+    ...scriptFacts({ steps }).nodes.flatMap(awaitedBy),
+  ]);
   const role = roles.find((each) => membersOf(participants, each).length === 0);
   if (role === undefined) return;
   const named = Object.keys(participants).join(", ");

@@ -10,6 +10,7 @@ import { waitFor } from "../../wait/watch.ts";
 import { abortCauseOf } from "../finish/abort-record.ts";
 import type { Finishing } from "../finish/complete.ts";
 import { isServer } from "../finish/served.ts";
+import { isDispensableRole } from "../role/required-roles.ts";
 import { placeOf } from "../role/role-env.ts";
 import { Cancellation, cancelled } from "./cancel.ts";
 import { expiryError } from "./expiry.ts";
@@ -31,8 +32,8 @@ type Stops = (abort: SignedEvent, role: Finishing) => boolean;
 const always: Stops = () => true;
 
 /** A role can complete without another that every step can do without, or whose steps are over. */
-const stopsCompletion: Stops = (abort, { confirmation, records }) =>
-  !confirmation.isDispensable(recordStep(abort.step)?.role ?? "") && !records.isLate(abort);
+const stopsCompletion: Stops = (abort, { env, records }) =>
+  !isDispensableRole(env, recordStep(abort.step)?.role ?? "") && !records.isLate(abort);
 
 /** An `abort` step comes after the steps before it, also those of a role that is behind. */
 const stopsActions: Stops = (abort, role) =>

@@ -1,6 +1,7 @@
 /** Builds the stages of one role, connects their hooks, and subscribes them to the ledger. */
 import { rulesFor } from "../../compat/rules.ts";
 import { openedStep } from "../../event/record.ts";
+import { ownEnd } from "../../ledger/role-records.ts";
 import { SessionMonitor } from "../../monitor/monitor.ts";
 import { Describer } from "../../value/exact.ts";
 import { Actions } from "../actions/actions.ts";
@@ -16,7 +17,6 @@ import { journalledDeadlines } from "../journal/deadlines.ts";
 import { Effects } from "../journal/effects.ts";
 import { Readings } from "../journal/readings.ts";
 import { RoleEffects } from "../journal/role-effects.ts";
-import { hasEnded } from "../journal/secret.ts";
 import type { RoleSecret } from "../journal/secret.ts";
 import { Notices } from "../observe/notices.ts";
 import { Collectors } from "../receive/collectors.ts";
@@ -66,7 +66,7 @@ export function openStages(options: DriverOptions, secret: RoleSecret, caller?: 
   const notices = new Notices(env, { observe, collectors, onWaiting: () => drafts?.wake() });
   const records = new EndRecords(env);
   const confirmation = new Confirmation(env);
-  const results = new ResultCheck(env, { confirmation, notices });
+  const results = new ResultCheck(env, { notices });
   const writer = new EventWriter(env, {
     requireOpen: (step, iteration, where) => records.requireOpen(step, iteration, where),
     counted: () => collectors.counted(),
@@ -75,7 +75,7 @@ export function openStages(options: DriverOptions, secret: RoleSecret, caller?: 
   const beforeRecord = (): void => stages.commits && recordFinal(stages, stages.commits);
   const abort = new RoleAbort(
     env,
-    { records, writer, notices, confirmation, stopped, beforeRecord },
+    { records, writer, notices, stopped, beforeRecord },
     caller?.abort,
   );
   const waits = new StepWaits(env, {
@@ -142,11 +142,10 @@ export function forgetCallee({ callees }: Stages, callee: Stages): void {
   closeStages(callee);
 }
 
-function endEffects({ env, records, abort }: Stages): void {
-  const { effects, ledger, device, session, script } = env;
+function endEffects({ env, abort }: Stages): void {
+  const { isCompleted, hasEnded } = ownEnd(env);
   const failed = abort.failure === undefined ? "interrupted" : "aborted";
-  const isRecorded = hasEnded({ ledger, device: device.id }, session.id, script.role);
-  effects.end(records.isCompleted() ? "completed" : failed, isRecorded);
+  env.effects.end(isCompleted ? "completed" : failed, hasEnded);
 }
 
 function roleEnv(options: DriverOptions, secret: RoleSecret, caller: RoleEnv | undefined): RoleEnv {

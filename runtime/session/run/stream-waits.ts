@@ -5,9 +5,9 @@ import type { Stream } from "../../../dsl/projection/script.ts";
 import { addressedStep } from "../../event/addressed.ts";
 import { continuedStep } from "../../event/continued.ts";
 import type { SignedEvent } from "../../event/envelope.ts";
-import { abortedStep, completedStep } from "../../event/record.ts";
 import { membersOf } from "../../event/session.ts";
 import type { Instruction, Wanted } from "../../interpreter/instruction.ts";
+import { recordsIn } from "../../ledger/role-records.ts";
 import type { Task } from "../../task.ts";
 import { nowOf } from "../../time/time-source.ts";
 import { abortWatch, startAgain } from "../../wait/aborts.ts";
@@ -15,6 +15,7 @@ import { endOf, waitFor } from "../../wait/watch.ts";
 import { serverRoles } from "../finish/served.ts";
 import { awaitReply } from "../receive/reply.ts";
 import { awaitedOnServer } from "../role/awaited.ts";
+import { isRequiredInStream } from "../role/required-roles.ts";
 import type { RoleEnv } from "../role/role-env.ts";
 import { isScheduled } from "../role/scheduled.ts";
 import type { Stages } from "./stages.ts";
@@ -114,12 +115,17 @@ export function* awaitPeers(
     at > 0 ? segmentOf(session, stream, at).id : at === 0 ? session.id : undefined,
   );
   const ends = (id: string, role: string, device: string) => {
-    const step = id === session.id ? continuedStep(role, stream.loop) : completedStep(role);
-    return ledger.events({ session: id, step, authors: [device] });
+    if (id === session.id)
+      return ledger.events({
+        session: id,
+        step: continuedStep(role, stream.loop),
+        authors: [device],
+      });
+    const { completion } = recordsIn(ledger, id).endOf(role, device);
+    return completion === undefined ? [] : [completion];
   };
   const peers = pacingRoles(base.env, stream).flatMap((role) => {
-    const isRequired =
-      typeof session.participants[role] === "string" && stream.optional?.includes(role) !== true;
+    const isRequired = isRequiredInStream(base.env, stream, role);
     return membersOf(session.participants, role)
       .filter((device) => device !== self.id || role !== script.role)
       .filter(
@@ -133,8 +139,7 @@ export function* awaitPeers(
         // With its past, which has the values to compare.
         !ends(awaited, role, device).some((event) => previous?.past.isComplete(event) ?? true) &&
         ends(left, role, device).length === 0 &&
-        ledger.events({ session: session.id, step: abortedStep(role), authors: [device] })
-          .length === 0,
+        recordsIn(ledger, session.id).endOf(role, device).abort === undefined,
     );
   const scope = base.abort.waitAt(stream.loop);
   const missing = (areRequired: boolean): readonly string[] =>

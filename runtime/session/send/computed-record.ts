@@ -1,7 +1,7 @@
 /** Writes and reads `SessionComputed` records. */
+import { scriptFacts } from "../../interpreter/script-facts.ts";
 import { hasPassedSteps } from "../../monitor/local-types.ts";
 import { event } from "../../../dsl/event.ts";
-import { allNodes } from "../../../dsl/projection/script.ts";
 import type { Script } from "../../../dsl/projection/script.ts";
 import {
   SessionComputed,
@@ -129,7 +129,7 @@ function isSecret(label: string, { script, call }: RoleEnv): boolean {
 }
 
 function hasSecrets({ steps }: Script): boolean {
-  return allNodes(steps).some((node) =>
+  return scriptFacts({ steps }).nodes.some((node) =>
     node.instruction === "RunSubProtocol"
       ? hasSecrets(node.script)
       : "sealed" in node || "sealedTo" in node || "unblinds" in node,

@@ -5,7 +5,7 @@
 import { accepted } from "../../../dsl/action.ts";
 import type { Verdict } from "../../../dsl/action.ts";
 import { present } from "../../../dsl/present.ts";
-import { allNodes, isEventWait } from "../../../dsl/projection/script.ts";
+import { isEventWait } from "../../../dsl/projection/script.ts";
 import type { Script, ScriptNode } from "../../../dsl/projection/script.ts";
 import { addressedStep } from "../../event/addressed.ts";
 import type { SignedEvent } from "../../event/envelope.ts";
@@ -13,6 +13,7 @@ import { draftOf } from "../../event/group-signed.ts";
 import type { GroupEvent } from "../../event/group-signed.ts";
 import { membersOf } from "../../event/session.ts";
 import { getOrMake } from "../../get-or-make.ts";
+import { scriptFacts } from "../../interpreter/script-facts.ts";
 import type { Ledger } from "../../ledger/ledger.ts";
 import { SessionMonitor } from "../../monitor/monitor.ts";
 import { drive } from "../../task.ts";
@@ -134,7 +135,7 @@ export function receiversOf(
   { session, scripts }: SessionScripts,
 ): readonly { readonly device: string; readonly role: string; readonly node: ScriptNode }[] {
   return Object.values<Script>(scripts).flatMap(({ role, steps }) =>
-    allNodes(steps).flatMap((node) => {
+    scriptFacts({ steps }).nodes.flatMap((node) => {
       // With `only`, the other members of the author's family wait at the write node.
       const isShared = node.instruction === "WriteToLedger" && "only" in node && "within" in node;
       if (!isEventWait(node) && !isShared) return [];

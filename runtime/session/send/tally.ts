@@ -6,7 +6,7 @@
  */
 import type { Contribution } from "../../../dsl/action.ts";
 import { SessionComputed } from "../../event/computed.ts";
-import { hasEnded } from "../journal/secret.ts";
+import { ownEnd } from "../../ledger/role-records.ts";
 import type { RoleEnv } from "../role/role-env.ts";
 import type { EventWriter } from "./write.ts";
 
@@ -35,6 +35,6 @@ export function writeNote(
   events: readonly Contribution<unknown>[] = [],
 ): void {
   const hashes = Object.fromEntries(events.map(({ author, hash }) => [author, hash]));
-  if (!hasEnded({ ledger: env.ledger, device: env.device.id }, env.session.id, env.script.role))
+  if (!ownEnd(env).hasEnded)
     writer.writeStep({ label: step, step, iteration, event: SessionComputed, wire: { hashes } });
 }

@@ -1,16 +1,12 @@
 /** Decides from the ledger which commit points count, and whether another may follow. `docs/internals/outcomes.md` states the rule. */
 import { allNodes, bodiesIn } from "../../../dsl/projection/script.ts";
-import type { ScriptBody } from "../../../dsl/projection/script.ts";
+import type { ScriptBody, ScriptNode } from "../../../dsl/projection/script.ts";
 import { CONTINUED } from "../../event/continued.ts";
 import type { SignedEvent } from "../../event/envelope.ts";
-import {
-  abortedStep,
-  completedStep,
-  confirmedStep,
-  openedStep,
-  recordStep,
-} from "../../event/record.ts";
+import { openedStep, recordStep } from "../../event/record.ts";
 import { membersOf } from "../../event/session.ts";
+import { fold, skip } from "../../interpreter/fold.ts";
+import { causalRecords } from "../../ledger/role-records.ts";
 import { isServer, serverEnd, serverRoles } from "../finish/served.ts";
 import type { RoleEnv } from "../role/role-env.ts";
 
@@ -48,18 +44,34 @@ export function commitPointsOf({ scripts, session, script: own }: RoleEnv): read
   );
 }
 
-function pointsIn(
-  body: ScriptBody,
-  isSingle: boolean,
-  isNested: boolean,
-): readonly Pick<CommitPoint, "label" | "isSingle" | "isNested">[] {
-  return body.flatMap((node) => {
-    if (node.instruction === "RunSubProtocol") return pointsIn(node.script.steps, false, true);
-    if (node.instruction === "WriteToLedger" && node.commits)
-      return { label: node.label, isSingle: isSingle && node.toEach === undefined, isNested };
-    return bodiesIn(node).flatMap((inner) =>
-      pointsIn(inner, isSingle && node.instruction !== "Loop", isNested),
-    );
+type Points = readonly Pick<CommitPoint, "label" | "isSingle" | "isNested">[];
+
+function pointsIn(body: ScriptBody, isSingle: boolean, isNested: boolean): Points {
+  const inside = (node: ScriptNode, points: Points): Points => [
+    ...points,
+    ...pointsIn(bodiesIn<ScriptNode>(node).flat(), isSingle, isNested),
+  ];
+  return fold<Points>(body, [], {
+    WriteToLedger: ({ label, commits, toEach }, points) =>
+      commits
+        ? [...points, { label, isSingle: isSingle && toEach === undefined, isNested }]
+        : points,
+    RunSubProtocol: ({ script }, points) => [...points, ...pointsIn(script.steps, false, true)],
+    Loop: ({ steps }, points) => [...points, ...pointsIn(steps, false, isNested)],
+    Branch: inside,
+    Fork: inside,
+    Race: inside,
+    AwaitEvent: skip,
+    AwaitThreshold: skip,
+    Compute: skip,
+    GetLedgerState: skip,
+    GetCurrentEpoch: skip,
+    CheckForEvent: skip,
+    WaitEpochs: skip,
+    Again: skip,
+    Abort: skip,
+    AwaitAbort: skip,
+    Return: skip,
   });
 }
 
@@ -92,7 +104,8 @@ export function isBinding(env: Witness, commit: SignedEvent): boolean {
 }
 
 export function serverAbort(env: Witness): SignedEvent | undefined {
-  return recordsOf(env, env.hosting.rule.server ?? "", serverRoles(env).map(abortedStep))[0];
+  const { server = "" } = env.hosting.rule;
+  return serverRoles(env).flatMap((role) => causalRecords(env).endOf(role, server).abort ?? [])[0];
 }
 
 /** For a role that has stopped: the devices without whose records it may not know of every commit point that counts. */
@@ -111,16 +124,12 @@ export function awaitedCommitters(
 
 /** Whether it has been sent, or cannot be. */
 function isSettled(env: Witness, { label, device, isSingle, needs }: CommitPoint): boolean {
-  if (needs.some((step) => recordsOf(env, env.device.id, [step]).length === 0)) return true;
-  return isSingle && recordsOf(env, device, [label]).some((commit) => isBinding(env, commit));
+  if (needs.some((step) => messagesOf(env, env.device.id, step).length === 0)) return true;
+  return isSingle && messagesOf(env, device, label).some((commit) => isBinding(env, commit));
 }
 
 function hasSenderEnded(env: Witness, { role, device, isNested }: CommitPoint): boolean {
-  const [end] = recordsOf(env, device, [
-    confirmedStep(role),
-    completedStep(role),
-    abortedStep(role),
-  ]);
+  const end = causalRecords(env).endOf(role, device).afterLastStep;
   return end !== undefined && (!isNested || hasEarlierEvents(env, end));
 }
 
@@ -137,12 +146,12 @@ function hasEarlierEvents({ ledger, session, past }: Witness, end: SignedEvent):
   return true;
 }
 
-function recordsOf(
+function messagesOf(
   { ledger, session, past }: Witness,
   author: string,
-  steps: readonly string[],
+  step: string,
 ): readonly SignedEvent[] {
-  return steps
-    .flatMap((step) => ledger.events({ session: session.id, step, authors: [author] }))
+  return ledger
+    .events({ session: session.id, step, authors: [author] })
     .filter((event) => past.isComplete(event));
 }

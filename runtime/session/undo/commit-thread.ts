@@ -1,7 +1,6 @@
 /** One sequence of a role's steps, with the side effects that causally precede its next step. Each parallel block has its own. */
 import { ProtocolError } from "../../../dsl/errors.ts";
 import type { ErrorPlace } from "../../../dsl/errors.ts";
-import { allNodes, isEventWait, isEventWrite } from "../../../dsl/projection/script.ts";
 import { labelOf } from "../../event/addressed.ts";
 import { FINAL_STEP, clockStep } from "../../event/commit.ts";
 import { SessionComputed } from "../../event/computed.ts";
@@ -10,11 +9,12 @@ import { messageLabel } from "../../event/race.ts";
 import { membersOf } from "../../event/session.ts";
 import { nodeOf } from "../../interpreter/frames.ts";
 import type { InstructionResult, InterpreterState } from "../../interpreter/instruction.ts";
+import { scriptFacts } from "../../interpreter/script-facts.ts";
 import { isPartial } from "../../interpreter/wait-rule.ts";
+import { ownEnd } from "../../ledger/role-records.ts";
 import { startAgain } from "../../wait/aborts.ts";
 import type { Finishing } from "../finish/complete.ts";
 import { isServer, isServerAlone } from "../finish/served.ts";
-import { hasEnded } from "../journal/secret.ts";
 import type { RoleEnv } from "../role/role-env.ts";
 import type { Outlet } from "../send/group-write.ts";
 import { writeNote } from "../send/tally.ts";
@@ -123,11 +123,7 @@ export class Thread {
   }
 
   get #isClosed(): boolean {
-    const { ledger, device, session, script } = this.#root;
-    return (
-      hasEnded({ ledger, device: device.id }, session.id, script.role) ||
-      serverAbort(this.#root) !== undefined
-    );
+    return ownEnd(this.#root).hasEnded || serverAbort(this.#root) !== undefined;
   }
 
   /** Peers undo once they have this role's abort, or the server's. A call or a sibling role may not have noticed it yet. */
@@ -147,9 +143,7 @@ export function recordFinal({ env, writer, caller }: Finishing, { shared }: Comm
 /** The single-device roles that cannot continue without the message. */
 function waitersFor({ scripts, session }: RoleEnv, label: string): readonly string[] {
   return Object.values(scripts).flatMap(({ role, steps }) => {
-    const waits = allNodes(steps)
-      .filter(isEventWait)
-      .filter((node) => node.label === label);
+    const waits = scriptFacts({ steps }).waits.filter((node) => node.label === label);
     const isSingle = membersOf(session.participants, role).length === 1;
     return isSingle && waits.length > 0 && !waits.some(isPartial) ? role : [];
   });
@@ -158,9 +152,9 @@ function waitersFor({ scripts, session }: RoleEnv, label: string): readonly stri
 /** The sender of the step, if that is a commit point in every branch that has it. */
 function committerOf({ scripts }: RoleEnv, label: string): string | undefined {
   const writes = Object.values(scripts).flatMap(({ role, steps }) =>
-    allNodes(steps)
-      .filter(isEventWrite)
-      .flatMap((node) => (node.label === label ? { role, commits: node.commits } : [])),
+    scriptFacts({ steps }).writes.flatMap((node) =>
+      node.label === label ? { role, commits: node.commits } : [],
+    ),
   );
   return writes.every(({ commits }) => commits) ? writes[0]?.role : undefined;
 }

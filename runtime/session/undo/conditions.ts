@@ -3,8 +3,9 @@
  * messages. Each is kept only if its calls are, and if its message was counted.
  */
 import { ProtocolError } from "../../../dsl/errors.ts";
-import { abortedStep, completedStep } from "../../event/record.ts";
+import { abortedStep } from "../../event/record.ts";
 import type { Session } from "../../event/session.ts";
+import { ownEnd } from "../../ledger/role-records.ts";
 import { startAgain } from "../../wait/aborts.ts";
 import { abortRecord } from "../finish/abort-record.ts";
 import type { CallMade, Finishing } from "../finish/complete.ts";
@@ -13,7 +14,7 @@ import type { Site } from "../journal/undo.ts";
 import { writeRecordAlone } from "../send/write.ts";
 import { eventOf, messageOf, messageVerdict, requestTallies } from "./counted.ts";
 import type { Message } from "./counted.ts";
-import { callVerdict, isRequired, ownRecord } from "./decision.ts";
+import { callVerdict, isRequired } from "./decision.ts";
 import type { Decision, Verdict } from "./decision.ts";
 import { holdCall } from "./hold.ts";
 import { Scopes, optionalCalls } from "./scopes.ts";
@@ -120,19 +121,21 @@ export class Conditions {
     if (scope === undefined || message === undefined) return false;
     // A stream has dropped the segment, with the message.
     if (scope.env.ledger.hasExpired?.(scope.env.session.id) === true) return false;
-    const isOver = this.#role.env.effects.hasStopped || hasAborted(scope);
+    const isOver = this.#role.env.effects.hasStopped || ownEnd(scope.env).abort !== undefined;
     return isOver && eventOf(scope.env, message) === undefined;
   }
 
   /** The optional calls around the step that have failed on this device. */
   failedCalls(key: string): readonly Scope[] {
-    return this.#conditions.get(key)?.calls.filter(hasAborted) ?? [];
+    return (
+      this.#conditions.get(key)?.calls.filter(({ env }) => ownEnd(env).abort !== undefined) ?? []
+    );
   }
 
   /** For a role that has ended. A crash or a failed write can leave one of its calls without the end that the decision needs. */
   endCalls(key: string): void {
     for (const call of this.#conditions.get(key)?.calls ?? [])
-      if (!hasAborted(call) && ownRecord(call, completedStep) === undefined) writeAbort(call);
+      if (!ownEnd(call.env).hasEnded) writeAbort(call);
   }
 
   /** Call after the sites are pruned. Returns the journal keys of the sessions that their steps need. */
@@ -191,17 +194,14 @@ export class Conditions {
 
   /** A role that the callee went on without undoes what no peer has heard of. */
   #isLeftBehind(key: string, scope: Scope): boolean {
-    if (scope.caller === undefined || !hasAborted(scope) || isRequired(scope)) return false;
+    if (scope.caller === undefined || ownEnd(scope.env).abort === undefined || isRequired(scope))
+      return false;
     return !this.#sites.isPublished(key, scope.env.session.id);
   }
 
   #record(key: string, entry: string): void {
     this.#role.env.secret.journal.record(UNSETTLED + key, entry);
   }
-}
-
-function hasAborted(scope: Scope): boolean {
-  return ownRecord(scope, abortedStep) !== undefined;
 }
 
 function writeAbort({ env }: Scope): void {

@@ -1,10 +1,11 @@
 /** Decides from a session's records whether any receiver has counted an optional message of this device. */
 import { addressedStep } from "../../event/addressed.ts";
-import { abortedStep, completedStep, confirmedStep } from "../../event/record.ts";
 import { membersOf } from "../../event/session.ts";
 import { voteStep } from "../../event/vote.ts";
 import { majorityOf } from "../../interpreter/wait-rule.ts";
 import { mayReadComputed } from "../../ledger/format-support.ts";
+import { recordsIn } from "../../ledger/role-records.ts";
+import type { RoleEnd } from "../../ledger/role-records.ts";
 import { standingOf } from "../receive/votes.ts";
 import type { SignedEvent } from "../../event/envelope.ts";
 import type { Finishing } from "../finish/complete.ts";
@@ -69,17 +70,14 @@ function hasCounted(
   const sent = eventOf(env, message);
   const tally = recordOf(env, device, tallyStep(role, message.label), message.iteration);
   if (tally !== undefined) return sent !== undefined && lists(tally, sent);
-  const [abort, completion, confirmation] = [abortedStep, completedStep, confirmedStep].map(
-    (step) => recordOf(env, device, step(role)),
-  );
-  const end = confirmation ?? completion ?? abort;
+  const { afterLastStep: end, hasEnded, isCompleted } = endOf(env, role, device);
   if (end === undefined) return undefined;
   if (sent === undefined || !env.past.isBefore(sent.hash, end.hash)) return false;
-  if ((completion ?? abort) === undefined) return undefined;
+  if (!hasEnded) return undefined;
   // A receiver that had the request would have written a tally, unless it runs an earlier release.
   const request = recordOf(env, env.device.id, REQUEST);
   if (request === undefined || request.nonce > sent.nonce) return true;
-  return completion !== undefined && recordOf(env, device, tallyStep(role)) === undefined;
+  return isCompleted && recordOf(env, device, tallyStep(role)) === undefined;
 }
 
 function lists({ payload }: SignedEvent, { author, hash }: SignedEvent): boolean {
@@ -97,20 +95,34 @@ function voteVerdict(env: Author, { label, iteration }: Message): Verdict {
     { size: family.length, majority: majorityOf(family) },
   );
   if ("outcome" in standing) return { decision: standing.outcome ? "keep" : "undo", missing: [] };
-  const hasEnded = (member: string): boolean =>
-    [abortedStep, completedStep].some((step) => recordOf(env, member, step(env.script.role)));
   // Without an outcome, no role has continued with the message.
-  const missing = family.filter((member) => !hasEnded(member));
+  const missing = family.filter((member) => !endOf(env, env.script.role, member).hasEnded);
   return { decision: missing.length === 0 ? "undo" : undefined, missing };
 }
 
-/** The author's only event in the slot, once its past has arrived. */
+function endOf(env: Author, role: string, device: string): RoleEnd {
+  return recordsIn(env.ledger, env.session.id, (versions) => soleVersion(env, versions)).endOf(
+    role,
+    device,
+  );
+}
+
 function recordOf(
-  { ledger, session, past }: Author,
+  env: Author,
   author: string,
   step: string,
   iteration = 0,
 ): SignedEvent | undefined {
-  const [event, other] = ledger.events({ session: session.id, step, iteration, authors: [author] });
+  return soleVersion(
+    env,
+    env.ledger.events({ session: env.session.id, step, iteration, authors: [author] }),
+  );
+}
+
+/** An event counts once its past has arrived, unless its author has equivocated. */
+function soleVersion(
+  { past }: Author,
+  [event, other]: readonly SignedEvent[],
+): SignedEvent | undefined {
   return event !== undefined && other === undefined && past.isComplete(event) ? event : undefined;
 }

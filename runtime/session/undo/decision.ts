@@ -7,7 +7,8 @@ import { membersOf } from "../../event/session.ts";
 import { courseOf } from "../finish/course.ts";
 import { isServer, serverEnd, serverState } from "../finish/served.ts";
 import type { Role, Standing } from "../finish/standing.ts";
-import { requiredRoles, standingOf } from "../finish/standing.ts";
+import { standingOf } from "../finish/standing.ts";
+import { requiredRoles } from "../role/required-roles.ts";
 
 export type Decision = "keep" | "undo";
 
@@ -24,16 +25,7 @@ export interface Verdict {
 }
 
 export function isRequired(role: Role): boolean {
-  return requiredRoles(role).includes(role.env.script.role);
-}
-
-/** The record that this device has written for the role, such as its abort. */
-export function ownRecord(
-  { env }: Role,
-  stepOf: (role: string) => string,
-): SignedEvent | undefined {
-  const { ledger, session, script, device } = env;
-  return ledger.events({ session: session.id, step: stepOf(script.role), authors: [device.id] })[0];
+  return requiredRoles(role.env).includes(role.env.script.role);
 }
 
 /** @param course is exact only where a server orders the events, and released peers must reach the same decision */
@@ -42,7 +34,7 @@ export function outlookOf(
   course = role.env.hosting.rule.decider === "server" ? courseOf(role.env) : undefined,
 ): Outlook {
   const { participants } = role.env.session;
-  const required = requiredRoles(role);
+  const required = requiredRoles(role.env);
   const deciders = (required.length > 0 ? required : Object.keys(participants)).flatMap((name) =>
     membersOf(participants, name).map((device) =>
       standingOf(
@@ -72,7 +64,7 @@ export function callVerdict(role: Role, collectors: readonly string[]): Verdict 
 }
 
 export function missingOf(standings: readonly Standing[]): readonly string[] {
-  return standings.flatMap((each) => (hasEnded(each) ? [] : each.device));
+  return standings.flatMap((each) => (each.hasEnded ? [] : each.device));
 }
 
 /** The decision of a failed role where the server has a role. */
@@ -90,13 +82,9 @@ export function failsWithoutServer(role: Role): boolean {
   return outlookOf(role).deciders.some(({ hasFailed, mustSend }) => hasFailed && mustSend);
 }
 
-function hasEnded({ abort, completion }: Standing): boolean {
-  return (abort ?? completion) !== undefined;
-}
-
 function decisionOf({ env: { past } }: Role, deciders: readonly Standing[]): Decision | undefined {
   if (deciders.some(({ hasFailed }) => hasFailed)) return "undo";
-  if (!deciders.every((each) => each.isThrough || hasEnded(each))) return undefined;
+  if (!deciders.every((each) => each.isThrough || each.hasEnded)) return undefined;
   // A role that completed early says nothing about the steps after it.
   const isFinal = (peer: Standing, { hash }: SignedEvent): boolean =>
     deciders.every(({ lastMessage, abort, isThrough }) => {
@@ -108,5 +96,5 @@ function decisionOf({ env: { past } }: Role, deciders: readonly Standing[]): Dec
     });
   if (deciders.some((each) => each.completion !== undefined && isFinal(each, each.completion)))
     return "keep";
-  return deciders.every(hasEnded) ? "undo" : undefined;
+  return deciders.every(({ hasEnded }) => hasEnded) ? "undo" : undefined;
 }

@@ -1,8 +1,8 @@
 /** Keeps a role with side effects from completing while a later step of another role can still fail. */
 import { ProtocolError } from "../../../dsl/errors.ts";
-import { allNodes } from "../../../dsl/projection/script.ts";
-import { abortedStep } from "../../event/record.ts";
 import { membersOf } from "../../event/session.ts";
+import { protocolFacts } from "../../interpreter/protocol-facts.ts";
+import { causalRecords, ownEnd } from "../../ledger/role-records.ts";
 import { hasOnceStep, isOnceInContract, nodesWithin } from "../../monitor/local-types.ts";
 import type { Task } from "../../task.ts";
 import { abortedError, abortWatch, startAgain } from "../../wait/aborts.ts";
@@ -22,20 +22,14 @@ import {
   serverState,
 } from "../finish/served.ts";
 import type { Standing } from "../finish/standing.ts";
-import {
-  abortOf,
-  decisiveRoles,
-  receivingFamilies,
-  requiredRoles,
-  sendersOf,
-  standingOf,
-} from "../finish/standing.ts";
+import { abortOf, receivingFamilies, sendersOf } from "../finish/standing.ts";
 import { awaitedOnServer } from "../role/awaited.ts";
 import { longestRun, sessionDuration } from "../role/duration.ts";
+import { decisiveRoles, requiredRoles } from "../role/required-roles.ts";
 import { placeOf } from "../role/role-env.ts";
 import type { RoleEnv } from "../role/role-env.ts";
 import { requestTallies } from "./counted.ts";
-import { isRequired, outlookOf, ownRecord } from "./decision.ts";
+import { isRequired, outlookOf } from "./decision.ts";
 import { waitPaced } from "./paced.ts";
 import { laterStepsHold } from "./uncounted.ts";
 
@@ -71,7 +65,7 @@ function* holdForPeers(
   onFollowing: () => void,
 ): Task<ProtocolError | undefined> {
   const deadline = doubtEnd(role);
-  if (requiredRoles(role).length === 0) return yield* awaitMessages(role, label, deadline);
+  if (requiredRoles(role.env).length === 0) return yield* awaitMessages(role, label, deadline);
   const error =
     (yield* awaitSteps(role, label, deadline, true)) ??
     (yield* awaitMessages(role, label, deadline)) ??
@@ -144,9 +138,11 @@ function* awaitMessages(
   const check = (): ProtocolError | "over" | undefined => {
     senders = sendersOf(role, courseOf(env, env.script.role));
     if (senders.length === 0) return abort.failure ?? "over";
-    const aborted = [...decisiveRoles(role), ...receivingFamilies(env, senders)]
+    const aborted = [...decisiveRoles(role.env), ...receivingFamilies(env, senders)]
       .map((name) =>
-        membersOf(env.session.participants, name).map((device) => standingOf(env, name, device)),
+        membersOf(env.session.participants, name).map((device) =>
+          causalRecords(env).endOf(name, device),
+        ),
       )
       .find((members) => members.every((each) => each.abort));
     // Within one family, a member that waited in vain for another is among the senders.
@@ -172,9 +168,7 @@ function* awaitMessages(
 
 /** The steps that are left may be in calls, whose events are in sessions of their own. */
 function followCalls({ ledger, scripts }: RoleEnv): (wake: () => void) => () => void {
-  const hasCalls = Object.values(scripts).some(({ steps }) =>
-    allNodes(steps).some((node) => "script" in node),
-  );
+  const hasCalls = protocolFacts(scripts).callees.size > 0;
   return (wake) => (hasCalls ? ledger.subscribe(wake) : () => undefined);
 }
 
@@ -202,11 +196,12 @@ export function* holdCall(
   confirm: () => void,
 ): Task<ProtocolError | undefined> {
   const { env, abort } = role;
-  const record = ownRecord(role, abortedStep);
+  const record = ownEnd(env).abort;
   if (record !== undefined) return abort.failure ?? abortOf(role.env, label, record);
   const isCollector = collectors.includes(env.script.role);
   // A member learns no result from its session.
-  if (requiredRoles(role).length === 0 || (collectors.length > 0 && !isCollector)) return undefined;
+  if (requiredRoles(role.env).length === 0 || (collectors.length > 0 && !isCollector))
+    return undefined;
   confirm();
   if (isCollector) return yield* awaitSteps(role, label, Infinity);
   const patience = Math.max(sessionDuration(env, 0), COMPARE_WITHIN);

@@ -2,14 +2,16 @@
  * Among peers, a role without `undo` has its result as soon as its own steps are done. If the session fails at a later step,
  * its `once` actions are orphans after all. The journal describes those steps, because a restart may not have the scripts.
  */
-import { allNodes, isEventWait } from "../../../dsl/projection/script.ts";
-import { abortedStep, completedStep, confirmedStep } from "../../event/record.ts";
 import { membersOf } from "../../event/session.ts";
+import { protocolFacts } from "../../interpreter/protocol-facts.ts";
+import { scriptFacts } from "../../interpreter/script-facts.ts";
+import { causalRecords } from "../../ledger/role-records.ts";
 import { hasStream } from "../../monitor/local-types.ts";
 import { courseOf } from "../finish/course.ts";
 import { messagesIn, remainingAfter } from "../finish/remaining.ts";
 import type { Role } from "../finish/standing.ts";
-import { decisiveRoles, receivingFamilies, requiredRoles, sendersOf } from "../finish/standing.ts";
+import { receivingFamilies, sendersOf } from "../finish/standing.ts";
+import { decisiveRoles, requiredRoles } from "../role/required-roles.ts";
 import type { Author } from "./counted.ts";
 import type { Decision } from "./decision.ts";
 import { outlookOf } from "./decision.ts";
@@ -31,10 +33,10 @@ export function laterStepsOf(role: Role): LaterSteps | undefined {
   const scripts = Object.values(env.scripts);
   if (scripts.some(hasStream)) return undefined;
   const course = courseOf(env, env.script.role);
-  const required = requiredRoles(role);
+  const required = requiredRoles(role.env);
   const acting = outlookOf(role, course).deciders.filter(({ isThrough }) => !isThrough);
   const sending = sendersOf(role, course).filter((each) => !required.includes(each.role));
-  const waits = scripts.flatMap(({ steps }) => allNodes(steps)).filter(isEventWait);
+  const { waits } = protocolFacts(env.scripts);
   const unneeded = new Set([
     ...course.over,
     ...waits.flatMap(({ label, onTimeout }) => (onTimeout === undefined ? [] : label)),
@@ -47,12 +49,12 @@ export function laterStepsOf(role: Role): LaterSteps | undefined {
         ? !remainingAfter(script, [label], course.over).mayAct
         : !remainingAfter(script, [label], unneeded).maySend;
     const addressed = new Set(
-      allNodes(script.steps).flatMap((node) => ("toEach" in node ? node.label : [])),
+      scriptFacts(script).nodes.flatMap((node) => ("toEach" in node ? node.label : [])),
     );
     const labels = messagesIn(script.steps, name).filter((label) => !addressed.has(label));
     return { device, role: name, last: labels.filter(isLast) };
   });
-  const decisive = [...decisiveRoles(role), ...receivingFamilies(env, awaited)];
+  const decisive = [...decisiveRoles(role.env), ...receivingFamilies(env, awaited)];
   return awaited.length === 0 ? undefined : { awaited, decisive };
 }
 
@@ -60,17 +62,20 @@ export function laterDecision(
   { ledger, session, past }: Author,
   { awaited, decisive }: LaterSteps,
 ): Decision | undefined {
-  const has = (authors: readonly string[], step: string): boolean =>
-    ledger.events({ session: session.id, step, authors }).some((event) => past.isComplete(event));
-  const left = awaited.filter(
+  const records = causalRecords({ ledger, session, past });
+  const hasSent = (device: string, step: string): boolean =>
+    ledger
+      .events({ session: session.id, step, authors: [device] })
+      .some((event) => past.isComplete(event));
+  const areStepsOver = awaited.every(
     ({ device, role, last }) =>
-      ![completedStep(role), confirmedStep(role), ...last].some((step) => has([device], step)),
+      records.endOf(role, device).hasReturned || last.some((step) => hasSent(device, step)),
   );
-  const hasCompleted = (role: string): boolean =>
-    has(membersOf(session.participants, role), completedStep(role));
-  if (left.length === 0 || decisive.every(hasCompleted)) return "keep";
-  const hasAborted = (role: string): boolean =>
-    membersOf(session.participants, role).every((member) => has([member], abortedStep(role))) &&
-    !hasCompleted(role);
-  return decisive.some(hasAborted) ? "undo" : undefined;
+  const statuses = decisive.map((role) =>
+    membersOf(session.participants, role).map((member) => records.endOf(role, member).status),
+  );
+  if (areStepsOver || statuses.every((members) => members.includes("completed"))) return "keep";
+  return statuses.some((members) => members.every((status) => status === "aborted"))
+    ? "undo"
+    : undefined;
 }

@@ -3,7 +3,6 @@ import type { Participants } from "../../../dsl/role.ts";
 import type { Session } from "../../event/session.ts";
 import { calledScripts } from "../../monitor/local-types.ts";
 import type { CallMade, Finishing } from "../finish/complete.ts";
-import { Confirmation } from "../finish/confirmation.ts";
 import type { Role } from "../finish/standing.ts";
 
 const CALL = "undo call ";
@@ -32,8 +31,8 @@ export class Scopes {
   readonly #running = new WeakMap<Session, { role: Finishing; call?: StoredCall }>();
 
   constructor(root: Finishing) {
-    const { env, confirmation } = (this.#root = root);
-    const scope = { env, confirmation, caller: undefined, isOptional: false, collectors: [] };
+    const { env } = (this.#root = root);
+    const scope = { env, caller: undefined, isOptional: false, collectors: [] };
     this.#scopes.set(env.session.id, scope);
     this.#running.set(env.session, { role: root });
   }
@@ -95,7 +94,7 @@ export class Scopes {
     if (caller === undefined || script === undefined) return undefined;
     const session = { ...caller.env.session, id, participants, protocol: script.protocol };
     const env = { ...caller.env, session, script, scripts };
-    const scope = { env, confirmation: new Confirmation(env), caller, isOptional, collectors };
+    const scope = { env, caller, isOptional, collectors };
     this.#scopes.set(id, scope);
     return scope;
   }

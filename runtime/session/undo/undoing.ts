@@ -1,6 +1,6 @@
 /** Adds compensation to a role whose script has an `undo`. */
 import { ProtocolError } from "../../../dsl/errors.ts";
-import { abortedStep } from "../../event/record.ts";
+import { ownEnd } from "../../ledger/role-records.ts";
 import { drive, sideBySide } from "../../task.ts";
 import type { Task } from "../../task.ts";
 import { abortedError } from "../../wait/aborts.ts";
@@ -9,7 +9,6 @@ import { abortOf } from "../finish/standing.ts";
 import { tellError } from "../journal/orphan.ts";
 import { placeOf } from "../role/role-env.ts";
 import { Compensation } from "./compensation.ts";
-import { ownRecord } from "./decision.ts";
 import type { NamedScript } from "./steps.ts";
 
 /**
@@ -55,8 +54,8 @@ export function* withUndo<Result>(
 
 /** A role that has aborted before a restart must not replay: it could reach its end, and complete after all. */
 function earlierAbort(role: Finishing): ProtocolError | undefined {
-  const record = ownRecord(role, abortedStep);
-  if (record === undefined || role.records.isCompleted()) return undefined;
+  const { abort: record, status } = ownEnd(role.env);
+  if (record === undefined || status !== "aborted") return undefined;
   const aborts = role.records.aborts();
   // Its own record may only pass on the abort of a peer.
   if (aborts.decided) return abortedError(aborts, placeOf(role.env, record.step), []);

@@ -79,10 +79,10 @@ export class Verdicts {
 
   /** The conditional steps of a running role that are decided. */
   early(): readonly Decided[] {
-    const [{ env, abort, records, confirmation }, conditions] = [this.#role, this.#conditions];
+    const [{ env, abort, records }, conditions] = [this.#role, this.#conditions];
     const steps = [...conditions.open].flatMap((key) => env.effects.all.get(key) ?? []);
     // The steps of a session that is ending are undone together, in their order.
-    if (steps.length === 0 || abort.failure || records.finalAborts(confirmation).decided) return [];
+    if (steps.length === 0 || abort.failure || records.finalAborts().decided) return [];
     const busy = new Set(
       steps.flatMap(({ call, end }) => (end ? [] : conditions.failedCalls(call.key))),
     );

@@ -1,7 +1,7 @@
 /** Lets a role of a session with `undo` outlast a full disk, as it does on a `Home`. */
 import { ProtocolError } from "../../../dsl/errors.ts";
+import { recordsIn } from "../../ledger/role-records.ts";
 import { writeLateAbort } from "../../session/finish/late-abort.ts";
-import { hasEnded } from "../../session/journal/secret.ts";
 import type { Observer } from "../../session/observe/notices.ts";
 import type { RoleOptions } from "../../session/run/options.ts";
 import type { Task } from "../../task.ts";
@@ -32,7 +32,7 @@ export function* outlastingFullDisk<Result>(
       return yield* play(observe);
     } catch (error) {
       if (!disk.hasPower || !(error instanceof ProtocolError)) throw error;
-      const isRecorded = hasEnded({ ledger, device: device.id }, session.id, script.role);
+      const isRecorded = recordsIn(ledger, session.id).endOf(script.role, device.id).hasEnded;
       if (disk.refusals === refusals || (isRecorded && error.code !== "Storage"))
         throw isAboutUndo(error) ? error : (failure ?? error);
       if (seen.abort) failure ??= error;

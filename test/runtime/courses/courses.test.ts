@@ -208,7 +208,9 @@ it("does not read a long loop again for each of its messages", async () => {
 it("does not count up to the iteration that a faulty device claims", () => {
   const { scripts } = parcels;
   const tracedWith = (iteration: number) => {
-    const ledger = { events: () => [{ author: "bob", step: "Ship", iteration }] };
+    const ledger = {
+      events: ({ step = "Ship" }) => (step === "Ship" ? [{ author: "bob", step, iteration }] : []),
+    };
     const env = {
       ledger,
       scripts,

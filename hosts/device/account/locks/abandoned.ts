@@ -10,8 +10,8 @@ import type { SessionState } from "../../../../runtime/account/sessions.ts";
 import { openedStep, readRecord, recordStep } from "../../../../runtime/event/record.ts";
 import { callerOf, rolesPlayedBy } from "../../../../runtime/event/session.ts";
 import type { AccountKeeper } from "../../../../runtime/index.ts";
+import { recordsIn } from "../../../../runtime/ledger/role-records.ts";
 import { fits } from "../../../../runtime/schema.ts";
-import { hasEnded } from "../../../../runtime/session/journal/secret.ts";
 import { recentSessions } from "../../../../runtime/ledger/live.ts";
 
 export class AbandonedLocks {
@@ -66,7 +66,10 @@ export class AbandonedLocks {
     const calling = own.ledger.state.session(caller);
     if (calling?.status !== "Aborted") return true;
     const roles = rolesPlayedBy(calling.participants, own.device);
-    return !isStarting && !roles.every((role) => hasEnded(own, caller, role));
+    return (
+      !isStarting &&
+      !roles.every((role) => recordsIn(own.ledger, caller).endOf(role, own.device).hasEnded)
+    );
   }
 
   /** Each try of the session has asked for a token. */

@@ -1,0 +1,40 @@
+/** Lists of a script's nodes, computed once for each script. */
+import { isRaceNode } from "../../dsl/projection/race-node.ts";
+import { allNodes, isEventWait, isEventWrite } from "../../dsl/projection/script.ts";
+import type {
+  CallingNode,
+  EventWait,
+  EventWrite,
+  Script,
+  ScriptBody,
+  ScriptNode,
+} from "../../dsl/projection/script.ts";
+import { getOrMake } from "../get-or-make.ts";
+
+/** Each list is in the script's order, includes nested nodes, and excludes those of called scripts. */
+export interface ScriptFacts {
+  readonly nodes: ScriptBody;
+  readonly writes: readonly EventWrite[];
+  readonly waits: readonly EventWait[];
+  readonly calls: readonly CallingNode[];
+  /** The nodes inside loops. */
+  readonly looped: ScriptBody;
+  /** The races, and the nodes inside them. */
+  readonly raced: ScriptBody;
+}
+
+const known = new WeakMap<ScriptBody, ScriptFacts>();
+
+export function scriptFacts({ steps }: Pick<Script, "steps">): ScriptFacts {
+  return getOrMake(known, steps, () => {
+    const nodes = allNodes(steps);
+    return {
+      nodes,
+      writes: nodes.filter(isEventWrite),
+      waits: nodes.filter(isEventWait),
+      calls: nodes.filter((node) => node.instruction === "RunSubProtocol"),
+      looped: allNodes(nodes.flatMap((node) => (node.instruction === "Loop" ? node.steps : []))),
+      raced: allNodes<ScriptNode>(nodes.filter(isRaceNode)),
+    };
+  });
+}

@@ -1,0 +1,115 @@
+/**
+ * Reads the records with which a device ends its role in a session: its confirmation, completion and abort.
+ *
+ * Precedence. A role that has aborted can replay after a restart, find all its messages, and complete. It then has both records.
+ * Its completion wins (`status`), except in decisions on side effects (`unopposedCompletion`): a peer may already have undone a
+ * step because of the abort, and no later record may change that decision.
+ *
+ * Causal completeness. A record can arrive before the events that its author had seen. That is enough to stop waiting for the
+ * author (`recordsIn`), but not to conclude what the author has sent or received (`causalRecords`).
+ */
+import type { SignedEvent } from "../event/envelope.ts";
+import { abortedStep, completedStep, confirmedStep } from "../event/record.ts";
+import type { Ledger } from "./ledger.ts";
+
+type Events = Pick<Ledger, "events">;
+
+interface SessionView {
+  readonly ledger: Events;
+  readonly session: { readonly id: string };
+}
+
+interface CausalView extends SessionView {
+  readonly past: { isComplete(event: SignedEvent): boolean };
+}
+
+interface OwnView extends SessionView {
+  readonly script: { readonly role: string };
+  readonly device: { readonly id: string };
+}
+
+/** Picks the version of a record that counts, if any. Only a Byzantine device writes more than one. */
+type Choose = (versions: readonly SignedEvent[]) => SignedEvent | undefined;
+
+export interface RoleRecords {
+  endOf(role: string, device: string): RoleEnd;
+}
+
+/** By default, a record counts as soon as the ledger has it. */
+export function recordsIn(
+  ledger: Events,
+  session: string,
+  choose: Choose = ([first]) => first,
+): RoleRecords {
+  return {
+    endOf: (role, device) =>
+      new RoleEnd((stepOf) =>
+        choose(ledger.events({ session, step: stepOf(role), authors: [device] })),
+      ),
+  };
+}
+
+/** A record counts once the ledger also has its causal past. */
+export function causalRecords({ ledger, session, past }: CausalView): RoleRecords {
+  return recordsIn(ledger, session.id, (versions) =>
+    versions.find((event) => past.isComplete(event)),
+  );
+}
+
+/** The end of the role that this device is playing. */
+export function ownEnd({ ledger, session, script, device }: OwnView): RoleEnd {
+  return recordsIn(ledger, session.id).endOf(script.role, device.id);
+}
+
+type Read = (stepOf: (role: string) => string) => SignedEvent | undefined;
+
+/** The records of one role on one device. Each property reads the ledger as it is now. */
+export class RoleEnd {
+  readonly #read: Read;
+
+  constructor(read: Read) {
+    this.#read = read;
+  }
+
+  get confirmation(): SignedEvent | undefined {
+    return this.#read(confirmedStep);
+  }
+
+  get completion(): SignedEvent | undefined {
+    return this.#read(completedStep);
+  }
+
+  /** The abort record, even if a completion has followed it. */
+  get abort(): SignedEvent | undefined {
+    return this.#read(abortedStep);
+  }
+
+  /** The completion of a role that has never aborted. Only this keeps side effects among peers. */
+  get unopposedCompletion(): SignedEvent | undefined {
+    return this.abort === undefined ? this.completion : undefined;
+  }
+
+  /** A role that has only confirmed is still open, because it can still abort. */
+  get status(): "open" | "completed" | "aborted" {
+    if (this.isCompleted) return "completed";
+    return this.abort === undefined ? "open" : "aborted";
+  }
+
+  get isCompleted(): boolean {
+    return this.completion !== undefined;
+  }
+
+  get hasEnded(): boolean {
+    return this.status !== "open";
+  }
+
+  /** Whether the role's script has run to its end, whatever the outcome. */
+  get hasReturned(): boolean {
+    return (this.confirmation ?? this.completion) !== undefined;
+  }
+
+  /** The record that shows that the role takes no further step. Its causal past has every message that the role has used. */
+  get afterLastStep(): SignedEvent | undefined {
+    return this.confirmation ?? this.completion ?? this.abort;
+  }
+}
