@@ -18,13 +18,13 @@ import { redacted } from "../../runtime/value/loggable.ts";
 import { finalError } from "./errors.ts";
 import { checked } from "./options.ts";
 import type { GivenOptions } from "./options.ts";
-import { ClientSession } from "./session.ts";
-import type { ClientRoster } from "./session.ts";
+import { ClientSession } from "./session/session.ts";
+import type { ClientRoster } from "./session/session.ts";
 import type { Playing, RolesOf } from "../wire/roles.ts";
 
 export type { Prompt, PromptOf } from "../../dsl/prompt.ts";
 export { ask } from "../../runtime/session/actions/ask.ts";
-export type { ClientRoster } from "./session.ts";
+export type { ClientRoster } from "./session/session.ts";
 
 interface ClientSettings<Who> {
   /** The server's URL: `wss://` or `https://`. `ws://` and `http://` are not encrypted. */

@@ -1,0 +1,50 @@
+/** Sets up a client's roles once their roster is known, from the server or from the folder. */
+import type { Notice } from "../../../runtime/session/observe/notices.ts";
+import { isOutdated } from "../applicant.ts";
+import type { Applicant } from "../applicant.ts";
+import { ClientRoles } from "../roles.ts";
+import type { Frame } from "../../wire/web-frames.ts";
+import { closeRefused } from "./closing.ts";
+import { serverState } from "./outcome.ts";
+import type { ClientSeat } from "./seat.ts";
+
+/** Takes the stored session for this user's. */
+export function restore(seat: ClientSeat, applicant: Applicant): void {
+  const { roster, refusal } = seat.stored ?? {};
+  seat.moveRun("userConfirmed");
+  if (isOutdated(applicant)) return;
+  if (roster !== undefined) beginRoles(seat, applicant, roster);
+  if (refusal !== undefined) closeRefused(seat, refusal);
+}
+
+export function beginRoles(
+  seat: ClientSeat,
+  { version, device }: Applicant,
+  roster: Frame<"roster">,
+): void {
+  const { stored, link } = seat;
+  seat.roles = new ClientRoles({
+    protocol: seat.protocol,
+    version,
+    options: seat.options,
+    roster,
+    device: { ...device, id: seat.welcome?.client ?? "" },
+    link,
+    stored,
+    off: seat.pausing.signal,
+    isOffline: () => !seat.isOnline && !seat.isClosed,
+    serverState: () => serverState(seat),
+    observe: (notice) => forward(seat, notice),
+  });
+  if (stored?.roster === undefined) stored?.keepFrame(roster);
+}
+
+function forward(seat: ClientSeat, notice: Notice): void {
+  const { observe, signal } = seat.options;
+  try {
+    observe?.(notice);
+  } catch (error) {
+    // A cancellation runs in an event listener, where nothing would catch it.
+    if (!signal.aborted && !seat.isClosed) throw error;
+  }
+}

@@ -1,0 +1,100 @@
+/** Opens a client's socket, and decides how it greets the server and how long it keeps trying. */
+import { isError } from "../../../dsl/built-ins.ts";
+import { present } from "../../../dsl/present.ts";
+import { sealingKeyOf } from "../../../runtime/crypto/hpke.ts";
+import type { AnyProtocol } from "../../../runtime/session/parties/requirements.ts";
+import { applicantFor, isOutdated } from "../applicant.ts";
+import type { Applicant } from "../applicant.ts";
+import { invalid } from "../errors.ts";
+import { ClientSocket } from "../socket.ts";
+import { RESUME_SECONDS, subprotocolOf } from "../../wire/web-frames.ts";
+import type { Frame } from "../../wire/web-frames.ts";
+import { close, hangUp, lose } from "./closing.ts";
+import { onDenied, receive } from "./frames.ts";
+import type { ClientSeat } from "./seat.ts";
+
+export function dial(seat: ClientSeat, applicant: Applicant): void {
+  if (seat.isClosed) return;
+  seat.applicant = applicant;
+  // The server has authenticated this connection, and its credential may not work twice.
+  if (seat.socket !== undefined) return seat.socket.greet();
+  const { url, time, credential } = seat.options;
+  const link = seat.link;
+  try {
+    seat.socket = new ClientSocket({
+      url,
+      subprotocol: subprotocolOf(seat.protocol),
+      time,
+      credential,
+      greeting: (current) => seat.applicant && greeting(seat, seat.applicant, current),
+      onDenied: (refusal) => onDenied(seat, refusal),
+      ping: () => link.flush(),
+      isPatient: (wasAdmitted) =>
+        wasAdmitted
+          ? seat.welcome?.isDurable === true && isPlaying(seat)
+          : seat.welcome !== undefined && !seat.hasAllEvents(),
+      outwaits: ({ code, isDenied }, seconds) =>
+        isDenied !== true &&
+        // A missing version takes a deployment, and authenticate may throw for a bad credential, so a new visit says so.
+        ((code !== "Outdated" && code !== "NotAdmitted") || seat.wasAdmitted) &&
+        !seat.hasAllEvents() &&
+        (seconds < RESUME_SECONDS || seat.roles?.isOverdue !== true),
+      onLoss: () => {
+        seat.moveConnection({ type: "dropped" });
+        link.detach();
+        seat.changes.notify();
+      },
+      onFailure: (error, isTemporary) => lose(seat, error, isTemporary),
+      onFrame: (frame, send) => {
+        if (!seat.isClosed && seat.applicant)
+          receive(seat, seat.applicant, frame, {
+            send,
+            applyAgain: (version) => applyAgain(seat, version),
+          });
+        seat.changes.notify();
+      },
+    });
+  } catch (error) {
+    throw invalid(
+      "cannot open a WebSocket",
+      isError(error) && error.name === "SecurityError"
+        ? "Use a wss URL on an https page"
+        : "See this error's cause",
+      error,
+    );
+  }
+}
+
+function greeting(
+  seat: ClientSeat,
+  applicant: Applicant,
+  credential: string | undefined,
+): Frame<"hello" | "resume"> {
+  if (seat.welcome === undefined) return applicant.hello;
+  const { token, room, roles } = applicant.hello;
+  const isKnown = seat.wasAdmitted || !seat.isOtherLogin(credential);
+  return {
+    type: "resume",
+    token,
+    have: seat.link.received,
+    login: { isKnown, roles, ...present({ room, user: seat.welcome.user }) },
+    ...present({
+      isOutdated: isOutdated(applicant) || undefined,
+      isLeaving: seat.isEnded || seat.options.signal.aborted || undefined,
+    }),
+  };
+}
+
+/** For a room that began to fill under another version. */
+function applyAgain(seat: ClientSeat, { digest }: AnyProtocol): void {
+  hangUp(seat);
+  applicantFor(seat.protocol, seat.options, seat.stored, sealingKeyOf, digest)
+    .then((applicant) => dial(seat, applicant))
+    .catch((error: unknown) => close(seat, "failed", error));
+}
+
+/** Whether the roles are still working towards a deadline. */
+function isPlaying(seat: ClientSeat): boolean {
+  const isHeld = seat.stored !== undefined && seat.roles?.isOverdue === true;
+  return seat.roles !== undefined && !seat.link.isDone && !seat.roles.haveReturned && !isHeld;
+}

@@ -1,0 +1,116 @@
+/** Handles the frames that a client receives from the server. */
+import { present } from "../../../dsl/present.ts";
+import type { AnyProtocol } from "../../../runtime/session/parties/requirements.ts";
+import { sameValue } from "../../../runtime/value/canonical.ts";
+import { isOutdated, versionOf } from "../applicant.ts";
+import type { Applicant } from "../applicant.ts";
+import { invalidMessage, noRooms, refused } from "../errors.ts";
+import { isValidRoster, pairRoster } from "../roster.ts";
+import { encodeParams } from "../../wire/opening.ts";
+import type { Frame } from "../../wire/web-frames.ts";
+import { beginRoles, restore } from "./begin.ts";
+import { close, closeRefused, lose } from "./closing.ts";
+import type { ClientSeat } from "./seat.ts";
+
+interface Replies {
+  /** Writes to the connection that the frame came on. */
+  readonly send: (frame: Frame) => void;
+  /** Starts a new connection under another version. */
+  readonly applyAgain: (version: AnyProtocol) => void;
+}
+
+/** @throws ProtocolError if the frame is invalid, which ends the connection */
+export function receive(
+  seat: ClientSeat,
+  applicant: Applicant,
+  frame: Frame,
+  { send, applyAgain }: Replies,
+): void {
+  // The server checks the user before it says anything of the session.
+  if (seat.isUnconfirmed) restore(seat, applicant);
+  if (seat.isClosed) return;
+  const { version, hello } = applicant;
+  const { welcome, roles } = seat;
+  if (frame.type === "refusal") {
+    const wanted = versionOf(seat.protocol, frame.digest);
+    if (wanted !== undefined && wanted !== version) return applyAgain(wanted);
+    // A recorded abort says more than the refusal that follows it.
+    if (frame.hasFailed === true && roles?.aborted.length === 0) seat.stored?.keepFrame(frame);
+    return closeRefused(seat, frame);
+  }
+  // This connection only asks whether the session may be ended.
+  if (isOutdated(applicant) && !seat.isEnded) return seat.moveConnection({ type: "recognised" });
+  if (frame.type === "welcome") onWelcome(seat, applicant, frame, send);
+  // A run that has ended without a session only waits to say so.
+  else if (welcome === undefined || (seat.isEnded && roles === undefined)) return;
+  if (frame.type === "events") onEvents(seat, frame);
+  if (frame.type === "roster" && welcome !== undefined) {
+    const isValid =
+      roles === undefined
+        ? isValidRoster(version, hello, welcome, frame)
+        : sameValue([frame.parties, frame.params], [roles.roster.parties, roles.roster.params]);
+    if (!isValid) throw invalidMessage("roster");
+    if (roles === undefined) beginRoles(seat, applicant, frame);
+  }
+}
+
+/** A run that has not begun leaves the stored session as it is. Returns false for any other. */
+export function onDenied(seat: ClientSeat, refusal: Frame<"refusal">): boolean {
+  if (!seat.stored || seat.wasAdmitted || seat.roles?.run || seat.isEnded) return false;
+  seat.moveRun(refusal.isOtherUser === true ? "otherUserFound" : "loginDenied");
+  seat.applicant = undefined;
+  seat.roles = undefined;
+  seat.link.rebase(0, []);
+  if (refusal.isOtherUser !== true) lose(seat, refused(refusal), true);
+  seat.changes.notify();
+  return true;
+}
+
+function onWelcome(
+  seat: ClientSeat,
+  applicant: Applicant,
+  frame: Frame<"welcome">,
+  send: (frame: Frame) => void,
+): void {
+  const { version, hello } = applicant;
+  const { room, params } = seat.options;
+  if (room !== undefined && frame.isRoom !== true) throw noRooms();
+  const { user, reauthenticates = false } = frame;
+  const welcome = { ...(seat.welcome ?? frame), ...present({ user }), reauthenticates };
+  if (seat.socket?.greeting) seat.stored?.keepCredential(seat.socket.greeting);
+  seat.stored?.keepFrame(welcome);
+  seat.welcome = welcome;
+  seat.hasEffects = frame.hasEffects;
+  seat.moveConnection({ type: "welcomed" });
+  seat.roles?.reconnected(frame.have);
+  if (room === undefined && seat.roles === undefined && !seat.isEnded)
+    beginRoles(
+      seat,
+      applicant,
+      pairRoster(version, hello, welcome, encodeParams(version, params ?? {})),
+    );
+  // The server hears of no event, and gets no acknowledgement, that a restart could lose.
+  seat.link.attach((events) => {
+    const waiting = room === undefined ? undefined : seat.roles?.waiting;
+    seat.afterWriting(() => send({ ...events, ...present({ waiting }) }));
+  }, frame.have);
+}
+
+function onEvents(seat: ClientSeat, frame: Frame<"events">): void {
+  const { link, roles } = seat;
+  // A party writes the opening itself before it admits any event, so that no other can open another session.
+  if (roles?.party.session === undefined) roles?.start();
+  link.receive(frame);
+  link.received = (frame.from ?? link.received) + frame.events.length;
+  roles?.dropPassed();
+  if (frame.events.length > 0 && roles?.party.receiveBytes(frame.events) !== true)
+    throw invalidMessage("event");
+  // The end counts only once the events of its frame have proved valid.
+  const isOver = frame.isOver === true && frame.hasMore !== true;
+  seat.moveConnection({ type: "received", heard: isOver ? "end" : "events" });
+  // A resumed session waits until here, so that it acts on nothing outdated.
+  roles?.start();
+  roles?.reportWait?.();
+  const isLast = seat.options.room === undefined ? link.isPeerDone : isOver;
+  if (link.isDone && link.isDelivered && isLast) close(seat, "finished");
+}

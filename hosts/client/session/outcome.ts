@@ -1,0 +1,46 @@
+/** Works out a run's error, and how much the client knows of the server's outcome. */
+import type { ProtocolError } from "../../../dsl/errors.ts";
+import { hasOnceStep } from "../../../runtime/monitor/local-types.ts";
+import { serverFailure } from "../../../runtime/session/finish/served.ts";
+import { cancelled, finalError, lockedOut } from "../errors.ts";
+import type { ClientSeat } from "./seat.ts";
+
+export function errorFor(seat: ClientSeat, thrown: unknown): ProtocolError {
+  const roles = seat.roles;
+  const hasOthersActions = seat.options.room !== undefined || seat.stored?.roster !== undefined;
+  const mayHaveActed =
+    roles?.party.session !== undefined &&
+    (seat.hasEffects !== false ||
+      roles.host.settlement.hasBegun ||
+      (hasOthersActions && hasOnceStep(Object.values(seat.protocol.scripts))));
+  if (mayHaveActed && seat.closeCause === "lockedOut" && seat.failure)
+    return lockedOut(seat.failure);
+  // A recorded abort or a missing version says more than the connection's failure.
+  const isExplained = seat.cancelAbortGrace !== undefined || seat.run === "declining";
+  return finalError(isExplained ? thrown : (seat.failure ?? thrown), mayHaveActed);
+}
+
+export function requireServerCompleted(seat: ClientSeat): void {
+  const end = seat.roles?.serverEnd;
+  if (end === "completed") return;
+  if (!seat.link.isPeerDone) throw seat.failure ?? cancelled(seat.options.signal);
+  throw end ?? serverFailure();
+}
+
+/** The server's state for the outcome rule, where no record shows its end. */
+export function serverState(seat: ClientSeat): "stopped" | "unknown" | undefined {
+  if (seat.link.isPeerDone || seat.closeCause === "serverFailed") return "stopped";
+  return isInDoubt(seat) ? "unknown" : undefined;
+}
+
+/** Whether the server may have saved a result unseen: after this side's last step, or while it was away. */
+function isInDoubt(seat: ClientSeat): boolean {
+  const { failure } = seat;
+  const hasEffects = seat.hasEffects !== false;
+  const isStored = seat.welcome?.isDurable === true || seat.stored?.roster !== undefined;
+  if (failure === undefined) return hasEffects && !seat.isOnline;
+  const isUnknown =
+    (seat.closeCause === "lockedOut" && hasEffects) ||
+    finalError(failure, hasEffects).reason === "OutcomeUnknown";
+  return isUnknown && (seat.roles?.haveReturned === true || isStored);
+}
