@@ -1,4 +1,4 @@
-/** All that differs between hosts. `docs/reference/failures.md` has a row for each preset. */
+/** Each host's settings and outcome rule. `docs/reference/failures.md` has a row for each preset. */
 import type { drive } from "../../task.ts";
 
 /** The server's end decides whether side effects are kept. In a room where it has no role, the clients' records do. */
