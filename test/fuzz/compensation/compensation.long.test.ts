@@ -2,9 +2,10 @@
 import { expect, it } from "vitest";
 import { changedBody } from "../../../dsl/projection/script.ts";
 import type { Script, ScriptNode } from "../../../dsl/projection/script.ts";
+import type { Participants } from "../../../dsl/role.ts";
 import { FORMAT } from "../../../runtime/format.ts";
 import { calledScripts } from "../../../runtime/monitor/local-types.ts";
-import { Confirmation } from "../../../runtime/session/finish/confirmation.ts";
+import { requiredRoles } from "../../../runtime/session/role/required-roles.ts";
 import { faultKinds, runScenario, swarm } from "../../../runtime/simulator/index.ts";
 import type { End, Trial } from "../../../runtime/simulator/index.ts";
 import { Chance } from "../../../runtime/simulator/world/chance.ts";
@@ -18,7 +19,7 @@ import { players, scriptsOf } from "../play.ts";
 interface Context {
   readonly self: string;
   readonly session: string;
-  readonly participants: Record<string, unknown>;
+  readonly participants: Participants;
   readonly idempotencyKey: string;
   readonly signal: AbortSignal;
 }
@@ -43,8 +44,7 @@ function isRequired(
   scripts: Place["scripts"],
   participants: Context["participants"],
 ) {
-  const env = { scripts, session: { participants }, device: { id: "" } };
-  return typeof participants[role] === "string" && !new Confirmation(env as never).isOptional(role);
+  return requiredRoles({ scripts, session: { participants } }).includes(role);
 }
 
 /** A service that deduplicates by the idempotency key. */
