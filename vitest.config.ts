@@ -18,7 +18,8 @@ const sourceOf = (built: string): string =>
   fileURLToPath(new URL(built.replace(/^\.\/dist\/(.*)\.js$/, "./$1.ts"), import.meta.url));
 
 /** Vitest starts large files first. These are small and slow, and would leave a core idle at the end. */
-const slow = /fuzz\/hosts\/|older-compilers|types\/(?:types|budgets)\.|lives\/lives\.test/;
+const slow =
+  /fuzz\/(?:hosts|sleep)\/|older-compilers|types\/(?:types|budgets)\.|lives\/lives\.test/;
 
 class SlowFirst extends BaseSequencer {
   override async sort(files: TestSpecification[]): Promise<TestSpecification[]> {

@@ -5,33 +5,34 @@ import { generate } from "../../../codegen/generate.ts";
 import type { Protocol } from "../../../dsl/protocol.ts";
 import type { Participants } from "../../../dsl/role.ts";
 import { root } from "../../tidy/source.ts";
-import { contractText } from "./contract.ts";
-import type { Contract } from "./contract.ts";
 
 export type Deal = Protocol<object, Participants, unknown, unknown, unknown, object>;
 
 const PREAMBLE = `import { choreography, many, one, type } from "../../dsl/index.ts";
 import { z } from "zod";
 export const note = z.object({ from: z.string() });
-export const deal = `;
+`;
 
-/** @returns the protocols by their contracts' seeds */
-export async function compile(contracts: readonly Contract[]): Promise<ReadonlyMap<number, Deal>> {
+/**
+ * @param sources each exports a choreography `deal`
+ * @returns the protocols by their sources
+ */
+export async function compile(sources: readonly string[]): Promise<ReadonlyMap<string, Deal>> {
   const cwd = mkdtempSync(join(root, ".fuzz-"));
-  const distinct = new Map(contracts.map((contract) => [contract.seed, contract]));
+  const distinct = [...new Set(sources)];
   try {
-    const files = [...distinct].map(([seed, contract]) => {
-      const file = join(cwd, `${seed}/choreography.ts`);
-      mkdirSync(join(cwd, `${seed}`));
-      writeFileSync(file, `${PREAMBLE}${contractText(contract)};\n`);
+    const files = distinct.map((source, index) => {
+      const file = join(cwd, `${index}/choreography.ts`);
+      mkdirSync(join(cwd, `${index}`));
+      writeFileSync(file, `${PREAMBLE}${source}\n`);
       return file;
     });
     const [refusal] = generate({ files, cwd }).refused;
     if (refusal !== undefined) throw refusal;
-    const protocols = new Map<number, Deal>();
-    for (const seed of distinct.keys()) {
-      const path = join(cwd, `${seed}/generated/deal.protocol.ts`);
-      protocols.set(seed, ((await import(path)) as { deal: Deal }).deal);
+    const protocols = new Map<string, Deal>();
+    for (const [index, source] of distinct.entries()) {
+      const path = join(cwd, `${index}/generated/deal.protocol.ts`);
+      protocols.set(source, ((await import(path)) as { deal: Deal }).deal);
     }
     return protocols;
   } finally {

@@ -203,6 +203,10 @@ export function isDispensable({ steps }: Contract, role: string, from = "A"): bo
   return messages.length > 0 && messages.every(({ isOptional }) => isOptional);
 }
 
+export function sourceOf(contract: Contract): string {
+  return `export const deal = ${contractText(contract)};`;
+}
+
 /** The `choreography` expression, which uses a constant `note` as its schema. */
 export function contractText(contract: Contract): string {
   const { roles } = contract;

@@ -3,6 +3,7 @@ import { differences } from "./agreement.ts";
 import { chargesOf, lossesOf, upsetTime } from "./bank.ts";
 import { compile } from "./compile.ts";
 import type { Deal } from "./compile.ts";
+import { sourceOf } from "./contract.ts";
 import { play } from "./director.ts";
 import type { History } from "./history.ts";
 import { violations } from "./model.ts";
@@ -51,9 +52,9 @@ export interface Verdict {
 export async function* verdicts(seeds: readonly number[], hosts = HOSTS): AsyncIterable<Verdict> {
   for (let first = 0; first < seeds.length; first += BATCH) {
     const stories = seeds.slice(first, first + BATCH).map(storyOf);
-    const protocols = await compile(stories.map(({ contract }) => contract));
-    for (const [seed, protocol] of protocols)
-      for (const story of stories.filter(({ contract }) => contract.seed === seed))
+    const protocols = await compile(stories.map(({ contract }) => sourceOf(contract)));
+    for (const [source, protocol] of protocols)
+      for (const story of stories.filter(({ contract }) => sourceOf(contract) === source))
         for (const retell of new Set(hosts.map((host) => host.retell)))
           yield await judge(
             retell?.(story) ?? story,

@@ -18,7 +18,7 @@ import type { Defect } from "../story.ts";
 import type { Host, Stage } from "./stage.ts";
 
 /** In memory where possible, since syncing to a disk would take much of a story's time. */
-const FOLDERS = existsSync("/dev/shm") ? "/dev/shm" : tmpdir();
+export const FOLDERS = existsSync("/dev/shm") ? "/dev/shm" : tmpdir();
 
 /** Without a store, a session ends 150 seconds after its client was last heard, which is shortly before it stops. */
 export const MAX_ABSENCE = 140;

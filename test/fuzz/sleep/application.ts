@@ -1,0 +1,261 @@
+/** The actions and callbacks of a story, and the outside services that they call. It outlasts every process. */
+import { ProtocolError, ask } from "../../../index.ts";
+import type { Prompt } from "../../../index.ts";
+import type { Orphan, TimeSource } from "../../../runtime/index.ts";
+import { FAMILY } from "../hosts/contract.ts";
+import type { Action, Story } from "./story.ts";
+
+/** The duration of a slow action that leaves state on `device`. */
+const SLOW_SECONDS = 7;
+
+interface Context {
+  readonly self: string;
+  readonly idempotencyKey: string;
+  readonly turn?: number;
+  readonly device?: Record<string, string>;
+  readonly signal?: AbortSignal;
+}
+
+/** One life of a server process, a page or a simulated device. */
+export interface Life {
+  readonly isDead: boolean;
+  /** The round in which it was killed in the middle of its work. */
+  readonly crashedIn?: number | undefined;
+}
+
+/** An open prompt or a running job. */
+export interface Task {
+  /** The same in every play. */
+  readonly name: string;
+  readonly key: string;
+  readonly action: Action;
+  readonly turn: number;
+}
+
+export interface OpenPrompt extends Task {
+  /** Absent unless `service.answer` takes the answer. */
+  readonly user?: string;
+  readonly context: string;
+  /** In seconds. */
+  readonly deadline: number;
+  readonly answer: (value: unknown) => Promise<void>;
+}
+
+interface Job extends Task {
+  readonly callers: { readonly life: Life; readonly resume: () => void }[];
+  signal: AbortSignal | undefined;
+}
+
+export interface Fact {
+  readonly kind: "calls" | "retries" | "asks" | "undoes" | "orphans" | "saves" | "ends" | "replies";
+  readonly text: string;
+  readonly action?: Action;
+}
+
+interface Call {
+  readonly life: Life;
+  readonly round: number;
+}
+
+export class Application {
+  readonly story: Story;
+  readonly jobs = new Map<string, Job>();
+  /** The clients and the server that have an outcome. */
+  readonly ended = new Set<string>();
+  /** The facts of the current round. */
+  facts: Fact[] = [];
+  round = 0;
+  /** It grows with each fact and each new prompt. */
+  activity = 0;
+  readonly #firstCalls = new Map<string, { action: Action; round: number }>();
+  readonly #latestCalls = new Map<string, Call>();
+  /** The process that got each job's answer, by idempotency key. */
+  readonly #answered = new Map<string, Call>();
+  readonly #notified = new Set<string>();
+
+  constructor(story: Story) {
+    this.story = story;
+  }
+
+  record(fact: Fact): void {
+    this.facts.push(fact);
+    this.activity += 1;
+  }
+
+  /** The option `actions` for these roles. */
+  actions(roles: readonly string[], time: TimeSource, lifeOf: (self?: string) => Life): object {
+    const all: Record<string, Record<string, object>> = Object.fromEntries(
+      roles.map((role) => [role, {}]),
+    );
+    for (const action of this.story.actions) {
+      const { by, label, kind, hasUndo, pause, place } = action;
+      const own = all[by];
+      if (own === undefined) continue;
+      const act = (context: Context): unknown =>
+        this.#act(action, context, time, lifeOf(context.self));
+      const undo = (value: unknown, { idempotencyKey }: Orphan): void =>
+        this.#effect(lifeOf(), idempotencyKey, {
+          kind: "undoes",
+          text: `${label}=${textOf(value)}`,
+          action,
+        });
+      const entry = {
+        run: kind === "prompt" ? ask : act,
+        ...(hasUndo && { undo }),
+        ...(pause !== undefined && {
+          retry: { attempts: 3, delay: `${pause}s`, maxDelay: `${pause}s` },
+        }),
+      };
+      if (place.call === undefined) own[label] = entry;
+      else own[place.call] = { ...own[place.call], [label.slice(place.call.length + 1)]: entry };
+    }
+    return all;
+  }
+
+  save(life: Life, result: unknown): void {
+    this.#effect(life, "", { kind: "saves", text: textOf(result) });
+  }
+
+  /**
+   * Records once each effect that has happened: a `once` action that does not throw, or an unused answer. A host also
+   * reports an action that throws if a dead process had begun it, since it cannot know that call's end.
+   */
+  orphan(life: Life, { step, once, resumes, idempotencyKey }: Orphan): void {
+    const { action } = this.#firstCalls.get(idempotencyKey) ?? {};
+    const isEffect = action === undefined || (once && action.throws !== true);
+    if (isEffect && !resumes && !this.#latestCalls.has(`orphans ${idempotencyKey}`))
+      this.#effect(life, idempotencyKey, { kind: "orphans", text: step });
+  }
+
+  follow(who: string, life: Life, result: Promise<unknown>): void {
+    const end = (outcome: string): void => {
+      if (life.isDead || this.ended.has(who)) return;
+      this.ended.add(who);
+      this.record({ kind: "ends", text: `${who} ${outcome}` });
+    };
+    result.then(
+      (value) => end(`with ${textOf(value)}`),
+      (error: unknown) => end(reasonOf(error)),
+    );
+  }
+
+  notify({ context }: Pick<Prompt, "context">): void {
+    const { idempotencyKey } = context as Context;
+    if (!this.#notified.has(idempotencyKey)) this.activity += 1;
+    this.#notified.add(idempotencyKey);
+  }
+
+  opened(prompt: Pick<Prompt, "step" | "context" | "deadline" | "answer">): OpenPrompt {
+    const action = this.story.actions.find(({ label }) => label === prompt.step);
+    if (action === undefined) throw new Error(`the story has no step ${prompt.step}`);
+    const context = prompt.context as Context;
+    this.#notified.add(context.idempotencyKey);
+    return {
+      ...taskOf(action, context),
+      context: knownIn(action, context),
+      deadline: (prompt.deadline ?? Infinity) / 1000,
+      answer: prompt.answer,
+    };
+  }
+
+  finish(name: string): void {
+    const job = [...this.jobs.values()].find((each) => each.name === name);
+    if (job === undefined) throw new Error(`${name} is not running`);
+    this.jobs.delete(job.key);
+    for (const { life, resume } of job.callers) if (!life.isDead) resume();
+  }
+
+  /** A loop runs twice. Other choices depend on the seed. */
+  answerTo({ action, turn, name }: Omit<Task, "key">): unknown {
+    const { branches, place } = action;
+    if (branches === undefined) return { from: name };
+    return branches[place.isInLoop === true ? turn : Number(this.story.seed % 3 === 0)];
+  }
+
+  /** Records each call, except the repeat of a call that a crash may have kept from being stored. */
+  #effect(life: Life, key: string, fact: Fact): void {
+    if (life.isDead) return;
+    const id = `${fact.kind} ${key}`;
+    const previous = this.#latestCalls.get(id);
+    this.#latestCalls.set(id, { life, round: this.round });
+    if (previous === undefined || isStored(previous)) this.record(fact);
+  }
+
+  #act(action: Action, context: Context, time: TimeSource, life: Life): unknown {
+    if (life.isDead) return new Promise(() => undefined);
+    const task = taskOf(action, context);
+    const first = this.#firstCalls.get(task.key);
+    if (first === undefined) this.#firstCalls.set(task.key, { action, round: this.round });
+    const text = `${task.name}(${knownIn(action, context)})`;
+    if (action.kind === "job") return this.#runJob(task, context, life, first === undefined);
+    const isFirstRound = (first?.round ?? this.round) === this.round;
+    const kind = action.pause === undefined || isFirstRound ? "calls" : "retries";
+    if (isOnce(action) || !this.#latestCalls.has(`${kind} ${task.key}`))
+      this.#effect(life, task.key, { kind, text, action });
+    if (action.pause !== undefined && isFirstRound) throw new Error("busy");
+    const answer = (): unknown => {
+      if (action.kind !== "instant")
+        Object.assign(context.device ?? {}, { [action.by]: task.name });
+      return this.answerTo(task);
+    };
+    if (action.kind !== "slow state") return answer();
+    return new Promise<void>((resolve) => time.at(time.epoch() + SLOW_SECONDS, resolve)).then(
+      answer,
+    );
+  }
+
+  /** The outside service deduplicates by key, so the successor of a dead caller waits for the same job. */
+  async #runJob(task: Task, context: Context, life: Life, isNew: boolean): Promise<unknown> {
+    const { action, key, name } = task;
+    if (isNew) this.jobs.set(key, { ...task, callers: [], signal: undefined });
+    const job = this.jobs.get(key);
+    const answered = this.#answered.get(key);
+    const isReplay = answered !== undefined && isStored(answered);
+    const isDuplicate = isReplay || job?.callers.some((caller) => !caller.life.isDead) === true;
+    if (isNew || (isOnce(action) && isDuplicate))
+      this.record({ kind: "calls", text: `${name}(${knownIn(action, context)})`, action });
+    if (job !== undefined) {
+      job.signal = context.signal;
+      await new Promise<void>((resume) => job.callers.push({ life, resume }));
+    }
+    if (!isReplay) this.#answered.set(key, { life, round: this.round });
+    // The answer of a `local` step need not be stored until a message depends on it.
+    const behaviour = isReplay && action.isLocal !== true ? this.story.onReplay : "repeats";
+    if (action.throws === true || behaviour === "throws") throw new Error("out of stock");
+    if (behaviour === "hangs") return new Promise(() => undefined);
+    return behaviour === "differs" ? { from: "a replay" } : this.answerTo(task);
+  }
+}
+
+export function reasonOf(error: unknown): string {
+  return error instanceof ProtocolError ? (error.reason ?? error.code) : String(error);
+}
+
+function isStored({ life, round }: Call): boolean {
+  return life.crashedIn !== round;
+}
+
+function isOnce({ once, hasUndo }: Action): boolean {
+  return once || hasUndo;
+}
+
+function taskOf(action: Action, { self, turn = 0, idempotencyKey }: Context): Task {
+  const member = action.by === FAMILY ? `@${self.slice(-1)}` : "";
+  return { name: action.label + member + "'".repeat(turn), key: idempotencyKey, action, turn };
+}
+
+/** The values of earlier steps, and the state that the role has left on `device`. */
+function knownIn({ by }: Action, context: Context): string {
+  const values = Object.entries(context)
+    .filter(([label, value]) => /^[A-Z]/.test(label) && value !== undefined)
+    .map(([, value]) => textOf(value))
+    .toSorted();
+  const state = context.device?.[by];
+  return (state === undefined ? values : [...values, `device=${state}`]).join(" ");
+}
+
+function textOf(value: unknown): string {
+  if (Array.isArray(value))
+    return value.map(({ payload }: { payload: unknown }) => textOf(payload)).join("+");
+  return (value as { from?: string } | undefined)?.from ?? JSON.stringify(value ?? null);
+}

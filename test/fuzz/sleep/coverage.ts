@@ -1,0 +1,112 @@
+/** The situations that a sample of stories must reach. They are read from the rounds that were played. */
+import { FAMILY } from "../hosts/contract.ts";
+import type { Fact } from "./application.ts";
+import { SECONDS } from "./contract.ts";
+import type { Play } from "./play.ts";
+import type { Move, Round } from "./round.ts";
+import type { Action } from "./story.ts";
+
+type Situation = (round: Round, before: Round) => boolean;
+
+const MOVES: readonly Move["kind"][] = [
+  "answer",
+  "finish",
+  "cancel",
+  "leave",
+  "reload",
+  "close",
+  "reopen",
+  "keyed answer",
+  "early answer",
+  "repeated answer",
+  "late answer",
+];
+const FACTS: readonly Fact["kind"][] = ["retries", "undoes", "orphans", "saves"];
+const DISTURBANCES = [
+  "evicted: pages",
+  "closed: closed",
+  "killed: killed",
+  "crashed: crashed",
+  "moved: switched",
+  "moved: handed",
+  "stalled: stalled",
+  "late: down",
+  "fleet killed: killed",
+  "fleet late: down",
+];
+
+const SITUATIONS: Readonly<Record<string, Situation>> = {
+  "a choice": (round) =>
+    begins(round, ({ branches, place }) => branches !== undefined && place.isInLoop !== true),
+  "a second iteration": (round) => mentions(round, "'("),
+  "a call": (round) => begins(round, ({ place }) => place.call !== undefined),
+  "a family on the server": ({ prompts }) =>
+    prompts.some(({ action, user }) => action.by === FAMILY && user !== undefined),
+  "an early answer that is taken": (round) => mentions(round, ":early answer"),
+  "state on the device": (round, before) =>
+    begins(before, ({ kind }) => kind === "state") && mentions(round, "device="),
+  "slow state on the device": (round, before) =>
+    begins(before, ({ kind }) => kind === "slow state") && mentions(round, "device="),
+  "a wait": (round, before) =>
+    round.move.kind === "wait" &&
+    [...before.prompts, ...before.jobs].length === 0 &&
+    !begins(before, ({ pause }) => pause !== undefined),
+  "an optional step that is left out": ({ move }, { prompts }) =>
+    move.kind === "wait" && prompts.some(({ action }) => action.isOptional === true),
+  "a cancellation at an optional step": ({ move }, { prompts }) =>
+    move.kind === "cancel" && prompts.some(({ action }) => action.isOptional === true),
+  "a timer that beats a prompt, before a job": (round, { prompts }) =>
+    timerWins(round) && round.jobs.length > 0 && prompts.some(({ action }) => isRacing(action)),
+  "a timer that beats a job": (round, { jobs }) =>
+    timerWins(round) && jobs.some(({ action }) => isRacing(action)),
+  "an outage over a timer and a pause": (round, before) =>
+    timerWins(round) &&
+    isVeryLate(round) &&
+    begins(before, ({ pause }) => pause === SECONDS.longPause),
+  "a prompt that opens after a long outage": (round) =>
+    isVeryLate(round) && round.facts.some(({ kind }) => kind === "asks"),
+};
+
+export const COVERAGE: readonly string[] = [
+  ...MOVES,
+  ...FACTS,
+  ...DISTURBANCES,
+  ...Object.keys(SITUATIONS),
+];
+
+export function coverageOf(form: string, { rounds }: Play): readonly string[] {
+  return rounds.flatMap((round, index) => {
+    const before = rounds[index - 1];
+    return [
+      round.move.kind,
+      ...round.facts.map(({ kind }) => kind),
+      ...round.notes.map((note) => `${form}: ${note.split(" ")[0]}`),
+      ...Object.keys(SITUATIONS).filter(
+        (name) => before !== undefined && SITUATIONS[name]?.(round, before) === true,
+      ),
+    ];
+  });
+}
+
+function begins({ facts }: Round, fits: (action: Action) => boolean): boolean {
+  return facts.some(
+    ({ kind, action }) =>
+      (kind === "calls" || kind === "asks") && action !== undefined && fits(action),
+  );
+}
+
+function mentions({ facts }: Round, part: string): boolean {
+  return facts.some(({ text }) => text.includes(part));
+}
+
+function isRacing({ place }: Action): boolean {
+  return place.block === "main";
+}
+
+function timerWins(round: Round): boolean {
+  return round.move.kind === "wait" && begins(round, ({ place }) => place.block === undefined);
+}
+
+function isVeryLate({ at, start, notes }: Round): boolean {
+  return at - start > 2 * SECONDS.within && notes.some((note) => /^(?:down|stalled)/.test(note));
+}

@@ -1,0 +1,40 @@
+/** Compares the latest round of a disturbed play with the resident play. */
+import { SECONDS } from "./contract.ts";
+import { TOLERANCE } from "./play.ts";
+import type { Play } from "./play.ts";
+import { orphansOf, outcomeOf } from "./round.ts";
+import type { Round } from "./round.ts";
+
+export function difference(play: Play, resident: readonly Round[]): string | undefined {
+  const round = play.rounds.at(-1);
+  const expected = resident[play.rounds.length - 1];
+  if (round === undefined || expected === undefined) throw new RangeError("no such round");
+  if (outcomeOf(round) !== outcomeOf(expected)) return "the last round differs";
+  if (round.move.kind === "end" && orphansOf(play.rounds) !== orphansOf(resident))
+    return `the resident play ${orphansOf(resident) || "has no orphans"}`;
+  return wrongDeadline(play, round, expected) ?? wrongWait(play, round, expected);
+}
+
+/** A prompt gets its full time from when it opens, and keeps its deadline. Only a client's deadline runs in an outage. */
+function wrongDeadline(play: Play, round: Round, expected: Round): string | undefined {
+  const { within } = SECONDS;
+  const lost = play.stage.clients.length === 0 ? 0 : play.downtime;
+  for (const [index, { name, key, deadline }] of round.prompts.entries()) {
+    const before = play.rounds.at(-2)?.prompts.find((each) => each.key === key);
+    if (before !== undefined && Math.abs(deadline - before.deadline) > TOLERANCE)
+      return `the deadline of ${name} moves from ${before.deadline}s to ${deadline}s`;
+    const full = Math.min(within, (expected.prompts[index]?.deadline ?? 0) - expected.at);
+    if (before === undefined && deadline - round.at < full - lost - TOLERANCE)
+      return `${name} gets ${deadline - round.at}s instead of ${full}s`;
+  }
+  return undefined;
+}
+
+/** No timer or deadline ends earlier than in the resident play. A prompt that was left until its deadline stays open as long. */
+function wrongWait(play: Play, round: Round, expected: Round): string | undefined {
+  if (round.move.kind !== "wait") return undefined;
+  const deadlines = play.rounds.at(-2)?.prompts.map(({ deadline }) => deadline) ?? [];
+  const due = Math.min(round.start + expected.at - expected.start, ...deadlines);
+  const lost = play.stage.clients.length === 0 ? 0 : play.downtime;
+  return round.at < due - lost - TOLERANCE ? `the wait ends ${due - round.at}s early` : undefined;
+}

@@ -1,0 +1,116 @@
+/** Chooses the moves of a story's resident play. The other forms repeat them. */
+import { Chance } from "../../../runtime/simulator/world/chance.ts";
+import { FAMILY, pick } from "../hosts/contract.ts";
+import { SERVER } from "../hosts/story.ts";
+import type { OpenPrompt, Task } from "./application.ts";
+import type { Play } from "./play.ts";
+import type { Move } from "./round.ts";
+import type { KeyedAnswer } from "./stages/stage.ts";
+import { castOf, clientOf } from "./story.ts";
+import type { Action, Incident } from "./story.ts";
+
+const MAX_ROUNDS = 60;
+
+export function direct(play: Play): Promise<void> {
+  return new ResidentDirector(play).run();
+}
+
+class ResidentDirector {
+  readonly #play: Play;
+  readonly #chance: Chance;
+  readonly #incidents: Set<Incident>;
+  readonly #closedPages = new Set<string>();
+  /** The labels of the steps that have begun. */
+  readonly #begun = new Set<string>();
+  /** By idempotency key, how many waits each task has seen. */
+  readonly #waits = new Map<string, number>();
+  #lastKeyed: KeyedAnswer | undefined;
+
+  constructor(play: Play) {
+    this.#play = play;
+    this.#chance = new Chance(play.app.story.seed, "sleep", "moves");
+    this.#incidents = new Set(play.app.story.incidents);
+  }
+
+  async run(): Promise<void> {
+    const play = this.#play;
+    for (let move: Move = { kind: "begin" }; play.rounds.length < MAX_ROUNDS; move = this.#next()) {
+      if ("answer" in move) this.#lastKeyed = move.answer;
+      if (move.kind === "close") this.#closedPages.add(move.who);
+      if (move.kind === "reopen") this.#closedPages.delete(move.who);
+      await play.make(move);
+      const { facts, prompts, jobs } = await play.rest(move);
+      for (const { action } of facts) if (action !== undefined) this.#begun.add(action.label);
+      const isStuck = move.kind === "wait" && [facts, prompts, jobs].flat().length === 0;
+      if (move.kind === "end" || isStuck) return;
+    }
+  }
+
+  #next(): Move {
+    const { app, prompts } = this.#play;
+    const jobs = [...app.jobs.values()].toSorted((a, b) => a.name.localeCompare(b.name));
+    const unwanted = jobs.find(({ signal }) => signal?.aborted === true);
+    if (unwanted !== undefined) return { kind: "finish", task: unwanted };
+    for (const incident of this.#incidents) {
+      const move = this.#begun.has(incident.at) ? this.#moveOf(incident) : undefined;
+      if (move === undefined) continue;
+      this.#incidents.delete(incident);
+      return move;
+    }
+    const job = jobs.find((each) => this.#isDue(each));
+    if (job !== undefined) return { kind: "finish", task: job };
+    const due = prompts.filter((each) => this.#isDue(each));
+    if (due.length > 0) return this.#answer(pick(this.#chance, due));
+    const [who] = this.#closedPages;
+    if (who !== undefined) return { kind: "reopen", who };
+    const parties = Object.values(castOf(app.story)).filter((each) => typeof each === "string");
+    if (jobs.length === 0 && parties.every((each) => app.ended.has(each))) return { kind: "end" };
+    for (const { key } of [...jobs, ...prompts])
+      this.#waits.set(key, (this.#waits.get(key) ?? 0) + 1);
+    return { kind: "wait" };
+  }
+
+  #isDue({ action, turn, key }: Task): boolean {
+    return (this.#waits.get(key) ?? 0) >= (action.waits[turn] ?? 0);
+  }
+
+  #answer(task: OpenPrompt): Move {
+    const { action, user } = task;
+    if (user === undefined || this.#chance.happens(0.5)) return { kind: "answer", task };
+    const { app } = this.#play;
+    const answer = {
+      step: action.label,
+      user,
+      key: `event ${app.round}`,
+      value: app.answerTo(task),
+    };
+    return { kind: "keyed answer", task, answer };
+  }
+
+  /** Returns nothing while the incident is not possible. */
+  #moveOf({ kind, who }: Incident): Move | undefined {
+    const { app, prompts } = this.#play;
+    if (kind === "repeated answer") return this.#lastKeyed && { kind, answer: this.#lastKeyed };
+    if (kind === "early answer")
+      return this.#unprompted(kind, ({ label }) => !this.#begun.has(label));
+    if (kind === "late answer")
+      return this.#unprompted(
+        kind,
+        (each) => this.#begun.has(each.label) && !prompts.some(({ action }) => action === each),
+      );
+    return app.ended.has(who) || this.#closedPages.has(who) ? undefined : { kind, who };
+  }
+
+  #unprompted(
+    kind: "early answer" | "late answer",
+    fits: (action: Action) => boolean,
+  ): Move | undefined {
+    const { app, stage } = this.#play;
+    const steps = app.story.actions
+      .filter((each) => each.kind === "prompt" && each.branches === undefined && fits(each))
+      .filter(({ by }) => by !== FAMILY && clientOf(app.story, by) === undefined);
+    if (stage.post === undefined || steps.length === 0) return undefined;
+    const step = pick(this.#chance, steps).label;
+    return { kind, answer: { step, user: SERVER, key: kind, value: { from: `${step}:${kind}` } } };
+  }
+}

@@ -1,0 +1,124 @@
+/** The ways in which a session sleeps. Each form disturbs the server around every move of the resident play. */
+import type { Chance } from "../../../runtime/simulator/world/chance.ts";
+import { pick } from "../hosts/contract.ts";
+import { ROOM } from "../hosts/stages/served.ts";
+import { SERVER } from "../hosts/story.ts";
+import { longestOutage } from "./lateness.ts";
+import type { Play } from "./play.ts";
+import type { Move, Round } from "./round.ts";
+import type { ServiceStage } from "./stages/served.ts";
+import type { Stage } from "./stages/stage.ts";
+
+interface Turn<On extends Stage> {
+  readonly play: Play<On>;
+  readonly move: Move;
+  /** The resident play, from this round on. */
+  readonly ahead: readonly Round[];
+  readonly chance: Chance;
+}
+
+/** Makes the move, with a disturbance. */
+export type Form<On extends Stage> = (turn: Turn<On>) => Promise<void>;
+
+/** Seconds by which a server is late: a little, beyond all timers and pauses, and far beyond `within`. */
+const LATENESS = [10, 400, 2500, 20_000, 200_000];
+
+export const SERVED_FORMS = { evicted, closed, killed, crashed, moved, stalled, late };
+export const FLEET_FORMS = { "fleet killed": killed, "fleet late": late };
+
+/** A stored session leaves memory whenever it rests without a connection. */
+async function evicted({ play, move }: Turn<ServiceStage>): Promise<void> {
+  const { stage } = play;
+  const { visitors } = stage;
+  for (const client of visitors) await stage.stop(client);
+  await stage.pass(visitors.length === 0 ? 0 : 5);
+  for (const client of visitors) await stage.resume(client);
+  await stage.pass(0);
+  if (visitors.length > 0) play.note("pages reopened");
+  await play.make(move);
+}
+
+async function closed({ play, move }: Turn<ServiceStage>): Promise<void> {
+  await play.stage.shutDown();
+  await play.stage.resume(SERVER);
+  play.note("closed");
+  await play.make(move);
+}
+
+/** The move reaches the new process before or after it has woken the session by itself. */
+async function killed({ play, move, chance }: Turn<Stage>): Promise<void> {
+  if (!mayKill(play)) return play.make(move);
+  await play.stage.stop(SERVER);
+  await play.stage.resume(SERVER);
+  play.note("killed");
+  if (chance.happens(0.3)) await play.stage.pass(5);
+  await play.make(move);
+}
+
+/** The process dies at a write, and so also between steps that follow each other at once. */
+async function crashed({ play, move, chance }: Turn<ServiceStage>): Promise<void> {
+  const write = mayKill(play) ? pick(chance, [1, 1, 2, 2, 3, 4]) : Infinity;
+  const isStored = chance.happens(0.5);
+  play.stage.crashAt(write, isStored, () =>
+    play.note(`crashed ${isStored ? "after" : "before"} write ${write}`),
+  );
+  await play.make(move);
+}
+
+/** Two processes take the requests in turn. Now and then, one is replaced. */
+async function moved({ play, move, chance }: Turn<ServiceStage>): Promise<void> {
+  const { stage } = play;
+
+  if (chance.happens(0.3)) {
+    await stage.shutDown();
+    await stage.resume(SERVER);
+    play.note("handed over");
+  } else {
+    stage.switchProcess();
+    play.note("switched");
+  }
+  await play.make(move);
+}
+
+/** A bad deployment gets the move, and the operator retries after the fix. Cancelling a stalled session means giving it up. */
+async function stalled(turn: Turn<ServiceStage>): Promise<void> {
+  const { play, move } = turn;
+  const { stage } = play;
+  if (!mayKill(play) || (move.kind === "cancel" && move.who === SERVER)) return play.make(move);
+  const seconds = outageOf(turn, 3500);
+  await stage.stop(SERVER);
+  stage.isBroken = true;
+  await stage.resume(SERVER);
+  await play.make(move);
+  await stage.pass(Math.max(5, seconds));
+  play.downtime += seconds;
+  stage.isBroken = false;
+  play.note((await stage.service.retry(ROOM)) ? `stalled for ${Math.max(5, seconds)}s` : "killed");
+}
+
+/** No process runs when a timer or a pause ends, or a job finishes. */
+async function late(turn: Turn<Stage>): Promise<void> {
+  const { play, move } = turn;
+  const seconds = move.kind === "wait" || move.kind === "finish" ? outageOf(turn, Infinity) : 0;
+  if (seconds === 0 || !mayKill(play)) return play.make(move);
+  await play.stage.stop(SERVER);
+  await play.make(move);
+  await play.stage.pass(seconds);
+  await play.stage.resume(SERVER);
+  play.downtime += seconds;
+  play.note(`down for ${seconds}s`);
+}
+
+/** The third death during one action marks its session as the cause, which then stalls for minutes by design. */
+function mayKill({ app, rounds }: Play): boolean {
+  const disturbed = rounds.filter(({ notes }) => notes.length > 0);
+  return disturbed.filter(({ jobs }) => jobs.some(({ key }) => app.jobs.has(key))).length < 2;
+}
+
+function outageOf({ play, ahead, chance }: Turn<Stage>, latest: number): number {
+  const { at = 0, start = 0 } = ahead[0] ?? {};
+  return Math.min(
+    at - start + Math.min(pick(chance, LATENESS), latest),
+    longestOutage(play, ahead),
+  );
+}

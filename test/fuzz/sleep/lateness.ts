@@ -1,0 +1,41 @@
+/** How long a server can be away in a round, so that nothing but time may change. */
+import { SECONDS } from "./contract.ts";
+import type { Play } from "./play.ts";
+import type { Round } from "./round.ts";
+
+/** Seconds that are left of every deadline, for the restarts of later rounds. */
+const MARGIN = 300;
+
+/**
+ * The longest outage, in seconds, in which no person's or client's deadline passes, and no timer overtakes an action.
+ *
+ * @param ahead the resident play, from this round on
+ */
+export function longestOutage(play: Play, ahead: readonly Round[]): number {
+  const [round] = ahead;
+  if (round === undefined || !canBeLate(play, round)) return 0;
+  const { stage, downtime } = play;
+  const ofClients = stage.clients.length === 0 ? Infinity : SECONDS.within / 2 - downtime;
+  const answered = "task" in round.move ? round.move.task?.name : undefined;
+  const ofPeople = play.prompts
+    .filter(({ name }) => name !== answered)
+    .map(({ name, deadline }) => {
+      const closing = ahead.find(({ prompts }) => !prompts.some((each) => each.name === name));
+      return deadline - stage.now() - ((closing?.at ?? Infinity) - round.start) - MARGIN;
+    });
+  return Math.max(0, Math.min(ofClients, ...ofPeople));
+}
+
+/**
+ * Timers keep running in an outage, and no attempt starts once a rival's timer has ended. So a race may rightly have
+ * another winner if the server is late for an action whose rival is a timer or a pause between retries.
+ */
+function canBeLate({ prompts, app }: Play, { move, facts }: Round): boolean {
+  if (move.kind !== "wait") return "task" in move && move.task?.action.place.block === undefined;
+  const mayBePausing = prompts.length === 0 && app.jobs.size === 0;
+  return !facts.some(({ kind, action }) => {
+    const { block, hasRivalTimer } = action?.place ?? {};
+    if (block === "main") return kind === "retries";
+    return block === "timer" && kind === "calls" && (hasRivalTimer === true || mayBePausing);
+  });
+}

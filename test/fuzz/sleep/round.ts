@@ -1,0 +1,67 @@
+/** A play is a list of rounds: one move from outside, and all that the application sees until the session rests again. */
+import type { Fact, OpenPrompt, Task } from "./application.ts";
+import type { KeyedAnswer } from "./stages/stage.ts";
+
+export type Move =
+  // `wait` lets time pass until something happens. `end` shows that nothing more does.
+  | { readonly kind: "begin" | "wait" | "end" }
+  | { readonly kind: "answer" | "finish"; readonly task: Task }
+  | { readonly kind: "cancel" | "leave" | "reload" | "close" | "reopen"; readonly who: string }
+  | {
+      readonly kind: "keyed answer" | "early answer" | "repeated answer" | "late answer";
+      readonly answer: KeyedAnswer;
+      /** The open prompt that it is meant for. */
+      readonly task?: Task;
+    };
+
+export interface Round {
+  readonly move: Move;
+  /** Seconds: when the round began, when its move was made or its wait was over, and when it ended. */
+  readonly start: number;
+  readonly at: number;
+  readonly end: number;
+  readonly facts: readonly Fact[];
+  readonly prompts: readonly OpenPrompt[];
+  readonly jobs: readonly Task[];
+  /** The disturbances of the round. */
+  readonly notes: readonly string[];
+}
+
+/**
+ * The part of a round that must be the same in every form. Roles run concurrently, so only the undos of one role have an
+ * order. Orphans are compared at the end: a job is reported when it answers, or earlier if its process has died.
+ */
+export function outcomeOf({ facts, prompts }: Round): string {
+  const order = (fact: Fact): string =>
+    fact.kind === "undoes"
+      ? `undoes ${fact.action?.by} ${/@\d/.exec(fact.text)?.[0]}`
+      : factText(fact);
+  return [
+    ...facts
+      .filter(({ kind }) => kind !== "orphans")
+      .toSorted((a, b) => order(a).localeCompare(order(b)))
+      .map(factText),
+    ...prompts.map(({ name }) => `${name} is open`),
+  ].join(", ");
+}
+
+export function orphansOf(rounds: readonly Round[]): string {
+  const orphans = rounds.flatMap(({ facts }) => facts).filter(({ kind }) => kind === "orphans");
+  return orphans.map(factText).toSorted().join(", ");
+}
+
+export function roundText(round: Round): string {
+  const { move, at, notes } = round;
+  const seen = [outcomeOf(round), orphansOf([round])].filter(Boolean).join(", ");
+  return `[${at}s] ${notes.map((note) => `<${note}> `).join("")}${moveText(move)}: ${seen || "-"}`;
+}
+
+function moveText(move: Move): string {
+  if ("answer" in move) return `${move.kind} ${move.answer.step}`;
+  if ("task" in move) return `${move.kind} ${move.task.name}`;
+  return "who" in move ? `${move.kind} ${move.who}` : move.kind;
+}
+
+function factText({ kind, text }: Fact): string {
+  return `${kind} ${text}`;
+}

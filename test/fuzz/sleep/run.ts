@@ -1,0 +1,134 @@
+/** Plays each story resident and in every form, and compares the plays. */
+import { Chance } from "../../../runtime/simulator/world/chance.ts";
+import { compile } from "../hosts/compile.ts";
+import { Application } from "./application.ts";
+import { coverageOf } from "./coverage.ts";
+import { difference } from "./difference.ts";
+import { direct } from "./director.ts";
+import { FLEET_FORMS, SERVED_FORMS } from "./forms.ts";
+import type { Form } from "./forms.ts";
+import { Play } from "./play.ts";
+import { roundText } from "./round.ts";
+import type { Round } from "./round.ts";
+import { SimulatedStage } from "./stages/fleet.ts";
+import { ServiceStage } from "./stages/served.ts";
+import type { Deployment } from "./stages/served.ts";
+import type { Stage } from "./stages/stage.ts";
+import { storyText } from "./story.ts";
+import type { Story } from "./story.ts";
+
+export const FORMS: readonly string[] = Object.keys({ ...SERVED_FORMS, ...FLEET_FORMS });
+
+const DEPLOYMENTS: Readonly<Record<string, Deployment>> = { resident: "memory", moved: "shared" };
+
+export interface Verdict {
+  readonly story: Story;
+  readonly form: string;
+  /** The first difference, with the rounds that lead to it. */
+  readonly failure: string | undefined;
+  readonly coverage: readonly string[];
+}
+
+export async function* verdicts(stories: readonly Story[], names = FORMS): AsyncIterable<Verdict> {
+  const protocols = await compile(stories.map(({ contract }) => contract.source));
+  for (const [source, protocol] of protocols)
+    for (const story of stories.filter(({ contract }) => contract.source === source)) {
+      yield* onHost(
+        story,
+        SERVED_FORMS,
+        names,
+        (app, form) => new ServiceStage(protocol, app, DEPLOYMENTS[form] ?? "alone"),
+      );
+      yield* onHost(story, FLEET_FORMS, names, (app) => new SimulatedStage(protocol, app));
+    }
+}
+
+async function* onHost<On extends Stage>(
+  story: Story,
+  forms: Readonly<Record<string, Form<On>>>,
+  names: readonly string[],
+  stageOf: (app: Application, form: string) => On,
+): AsyncIterable<Verdict> {
+  const chosen = Object.entries(forms).filter(([name]) => names.includes(name));
+  if (chosen.length === 0) return;
+  const perform = async <Result>(
+    name: string,
+    run: (play: Play<On>) => Promise<Result>,
+  ): Promise<[Play, Result]> => {
+    const app = new Application(story);
+    const play = new Play(app, stageOf(app, name));
+    try {
+      return [play, await run(play)];
+    } catch (cause) {
+      throw new Error(`${titleOf(story)}\n! ${name}: the play threw\n${historyOf(play)}`, {
+        cause,
+      });
+    } finally {
+      await play.stage.close();
+    }
+  };
+  const [resident] = await perform("resident", direct);
+  if (resident.rounds.at(-1)?.move.kind !== "end") {
+    yield {
+      story,
+      form: "resident",
+      failure: `it does not end\n${historyOf(resident)}`,
+      coverage: [],
+    };
+    return;
+  }
+  for (const [name, form] of chosen) {
+    const chance = new Chance(story.seed, "sleep", name);
+    const [play, failure] = await perform(name, (each) =>
+      repeat(each, resident.rounds, form, chance),
+    );
+    yield { story, form: name, failure, coverage: coverageOf(name, play) };
+  }
+}
+
+/** Repeats the resident play's moves, up to the first difference. */
+async function repeat<On extends Stage>(
+  play: Play<On>,
+  resident: readonly Round[],
+  form: Form<On>,
+  chance: Chance,
+): Promise<string | undefined> {
+  for (const [index, expected] of resident.entries()) {
+    const { move } = expected;
+    if (move.kind === "begin") await play.make(move);
+    else await form({ play, move, ahead: resident.slice(index), chance });
+    await play.rest(move, expected);
+    const found = difference(play, resident);
+    if (found !== undefined)
+      return `${found}\n${historyOf(play)}\n  resident: ${roundText(expected)}`;
+  }
+  return undefined;
+}
+
+/** Prints each failure at once. */
+export async function playAll(
+  stories: readonly Story[],
+  names = FORMS,
+): Promise<{ failed: readonly string[]; covered: ReadonlySet<string> }> {
+  const failed: string[] = [];
+  const covered = new Set<string>();
+  let shown: Story | undefined;
+  for await (const { story, form, failure, coverage } of verdicts(stories, names)) {
+    for (const each of coverage) covered.add(each);
+    if (failure === undefined) continue;
+    console.error(
+      `${story === shown ? "" : `${titleOf(story)}\n`}! ${story.seed} ${form}: ${failure}`,
+    );
+    shown = story;
+    failed.push(`${story.seed} ${form}`);
+  }
+  return { failed, covered };
+}
+
+function titleOf(story: Story): string {
+  return `SEED=${story.seed} STORIES=1\n${storyText(story)}`;
+}
+
+function historyOf({ rounds }: Play): string {
+  return rounds.map((round) => `  ${roundText(round)}`).join("\n");
+}

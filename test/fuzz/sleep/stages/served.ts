@@ -1,0 +1,261 @@
+/** Stories that `service.start` begins, on one or several server processes, with clients that have folders. */
+import { mkdtempSync, rmSync } from "node:fs";
+import { join } from "node:path";
+import { vi } from "vitest";
+import { connect } from "../../../../hosts/client/index.ts";
+import type { ConnectedRun } from "../../../../hosts/client/index.ts";
+import type { ServedPrompt, WorkflowService } from "../../../../hosts/server/index.ts";
+import type { Orphan } from "../../../../runtime/index.ts";
+import * as locks from "../../../../runtime/platform/node/folder-lock.ts";
+import { Cluster } from "../../../hosts/server/cluster.ts";
+import type { Deal } from "../../hosts/compile.ts";
+import { FOLDERS, ROOM } from "../../hosts/stages/served.ts";
+import { SERVER } from "../../hosts/story.ts";
+import type { Application, Life, OpenPrompt } from "../application.ts";
+import { castOf, clientOf } from "../story.ts";
+import { Screens } from "./stage.ts";
+import type { KeyedAnswer, Stage } from "./stage.ts";
+
+/** In seconds. A shorter lease would spend much of a story's time on renewals. */
+const LEASE = 30;
+
+/** One process without a store, or one or two with a store. */
+export type Deployment = "memory" | "alone" | "shared";
+
+/** The life of a server process, which its machine can end at any write. */
+class ServerLife implements Life {
+  process: Cluster["processes"][number] | undefined;
+  crashedIn: number | undefined;
+  /** The wait of `service.result`, which ends as soon as the process begins to close. */
+  readonly request = { isDead: false };
+
+  get isDead(): boolean {
+    return this.process?.machine.isDead === true;
+  }
+}
+
+export class ServiceStage implements Stage {
+  readonly clients: readonly string[];
+  /** While true, the server's `actions` function throws, which stalls a session that wakes. */
+  isBroken = false;
+  readonly #protocol: Deal;
+  readonly #app: Application;
+  readonly #roles: readonly string[];
+  readonly #folder = mkdtempSync(join(FOLDERS, "aura-story-"));
+  readonly #cluster: Cluster;
+  readonly #deployment: Deployment;
+  /** Each lock would wait for a child process, and no other program uses these folders. */
+  readonly #locking = vi.spyOn(locks, "lockFolder").mockReturnValue(() => undefined);
+  readonly #screens: Screens;
+  readonly #pages = new Map<string, { life: { isDead: boolean }; run: ConnectedRun<unknown> }>();
+  /** The first one gets the application's requests. */
+  readonly #servers: ServerLife[] = [];
+  /** The requests without a reply, which their callers repeat after a crash. */
+  readonly #requests = new Set<() => void>();
+  #hasBegun = false;
+  #onCrash: (() => void) | undefined;
+
+  constructor(protocol: Deal, app: Application, deployment: Deployment) {
+    this.#deployment = deployment;
+    const { story } = app;
+    this.#protocol = protocol;
+    this.#app = app;
+    this.#screens = new Screens(app);
+    this.clients = Object.keys(story.clients);
+    this.#roles = story.contract.roles.filter((role) => clientOf(story, role) === undefined);
+    this.#cluster = new Cluster(
+      deployment === "memory" ? undefined : join(this.#folder, SERVER),
+      protocol,
+      {},
+    );
+  }
+
+  get service(): WorkflowService {
+    const service = this.#servers[0]?.process?.service;
+    if (service === undefined) throw new Error("no server is running");
+    return service;
+  }
+
+  /** The clients whose page is open and has no outcome yet. */
+  get visitors(): readonly string[] {
+    return [...this.#pages.keys()].filter((name) => !this.#app.ended.has(name));
+  }
+
+  async begin(): Promise<void> {
+    await this.#serve();
+    if (this.#deployment === "shared") await this.#serve();
+    await this.service.start({ id: ROOM, users: castOf(this.#app.story) });
+    this.#hasBegun = true;
+    for (const life of this.#servers) this.#awaitResult(life);
+    for (const client of this.clients) this.#visit(client);
+  }
+
+  now(): number {
+    return this.#cluster.time.epoch();
+  }
+
+  /** A process that crashes is replaced at once. */
+  async pass(seconds: number, until = () => false): Promise<void> {
+    const end = this.now() + seconds;
+    const [life] = this.#servers;
+    await this.#cluster.pass(seconds, () => life?.isDead === true || until());
+    if (life?.isDead !== true) return;
+    life.crashedIn = this.#app.round;
+    this.#onCrash?.();
+    await this.stop(SERVER);
+    await this.#serve();
+    for (const repeat of this.#requests) repeat();
+    await this.pass(end - this.now(), until);
+  }
+
+  async prompts(): Promise<readonly OpenPrompt[]> {
+    const stored = await this.service.prompts({ id: ROOM });
+    return [...stored.map((prompt) => this.#opened(prompt)), ...this.#screens.open];
+  }
+
+  post({ step, value, user, key }: KeyedAnswer): Promise<void> {
+    return this.#request(() => this.service.answer(ROOM, step, value, { user, key }));
+  }
+
+  async cancel(who: string): Promise<void> {
+    if (who === SERVER) await this.#request(() => this.service.cancel(ROOM));
+    else this.#pages.get(who)?.run.cancel();
+  }
+
+  leave(user: string): Promise<void> {
+    return this.#request(() => this.service.leave(ROOM, { user }));
+  }
+
+  async stop(who: string): Promise<void> {
+    if (who !== SERVER) return this.#closePage(who);
+    const process = this.#servers.shift()?.process;
+    process?.kill();
+    this.#cluster.network.isReachable = this.#servers.length > 0;
+    await process?.machine.closeTables();
+  }
+
+  async resume(who: string): Promise<void> {
+    if (who === SERVER) await this.#serve();
+    else this.#visit(who);
+  }
+
+  /** Closes the first process in an orderly way. */
+  async shutDown(): Promise<void> {
+    const [life] = this.#servers;
+    if (life === undefined) return;
+    life.request.isDead = true;
+    await life.process?.close();
+    await this.stop(SERVER);
+  }
+
+  /** Sends further requests to the other process. */
+  switchProcess(): void {
+    this.#servers.reverse();
+  }
+
+  /** Kills the process at one of its next writes, counted from 1. */
+  crashAt(write: number, isStored: boolean, onCrash: () => void): void {
+    this.#onCrash = onCrash;
+    const machine = this.#servers[0]?.process?.machine;
+    if (machine !== undefined) machine.killAt = { write: machine.writes.length + write, isStored };
+  }
+
+  async close(): Promise<void> {
+    while (this.#servers.length > 0) await this.stop(SERVER);
+    for (const client of this.clients) await this.stop(client);
+    await this.#cluster.close();
+    this.#locking.mockRestore();
+    rmSync(this.#folder, { recursive: true });
+  }
+
+  #request<Reply>(send: () => Promise<Reply>): Promise<Reply> {
+    return new Promise((resolve, reject) => {
+      const attempt = (): void =>
+        void send()
+          .then(resolve, reject)
+          .finally(() => this.#requests.delete(attempt));
+      this.#requests.add(attempt);
+      attempt();
+    });
+  }
+
+  /** After a crash, a person submits the form again only if its prompt is still open. */
+  #opened(prompt: ServedPrompt): OpenPrompt {
+    const { step, promptId } = prompt;
+    const user = String(prompt.user);
+    const answer = (value: unknown): Promise<void> => {
+      const { service } = this;
+      return this.#request(async () => {
+        const open = service === this.service ? [prompt] : await this.service.prompts({ id: ROOM });
+        if (open.some((each) => each.promptId === promptId))
+          await this.service.answer(ROOM, step, value, { user, promptId });
+      });
+    };
+    return { ...this.#app.opened({ ...prompt, answer }), user };
+  }
+
+  async #serve(): Promise<void> {
+    const app = this.#app;
+    const life = new ServerLife();
+    const actions = (): object => {
+      if (this.isBroken) throw new Error("the customer table is down");
+      return app.actions(this.#roles, this.#cluster.time, () => life);
+    };
+    const options: object = {
+      role: this.#roles,
+      ...(this.#deployment !== "memory" && { lease: LEASE }),
+      closeTimeout: 2,
+      ...(this.clients.length === 0
+        ? { server: undefined, authenticate: undefined }
+        : { invitedOnly: true }),
+      ...(this.#roles.length > 0 && {
+        actions,
+        inputs: () => ({}),
+        save: (result: unknown) => app.save(life, result),
+      }),
+      onPrompt: (prompt: ServedPrompt) => app.notify(prompt),
+      onOrphan: (orphan: Orphan) => app.orphan(life, orphan),
+      onReceipt: undefined,
+    };
+    life.process = await this.#cluster.start(options);
+    this.#servers.push(life);
+    this.#cluster.network.isReachable = true;
+    if (this.#hasBegun) this.#awaitResult(life);
+  }
+
+  #awaitResult({ process, request }: ServerLife): void {
+    if (process !== undefined && this.#roles.length > 0)
+      this.#app.follow(SERVER, request, process.service.result(ROOM));
+  }
+
+  #visit(client: string): void {
+    const app = this.#app;
+    const { network, time } = this.#cluster;
+    const role = app.story.clients[client] ?? [];
+    const life = { isDead: false };
+    const run = connect(this.#protocol, {
+      url: network.url,
+      time,
+      role,
+      credential: client,
+      room: ROOM,
+      folder: join(this.#folder, client),
+      inputs: {},
+      actions: app.actions(role, time, () => life),
+      onOrphan: (orphan) => app.orphan(life, orphan),
+      onError: (error) => void this.#cluster.errors.push(error),
+    });
+    this.#pages.set(client, { life, run });
+    app.follow(client, life, run.result);
+    void this.#screens.show(run.prompts());
+  }
+
+  async #closePage(client: string): Promise<void> {
+    const page = this.#pages.get(client);
+    if (page === undefined) return;
+    this.#pages.delete(client);
+    page.life.isDead = true;
+    void page.run.close();
+    await this.pass(0);
+  }
+}

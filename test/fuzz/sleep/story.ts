@@ -1,0 +1,156 @@
+/** Seeded stories: who plays each role, how each action behaves, and what people do besides answering. */
+import { Chance } from "../../../runtime/simulator/world/chance.ts";
+import { FAMILY, pick } from "../hosts/contract.ts";
+import { SERVER } from "../hosts/story.ts";
+import { SECONDS, randomContract } from "./contract.ts";
+import type { Contract, Step } from "./contract.ts";
+
+export const MEMBERS = ["guest1", "guest2"];
+const STORIES_PER_CONTRACT = 4;
+
+export interface Action extends Step {
+  /** A `job` runs until the director finishes it. The last two kinds leave state on `device`. */
+  readonly kind: "instant" | "prompt" | "job" | "state" | "slow state";
+  readonly hasUndo: boolean;
+  /** The first attempt fails, and the second follows after this many seconds. */
+  readonly pause?: number;
+  readonly throws?: boolean;
+  /** By iteration, how often the director waits for a timer or deadline before it answers the prompt or finishes the job. */
+  readonly waits: readonly number[];
+}
+
+export interface Incident {
+  readonly kind:
+    | "cancel"
+    | "leave"
+    | "reload"
+    | "close"
+    | "early answer"
+    | "repeated answer"
+    | "late answer";
+  readonly who: string;
+  /** The incident happens at the first rest after this step has begun. */
+  readonly at: string;
+}
+
+export interface Story {
+  readonly seed: number;
+  readonly contract: Contract;
+  /** The roles of each client. The server plays the others. */
+  readonly clients: Readonly<Record<string, readonly string[]>>;
+  readonly actions: readonly Action[];
+  readonly incidents: readonly Incident[];
+  /** The behaviour of a finished job without `once` when a replay calls it again. */
+  readonly onReplay: "repeats" | "differs" | "throws" | "hangs";
+}
+
+export function randomStory(seed: number): Story {
+  const chance = new Chance(seed, "sleep", "story");
+  const contract = randomContract(Math.floor(seed / STORIES_PER_CONTRACT));
+  const hasClient = chance.happens(0.3) && !contract.roles.includes("bank");
+  const plain = contract.steps.find(
+    ({ once, branches, place, by, isOptional }) =>
+      contract.reruns && !once && !branches && !place.block && isOptional !== true && by !== FAMILY,
+  );
+  const actions = contract.steps.map((step): Action => {
+    if (step !== plain || chance.happens(0.4)) return randomAction(chance, step);
+    return { ...step, kind: pick(chance, ["state", "slow state"]), hasUndo: false, waits: [] };
+  });
+  return {
+    seed,
+    contract,
+    clients: hasClient ? { ann: ["buyer"] } : {},
+    actions,
+    incidents: randomIncidents(chance, actions, hasClient),
+    onReplay: pick(chance, ["repeats", "differs", "throws"]),
+  };
+}
+
+function randomAction(chance: Chance, step: Step): Action {
+  const { block } = step.place;
+  const isContested = block === "main" || step.isOptional === true;
+  const kind = pick(chance, kindsOf(step));
+  const wait = (): number => {
+    if (block === "main") return pick(chance, [0, 1, 2]);
+    if (block === "timer") return 0;
+    return Number(chance.happens(kind === "job" ? 0.01 : isContested ? 0.3 : 0.04));
+  };
+  const hasUndo = step.once && chance.happens(0.65);
+  const action = { ...step, kind, hasUndo, waits: [wait(), wait()] };
+  if (kind === "prompt" || step.branches !== undefined || block === "timer") return action;
+  if (kind === "job") return { ...action, throws: chance.happens(0.08) };
+  if (!chance.happens(block === "main" ? 0.8 : 0.12)) return action;
+  const isLong = block === "main" && chance.happens(0.7);
+  return { ...action, pause: isLong ? SECONDS.longPause : SECONDS.shortPause };
+}
+
+/** The members of a family wait for the director, so that the speed of a host does not choose their quorum. */
+function kindsOf({ by, place, isOptional }: Step): readonly Action["kind"][] {
+  if (by === FAMILY || isOptional === true) return ["prompt", "prompt", "prompt", "job"];
+  if (place.block === "main") return ["prompt", "prompt", "job", "instant"];
+  if (place.block === "timer") return ["instant", "instant", "job"];
+  return ["instant", "instant", "prompt", "job"];
+}
+
+function randomIncidents(
+  chance: Chance,
+  actions: readonly Action[],
+  hasClient: boolean,
+): readonly Incident[] {
+  const incidents: Incident[] = [];
+  const draw = (share: number, kind: Incident["kind"], who: string, among = actions): void => {
+    if (among.length > 0 && chance.happens(share))
+      incidents.push({ kind, who, at: pick(chance, among).label });
+  };
+  const prompts = actions.filter(({ kind }) => kind === "prompt");
+  draw(0.3, "early answer", SERVER, actions.slice(0, 2));
+  draw(0.25, "repeated answer", SERVER, prompts);
+  draw(0.5, "late answer", SERVER, prompts);
+  if (actions.some(({ by }) => by === FAMILY))
+    draw(0.6, "leave", pick(chance, MEMBERS), actions.slice(0, 3));
+  if (hasClient) {
+    draw(0.3, "reload", "ann");
+    draw(0.3, "close", "ann");
+    draw(
+      0.5,
+      "cancel",
+      "ann",
+      actions.filter(({ isOptional }) => isOptional === true),
+    );
+  }
+  draw(0.2, "cancel", hasClient && chance.happens(0.5) ? "ann" : SERVER, actions.slice(1));
+  return incidents;
+}
+
+export function clientOf({ clients }: Story, role: string): string | undefined {
+  return Object.keys(clients).find((name) => clients[name]?.includes(role) === true);
+}
+
+/** The users of `service.start`, which are also the devices of a fleet. */
+export function castOf(story: Story): Record<string, string | string[]> {
+  return Object.fromEntries(
+    story.contract.roles.map((role) => [
+      role,
+      role === FAMILY ? MEMBERS : (clientOf(story, role) ?? SERVER),
+    ]),
+  );
+}
+
+export function storyText({ contract, clients, actions, onReplay }: Story): string {
+  const texts = actions.map(({ label, kind, hasUndo, pause, throws }) =>
+    [
+      `${label}:`,
+      kind,
+      hasUndo && "+undo",
+      pause !== undefined && `+pause ${pause}s`,
+      throws === true && "+throws",
+    ]
+      .filter(Boolean)
+      .join(" "),
+  );
+  return [
+    contract.source.replaceAll(/export const |, schema: note|, device: type<object>\(\)/g, ""),
+    texts.join("; "),
+    `clients: ${JSON.stringify(clients)}; a replayed job ${onReplay}`,
+  ].join("\n");
+}
