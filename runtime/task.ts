@@ -22,6 +22,8 @@ export interface Pause {
   readonly isWriting?: true;
   /** @internal The actions that are running or wait for their next attempt: one for each parallel block. */
   readonly attempts?: readonly Attempt[];
+  /** @internal For a group of tasks, the pause of each. */
+  readonly parts?: readonly Pause[];
 }
 
 /** One call of a step's action. */
@@ -208,7 +210,8 @@ function pauseOf(pauses: readonly Pause[], until: Pause["until"]): Pause {
   const wakes = pauses.flatMap(({ wake }) => wake ?? []);
   const acting = pauses.find((pause) => pause.acting !== undefined)?.acting;
   const calls = pauses.flatMap((pause) => pause.calls ?? []);
-  const common = { until, calls, attempts: pauses.flatMap((pause) => pause.attempts ?? []) };
+  const parts = pauses.flatMap((pause) => pause.parts ?? pause);
+  const common = { until, calls, parts, attempts: pauses.flatMap((pause) => pause.attempts ?? []) };
   if (wakes.length < pauses.length) return acting === undefined ? common : { ...common, acting };
   const asking = pauses.some(({ isAsking }) => isAsking) ? ({ isAsking: true } as const) : {};
   return { ...common, ...asking, wake: () => wakes.flatMap((wake) => wake()) };

@@ -21,12 +21,14 @@ type Settled<Value> =
  *
  * @param needed ends when the answer is no longer needed
  * @param onLate receives what the function returns or throws after that, or after the task was dropped
+ * @param onPending called if the function does not answer at once
  * @returns how the function ended, or the result of `needed`
  */
 export function* answerOf<Value, Over>(
   run: Run<Value>,
   needed: Watch<Over, Over>,
   onLate?: (end: Settled<Value>) => void,
+  onPending?: () => void,
 ): Task<Settled<Value> | { readonly status: "over"; readonly over: Over }> {
   let controller: AbortController | undefined;
   let onChange = (): void => undefined;
@@ -57,6 +59,7 @@ export function* answerOf<Value, Over>(
   try {
     // An immediate answer is used even if the step is already over.
     yield* settled(Promise.race([done, aMoment()]));
+    if (result === undefined) onPending?.();
     const end = yield* waitFor({
       ...needed,
       check: () => {

@@ -22,6 +22,7 @@ import type { Task } from "../../task.ts";
 import { canonicalText } from "../../value/canonical.ts";
 import { restore, snapshotOf } from "../../value/snapshot.ts";
 import { mayVary } from "../../value/varying.ts";
+import type { SessionWait } from "../../wait/aborts.ts";
 import { answerOf } from "../../wait/user-function.ts";
 import type { Watch } from "../../wait/watch.ts";
 import { SKIPPED } from "../journal/answers.ts";
@@ -31,6 +32,7 @@ import type { ActionCall, Site } from "../journal/undo.ts";
 import type { Notices } from "../observe/notices.ts";
 import { blockAt, countedName, placeOf } from "../role/role-env.ts";
 import type { RoleEnv } from "../role/role-env.ts";
+import { awaitBacklog } from "../role/turns.ts";
 import { branchWritten, contributionState } from "../role/written.ts";
 import { EncodedPayload, encodePayload } from "../send/payload.ts";
 import { readBack } from "../send/send.ts";
@@ -39,6 +41,7 @@ import { isAsk } from "./asking.ts";
 import type { Audience, Question } from "./asking.ts";
 import { Attempts } from "./attempts.ts";
 import { withBlockDeadline } from "./block-deadline.ts";
+import { recordAttempt, wasCutOff } from "./cut-off.ts";
 import { isForEmptyMessage } from "./empty-message.ts";
 import { rethrowOwn } from "./own-error.ts";
 import { watchReads } from "./reads.ts";
@@ -63,6 +66,7 @@ interface ActionsHooks {
   readonly sessions: readonly string[];
   /** Waits until an action may start. Throws if the session has ended. */
   readonly mayAct: (label: string, once: boolean) => Task<void>;
+  readonly waitAt: (label: string) => SessionWait;
   /** The error that the role has aborted with. */
   readonly failure: () => ProtocolError | undefined;
   /** The action computed a value that all devices must agree on. */
@@ -161,11 +165,16 @@ export class Actions {
   ): Task<Answer | undefined> {
     const env = this.#env;
     const { label } = step;
-    yield* this.#hooks.mayAct(label, false);
-    const watch = this.#hooks.waits.answerWatch(label, undefined, isWritten);
-    const answer = yield* rerunAction({ env, replay, label }, this.#caller(step, call), watch);
-    if (answer === undefined) env.computed.derived.add(label);
-    return answer;
+    const hold = env.timeline.hold();
+    try {
+      yield* this.#hooks.mayAct(label, false);
+      const watch = this.#hooks.waits.answerWatch(label, undefined, isWritten);
+      const answer = yield* rerunAction({ env, replay, label }, this.#caller(step, call), watch);
+      if (answer === undefined) env.computed.derived.add(label);
+      return answer;
+    } finally {
+      hold.release();
+    }
   }
 
   /** Unique within the role's session, and the same in every replay. */
@@ -286,6 +295,46 @@ export class Actions {
 
   /** `undefined` if the step is over, or `attempts` has scheduled another. */
   *#attempt(wanted: OpenCall, attempts?: Attempts): Task<Answer | undefined> {
+    const { step, call } = wanted;
+    yield* this.#awaitTurn(step, call, attempts?.number);
+    const { timeline } = this.#env;
+    const block = blockAt(this.#env, step.label);
+    if (block === undefined || this.#isPast(step, call))
+      return yield* this.#start(wanted, attempts);
+    const answer = yield* timeline.attempt(this.#start(wanted, attempts));
+    block.reach(Math.floor(timeline.position));
+    return answer;
+  }
+
+  /** Whether a replay comes to the call again without an answer, although the role may have passed it. */
+  #isPast(step: Compute, call: string): boolean {
+    const { journal } = this.#env.secret;
+    const key = this.#keyOf(call);
+    if (step.writes === undefined && !isJournalled(step)) return true;
+    return (journal.recovered(key) ?? journal.recovered(SKIPPED + key)) !== undefined;
+  }
+
+  /** A new call starts after the host's replay. In a race, it also follows the timers that ended before it was due. */
+  *#awaitTurn(step: Compute, call: string, attempt = 1): Task<void> {
+    const {
+      timeline,
+      secret: { journal },
+    } = this.#env;
+    const key = this.#keyOf(call);
+    if (this.#isPast(step, call)) return;
+    const wait = (): SessionWait => this.#hooks.waitAt(step.label);
+    const block = blockAt(this.#env, step.label);
+    if (block === undefined) return yield* timeline.awaitTurn("step", 0, wait);
+    yield* awaitBacklog(wait());
+    timeline.findOverdue();
+    yield* timeline.awaitTurn(
+      "step",
+      wasCutOff(journal, key, attempt) ? Infinity : block.due,
+      wait,
+    );
+  }
+
+  *#start(wanted: OpenCall, attempts?: Attempts): Task<Answer | undefined> {
     const { secret, effects } = this.#env;
     const { step, call, state } = wanted;
     const { label, once, isCommon } = step;
@@ -377,6 +426,7 @@ export class Actions {
     const { once, facts, turns, to } = step;
     const key = this.#keyOf(call);
     if (once === true) env.secret.requireJournal();
+    yield* this.#awaitTurn(step, call);
     if (!(yield* this.#mayStart(step, state))) return undefined;
     if (needsTallies(env, step)) this.#hooks.requestTallies();
     return yield* step.action.asks({
@@ -385,6 +435,7 @@ export class Actions {
       step,
       state,
       key,
+      wait: () => this.#hooks.waitAt(step.label),
       watch: this.#watch({ step, call, state, isWritten }),
       context: (signal) => actionContext(env, { facts, turns, call }, signal, present({ to })),
       keep: (answer, journalled) => {
@@ -416,6 +467,9 @@ export class Actions {
     attempts?: Attempts,
   ): Task<Answer | undefined> {
     const watch = this.#watch({ step, call, state, isWritten });
+    const onPending =
+      blockAt(this.#env, step.label) &&
+      (() => recordAttempt(this.#env.secret.journal, this.#keyOf(call), attempts?.number ?? 1));
     const { isCommon } = step;
     const { effects } = this.#env;
     const effect = step.once === true ? this.#effectOf(step, call) : undefined;
@@ -423,10 +477,15 @@ export class Actions {
     const run = this.#caller(step, call);
     const followed: typeof run =
       effect === undefined ? run : (signal) => effects.follow(run(signal));
-    const end = yield* answerOf(followed, watch, (late) => {
-      if (effect !== undefined || isCommon !== true)
-        effects.late(effect ?? this.#effectOf(step, call), late, effect !== undefined);
-    });
+    const end = yield* answerOf(
+      followed,
+      watch,
+      (late) => {
+        if (effect !== undefined || isCommon !== true)
+          effects.late(effect ?? this.#effectOf(step, call), late, effect !== undefined);
+      },
+      onPending,
+    );
     // A role that has just failed keeps its first error.
     const isLost = end.status === "threw" && watch.signals.some(({ aborted }) => aborted);
     if (end.status === "threw" && !isLost && attempts?.retries(end.error) === true) {

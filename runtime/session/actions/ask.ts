@@ -4,9 +4,10 @@ import type { Prompt } from "../../../dsl/prompt.ts";
 import { acrossCopies } from "../../../dsl/across-copies.ts";
 import { drive } from "../../task.ts";
 import type { Task } from "../../task.ts";
+import { nowOf } from "../../time/time-source.ts";
 import { mutableCopy } from "../../value/plain.ts";
 import { fire } from "../../wait/fire.ts";
-import { waitFor } from "../../wait/watch.ts";
+import { endOf, isDue, waitFor } from "../../wait/watch.ts";
 import { SKIPPED } from "../journal/answers.ts";
 import type { Progress } from "../observe/progress.ts";
 import { placeOf } from "../role/role-env.ts";
@@ -57,6 +58,9 @@ function* askPerson(question: Question): Task<{ readonly value: unknown } | unde
   });
   let isShown = false;
   try {
+    // A prompt whose time is over must not show while its deadline waits for earlier ones.
+    if (nowOf(env.time) >= endOf(watch) && !isDue(watch))
+      yield* env.timeline.awaitTurn("timer", endOf(watch), question.wait);
     const end = yield* waitFor({
       ...watch,
       check: () => open.valid ?? overOf(watch.check()),
@@ -79,6 +83,9 @@ function* askPerson(question: Question): Task<{ readonly value: unknown } | unde
       yield* journal.flush();
       return undefined;
     }
+    // Overdue timers come first. A server holds back those that ended after it had stored the answer.
+    env.timeline.findOverdue();
+    yield* env.timeline.awaitTurn("step", Infinity, question.wait);
     yield* keep(end.answer, end.stored);
     open.close(end);
     return end;

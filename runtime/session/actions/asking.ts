@@ -1,6 +1,7 @@
 /** How the runtime finds `ask` among actions. The code that prompts comes with `ask`, so only its users load it. */
 import type { Instruction, InterpreterState, Facts } from "../../interpreter/instruction.ts";
 import type { Task } from "../../task.ts";
+import type { SessionWait } from "../../wait/aborts.ts";
 import type { Watch } from "../../wait/watch.ts";
 import type { Progress } from "../observe/progress.ts";
 import type { RoleEnv } from "../role/role-env.ts";
@@ -29,6 +30,7 @@ export interface Question extends Audience {
   readonly state: InterpreterState;
   /** The journal key of the answer. */
   readonly key: string;
+  readonly wait: () => SessionWait;
   /** Ends when the answer is no longer needed. */
   readonly watch: Watch<unknown, unknown>;
   readonly context: (signal: () => AbortSignal) => Facts;

@@ -10,6 +10,7 @@ import { nodesOf } from "../role/computed.ts";
 import { isDispensableRole } from "../role/required-roles.ts";
 import { blockAt, placeOf } from "../role/role-env.ts";
 import type { RoleEnv } from "../role/role-env.ts";
+import { hidesAborts } from "../role/turns.ts";
 import { isBetweenParties, isSealed } from "../sealing/offers.ts";
 import type { EventWriter } from "../send/write.ts";
 import { hasOnceStep } from "../../monitor/local-types.ts";
@@ -141,6 +142,8 @@ export class RoleAbort {
     const base = this.env.session.segment && this.caller?.aborts(from, isOptional);
     if (base?.decided === true) return base;
     const aborts = this.#hooks.records.aborts(base ?? this.caller?.aborts(), from, isOptional);
+    if (hidesAborts(this.env, aborts) && !this.signals.some(({ aborted }) => aborted))
+      return { by: [], left: [], decided: false };
     const left =
       isOptional === true && base ? [...new Set([...aborts.left, ...base.left])] : aborts.left;
     const decided = aborts.decided || this.#failure !== undefined;

@@ -26,6 +26,8 @@ import { Siblings } from "../finish/siblings.ts";
 import { Effects } from "../journal/effects.ts";
 import type { Hosting } from "../journal/hosting.ts";
 import type { OrphanHandlers } from "../journal/orphan.ts";
+import { sharedRun } from "../journal/shared-run.ts";
+import type { SharedRun } from "../journal/shared-run.ts";
 import type { Notice, Observer } from "../observe/notices.ts";
 import { Progress } from "../observe/progress.ts";
 import { Cancellation } from "../run/cancel.ts";
@@ -69,6 +71,7 @@ export class SessionHost {
   readonly #effects: Effects;
   readonly #account: AccountHooks;
   readonly #siblings = new WeakMap<Session, Siblings>();
+  readonly #shared = new WeakMap<Session, SharedRun>();
 
   constructor(options: HostOptions, hosting: Hosting, account: AccountHooks = {}) {
     this.options = options;
@@ -81,9 +84,10 @@ export class SessionHost {
   /** One role as a task, for a scheduler that drives each role itself. It erases the role's secrets at its end. */
   task(role: RoleOptions): Task<Outcome> {
     const siblings = getOrMake(this.#siblings, role.session, () => new Siblings());
+    const shared = getOrMake(this.#shared, role.session, () => sharedRun(role.time));
     return siblings.follow(
       role.script.role,
-      scriptTask({ ...role, ...this.#account, effects: this.#effects, siblings }),
+      scriptTask({ ...role, ...this.#account, effects: this.#effects, siblings, shared }),
     );
   }
 
@@ -120,6 +124,8 @@ export class SessionHost {
         : { signal: AbortSignal.abort(new Cancellation("Declined", refusal)) };
     const siblings = new Siblings();
     this.#siblings.set(session, siblings);
+    const { shared = sharedRun(this.options.time) } = this.hosting;
+    shared.timeline.whenResumed(() => more.progress?.endReplay());
     const common = {
       ...this.options,
       ...more,
@@ -127,6 +133,7 @@ export class SessionHost {
       onOrphan: more.onOrphan,
       effects: this.#effects,
       siblings,
+      shared,
       group: this.group,
       ...this.#account,
       // A derived signal: Node warns of a leak when one signal has many listeners.
@@ -136,7 +143,10 @@ export class SessionHost {
     const endings = await Promise.allSettled(
       roleOptions.map((role) => {
         const tell = (pause?: Pause): void => more.progress?.pause(role.script.role, pause);
-        const task = siblings.follow(role.script.role, roleTask(role));
+        const task = shared.timeline.follow(
+          role.device.id,
+          siblings.follow(role.script.role, roleTask(role)),
+        );
         const wake = (): void => more.progress?.wake(role.script.role);
         wake();
         return (this.hosting.drive ?? drive)(task, off, tell, wake).finally(tell);

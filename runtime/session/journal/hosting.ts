@@ -1,5 +1,6 @@
 /** Each host's settings and outcome rule. `docs/reference/failures.md` has a row for each preset. */
 import type { drive } from "../../task.ts";
+import type { SharedRun } from "./shared-run.ts";
 
 /** The server's end decides whether side effects are kept. In a room where it has no role, the clients' records do. */
 export interface ServerRule {
@@ -54,6 +55,8 @@ export interface Hosting {
   readonly flush?: (() => Promise<void>) | undefined;
   /** For a host that cannot send once it is closed. Resolves when the events that follow from an answer have left, or cannot. */
   readonly sent?: () => Promise<void>;
+  /** For hosts that each play one party of a server in the same session, and must act as one. */
+  readonly shared?: SharedRun | undefined;
   /** Runs the tasks of roles, for a test that must know when they rest. */
   readonly drive?: typeof drive;
 }

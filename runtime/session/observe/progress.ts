@@ -43,6 +43,8 @@ export class Progress implements RunProgress {
   connection: RunConnection = { isStored: false, isReconnecting: false };
   values: Values = {};
   open: readonly Prompt[] = [];
+  /** From the start of a run until its roles have reached the point where they stopped, and show their prompts. */
+  isReplaying = false;
   readonly #notices: Notice[] = [];
   readonly #pauses = new Map<string, Pause | undefined>();
   /** The roles whose latest pause has ended. */
@@ -104,6 +106,12 @@ export class Progress implements RunProgress {
 
   begin(participants: Participants): void {
     this.participants = participants;
+    this.isReplaying = true;
+    this.#changes.notify();
+  }
+
+  endReplay(): void {
+    this.isReplaying = false;
     this.#changes.notify();
   }
 

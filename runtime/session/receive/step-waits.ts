@@ -145,9 +145,8 @@ export class StepWaits {
   }
 
   /** @throws ProtocolError `Aborted` if the session is aborted or vetoed meanwhile */
-  *sleep({ label, epochs, veto: given }: Of<"WaitEpochs">): Task<void> {
+  *sleep({ label, epochs, veto }: Of<"WaitEpochs">): Task<void> {
     const { time, session, secret, sleepsSince } = this.#env;
-    const { waitAt, vetoes, notices } = this.#hooks;
     const counted = countedName(this.#env, label);
     const count = (this.#sleeps.get(counted) ?? 0) + 1;
     this.#sleeps.set(counted, count);
@@ -156,8 +155,18 @@ export class StepWaits {
     const name = `${session.id} ${counted} ${count}`;
     const start = Math.min(nowOf(time), sleepsSince?.() ?? Infinity);
     const deadline = yield* secret.pause(name, start + epochs);
-    // A replay must not take a member who has left since for a veto.
-    const veto = secret.journal.recovered(`slept ${name}`) === undefined ? given : undefined;
+    const isOver = secret.journal.recovered(`slept ${name}`) !== undefined;
+    // After a restart the clock may have gone back. A member who has left since the sleep's end has not vetoed.
+    if (!isOver || nowOf(time) < deadline)
+      yield* this.#sleepUntil(label, deadline, isOver ? undefined : veto);
+    secret.journal.record(`slept ${name}`, "");
+    yield* secret.journal.flush();
+    blockAt(this.#env, label)?.reach(deadline);
+    this.#hooks.notices.tell(label, { kind: "slept", epochs });
+  }
+
+  *#sleepUntil(label: string, deadline: number, veto: Of<"WaitEpochs">["veto"]): Task<void> {
+    const { waitAt, vetoes } = this.#hooks;
     const wait = { ...waitAt(label), ...(veto && { aborts: () => vetoes(label, veto.by) }) };
     const aborted = abortWatch(wait);
     const error = yield* waitFor({
@@ -170,14 +179,6 @@ export class StepWaits {
       onWaiting: wait.onWaiting,
     });
     if (error !== undefined) throw error;
-    if (veto !== undefined) {
-      secret.journal.record(`slept ${name}`, "");
-      yield* secret.journal.flush();
-    }
-    const block = blockAt(this.#env, label);
-    block?.reach(deadline);
-    if (block !== undefined) yield* block.awaitTurn("sleep");
-    notices.tell(label, { kind: "slept", epochs });
   }
 
   /**
@@ -221,11 +222,17 @@ export class StepWaits {
 
   /** Call when a wait has ended with these events. */
   ended(wait: EventsWait, events: Contributions): void {
-    const { ledger, time } = this.#env;
+    const { ledger, timeline } = this.#env;
     const isShort = events.length < (wait.kind === "AwaitThreshold" ? wait.count : 1);
     if (isShort) this.#spent += wait.within;
     blockAt(this.#env, wait.wanted.label)?.reach(
-      isShort ? nowOf(time) : Math.max(...events.map(({ hash }) => ledger.get(hash)?.epoch ?? 0)),
+      isShort
+        ? timeline.position
+        : Math.max(
+            ...events
+              .flatMap(({ hash }) => ledger.get(hash) ?? [])
+              .map((event) => timeline.epochOf(event)),
+          ),
     );
   }
 

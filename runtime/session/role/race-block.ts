@@ -5,8 +5,8 @@ import type { Task } from "../../task.ts";
 import { fire } from "../../wait/fire.ts";
 import type { BlockId } from "../journal/lost-blocks.ts";
 
-/** The block is about to start an action, has finished a sleep, or is about to abort the session. */
-export type Occasion = "action" | "sleep" | "abort";
+/** The block is about to start an action, or to abort the session. */
+export type Occasion = "action" | "abort";
 
 interface RaceBlockOptions {
   readonly id: BlockId;
@@ -27,11 +27,13 @@ export class RaceBlock {
   readonly signals: readonly AbortSignal[];
   /** The epoch of its latest event or sleep. It decides between blocks that the arbiter finds ended together. */
   epoch = 0;
+  readonly #start: number;
   readonly #lost = new AbortController();
   readonly #cleanups: (() => void)[] = [];
 
   constructor(options: RaceBlockOptions) {
     const { id, outer } = (this.options = options);
+    this.#start = outer?.due ?? 0;
     this.ids = [id, ...(outer?.ids ?? [])];
     this.signals = [this.#lost.signal, ...(outer?.signals ?? [])];
   }
@@ -48,6 +50,11 @@ export class RaceBlock {
   lose(): void {
     fire(this.#lost);
     for (const cleanup of this.#cleanups.splice(0).toReversed()) cleanup();
+  }
+
+  /** The epoch at which its next step became due. */
+  get due(): number {
+    return Math.max(this.epoch, this.#start);
   }
 
   reach(epoch: number): void {

@@ -16,6 +16,7 @@ import type { KeepDeadline } from "../journal/deadlines.ts";
 import type { Hosting } from "../journal/hosting.ts";
 import type { RoleEffects } from "../journal/role-effects.ts";
 import type { RoleSecret } from "../journal/secret.ts";
+import type { Timeline } from "../journal/timeline.ts";
 import type { CausalPast } from "./causal-past.ts";
 import type { SharedChoices } from "./choices.ts";
 import type { ComputedValues } from "./computed.ts";
@@ -38,6 +39,7 @@ export interface RoleEnv {
   readonly hosting: Hosting;
   readonly ledger: Ledger;
   readonly backlog: Backlog | undefined;
+  readonly timeline: Timeline;
   readonly past: CausalPast;
   readonly monitor: SessionMonitor;
   readonly computed: ComputedValues;

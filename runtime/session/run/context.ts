@@ -9,6 +9,7 @@ import { anySignal } from "../../time/signals.ts";
 import type { Aborts } from "../../wait/aborts.ts";
 import type { Calls } from "../calls/calls.ts";
 import type { RoleSecret } from "../journal/secret.ts";
+import { sharedRun } from "../journal/shared-run.ts";
 import { placeOf } from "../role/role-env.ts";
 import { renewKey } from "../sealing/one-time-keys.ts";
 import { cancelled } from "./cancel.ts";
@@ -102,8 +103,13 @@ export class ProtocolContext<Result = Outcome> {
     const caller = callerOf(options);
     const signals = [this.#closed.signal, options.off, caller?.options.off];
     const off = anySignal(signals.filter((signal) => signal !== undefined));
-    const { stages, play } = openRole<Result>({ ...options, off }, options.secret, caller);
-    this.#stepper = new Stepper((breakpoint) => thenErase(options, play(breakpoint)), off);
+    const shared = sharedRun(options.time);
+    const { stages, play } = openRole<Result>({ ...options, off, shared }, options.secret, caller);
+    this.#stepper = new Stepper(
+      (breakpoint) =>
+        thenErase(options, shared.timeline.follow(options.device.id, play(breakpoint))),
+      off,
+    );
     // A role that is stopped between two steps ends without another call.
     const finish = (): void => void this.#stepper.run();
     for (const signal of stages.abort.signals) {

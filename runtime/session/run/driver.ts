@@ -2,6 +2,7 @@
 import { ProtocolError } from "../../../dsl/errors.ts";
 import type { Script } from "../../../dsl/projection/script.ts";
 import { scriptUnder, scriptsUnder } from "../../compat/scripts.ts";
+import { openedStep } from "../../event/record.ts";
 import type {
   Ending,
   InstructionResult,
@@ -23,10 +24,13 @@ import { explainTimeout } from "../calls/params-mismatch.ts";
 import { Effects } from "../journal/effects.ts";
 import { eraseRole } from "../journal/erase.ts";
 import { PARAMS, Readings } from "../journal/readings.ts";
+import { replaysFirst } from "../journal/resume-rules.ts";
 import { beginSecret, nestedSecret } from "../journal/secret.ts";
 import type { RoleSecret } from "../journal/secret.ts";
 
+import { sharedRun } from "../journal/shared-run.ts";
 import { blockAt, placeOf } from "../role/role-env.ts";
+import { lastEpoch } from "../role/written.ts";
 import { isSealed } from "../sealing/offers.ts";
 import { eraseKeys, missingSealingKey } from "../sealing/one-time-keys.ts";
 import { announceCall } from "../send/write.ts";
@@ -57,8 +61,12 @@ export function* scriptTask<const S extends Script>(
   given: OptionsFor<S>,
   caller?: Stages,
 ): Task<Outcome<S>> {
-  const options = standalone<S>(given);
-  return yield* thenErase(options, roleTask<S>(options, caller));
+  const { shared = sharedRun(given.time) } = given;
+  const options = standalone<S>({ ...given, shared });
+  return yield* thenErase(
+    options,
+    shared.timeline.follow(given.device.id, roleTask<S>(options, caller)),
+  );
 }
 
 /** Completes the options as a host would: with a tracker of side effects, and the scripts in the session's format. */
@@ -96,7 +104,14 @@ export function* roleTask<const S extends Script>(
   caller?: Stages,
 ): Task<Outcome<S>> {
   const { options, secret } = yield* beginRole(given, caller);
+  if (replaysFirst(secret)) options.shared?.timeline.beginReplay(lastActive(options));
   return yield* openRole<Outcome<S>>(options, secret, caller).play();
+}
+
+/** The epoch of the device's last event in the session, or else of the session's opening. */
+function lastActive({ ledger, device, session }: DriverOptions): number {
+  const [opening] = ledger.events({ session: session.id, step: openedStep });
+  return Math.max(lastEpoch(ledger, device.id, session.id), opening?.epoch ?? 0);
 }
 
 /** Checks that the role can run, and creates or loads its secret. The returned options have its parsed params and its stored inputs. */

@@ -10,6 +10,7 @@ import type { Backlog } from "../../wait/backlog.ts";
 import type { Siblings } from "../finish/siblings.ts";
 import type { Effects } from "../journal/effects.ts";
 import type { OrphanHandlers } from "../journal/orphan.ts";
+import type { SharedRun } from "../journal/shared-run.ts";
 import type { Observer } from "../observe/notices.ts";
 import type { Progress } from "../observe/progress.ts";
 import type { CallSite } from "../role/role-env.ts";
@@ -59,6 +60,8 @@ export interface RoleOptions {
   readonly confirmWithin?: number | undefined;
   /** @internal */
   readonly siblings?: Siblings;
+  /** @internal */
+  readonly shared?: SharedRun;
   /** For a nested session, how its caller called it. */
   readonly call?: CallSite;
 }

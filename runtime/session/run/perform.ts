@@ -65,6 +65,8 @@ export function* performReturn(
   label: string | undefined,
 ): Task<void> {
   const { options, env, step } = stages;
+  if (stages.caller === undefined)
+    yield* env.timeline.awaitTurn("step", 0, () => stages.abort.waitAt(label ?? step));
   const completing = complete(stages, { result, label, lastStep: step }, options);
   // A `save` that succeeds in time completes the role after all.
   yield* untilSessionEnd(stages, label ?? step, completing, true);

@@ -8,12 +8,10 @@ import { nowOf } from "../../time/time-source.ts";
 import { abortWatch } from "../../wait/aborts.ts";
 import type { SessionWait } from "../../wait/aborts.ts";
 import { waitFor } from "../../wait/watch.ts";
+import { awaitBacklog } from "../role/turns.ts";
 
 /** Epochs that a block may stay busy, as in a slow `accept`, before the others go ahead. */
 const PATIENCE = 2;
-
-/** The most epochs that an overdue sleep waits for the actions of other blocks. */
-const CATCH_UP = 30;
 
 export class RaceTurns {
   readonly #wait: SessionWait;
@@ -21,9 +19,6 @@ export class RaceTurns {
   readonly #busy = new Map<string, number>();
   /** The blocks that want to act, in order. */
   readonly #queue: { readonly block: string }[] = [];
-  readonly #acting = new Set<string>();
-  /** The blocks whose overdue sleep waits for others. */
-  readonly #overdue = new Set<string>();
   readonly #changes = new Notifier();
   #isClosed = false;
 
@@ -33,15 +28,13 @@ export class RaceTurns {
   }
 
   resume(block: string): void {
-    if (!this.#busy.has(block) && !this.#isQueued(block) && !this.#overdue.has(block))
+    if (!this.#busy.has(block) && !this.#isQueued(block))
       this.#busy.set(block, nowOf(this.#wait.time));
   }
 
   /** Without a pause, the block has stopped. */
   pause(block: string, pause?: Pause): void {
     const isActing = pause?.attempts?.[0] !== undefined;
-    if (isActing) this.#acting.add(block);
-    else this.#acting.delete(block);
     const isAtRest = pause === undefined || pause.wake !== undefined || isActing;
     if (isAtRest && this.#busy.delete(block)) this.#changes.notify();
   }
@@ -57,7 +50,7 @@ export class RaceTurns {
     this.pause(block);
     try {
       do yield* this.#until(() => !this.#isClosed && this.#queue[0] === ticket, Infinity);
-      while ((yield* this.#awaitRest()) && this.#isClosed);
+      while ((yield* this.awaitRest()) && this.#isClosed);
     } finally {
       this.#queue.splice(this.#queue.indexOf(ticket), 1);
       this.resume(block);
@@ -65,39 +58,15 @@ export class RaceTurns {
     }
   }
 
-  /** A sleep that ran out during an outage lets the blocks whose messages came in time finish their actions first. */
-  *awaitEarlier(block: string, due: number, earlier: () => readonly string[]): Task<void> {
-    const now = nowOf(this.#wait.time);
-    if (now <= due + PATIENCE) return;
-    const isBehind = (other: string): boolean =>
-      this.#busy.has(other) ||
-      (!this.#isClosed && (this.#acting.has(other) || this.#isQueued(other)));
-    this.#overdue.add(block);
-    this.pause(block);
-    try {
-      yield* this.#until(() => !earlier().some(isBehind), now + CATCH_UP);
-    } finally {
-      this.#overdue.delete(block);
-      this.resume(block);
-    }
-  }
-
-  /** Waits until every block that can end without a new action has ended. */
-  *awaitDecision(): Task<void> {
-    while ((yield* this.#awaitRest()) && this.#overdue.size > 0)
-      yield* this.#until(() => this.#overdue.size === 0, Infinity);
-  }
-
   #isQueued(block: string): boolean {
     return this.#queue.some((each) => each.block === block);
   }
 
-  /** Returns false if the session is aborted. */
-  *#awaitRest(): Task<boolean> {
-    const { backlog, aborts } = this.#wait;
-    yield* this.#until(() => backlog?.isUnread() !== true, Infinity);
+  /** Waits until every block that can end without a new action has ended. Returns false if the session is aborted. */
+  *awaitRest(): Task<boolean> {
+    yield* awaitBacklog(this.#wait);
     yield* this.#until(() => this.#busy.size === 0, Math.max(...this.#busy.values()) + PATIENCE);
-    return !aborts().decided;
+    return !this.#wait.aborts().decided;
   }
 
   *#until(condition: () => boolean, deadline: number): Task<void> {

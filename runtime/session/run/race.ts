@@ -35,6 +35,7 @@ import { awaitedOnServer } from "../role/awaited.ts";
 import { RaceBlock } from "../role/race-block.ts";
 import type { Occasion } from "../role/race-block.ts";
 import { blockAt } from "../role/role-env.ts";
+import { awaitBacklog } from "../role/turns.ts";
 import type { Track } from "./perform.ts";
 import { RaceTurns } from "./race-turns.ts";
 import type { Stages } from "./stages.ts";
@@ -126,7 +127,9 @@ export class Race {
       for (const label of lane.labels) env.blocks.set(label, lane.block);
       if (env.secret.journal.recovered(lostKey(lane.block.options.id)) !== undefined)
         this.#lose(lane);
-      return first === undefined ? [] : [this.#play(lane, runSteps(first, lane))];
+      return first === undefined
+        ? []
+        : [this.#play(lane, this.#endInTurn(lane, runSteps(first, lane)))];
     });
     yield* sideBySide([...tasks, this.#supervise()]);
     for (const label of this.#lanes.flatMap(({ labels }) => labels))
@@ -191,14 +194,25 @@ export class Race {
   }
 
   *#awaitTurn(lane: Lane, occasion: Occasion): Task<void> {
-    const [{ name, block }, turns] = [lane, this.#turns];
-    if (turns === undefined) {
-      if (occasion === "abort") yield* this.#delayAbort(lane);
-    } else if (occasion === "sleep") {
-      const earlier = (): readonly string[] =>
-        this.#lanes.flatMap((other) => (other.block.epoch < block.epoch ? other.name : []));
-      yield* turns.awaitEarlier(name, block.epoch, earlier);
-    } else yield* turns.awaitTurn(name);
+    if (occasion === "abort")
+      yield* this.#turns ? this.#awaitEarlier(lane) : this.#delayAbort(lane);
+    if (this.#turns !== undefined) yield* this.#turns.awaitTurn(lane.name);
+  }
+
+  *#endInTurn(lane: Lane, steps: Task<BlockEnd>): Task<BlockEnd> {
+    const end = yield* steps;
+    if (this.#turns !== undefined && end.instruction.kind !== "Abort")
+      yield* this.#awaitEarlier(lane);
+    return end;
+  }
+
+  /** At an arbiter that is late, a block ends only after all that was due before its last step. */
+  *#awaitEarlier({ block }: Lane): Task<void> {
+    const { env } = this.#stages;
+    if (this.#isRecorded()) return;
+    if (!isServer(env)) yield* awaitBacklog(this.#wait);
+    env.timeline.findOverdue();
+    yield* env.timeline.awaitTurn("end", block.due, () => this.#wait);
   }
 
   /** The wait shows no deadline, so that a server keeps the role, and with it the error, in memory. */
@@ -301,7 +315,7 @@ export class Race {
   /** Returns false if every block has timed out. */
   *#arbitrate(turns: RaceTurns): Task<boolean> {
     while (!this.#isRecorded()) {
-      if (this.#earliest() !== undefined) yield* turns.awaitDecision();
+      if (this.#earliest() !== undefined) yield* turns.awaitRest();
       const error = abortWatch(this.#wait).check();
       if (error !== undefined) throw error;
       const [open, winner] = [this.#isHopeless() ? [] : this.#open(), this.#earliest()];

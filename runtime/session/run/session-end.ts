@@ -12,6 +12,7 @@ import type { Finishing } from "../finish/complete.ts";
 import { isServer } from "../finish/served.ts";
 import { isDispensableRole } from "../role/required-roles.ts";
 import { placeOf } from "../role/role-env.ts";
+import { hidesAborts } from "../role/turns.ts";
 import { Cancellation, cancelled } from "./cancel.ts";
 import { expiryError } from "./expiry.ts";
 
@@ -95,7 +96,8 @@ export function sessionEnd(
 ): ProtocolError | undefined {
   for (let level: Finishing | undefined = role; level !== undefined; level = level.caller) {
     const each = level;
-    const aborts = each.records.recorded((abort) => stops(abort, each));
+    const recorded = each.records.recorded((abort) => stops(abort, each));
+    const aborts = recorded && hidesAborts(each.env, recorded) ? undefined : recorded;
     const error =
       each.abort.failure ??
       (aborts && abortedError(aborts, placeOf(role.env, label), role.notices.blamed())) ??

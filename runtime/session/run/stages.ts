@@ -18,6 +18,7 @@ import { Effects } from "../journal/effects.ts";
 import { Readings } from "../journal/readings.ts";
 import { RoleEffects } from "../journal/role-effects.ts";
 import type { RoleSecret } from "../journal/secret.ts";
+import { sharedRun } from "../journal/shared-run.ts";
 import { Notices } from "../observe/notices.ts";
 import { Collectors } from "../receive/collectors.ts";
 import { Receiver } from "../receive/receive.ts";
@@ -93,6 +94,7 @@ export function openStages(options: DriverOptions, secret: RoleSecret, caller?: 
       waits,
       sessions: abort.sessions,
       mayAct: (label, once) => mayAct(stages, label, once, options.off),
+      waitAt: (label) => abort.waitAt(label),
       failure: () => abort.failure,
       onAgreed: (call, label, value) => results.note(call, label, value),
       onPayload: (key, site) => followMessage(stages, key, site),
@@ -159,6 +161,7 @@ function roleEnv(options: DriverOptions, secret: RoleSecret, caller: RoleEnv | u
       .flat()
       .every((id) => id === device.id);
   const { journal } = secret;
+  const { timeline } = options.shared ?? sharedRun(options.time);
   const readings = new Readings(secret, session.id);
   return {
     session,
@@ -180,9 +183,12 @@ function roleEnv(options: DriverOptions, secret: RoleSecret, caller: RoleEnv | u
       }),
     hosting,
     ledger,
-    backlog: isAlone
-      ? undefined
-      : ((caller?.backlog ?? options.backlog)?.of?.(session) ?? options.backlog),
+    backlog: timeline.ordering(
+      isAlone
+        ? undefined
+        : ((caller?.backlog ?? options.backlog)?.of?.(session) ?? options.backlog),
+    ),
+    timeline,
     past: new CausalPast(ledger),
     monitor: new SessionMonitor({
       session,

@@ -27,13 +27,19 @@ export type Wait = Extract<Instruction, { readonly kind: "AwaitEvent" | "AwaitBr
 const PATIENCE = 10;
 
 /** Returns at the clock's next turn, so that the rest of the process runs beside steps that never wait. */
-export function* pause({ abort, env: { time }, step }: Stages): Task<void> {
+export function* pause({ abort, env: { time, timeline }, step }: Stages): Task<void> {
   let isDue = false;
-  yield* waitFor({
-    ...abortWatch(abort.waitAt(step)),
-    check: () => isDue || undefined,
-    listen: (wake) => time.at(time.epoch(), () => ((isDue = true), wake())),
-  });
+  // The pause must not pass for the end of a replay.
+  const hold = timeline.isReplaying ? timeline.hold() : undefined;
+  try {
+    yield* waitFor({
+      ...abortWatch(abort.waitAt(step)),
+      check: () => isDue || undefined,
+      listen: (wake) => time.at(time.epoch(), () => ((isDue = true), wake())),
+    });
+  } finally {
+    hold?.release();
+  }
 }
 
 export function wantedBy(wait: Wait): readonly Wanted[] {

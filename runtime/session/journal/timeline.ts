@@ -1,0 +1,303 @@
+/**
+ * Makes the roles that one host plays in a session meet what they have missed in the order in which it happened.
+ *
+ * - `replaying`: the roles run up to the point where they stopped. Peers' aborts are hidden, and nothing new begins.
+ * - `behind`: overdue deadlines and new steps queue by their times. Whenever the roles rest, the earliest are released,
+ *   as in a discrete-event simulation. A late timer also leads here without a restart.
+ * - `live`: nothing is held.
+ */
+import type { SignedEvent } from "../../event/envelope.ts";
+import { getOrMake } from "../../get-or-make.ts";
+import { isLocal } from "../../task.ts";
+import type { Pause, Task } from "../../task.ts";
+import { epochsIn } from "../../time/durations.ts";
+import { Notifier } from "../../time/notifier.ts";
+import { nowOf } from "../../time/time-source.ts";
+import type { TimeSource } from "../../time/time-source.ts";
+import { abortWatch } from "../../wait/aborts.ts";
+import type { SessionWait } from "../../wait/aborts.ts";
+import type { Backlog } from "../../wait/backlog.ts";
+import { waitFor } from "../../wait/watch.ts";
+import { waitsForEarlier } from "./resume-rules.ts";
+
+/** The order within one epoch: timers fire, then blocks end, and only then does a step start. */
+const RANKS = { timer: 0, end: 1, step: 2 } as const;
+
+/** Seconds for which one promise, such as that of a new `accept`, holds up the queue: without and with a timer in it. */
+const PATIENCE = 5;
+const TIMER_PATIENCE = 30;
+
+interface Turn {
+  readonly kind: keyof typeof RANKS;
+  /** A whole epoch, because the ends of sleeps are stored as such. */
+  readonly epoch: number;
+}
+
+interface FollowedRole {
+  readonly device: string;
+  isRunning: boolean;
+  /** The role's latest pause: one part for each parallel block. */
+  parts: readonly Pause[];
+}
+
+/** Work that the timeline waits for without limit, such as an action that is called again. */
+export interface Hold {
+  /** Records that the work hangs. Peers' aborts are no longer hidden then. */
+  readonly stall: (cause: string) => void;
+  readonly release: () => void;
+}
+
+export class Timeline {
+  readonly #time: TimeSource;
+  readonly #roles = new Set<FollowedRole>();
+  /** Each with its cause, if it is stalled. */
+  readonly #holds = new Map<Hold, string | undefined>();
+  readonly #busySince = new WeakMap<object, number>();
+  readonly #changes = new Notifier();
+  readonly #onResumed: (() => void)[] = [];
+  #phase: "replaying" | "behind" | "live" = "live";
+  #queue: Turn[] = [];
+  #behindSince = 0;
+  /** The epoch that the session has reached, and the clock at that moment. From there, both advance together. */
+  #reached = { epoch: 0, at: 0 };
+  /** Deadlines up to this epoch have been released. */
+  #released = -Infinity;
+  /** The running attempts in races that began while the session was behind. */
+  #lateAttempts = 0;
+  #cancelTimer: (() => void) | undefined;
+
+  constructor(time: TimeSource) {
+    this.#time = time;
+  }
+
+  get isReplaying(): boolean {
+    return this.#phase === "replaying";
+  }
+
+  /** Why the replay cannot continue, if a function hangs. */
+  get stall(): string | undefined {
+    return [...this.#holds.values()].find((cause) => cause !== undefined);
+  }
+
+  /** The time at which a host that was never late would be where the roles are now. */
+  get position(): number {
+    const now = nowOf(this.#time);
+    const { epoch, at } = this.#reached;
+    if (this.#phase === "live") return now;
+    return Math.min(Math.ceil(now), this.isReplaying ? epoch : epoch + Math.floor(now - at));
+  }
+
+  /** The event's epoch, or the position if one of these roles has only just written it. */
+  epochOf({ author, epoch }: SignedEvent): number {
+    const isLate = this.#phase === "behind" && epoch >= Math.floor(this.#behindSince);
+    const isOwn = isLate && [...this.#roles].some(({ device }) => device === author);
+    return isOwn ? this.position : epoch;
+  }
+
+  /** Runs a role, and tracks when it rests. It counts as running from this call, so that no sibling gets ahead of it. */
+  follow<Result>(device: string, task: Task<Result>): Task<Result> {
+    const role: FollowedRole = { device, isRunning: true, parts: [] };
+    this.#roles.add(role);
+    return this.#run(role, task);
+  }
+
+  /** @param lastActive an epoch that the role had reached before it stopped */
+  beginReplay(lastActive: number): void {
+    this.#phase = "replaying";
+    this.#reach(Math.max(lastActive, this.#reached.epoch));
+  }
+
+  /** Calls back once, when the replay is over and the roles have opened their prompts again. */
+  whenResumed(callback: () => void): void {
+    this.#onResumed.push(callback);
+  }
+
+  hold(): Hold {
+    const hold: Hold = {
+      stall: (cause) => {
+        this.#holds.set(hold, cause);
+        this.#changes.notify();
+      },
+      release: () => {
+        if (this.#holds.delete(hold)) this.#review();
+      },
+    };
+    this.#holds.set(hold, undefined);
+    return hold;
+  }
+
+  /** Adds the timeline's order to a host's backlog, which every wait asks before it times out. */
+  ordering(host: Backlog | undefined): Backlog {
+    return {
+      ...host,
+      ...(host?.of && { of: host.of.bind(host) }),
+      isUnread: () => host?.isUnread() === true,
+      holds: (deadline) => host?.holds?.(deadline) === true || this.#holdsTimer(deadline),
+      watch: (wake) => {
+        const stops = [this.#changes.watch(wake), host?.watch(wake)];
+        return () => stops.forEach((stop) => stop?.());
+      },
+    };
+  }
+
+  /** Falls behind if a deadline has passed whose wait has not run yet, as after the process was suspended. */
+  findOverdue(): void {
+    if (this.#phase !== "live" || !this.#isRunning()) return;
+    const now = this.#time.epoch();
+    if (!this.#parts().some(({ wake }) => wake?.().some(({ epoch }) => epoch < now) === true))
+      return;
+    this.#fallBehind();
+    this.#changes.notify();
+  }
+
+  /** Waits until the replay is over, and all that was due before `due` has happened. It also ends if the role stops. */
+  *awaitTurn(kind: Turn["kind"], due: number, waitOf: () => SessionWait): Task<void> {
+    if (this.#phase === "live" || !this.#isRunning()) return;
+    const { position } = this;
+    const epoch = Math.ceil(Math.min(due, nowOf(this.#time)));
+    const turn: Turn = { kind, epoch: waitsForEarlier(epoch, position) ? epoch : position };
+    const wait = waitOf();
+    const isOver = (): boolean =>
+      !this.#queue.includes(turn) || wait.signals.some(({ aborted }) => aborted);
+    this.#queue.push(turn);
+    try {
+      yield* waitFor({ ...abortWatch(wait), check: () => isOver() || undefined });
+    } finally {
+      this.#queue = this.#queue.filter((each) => each !== turn);
+    }
+  }
+
+  /** Runs an attempt in a race. If it starts late, it gets as much time before an overdue timer as it would have had. */
+  *attempt<Result>(task: Task<Result>): Task<Result> {
+    if (this.#phase !== "behind") return yield* task;
+    this.#lateAttempts += 1;
+    try {
+      return yield* task;
+    } finally {
+      this.#lateAttempts -= 1;
+    }
+  }
+
+  *#run<Result>(role: FollowedRole, task: Iterator<Pause, Result, void>): Task<Result> {
+    try {
+      for (;;) {
+        const next = task.next();
+        if (next.done === true) return next.value;
+        let resume: (() => void) | undefined;
+        next.value.until(() => {
+          role.isRunning = true;
+          resume?.();
+        });
+        this.#notePause(role, next.value);
+        // The pause may have released one of the role's own turns.
+        if (role.isRunning) continue;
+        const until = (callback: () => void): void => {
+          resume = callback;
+          if (role.isRunning) void Promise.resolve().then(callback);
+        };
+        yield { ...next.value, until };
+      }
+    } finally {
+      task.return?.();
+      this.#roles.delete(role);
+      this.#review();
+    }
+  }
+
+  #notePause(role: FollowedRole, pause: Pause): void {
+    role.isRunning = false;
+    role.parts = pause.parts ?? [pause];
+    for (const { acting } of role.parts)
+      if (acting !== undefined) getOrMake(this.#busySince, acting, () => nowOf(this.#time));
+    this.#review();
+  }
+
+  /** Call for a deadline that has passed. A wait outside the roles, such as that of an `undo`, is never held. */
+  #holdsTimer(deadline: number): boolean {
+    const now = nowOf(this.#time);
+    const epoch = Math.ceil(deadline);
+    if (!this.#isRunning() || (this.#phase === "live" && now < deadline + 1)) return false;
+    if (!this.isReplaying && !waitsForEarlier(epoch, this.#released)) return false;
+    if (this.#phase === "live") this.#fallBehind();
+    if (!this.#queue.some((turn) => turn.kind === "timer" && turn.epoch === epoch))
+      this.#queue.push({ kind: "timer", epoch });
+    return true;
+  }
+
+  #fallBehind(): void {
+    this.#phase = "behind";
+    this.#behindSince = nowOf(this.#time);
+    this.#reach(this.#reached.epoch);
+  }
+
+  #reach(epoch: number): void {
+    this.#reached = { epoch, at: nowOf(this.#time) };
+  }
+
+  /** Advances for as long as the roles rest. */
+  #review(): void {
+    this.#cancelTimer?.();
+    this.#cancelTimer = undefined;
+    while (this.#phase !== "live" && !this.#isRunning()) {
+      this.#queue.sort(byTime);
+      const end = this.#roles.size === 0 ? -Infinity : this.#busyUntil();
+      if (end > nowOf(this.#time)) {
+        if (end < Infinity) this.#cancelTimer = this.#time.at(end, () => this.#review());
+        break;
+      }
+      if (this.isReplaying) this.#fallBehind();
+      this.#releaseFirst();
+      this.#changes.notify();
+    }
+    if (this.#onResumed.length === 0 || this.isReplaying || this.#isRunning()) return;
+    if (!this.#parts().some(isTransient)) for (const call of this.#onResumed.splice(0)) call();
+  }
+
+  /** The epoch until which the roles' work keeps the first turn waiting. */
+  #busyUntil(): number {
+    if (this.#holds.size > 0) return Infinity;
+    const timers = this.#queue.filter(({ kind }) => kind === "timer");
+    const patience = epochsIn(timers.length > 0 ? TIMER_PATIENCE : PATIENCE, this.#time);
+    const ends = this.#parts().map(({ wake, calls, acting }) => {
+      if (wake !== undefined || (calls !== undefined && !this.isReplaying)) return -Infinity;
+      // Without `acting`, the role waits for its own storage.
+      return ((acting && this.#busySince.get(acting)) ?? Infinity) + patience;
+    });
+    const [first] = this.#queue;
+    // A deadline that is not late, such as the attempt's own, does not wait for the attempt.
+    const isOnTime = timers.some(({ epoch }) => epoch > Math.ceil(this.#behindSince));
+    if (first !== undefined && this.#lateAttempts > 0 && !isOnTime)
+      ends.push(this.#reached.at + first.epoch - this.#reached.epoch);
+    return Math.max(...ends);
+  }
+
+  #releaseFirst(): void {
+    const [first] = this.#queue;
+    if (first !== undefined) {
+      // A host may yet release timers that it holds, so a turn that is not late leaves the position behind.
+      const isLate = first.kind === "timer" || first.epoch < this.#behindSince;
+      if (isLate && first.epoch > this.position) this.#reach(first.epoch);
+      if (first.kind === "timer") this.#released = Math.max(this.#released, first.epoch);
+      this.#queue = this.#queue.filter((turn) => byTime(turn, first) > 0);
+    }
+    if (this.#queue.length === 0) this.#phase = "live";
+  }
+
+  #isRunning(): boolean {
+    return [...this.#roles].some(({ isRunning }) => isRunning);
+  }
+
+  #parts(): readonly Pause[] {
+    return [...this.#roles].flatMap(({ parts }) => parts);
+  }
+}
+
+function byTime(a: Turn, b: Turn): number {
+  return a.epoch - b.epoch || RANKS[a.kind] - RANKS[b.kind];
+}
+
+/** Whether a block waits for its host, and not for a message, a time, a person or the application's code. */
+function isTransient({ wake, acting, isAsking }: Pause): boolean {
+  if (acting !== undefined || isAsking === true) return false;
+  return wake?.().some((each) => isLocal(each) && each.isExternal !== true) ?? true;
+}
