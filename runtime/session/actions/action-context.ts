@@ -14,12 +14,13 @@ import type { RoleEnv } from "../role/role-env.ts";
 interface Call extends Knowledge {
   /** Unique within the role's session, and the same in every replay. */
   readonly call: string;
+  readonly onDeviceRead?: () => void;
 }
 
 /** For a role's function: the fields of `ActionContext`, and the role's values by label. */
 export function actionContext(
   env: RoleEnv,
-  { facts, turns, call }: Call,
+  { facts, turns, call, onDeviceRead }: Call,
   signal: () => AbortSignal,
   extra: Facts = {},
 ): Facts {
@@ -34,7 +35,10 @@ export function actionContext(
     return secret.derive(...stream, purpose, ...bound);
   };
   const context = {
-    device: inputs,
+    get device() {
+      onDeviceRead?.();
+      return inputs;
+    },
     self: device.id,
     entropy,
     get idempotencyKey() {

@@ -42,6 +42,7 @@ import type { Audience, Question } from "./asking.ts";
 import { Attempts } from "./attempts.ts";
 import { withBlockDeadline } from "./block-deadline.ts";
 import { recordAttempt, wasCutOff } from "./cut-off.ts";
+import { DeviceUse } from "./device-use.ts";
 import { isForEmptyMessage } from "./empty-message.ts";
 import { rethrowOwn } from "./own-error.ts";
 import { watchReads } from "./reads.ts";
@@ -165,16 +166,23 @@ export class Actions {
   ): Task<Answer | undefined> {
     const env = this.#env;
     const { label } = step;
+    // The wait for the backlog must not pass for the end of the replay.
     const hold = env.timeline.hold();
     try {
       yield* this.#hooks.mayAct(label, false);
-      const watch = this.#hooks.waits.answerWatch(label, undefined, isWritten);
-      const answer = yield* rerunAction({ env, replay, label }, this.#caller(step, call), watch);
-      if (answer === undefined) env.computed.derived.add(label);
-      return answer;
     } finally {
       hold.release();
     }
+    const use = new DeviceUse(env, label);
+    const run = this.#caller(step, call, use);
+    const answer = yield* rerunAction(
+      { env, replay, label, use },
+      run,
+      this.#hooks.waitAt(label),
+      isWritten,
+    );
+    if (answer === undefined) env.computed.derived.add(label);
+    return answer;
   }
 
   /** Unique within the role's session, and the same in every replay. */
@@ -505,16 +513,25 @@ export class Actions {
     return undefined;
   }
 
-  #caller(step: Compute, call: string): (signal: () => AbortSignal) => unknown {
+  #caller(
+    step: Compute,
+    call: string,
+    use = new DeviceUse(this.#env, step.label),
+  ): (signal: () => AbortSignal) => unknown {
     const { action, to, isCommon, facts, turns } = step;
     const known = { facts, turns, call };
     const receiver = to === undefined ? {} : { to };
     return (signal) =>
-      callAuthor(
-        action,
-        isCommon === true
-          ? commonContext(this.#env, known)
-          : this.#watched(step, actionContext(this.#env, known, signal, receiver)),
+      use.observe((onDeviceRead) =>
+        callAuthor(
+          action,
+          isCommon === true
+            ? commonContext(this.#env, known)
+            : this.#watched(
+                step,
+                actionContext(this.#env, { facts, turns, call, onDeviceRead }, signal, receiver),
+              ),
+        ),
       );
   }
 

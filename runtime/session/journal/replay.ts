@@ -1,6 +1,6 @@
 /**
  * A resumed role's past stands, whatever its code does now. Functions that have answered are still called in their
- * order, because they may rebuild state on `device`, but the role waits for them only for a while.
+ * order, because they may rebuild state on `device`, but the role waits only for a while for those that do not use it.
  */
 import { getOrMake } from "../../get-or-make.ts";
 import { nowOf } from "../../time/time-source.ts";

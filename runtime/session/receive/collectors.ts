@@ -19,6 +19,7 @@ import { anySignal } from "../../time/signals.ts";
 import { awaited } from "../../value/parse.ts";
 import { startWithoutBlamed } from "../../wait/aborts.ts";
 import { actionContext } from "../actions/action-context.ts";
+import { DeviceUse } from "../actions/device-use.ts";
 import { watchReads } from "../actions/reads.ts";
 import { rerunCheck } from "../actions/rerun.ts";
 import type { Views } from "../actions/views.ts";
@@ -294,20 +295,28 @@ export class Collectors {
       return { accepted: false };
     }
     if (accept === undefined) return { accepted: true };
-    const run = (): Awaitable<Verdict> => this.#accept(accept, wanted, payload, author, hash);
+    const use = new DeviceUse(env, label);
+    const run = (): Awaitable<Verdict> =>
+      use.observe((onDeviceRead) =>
+        this.#accept(accept, wanted, payload, { author, hash, onDeviceRead }),
+      );
     if (hash === undefined || pureChecks.has(accept)) return run();
     const { journal } = env.secret;
     const replay = wasAccepted(journal, hash) ? replayOf(env.secret) : undefined;
     if (replay === undefined) return lastingVerdict(journal, hash, run());
-    return andThen(rerunCheck({ env, replay, label }, run, this.#signal), () => accepted);
+    const stops = [this.#signal, ...(blockAt(env, label)?.signals ?? [])];
+    return andThen(rerunCheck({ env, replay, label, use }, run, stops), () => accepted);
   }
 
   #accept(
     accept: AnyAccept,
     wanted: Wanted,
     payload: unknown,
-    author: string,
-    hash?: string,
+    {
+      author,
+      hash,
+      onDeviceRead,
+    }: { author: string; hash: string | undefined; onDeviceRead: () => void },
   ): Awaitable<Verdict> {
     const { performed } = wanted;
     const { rules, computed } = this.#env;
@@ -320,6 +329,7 @@ export class Collectors {
       facts: wanted.facts,
       turns: wanted.turns,
       call: `accept ${slotKey(wanted)} ${author}`,
+      onDeviceRead,
     };
     // `earlier` is synchronous, so asynchronous schemas parse the earlier collects first.
     const collects = Object.keys(wanted.facts).filter((label) =>
