@@ -5,8 +5,26 @@ import type { Schema } from "./schema-node.ts";
 
 const known = new WeakMap<Schema, boolean>();
 
-/** The parts of Zod 3, Zod 4 and Valibot that call a function of the application. */
-const CALLS = /custom|check|transform|guard|_item|effects|lazy|promise/i;
+/**
+ * The schemas and checks of Zod 3, Zod 4 and Valibot that call no function of the application, in lower case and without
+ * `Zod` or underscores. Any other may, also one that a later release or the application defines.
+ */
+const PURE: ReadonlySet<string> = new Set(
+  `any unknown never void null undefined nan boolean string number bigint date literal templateliteral enum nativeenum picklist
+  object strictobject looseobject objectwithrest record map set array tuple stricttuple loosetuple tuplewithrest
+  union discriminatedunion variant intersection intersect pipe pipeline secret brand branded flavor readonly
+  optional exactoptional undefinedable nullable nullish nonoptional nonnullable nonnullish default prefault
+  lessthan greaterthan minvalue maxvalue gtvalue ltvalue value values multipleof numberformat bigintformat integer safeinteger finite
+  minlength maxlength length lengthequals nonempty minsize maxsize size sizeequals minbytes maxbytes
+  stringformat regex email url uuid ulid base64 hexadecimal digits isodate isodatetime isotimestamp startswith endswith includes
+  overwrite trim tolowercase touppercase title description metadata`.split(/\s+/),
+);
+
+/** The options through which those take a function all the same. Valibot computes a message for each variant that fails. */
+const CALLBACKS = ["transform", "fn", "default", "defaultValue", "fallback", "message"];
+
+/** Zod 4 implements `trim` and the changes of case with `overwrite`. */
+const OWN_OVERWRITE = /^\(?(\w+)\)?\s*=>\s*\1\.(trim|toLowerCase|toUpperCase)\(\)$/;
 
 /** Marks a schema of this package whose own functions depend on the value alone. */
 export function pure<S extends Schema>(schema: S, inner?: Schema): S {
@@ -29,23 +47,58 @@ export function mayVary(schema: Schema | undefined): boolean {
 function hasOwnCode(schema: Schema): boolean {
   const { vendor } = schema["~standard"];
   // ArkType's JSON refers to each function by a name in its registry.
-  if (vendor === "arktype") return /\$ark|Date/.test(JSON.stringify(fieldOf(schema, "json")));
+  if (vendor === "arktype")
+    return /\$ark|Date|\d{10}/.test(JSON.stringify(fieldOf(schema, "json")));
   const own = definitionOf(schema);
   const isKnown = vendor === "zod" ? own !== schema : vendor === "valibot" && "~run" in schema;
-  if (!isKnown || fieldOf(own, "transform") !== undefined) return true;
+  if (
+    !isKnown ||
+    fieldOf(own, "async") === true ||
+    takesCallback(own) ||
+    hasGetter(fieldOf(own, "entries"))
+  )
+    return true;
   const pipe = listOf(own, "pipe");
   const steps = pipe.length > 0 ? pipe.slice(1) : [schema, ...listOf(own, "checks")];
-  const names = steps
+  return steps
     .map(definitionOf)
-    .flatMap((step) => ["type", "typeName", "check"].map((name) => fieldOf(step, name)))
-    .filter((name) => typeof name === "string");
-  // A bound such as `min(new Date())` moves with each start of the process.
-  const isDated = steps.some((step) => step !== schema) && isDate(own);
-  return isDated || names.some((name) => CALLS.test(name));
+    .some((step) => !isPure(step) || takesCallback(step) || isDated(step));
 }
 
-function isDate(definition: unknown): boolean {
-  return fieldOf(definition, "type") === "date" || fieldOf(definition, "typeName") === "ZodDate";
+function isPure(definition: unknown): boolean {
+  const overwrite = fieldOf(definition, "tx");
+  if (typeof overwrite === "function" && !OWN_OVERWRITE.test(overwrite.toString())) return false;
+  return ["type", "typeName", "check"]
+    .map((field) => fieldOf(definition, field))
+    .filter((name) => typeof name === "string")
+    .every((name) => PURE.has(name.replaceAll(/^Zod|_/g, "").toLowerCase()));
+}
+
+function takesCallback(definition: unknown): boolean {
+  // Reading a default of Zod 4 would compute it. The sender fixes it in the bytes.
+  const valueOf = (name: string): unknown =>
+    Object.getOwnPropertyDescriptor(definition, name)?.value;
+  // Zod 4 gives its checks of a length or a size a `when` of their own.
+  const isSized = /length|size/.test(String(valueOf("check")));
+  return [...CALLBACKS, ...(isSized ? [] : ["when"])].some(
+    (name) => typeof valueOf(name) === "function",
+  );
+}
+
+/** Valibot reads the getter of a field at each parse. */
+function hasGetter(fields: unknown): boolean {
+  return Object.values(Object.getOwnPropertyDescriptors(fields ?? {})).some(
+    (each) => "get" in each,
+  );
+}
+
+/** A bound such as `min(new Date())` or `min(Date.now())` moves with each start of the process. */
+function isDated(check: unknown): boolean {
+  const bound = fieldOf(check, "requirement") ?? fieldOf(check, "value");
+  if (typeof bound === "number") return bound > 1e9 && bound < 1e13;
+  return typeof bound === "string"
+    ? /^\d{4}-\d\d/.test(bound)
+    : fieldOf(bound, "getTime") !== undefined;
 }
 
 function partsOf(schema: Schema): readonly (Schema | undefined)[] {

@@ -1,15 +1,22 @@
 /** Checks a person's answer before the role takes it, so that an invalid one does not end the session. */
+import * as v from "valibot";
+import { recogniseCopies } from "../../../dsl/across-copies.ts";
 import type { Awaitable } from "../../../dsl/action.ts";
 import { ProtocolError } from "../../../dsl/errors.ts";
 import type { AnswerIssue, ErrorPlace } from "../../../dsl/errors.ts";
 import type { AnyEvent, PayloadSchema, SchemaIssue } from "../../../dsl/event.ts";
+import { addressedStep } from "../../event/addressed.ts";
 import { nodeOf } from "../../interpreter/frames.ts";
 import { settled } from "../../task.ts";
 import type { Task } from "../../task.ts";
+import { parseTask } from "../../value/parse.ts";
 import { mutableCopy } from "../../value/plain.ts";
 import { restore, snapshotOf } from "../../value/snapshot.ts";
+import { mayVary } from "../../value/varying.ts";
+import { fromWire } from "../../value/wire.ts";
+import { readingOf } from "../journal/readings.ts";
 import { placeOf } from "../role/role-env.ts";
-import { EncodedPayload, encodeAlone, encodePayload } from "../send/payload.ts";
+import { EncodedPayload, encodeAlone, encodePayload, noteNormalized } from "../send/payload.ts";
 import type { Question } from "./asking.ts";
 import { isEmptyEvent } from "./empty-message.ts";
 
@@ -31,8 +38,34 @@ export interface Expected {
 /** In characters. A schema may drop most of a webhook's body, and a `local` step has none. */
 const MAX_SNAPSHOT = 1024 * 1024;
 
+/** An answer as a server stores it until its role runs. */
+export interface CheckedAnswer {
+  /** Its snapshot. */
+  readonly value: string;
+  /** If its schema may judge it differently later: its wire form, and what the schema made of that. */
+  readonly reading?: string | undefined;
+}
+
+const readingShape = v.object({ wire: v.unknown(), entry: v.string() });
+
+/** Pass it to a prompt's `answer`. The role then takes the stored answer, whatever its schema says by now. */
+export class AcceptedAnswer {
+  readonly checked: CheckedAnswer;
+
+  // `ask` can come from another copy of the package.
+  static {
+    recogniseCopies(this, "AcceptedAnswer");
+  }
+
+  constructor(checked: CheckedAnswer) {
+    this.checked = checked;
+  }
+}
+
 /** @throws ProtocolError `InvalidInput` with `issues` */
-export function* checkAnswer({ env, step, state }: Question, answer: unknown): Task<ValidAnswer> {
+export function* checkAnswer(question: Question, answer: unknown): Task<ValidAnswer> {
+  if (answer instanceof AcceptedAnswer) return yield* takeAccepted(question, answer.checked);
+  const { env, step, state } = question;
   const { label, writes } = step;
   const where = placeOf(env, label);
   if (writes !== undefined) {
@@ -49,12 +82,32 @@ export function* checkAnswer({ env, step, state }: Question, answer: unknown): T
   return { answer, stored: answer, value: restore(requireSnapshot(answer, where)) };
 }
 
+function* takeAccepted(question: Question, { value, reading }: CheckedAnswer): Task<ValidAnswer> {
+  const {
+    env,
+    step: { label, writes, to },
+  } = question;
+  const answer = restore(value);
+  const read = reading === undefined ? undefined : v.parse(readingShape, restore(reading));
+  if (writes === undefined || read === undefined || !env.rules.comparesResults)
+    return yield* checkAnswer(question, answer);
+  const { wire, entry } = read;
+  const step = to === undefined ? label : addressedStep(label, to);
+  env.readings.adopt(
+    { author: env.device.id, step, iteration: writes.iteration },
+    fromWire(wire),
+    entry,
+  );
+  noteNormalized(label, answer, wire, env);
+  return { answer, stored: wire, value: new EncodedPayload(wire) };
+}
+
 /** The same check, for an answer that is stored until its role runs. */
-export function* answerSnapshot(
+export function* acceptAnswer(
   { writes, branches }: Expected,
   answer: unknown,
   where: ErrorPlace,
-): Task<string> {
+): Task<CheckedAnswer> {
   const snapshot = requireSnapshot(answer, where);
   if (snapshot.length > MAX_SNAPSHOT)
     throw refusal(
@@ -63,10 +116,20 @@ export function* answerSnapshot(
       "Store it elsewhere, and answer with its name",
     );
   if (branches !== undefined) requireBranch(branches, answer, where);
-  if (writes === undefined) return snapshot;
+  if (writes === undefined) return { value: snapshot };
   const payload = payloadOf(writes.event, answer, where);
-  yield* withIssues(encodeAlone(writes, payload, where), writes.event, answer, where);
-  return snapshot;
+  const wire = yield* withIssues(encodeAlone(writes, payload, where), writes.event, answer, where);
+  const { schema } = writes.event;
+  if (!mayVary(schema)) return { value: snapshot };
+  const parsed = yield* parseTask(schema, fromWire(wire));
+  if ("issue" in parsed) throw refusal(where, parsed.issue, "Answer again", [], parsed.cause);
+  const entry = readingOf(snapshotOf(fromWire(wire)), parsed.value);
+  return { value: snapshot, reading: requireSnapshot({ wire, entry }, where) };
+}
+
+/** As {@link acceptAnswer}, without the reading. */
+export function* answerSnapshot(...given: Parameters<typeof acceptAnswer>): Task<string> {
+  return (yield* acceptAnswer(...given)).value;
 }
 
 /** An empty message drops the answer, but `false` must not pass for consent to send it. */

@@ -15,34 +15,48 @@ import type { RoleSecret } from "./secret.ts";
 /** The entries for an output that equals the input, and for one that is not plain data. Others are snapshots. */
 const UNCHANGED = "";
 const OPAQUE = "#";
+/** Starts the key of a reading that holds for all roles of the host. */
+const ADOPTED = "adopted ";
+
+type Slot = Pick<SignedEvent, "author" | "step" | "iteration">;
 
 export class Readings {
   readonly #secret: RoleSecret;
   readonly #session: string;
+  readonly #accepted: Map<string, string>;
   readonly #recorded = new Set<string>();
 
-  constructor(secret: RoleSecret, session: string) {
+  /** @param accepted as in `SharedRun` */
+  constructor(secret: RoleSecret, session: string, accepted = new Map<string, string>()) {
     this.#secret = secret;
     this.#session = session;
+    this.#accepted = accepted;
   }
 
   /** The parser of the value in this slot. Its reading is durable after the journal's next flush. */
-  at({ author, step, iteration }: Pick<SignedEvent, "author" | "step" | "iteration">): Parser {
-    return (schema, value) => {
-      if (!mayVary(schema)) return parse(schema, value);
-      // An author that equivocates has two values in one slot.
-      const hash = toHex(labelled("aura/journal/reading/v1", canonicalText(value))).slice(0, 32);
-      return this.#read(
-        `read ${this.#session} ${step} ${iteration} ${author} ${hash}`,
-        schema,
-        value,
-      );
-    };
+  at(slot: Slot): Parser {
+    return (schema, value) =>
+      mayVary(schema) ? this.#read(this.#keyOf(slot, value), schema, value) : parse(schema, value);
+  }
+
+  /** Takes the reading with which the host accepted an answer. None of the host's roles judges that value again. */
+  adopt(slot: Slot, value: unknown, reading: string): void {
+    const key = this.#keyOf(slot, value);
+    this.#accepted.set(key, reading);
+    this.#secret.journal.record(ADOPTED + key, reading);
+  }
+
+  #keyOf({ author, step, iteration }: Slot, value: unknown): string {
+    // An author that equivocates has two values in one slot.
+    const hash = toHex(labelled("aura/journal/reading/v1", canonicalText(value))).slice(0, 32);
+    return `read ${this.#session} ${step} ${iteration} ${author} ${hash}`;
   }
 
   #read(key: string, ...[schema, value]: Parameters<Parser>): Parsed {
     const { journal } = this.#secret;
-    const entry = replayOf(this.#secret) && journal.recovered(key);
+    const entry = (replayOf(this.#secret) && journal.recovered(key)) ?? this.#accepted.get(key);
+    // The sender's journal may be erased before this one.
+    if (entry !== undefined) this.#record(key, entry);
     if (entry === UNCHANGED) return { value };
     if (entry === OPAQUE) return parseAccepted(schema, value);
     const input = snapshotOf(value);
@@ -53,19 +67,32 @@ export class Readings {
         ? parsed
         : { value: restore(entry) };
     const keep = (result: Parsed): Parsed => {
-      if ("issue" in result || this.#recorded.has(key)) return result;
-      const output = snapshotOf(result.value);
-      this.#recorded.add(key);
-      journal.record(
-        key,
-        typeof output !== "string" ? OPAQUE : output === input ? UNCHANGED : output,
-      );
+      if ("value" in result && !this.#recorded.has(key))
+        this.#record(key, readingOf(input, result.value));
       return result;
     };
     return "issue" in parsed && parsed.pending
       ? { ...parsed, pending: parsed.pending.then(keep) }
       : keep(parsed);
   }
+
+  #record(key: string, entry: string): void {
+    if (!this.#recorded.has(key)) this.#secret.journal.record(key, entry);
+    this.#recorded.add(key);
+  }
+}
+
+/** The entry for what a schema has made of the value with the snapshot `input`. */
+export function readingOf(input: ReturnType<typeof snapshotOf>, value: unknown): string {
+  const output = snapshotOf(value);
+  return typeof output !== "string" ? OPAQUE : output === input ? UNCHANGED : output;
+}
+
+/** Gives the host's other roles the readings that this one has adopted in earlier runs. */
+export function shareAdopted({ journal }: RoleSecret, accepted: Map<string, string>): void {
+  for (const key of journal.keys)
+    if (key.startsWith(ADOPTED))
+      accepted.set(key.slice(ADOPTED.length), journal.recovered(key) ?? UNCHANGED);
 }
 
 /** The slot of a session's params. */

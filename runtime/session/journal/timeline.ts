@@ -191,9 +191,9 @@ export class Timeline {
         this.#notePause(role, next.value);
         // The pause may have released one of the role's own turns.
         if (role.isRunning) continue;
-        const until = (callback: () => void): void => {
-          resume = callback;
-          if (role.isRunning) void Promise.resolve().then(callback);
+        const until = (wake: () => void): void => {
+          resume = wake;
+          if (role.isRunning) void Promise.resolve().then(wake);
         };
         yield { ...next.value, until };
       }

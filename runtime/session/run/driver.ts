@@ -14,7 +14,7 @@ import { isEnding, learnt, proceed, start } from "../../interpreter/interpreter.
 import { ownEnd } from "../../ledger/role-records.ts";
 import { calledScripts, hasStream, hasUndoSteps } from "../../monitor/local-types.ts";
 import { withParsedParams } from "../../origin/params.ts";
-import { sideBySide } from "../../task.ts";
+import { aMoment, settled, sideBySide } from "../../task.ts";
 import type { Task } from "../../task.ts";
 import { mayVary } from "../../value/varying.ts";
 import { callOver } from "../actions/step-over.ts";
@@ -23,7 +23,7 @@ import type { CallPlan } from "../calls/calls.ts";
 import { explainTimeout } from "../calls/params-mismatch.ts";
 import { Effects } from "../journal/effects.ts";
 import { eraseRole } from "../journal/erase.ts";
-import { PARAMS, Readings } from "../journal/readings.ts";
+import { PARAMS, Readings, shareAdopted } from "../journal/readings.ts";
 import { replaysFirst } from "../journal/resume-rules.ts";
 import { beginSecret, nestedSecret } from "../journal/secret.ts";
 import type { RoleSecret } from "../journal/secret.ts";
@@ -104,7 +104,13 @@ export function* roleTask<const S extends Script>(
   caller?: Stages,
 ): Task<Outcome<S>> {
   const { options, secret } = yield* beginRole(given, caller);
-  if (replaysFirst(secret)) options.shared?.timeline.beginReplay(lastActive(options));
+  const { shared, effects } = options;
+  if (shared !== undefined && replaysFirst(secret)) {
+    shared.timeline.beginReplay(lastActive(options));
+    shareAdopted(secret, shared.accepted);
+    // A server loads its journals from memory. All of its roles do so before any judges an event.
+    if (effects?.hosting.flush !== undefined) yield* settled(aMoment());
+  }
   return yield* openRole<Outcome<S>>(options, secret, caller).play();
 }
 

@@ -124,7 +124,6 @@ export function openStages(options: DriverOptions, secret: RoleSecret, caller?: 
     stops: [],
   };
   subscribe(stages);
-  if (drafts !== undefined) stages.stops.push(drafts.add(env, collectors));
   if (caller === undefined) stages.stops.push(obeySignals(options, abort, () => stages.step));
   return stages;
 }
@@ -161,8 +160,8 @@ function roleEnv(options: DriverOptions, secret: RoleSecret, caller: RoleEnv | u
       .flat()
       .every((id) => id === device.id);
   const { journal } = secret;
-  const { timeline } = options.shared ?? sharedRun(options.time);
-  const readings = new Readings(secret, session.id);
+  const { timeline, accepted } = options.shared ?? sharedRun(options.time);
+  const readings = new Readings(secret, session.id, accepted);
   return {
     session,
     script,
@@ -213,7 +212,7 @@ function roleEnv(options: DriverOptions, secret: RoleSecret, caller: RoleEnv | u
 }
 
 /** Feeds the session's events to the stages as the ledger admits or retracts them. */
-function subscribe({ env, writer, records, collectors, stops }: Stages): void {
+function subscribe({ options, env, writer, records, collectors, stops }: Stages): void {
   const { ledger, past, monitor } = env;
   const filter = { session: env.session.id };
   const onAdmit = ledger.subscribe((event) => {
@@ -227,4 +226,5 @@ function subscribe({ env, writer, records, collectors, stops }: Stages): void {
     collectors.retract(event, wasInPast || wasJudged);
   }, filter);
   stops.push(onAdmit, onRetract);
+  if (options.drafts !== undefined) stops.push(options.drafts.add(env, collectors));
 }

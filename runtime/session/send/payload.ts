@@ -48,10 +48,14 @@ export function* encodePayload(
   const sending = sendingOf(event, isSealed);
   const result = yield* rules.encodePayload(payload, sending, { ledger, session, place });
   const wire = wireOf(result, event, place);
-  const sent = fromWire(wire);
-  // Stripped fields and defaults are settled in the bytes.
-  if (!isCopyOf(sent, payload) && !isCopyOf(payload, sent)) env.computed.normalized.add(label);
+  noteNormalized(label, payload, wire, env);
   return wire;
+}
+
+/** Notes a payload that its schema has changed. Stripped fields and defaults are settled in the bytes. */
+export function noteNormalized(label: string, payload: unknown, wire: unknown, env: RoleEnv): void {
+  const sent = fromWire(wire);
+  if (!isCopyOf(sent, payload) && !isCopyOf(payload, sent)) env.computed.normalized.add(label);
 }
 
 /** The most that an event takes beside its payload, with 64 parents. */
