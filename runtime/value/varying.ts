@@ -94,6 +94,8 @@ function hasGetter(fields: unknown): boolean {
 
 /** A bound such as `min(new Date())` or `min(Date.now())` moves with each start of the process. */
 function isDated(check: unknown): boolean {
+  // Zod 3 turns the bounds of a date into numbers.
+  if (fieldOf(check, "typeName") === "ZodDate") return listOf(check, "checks").length > 0;
   const bound = fieldOf(check, "requirement") ?? fieldOf(check, "value");
   if (typeof bound === "number") return bound > 1e9 && bound < 1e13;
   return typeof bound === "string"

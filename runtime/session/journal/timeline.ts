@@ -62,8 +62,8 @@ export class Timeline {
   #reached = { epoch: 0, at: 0 };
   /** Deadlines up to this epoch have been released. */
   #released = -Infinity;
-  /** The running attempts in races that began while the session was behind. */
-  #lateAttempts = 0;
+  /** The running attempts in races that have begun since the session fell behind. */
+  readonly #lateAttempts = new Set<Task<unknown>>();
   #cancelTimer: (() => void) | undefined;
 
   constructor(time: TimeSource) {
@@ -170,11 +170,11 @@ export class Timeline {
   /** Runs an attempt in a race. If it starts late, it gets as much time before an overdue timer as it would have had. */
   *attempt<Result>(task: Task<Result>): Task<Result> {
     if (this.#phase !== "behind") return yield* task;
-    this.#lateAttempts += 1;
+    this.#lateAttempts.add(task);
     try {
       return yield* task;
     } finally {
-      this.#lateAttempts -= 1;
+      this.#lateAttempts.delete(task);
     }
   }
 
@@ -226,6 +226,7 @@ export class Timeline {
 
   #fallBehind(): void {
     this.#phase = "behind";
+    this.#lateAttempts.clear();
     this.#behindSince = nowOf(this.#time);
     this.#reach(this.#reached.epoch);
   }
@@ -266,8 +267,11 @@ export class Timeline {
     const [first] = this.#queue;
     // A deadline that is not late, such as the attempt's own, does not wait for the attempt.
     const isOnTime = timers.some(({ epoch }) => epoch > Math.ceil(this.#behindSince));
-    if (first !== undefined && this.#lateAttempts > 0 && !isOnTime)
-      ends.push(this.#reached.at + first.epoch - this.#reached.epoch);
+    if (first !== undefined && this.#lateAttempts.size > 0 && !isOnTime) {
+      const span = first.epoch - this.#reached.epoch;
+      // A message or an answer may be meant to interrupt the attempt, so only a timer waits for all of that time.
+      ends.push(this.#reached.at + (first.kind === "timer" ? span : Math.min(span, patience)));
+    }
     return Math.max(...ends);
   }
 

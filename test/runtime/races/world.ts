@@ -20,7 +20,7 @@ export async function open(
     ...Object.fromEntries(Object.keys(contract.scripts).map((role) => [role, role])),
     ...families,
   };
-  const devices = fleet(...Object.values(participants).flat());
+  const devices = fleet(...new Set(Object.values(participants).flat()));
   const server = rule === "server" && { server: Object.keys(actions)[0] ?? "" };
   const { runs } = await devices.start(contract, {
     participants,

@@ -23,6 +23,19 @@ it.each<[PayloadSchema<unknown>, PayloadSchema<unknown>]>([
   ],
   [z.record(z.string(), z.date()), z.record(z.string().refine(yes), z.date())],
   [z.string().trim().optional(), z.string().transform(Number).optional()],
+  [z.int().min(1), z.int().min(1_800_000_000_000)],
+  [z3.date(), z3.date().min(new Date(0))],
+  [v.pipe(v.string(), v.isoDate()), v.pipe(v.string(), v.minValue("2027-01-01"))],
+  [z.string().default(""), z.string().catch(() => "")],
+  [v.fallback(v.string(), ""), v.fallback(v.string(), () => "")],
+  [
+    v.object({ a: v.string() }),
+    v.object({
+      get a() {
+        return v.string();
+      },
+    }),
+  ],
   [z.date(), z.date().min(new Date(0))],
   [z3.object({ a: z3.string().min(1) }), z3.object({ a: z3.string().refine(yes) })],
   [v.pipe(v.string(), v.email()), v.union([v.null(), v.pipe(v.string(), v.check(yes))])],
@@ -61,6 +74,25 @@ describe.each<[string, (isFresh: () => boolean) => PayloadSchema<unknown>]>([
         .string()
         .refine(isFresh)
         .transform((text) => new URL(text)),
+  ],
+  ["has a format of its own and refuses", (isFresh) => z.stringFormat("fresh", isFresh)],
+  ["overwrites differently", (isFresh) => z.string().overwrite((text) => (isFresh() ? text : ""))],
+  [
+    "refuses a property",
+    (isFresh) => z.string().check(z.property("length", z.number().refine(isFresh))),
+  ],
+  [
+    "fails to word a variant's error",
+    (isFresh) => v.union([v.null(() => (isFresh() ? "" : unreachable())), v.string()]),
+  ],
+  [
+    "has a Valibot action of its own that throws",
+    (isFresh) =>
+      v.pipe(v.string(), {
+        ...v.trim(),
+        type: "fresh",
+        "~run": (dataset) => (isFresh() ? dataset : unreachable()),
+      } as v.GenericTransformation<string, string>),
   ],
   ["is ArkType's and refuses", (isFresh) => type("string").narrow(isFresh)],
 ])("a schema that %s on replay", (_, schemaOf) => {
