@@ -10,7 +10,7 @@ import { waitFor } from "../../wait/watch.ts";
 import { abortCauseOf } from "../finish/abort-record.ts";
 import type { Finishing } from "../finish/complete.ts";
 import { isServer } from "../finish/served.ts";
-import { isDispensableRole } from "../role/required-roles.ts";
+import { isDispensableRole, isOptionalRole } from "../role/required-roles.ts";
 import { placeOf } from "../role/role-env.ts";
 import { hidesAborts } from "../role/turns.ts";
 import { Cancellation, cancelled } from "./cancel.ts";
@@ -35,6 +35,10 @@ const always: Stops = () => true;
 /** A role can complete without another that every step can do without, or whose steps are over. */
 const stopsCompletion: Stops = (abort, { env, records }) =>
   !isDispensableRole(env, recordStep(abort.step)?.role ?? "") && !records.isLate(abort);
+
+/** No session survives the abort of a role without optional steps, so a replay calls no action after it. */
+const stopsReplay: Stops = (abort, { env }) =>
+  !isOptionalRole(env, recordStep(abort.step)?.role ?? "");
 
 /** An `abort` step comes after the steps before it, also those of a role that is behind. */
 const stopsActions: Stops = (abort, role) =>
@@ -97,7 +101,10 @@ export function sessionEnd(
   for (let level: Finishing | undefined = role; level !== undefined; level = level.caller) {
     const each = level;
     const recorded = each.records.recorded((abort) => stops(abort, each));
-    const aborts = recorded && hidesAborts(each.env, recorded) ? undefined : recorded;
+    const aborts =
+      recorded && hidesAborts(each.env, recorded)
+        ? each.records.recorded((abort) => stops(abort, each) && stopsReplay(abort, each))
+        : recorded;
     const error =
       each.abort.failure ??
       (aborts && abortedError(aborts, placeOf(role.env, label), role.notices.blamed())) ??
