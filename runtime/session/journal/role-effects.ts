@@ -442,7 +442,9 @@ export class RoleEffects implements TrackedRole {
         this.#effects.delete(key);
         const isUsed = usedBy !== undefined && this.undoer?.isUnsettled(key) !== true;
         const isKept = isPaused ? isJournalled === true : this.hasResult && isUsed;
-        const isUnused = isDiscarded ?? (wasDiscarded === true || this.#end === "completed");
+        const isUnused =
+          isDiscarded ??
+          (wasDiscarded === true || this.#end === "completed" || this.#wasNeverUsed(effect));
         if (!isKept || isDiscarded) this.#report(call, end, true, isUnused ? "unused" : undefined);
         else if (this.#hasFailedLater) this.#report(call, end, true);
       }
@@ -453,6 +455,13 @@ export class RoleEffects implements TrackedRole {
     if (this.isDone && !this.isFinal) this.device.roles.delete(this);
     this.undoer?.changed();
     this.device.changes.notify();
+  }
+
+  /** Whether a run before a restart began the action, and the role ended without its answer. No result can hold it then. */
+  #wasNeverUsed({ call, usedBy, isJournalled }: Effect): boolean {
+    const isAwaited =
+      usedBy !== undefined || this.options.journal.recovered(call.key) !== undefined;
+    return this.isFinal && isJournalled === true && !isAwaited;
   }
 
   /** Reports the messages that nobody has counted. Those of a role that has stopped without a result share its fate. */
