@@ -2,6 +2,7 @@
 import type { ProtocolError } from "../../../dsl/errors.ts";
 import { hasOnceStep } from "../../../runtime/monitor/local-types.ts";
 import { serverFailure } from "../../../runtime/session/finish/served.ts";
+import type { ServerState } from "../../../runtime/session/journal/hosting.ts";
 import { cancelled, finalError, lockedOut } from "../errors.ts";
 import type { ClientSeat } from "./seat.ts";
 
@@ -28,9 +29,10 @@ export function requireServerCompleted(seat: ClientSeat): void {
 }
 
 /** The server's state for the outcome rule, where no record shows its end. */
-export function serverState(seat: ClientSeat): "stopped" | "unknown" | undefined {
+export function serverState(seat: ClientSeat): ServerState | undefined {
   if (seat.link.isPeerDone || seat.closeCause === "serverFailed") return "stopped";
-  return isInDoubt(seat) ? "unknown" : undefined;
+  if (!isInDoubt(seat)) return undefined;
+  return seat.failure === undefined && !seat.isClosed ? "reconnecting" : "unknown";
 }
 
 /** Whether the server may have saved a result unseen: after this side's last step, or while it was away. */

@@ -12,6 +12,7 @@ import type { RoleEnd } from "../../ledger/role-records.ts";
 import type { AbortCause } from "../../wait/aborts.ts";
 import { sessionOn } from "../journal/erase.ts";
 import type { Hosting } from "../journal/hosting.ts";
+import type { ServerState } from "../journal/hosting.ts";
 import type { RoleEnv } from "../role/role-env.ts";
 import { abortCauseOf } from "./abort-record.ts";
 import { courseOf } from "./course.ts";
@@ -39,7 +40,7 @@ export function isServerAlone({ session, hosting }: Served): boolean {
   return Object.values(session.participants).every((player) => player === hosting.rule.server);
 }
 
-export function serverState({ hosting: { rule } }: Served): "stopped" | "unknown" | undefined {
+export function serverState({ hosting: { rule } }: Served): ServerState | undefined {
   return rule.decider === "server" ? rule.serverState?.() : undefined;
 }
 

@@ -7,16 +7,22 @@ export interface ServerRule {
   readonly decider: "server";
   /** The server's id among the participants. */
   readonly server: string;
-  /**
-   * What this host knows of the server's roles beyond the ledger: that they have stopped, perhaps without a record, or that
-   * they may have saved a result of which no record will arrive.
-   */
-  readonly serverState?: () => "stopped" | "unknown" | undefined;
+
+  readonly serverState?: () => ServerState | undefined;
   /** On the server: whether this client has no connection. */
   readonly isOffline?: (client: string) => boolean;
   /** For a family's member that the server plays: fires when the server's own roles have stopped. The member stays until then. */
   readonly leadEnd?: AbortSignal | undefined;
 }
+
+/**
+ * A host's knowledge of the server's roles beyond the ledger.
+ *
+ * - `stopped`: they have stopped, perhaps without a record.
+ * - `reconnecting`: they may have saved a result, whose record the next connection would bring.
+ * - `unknown`: they may have saved a result, of which no record will arrive.
+ */
+export type ServerState = "stopped" | "reconnecting" | "unknown";
 
 export type OutcomeRule = ServerRule | { readonly decider: "peers"; readonly server?: undefined };
 

@@ -52,6 +52,8 @@ export class Compensation implements Undoer {
   readonly #queue = new Map<string, Undoable>();
   /** The queue's steps, oldest first. It is sorted again after the queue has grown. */
   #sorted: Undoable[] | undefined;
+  /** The steps of a client that failed without a connection. Only the server's record can decide them. */
+  readonly #failedOffline = new Set<string>();
   readonly #changes = new Notifier();
   readonly #conditions: Conditions;
   readonly #verdicts: Verdicts;
@@ -98,12 +100,10 @@ export class Compensation implements Undoer {
 
   take(undoable: Undoable): boolean {
     const { key, undo } = undoable.call;
-    if (
-      !undoable.isUnused &&
-      !this.#verdicts.isDecided &&
-      serverState(this.#role.env) === "unknown"
-    )
-      return false;
+    const server =
+      undoable.isUnused || this.#verdicts.isDecided ? undefined : serverState(this.#role.env);
+    if (server === "unknown") return false;
+    if (server === "reconnecting") this.#failedOffline.add(key);
     if (!this.#steps.has(String(undo)) || !this.#sites.has(key) || this.#isAbandoned) return false;
     if (this.#isStopped) return (this.isUnfinished = true);
     // A peer may have used a step of an optional call that failed here.
@@ -236,7 +236,8 @@ export class Compensation implements Undoer {
       return true;
     }
     if (yield* this.#wait(isOver, this.#after(SERVER_WITHIN))) return true;
-    if (this.#verdicts.decideWithoutServer()) return true;
+    for (const key of this.#failedOffline) this.#pass(key);
+    if (!this.isPending || this.#verdicts.decideWithoutServer()) return true;
     for (const [key, step] of this.#queue) {
       const { orphan } = step;
       if (this.#verdicts.doubtAbout([step]) !== "count") {
