@@ -5,7 +5,7 @@ import { Chance } from "../../../runtime/simulator/world/chance.ts";
 export const FAMILY = "guest";
 /** Seconds: the head's deadline, and that of the first optional step. */
 export const WITHIN = 100;
-const OPTIONAL_WITHIN = 40;
+export const OPTIONAL_WITHIN = 40;
 
 export interface Step {
   readonly label: string;

@@ -77,6 +77,11 @@ export class Application {
     this.story = story;
   }
 
+  /** The running jobs whose signal has fired. */
+  get unwanted(): readonly Task[] {
+    return [...this.jobs.values()].filter(({ signal }) => signal?.aborted === true);
+  }
+
   record(fact: Fact): void {
     this.facts.push(fact);
     this.activity += 1;
@@ -152,7 +157,7 @@ export class Application {
     this.#notified.add(context.idempotencyKey);
     return {
       ...taskOf(action, context),
-      context: knownIn(action, context),
+      context: knownIn(this.story, action, context),
       deadline: (prompt.deadline ?? Infinity) / 1000,
       answer: prompt.answer,
     };
@@ -186,7 +191,7 @@ export class Application {
     const task = taskOf(action, context);
     const first = this.#firstCalls.get(task.key);
     if (first === undefined) this.#firstCalls.set(task.key, { action, round: this.round });
-    const text = `${task.name}(${knownIn(action, context)})`;
+    const text = `${task.name}(${knownIn(this.story, action, context)})`;
     if (action.kind === "job") return this.#runJob(task, context, life, first === undefined);
     const isFirstRound = (first?.round ?? this.round) === this.round;
     const kind = action.pause === undefined || isFirstRound ? "calls" : "retries";
@@ -213,7 +218,11 @@ export class Application {
     const isReplay = answered !== undefined && isStored(answered);
     const isDuplicate = isReplay || job?.callers.some((caller) => !caller.life.isDead) === true;
     if (isNew || (isOnce(action) && isDuplicate))
-      this.record({ kind: "calls", text: `${name}(${knownIn(action, context)})`, action });
+      this.record({
+        kind: "calls",
+        text: `${name}(${knownIn(this.story, action, context)})`,
+        action,
+      });
     if (job !== undefined) {
       job.signal = context.signal;
       await new Promise<void>((resume) => job.callers.push({ life, resume }));
@@ -245,12 +254,14 @@ function taskOf(action: Action, { self, turn = 0, idempotencyKey }: Context): Ta
 }
 
 /** The values of earlier steps, and the state that the role has left on `device`. */
-function knownIn({ by }: Action, context: Context): string {
+function knownIn({ actions }: Story, { by }: Action, context: Context): string {
   const values = Object.entries(context)
     .filter(([label, value]) => /^[A-Z]/.test(label) && value !== undefined)
     .map(([, value]) => textOf(value))
     .toSorted();
-  const state = context.device?.[by];
+  // A replay treats an action differently once it has read `device`.
+  const hasState = actions.some((each) => each.by === by && each.kind.endsWith("state"));
+  const state = hasState ? context.device?.[by] : undefined;
   return (state === undefined ? values : [...values, `device=${state}`]).join(" ");
 }
 

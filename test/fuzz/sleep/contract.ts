@@ -24,7 +24,7 @@ export interface Step {
   readonly place: Place;
 }
 
-export interface Place {
+interface Place {
   readonly call?: string;
   readonly isInLoop?: boolean;
   /** In a race: the block that begins with an action, or one that begins with a timer. */

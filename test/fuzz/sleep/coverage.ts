@@ -59,10 +59,14 @@ const SITUATIONS: Readonly<Record<string, Situation>> = {
     timerWins(round) && round.jobs.length > 0 && prompts.some(({ action }) => isRacing(action)),
   "a timer that beats a job": (round, { jobs }) =>
     timerWins(round) && jobs.some(({ action }) => isRacing(action)),
-  "an outage over a timer and a pause": (round, before) =>
+  "an outage over a timer and then a pause": (round, before) =>
     timerWins(round) &&
-    isVeryLate(round) &&
+    round.at - round.start > SECONDS.longPause &&
     begins(before, ({ pause }) => pause === SECONDS.longPause),
+  "an outage over a pause and then a timer": (round, before) =>
+    timerWins(round) &&
+    round.at - round.start > SECONDS.timer &&
+    begins(before, (action) => isRacing(action) && action.pause === SECONDS.shortPause),
   "a prompt that opens after a long outage": (round) =>
     isVeryLate(round) && round.facts.some(({ kind }) => kind === "asks"),
 };

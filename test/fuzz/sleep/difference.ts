@@ -2,7 +2,7 @@
 import { SECONDS } from "./contract.ts";
 import { TOLERANCE } from "./play.ts";
 import type { Play } from "./play.ts";
-import { orphansOf, outcomeOf } from "./round.ts";
+import { untimedOf, outcomeOf } from "./round.ts";
 import type { Round } from "./round.ts";
 
 export function difference(play: Play, resident: readonly Round[]): string | undefined {
@@ -10,8 +10,8 @@ export function difference(play: Play, resident: readonly Round[]): string | und
   const expected = resident[play.rounds.length - 1];
   if (round === undefined || expected === undefined) throw new RangeError("no such round");
   if (outcomeOf(round) !== outcomeOf(expected)) return "the last round differs";
-  if (round.move.kind === "end" && orphansOf(play.rounds) !== orphansOf(resident))
-    return `the resident play ${orphansOf(resident) || "has no orphans"}`;
+  if (round.move.kind === "end" && untimedOf(play.rounds) !== untimedOf(resident))
+    return `the resident play ${untimedOf(resident) || "has no orphans"}`;
   return wrongDeadline(play, round, expected) ?? wrongWait(play, round, expected);
 }
 

@@ -49,7 +49,7 @@ class ResidentDirector {
   #next(): Move {
     const { app, prompts } = this.#play;
     const jobs = [...app.jobs.values()].toSorted((a, b) => a.name.localeCompare(b.name));
-    const unwanted = jobs.find(({ signal }) => signal?.aborted === true);
+    const unwanted = jobs.find((job) => app.unwanted.includes(job));
     if (unwanted !== undefined) return { kind: "finish", task: unwanted };
     for (const incident of this.#incidents) {
       const move = this.#begun.has(incident.at) ? this.#moveOf(incident) : undefined;

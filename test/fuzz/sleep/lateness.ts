@@ -2,6 +2,7 @@
 import { SECONDS } from "./contract.ts";
 import type { Play } from "./play.ts";
 import type { Round } from "./round.ts";
+import { clientOf } from "./story.ts";
 
 /** Seconds that are left of every deadline, for the restarts of later rounds. */
 const MARGIN = 300;
@@ -27,11 +28,21 @@ export function longestOutage(play: Play, ahead: readonly Round[]): number {
 }
 
 /**
- * Timers keep running in an outage, and no attempt starts once a rival's timer has ended. So a race may rightly have
- * another winner if the server is late for an action whose rival is a timer or a pause between retries.
+ * Timers keep running in an outage. So a race can rightly have another winner if the outage cuts off the job that would
+ * win it, or delays a step after which the race stays open. A client that fails waits only seconds for the server.
  */
-function canBeLate({ prompts, app }: Play, { move, facts }: Round): boolean {
-  if (move.kind !== "wait") return "task" in move && move.task?.action.place.block === undefined;
+function canBeLate({ prompts, app, stage }: Play, { move, facts }: Round): boolean {
+  const begun = facts.filter(({ kind }) => kind === "calls" || kind === "asks");
+  const endsRace = begun.some(({ action }) => action?.place.block === undefined);
+  if (move.kind !== "wait") {
+    const action = "task" in move ? move.task?.action : undefined;
+    if (action === undefined || clientOf(app.story, action.by) !== undefined) return false;
+    return (
+      action.place.block === undefined ||
+      (endsRace && move.kind !== "finish" && stage.clients.length === 0)
+    );
+  }
+  if (endsRace && stage.clients.length === 0) return true;
   const mayBePausing = prompts.length === 0 && app.jobs.size === 0;
   return !facts.some(({ kind, action }) => {
     const { block, hasRivalTimer } = action?.place ?? {};

@@ -6,8 +6,10 @@ import { outcomeOf } from "./round.ts";
 import type { Move, Round } from "./round.ts";
 import type { Stage } from "./stages/stage.ts";
 
-/** The seconds of a round after its move. They cover the 30 for which undoing waits for a running action. */
+/** The seconds of a round after its move. They outlast a lease. */
 const BEAT = 40;
+/** A job ends so soon after its signal, while its role still waits to undo the steps in order. */
+const SHORT_BEAT = 12;
 /** The further seconds that a disturbed session may take, for a lease to lapse, a client to reconnect and a slow replay. */
 const GRACE = 60;
 /** The seconds by which all restarts and replays together may shift a timer or a deadline. */
@@ -62,7 +64,8 @@ export class Play<On extends Stage = Stage> {
     const { app, stage } = this;
     if (move.kind === "wait") await this.#wait(expected);
     const at = stage.now();
-    await stage.pass(BEAT);
+    await stage.pass(expected === undefined ? SHORT_BEAT : expected.end - expected.at);
+    if (expected === undefined && app.unwanted.length === 0) await stage.pass(BEAT - SHORT_BEAT);
     let round = await this.#observe(move, at);
     const isBehind = (): boolean =>
       expected !== undefined && outcomeOf(round) !== outcomeOf(expected);

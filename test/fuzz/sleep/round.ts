@@ -1,4 +1,5 @@
 /** A play is a list of rounds: one move from outside, and all that the application sees until the session rests again. */
+import { FAMILY } from "../hosts/contract.ts";
 import type { Fact, OpenPrompt, Task } from "./application.ts";
 import type { KeyedAnswer } from "./stages/stage.ts";
 
@@ -29,30 +30,28 @@ export interface Round {
 
 /**
  * The part of a round that must be the same in every form. Roles run concurrently, so only the undos of one role have an
- * order. Orphans are compared at the end: a job is reported when it answers, or earlier if its process has died.
+ * order.
  */
 export function outcomeOf({ facts, prompts }: Round): string {
   const order = (fact: Fact): string =>
-    fact.kind === "undoes"
-      ? `undoes ${fact.action?.by} ${/@\d/.exec(fact.text)?.[0]}`
-      : factText(fact);
+    fact.kind === "undoes" ? `undoes ${fact.action?.by}` : factText(fact);
   return [
     ...facts
-      .filter(({ kind }) => kind !== "orphans")
+      .filter((fact) => !isUntimed(fact))
       .toSorted((a, b) => order(a).localeCompare(order(b)))
       .map(factText),
     ...prompts.map(({ name }) => `${name} is open`),
   ].join(", ");
 }
 
-export function orphansOf(rounds: readonly Round[]): string {
-  const orphans = rounds.flatMap(({ facts }) => facts).filter(({ kind }) => kind === "orphans");
-  return orphans.map(factText).toSorted().join(", ");
+export function untimedOf(rounds: readonly Round[]): string {
+  const untimed = rounds.flatMap(({ facts }) => facts).filter(isUntimed);
+  return untimed.map(factText).toSorted().join(", ");
 }
 
 export function roundText(round: Round): string {
   const { move, at, notes } = round;
-  const seen = [outcomeOf(round), orphansOf([round])].filter(Boolean).join(", ");
+  const seen = [outcomeOf(round), untimedOf([round])].filter(Boolean).join(", ");
   return `[${at}s] ${notes.map((note) => `<${note}> `).join("")}${moveText(move)}: ${seen || "-"}`;
 }
 
@@ -60,6 +59,14 @@ function moveText(move: Move): string {
   if ("answer" in move) return `${move.kind} ${move.answer.step}`;
   if ("task" in move) return `${move.kind} ${move.task.name}`;
   return "who" in move ? `${move.kind} ${move.who}` : move.kind;
+}
+
+/**
+ * Whether the fact is compared at the end, since its round may differ. A job is reported when it answers, or earlier if
+ * its process has died. The step of a member who has left need not be undone before the session's end.
+ */
+function isUntimed({ kind, action }: Fact): boolean {
+  return kind === "orphans" || (kind === "undoes" && action?.by === FAMILY);
 }
 
 function factText({ kind, text }: Fact): string {

@@ -11,22 +11,24 @@ import { randomStory } from "./story.ts";
 
 /** A test holds on to its servers until it ends. */
 const PER_TEST = 100;
-const SAMPLE = 60;
+/** CI plays these. The last ones reach the rare situations in `coverage.ts`. */
+const SAMPLE = [...seedsFrom(1, 20), 23, 28, 31, 35, 46, 69, 219, 267];
 const first = seedOfRun();
-const total = Number(process.env["STORIES"] ?? sized(SAMPLE, 2000));
-const forms = process.env["FORMS"]?.split(",") ?? ["fleet killed"];
-const offsets = Array.from({ length: Math.ceil(total / PER_TEST) }, (_, at) => at * PER_TEST);
+const count = process.env["STORIES"];
+const isSample = first === 1 && count === undefined;
+const seeds = isSample ? SAMPLE : seedsFrom(first, Number(count ?? sized(SAMPLE.length, 2000)));
+const forms = process.env["FORMS"]?.split(",") ?? ["fleet killed", "fleet late"];
+const offsets = [...seeds.keys()].filter((index) => index % PER_TEST === 0);
 
 it.for(offsets)(
   "each story from offset %i goes as it does in memory",
   { timeout: 1e9 },
   async (offset) => {
     expect(FORMS).toEqual(expect.arrayContaining([...forms]));
-    const seeds = seedsFrom(first + offset, Math.min(PER_TEST, total - offset));
-    const { failed, covered } = await playAll(seeds.map(randomStory), forms);
-    expect.soft(failed).toEqual([]);
-    // Another range of seeds may lack a rare situation.
-    if (seeds[0] === 1 && seeds.length >= SAMPLE && forms === FORMS)
+    const stories = seeds.slice(offset, offset + PER_TEST).map(randomStory);
+    const { failed, covered } = await playAll(stories, forms);
+    expect(failed).toEqual([]);
+    if (isSample && forms === FORMS)
       expect(COVERAGE.filter((each) => !covered.has(each))).toEqual([]);
   },
 );

@@ -5,7 +5,7 @@ import { SERVER } from "../hosts/story.ts";
 import { SECONDS, randomContract } from "./contract.ts";
 import type { Contract, Step } from "./contract.ts";
 
-export const MEMBERS = ["guest1", "guest2"];
+const MEMBERS = ["guest1", "guest2"];
 const STORIES_PER_CONTRACT = 4;
 
 export interface Action extends Step {

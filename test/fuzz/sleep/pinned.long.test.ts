@@ -1,0 +1,30 @@
+/** Stories that have found a fault. */
+import { expect, it } from "vitest";
+import { playAll as playOnAllHosts } from "../hosts/run.ts";
+import { storyText } from "../hosts/story.ts";
+import { storyOf } from "../hosts/upset.ts";
+import { fromHosts } from "./from-hosts.ts";
+import { playAll } from "./run.ts";
+import { randomStory } from "./story.ts";
+
+it.each([
+  [5009, "A . B . C?", "bob restarts at C; app restarts at B; ann throws at C"],
+  [5159, "A . B . C . D? . E?", "bob restarts at E; bob throws at E"],
+])(
+  "story %i of all hosts: an abort at the last optional step of %s does not overtake a replay",
+  async (seed, session, plot) => {
+    const story = storyOf(seed);
+    expect(storyText(story)).toContain(`"${session}"`);
+    expect(storyText(story)).toContain(plot);
+    expect((await playAll([fromHosts(story)])).failed).toEqual([]);
+    expect((await playOnAllHosts([seed])).failed).toEqual([]);
+  },
+);
+
+it.each([
+  [26, "fleet late", "a job that an outage cut off runs beside another block's late job"],
+  [134, "crashed", "the job of a member who has left is undone although a crash cut it off"],
+  [224, "closed", "a client that aborts while it reconnects undoes its steps"],
+])("story %i, %s: %s", async (seed, form) => {
+  expect((await playAll([randomStory(seed)], [form])).failed).toEqual([]);
+});
