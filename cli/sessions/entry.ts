@@ -1,6 +1,6 @@
 /** A stored session as an operator sees it: without params, payloads or results, and with only the id and name of a user. */
-import type { OpenSession } from "../../hosts/server/serve-options.ts";
-import { listed } from "../../hosts/server/session/served-session.ts";
+import type { OpenSession } from "../../hosts/server/options/serve-options.ts";
+import { listed } from "../../hosts/server/views.ts";
 import { NEVER, isOpen } from "../../hosts/server/state/head.ts";
 import type { Head } from "../../hosts/server/state/head.ts";
 import { openPrompts } from "../../hosts/server/state/inbox.ts";

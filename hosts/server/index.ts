@@ -12,17 +12,17 @@ import { waitUntil } from "../../runtime/time/wait-until.ts";
 import { Shutdown } from "../../runtime/wait/callbacks.ts";
 import type { Callbacks } from "../../runtime/wait/callbacks.ts";
 import { secondAfter } from "../wire/seconds.ts";
-import { answerPrompt } from "./answering.ts";
-import { reasonText, unconfirmed } from "./arguments.ts";
-import type { WritingMethod } from "./arguments.ts";
-import { Handshakes } from "./handshakes.ts";
-import { leaveSession } from "./leaving.ts";
-import { listPrompts, listSessions } from "./listings.ts";
-import { resultOf } from "./results.ts";
-import { startSession } from "./starting.ts";
-import type { ServedPrompt } from "./workflow-types.ts";
-import { Reception } from "./reception.ts";
-import { CLOSING, HANDING_OVER } from "./refusals.ts";
+import { answerPrompt } from "./api/answer.ts";
+import { reasonText, unconfirmed } from "./api/arguments.ts";
+import type { WritingMethod } from "./api/arguments.ts";
+import { Handshakes } from "./admission/handshakes.ts";
+import { leaveSession } from "./api/leave.ts";
+import { listPrompts, listSessions } from "./api/list.ts";
+import { resultOf } from "./api/result.ts";
+import { startSession } from "./api/start.ts";
+import type { ServedPrompt } from "./options/workflow-types.ts";
+import { Reception } from "./admission/reception.ts";
+import { CLOSING, HANDING_OVER } from "./state/refusals.ts";
 import type { Playing } from "../wire/roles.ts";
 import type {
   IfListed,
@@ -30,25 +30,25 @@ import type {
   ListedSession,
   MaybeClients,
   OpenSession,
-} from "./serve-options.ts";
+} from "./options/serve-options.ts";
 import type {
   PromptSettings,
   RoleSettings,
   SessionService,
   Settings,
   WorkflowService,
-} from "./serve-options.ts";
-import { contextOf } from "./serve-settings.ts";
-import type { ServiceContext } from "./session/context.ts";
+} from "./options/serve-options.ts";
+import { contextOf } from "./options/check-options.ts";
+import type { ServiceContext } from "./options/context.ts";
 import type { ServerSession } from "./session/server-session.ts";
-import { ServedSessions } from "./sessions.ts";
+import { ServedSessions } from "./registry/served-sessions.ts";
 import { serverKey } from "./store/server-keys.ts";
 import { ServerStore } from "./store/server-store.ts";
-import { route } from "./upgrades.ts";
+import { route } from "./http/upgrades.ts";
 import { subprotocolOf } from "../wire/web-frames.ts";
 
 export { ask } from "../../runtime/session/actions/ask.ts";
-export type { ServedPrompt } from "./workflow-types.ts";
+export type { ServedPrompt } from "./options/workflow-types.ts";
 export type {
   FamilySizes,
   ListedSession,
@@ -60,7 +60,7 @@ export type {
   Service,
   SessionService,
   WorkflowService,
-} from "./serve-options.ts";
+} from "./options/serve-options.ts";
 
 /** How long `close` waits, after its deadline, for the callbacks and the messages that report what was cut off. */
 const REPORT_SECONDS = 2;

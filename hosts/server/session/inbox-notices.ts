@@ -10,10 +10,10 @@ import { secondAfter } from "../../wire/seconds.ts";
 import { assigneeAt } from "../state/head.ts";
 import type { Inbox, Notice, StoredAnswer, StoredPrompt } from "../state/head.ts";
 import { holderChange, openPrompts, withoutAnswer } from "../state/inbox.ts";
-import type { SessionContext } from "./context.ts";
-import { clientOf, shownPrompt } from "./served-session.ts";
-import type { Client } from "./served-session.ts";
-import type { SessionReplica } from "./session-replica.ts";
+import type { SessionContext } from "../options/context.ts";
+import { clientOf, shownPrompt } from "../views.ts";
+import type { Client } from "../views.ts";
+import type { SessionReplica } from "../replica/session-replica.ts";
 
 interface InboxNoticesOptions {
   readonly id: string;

@@ -13,8 +13,8 @@ import { nowOf } from "../../../runtime/time/time-source.ts";
 import { waitUntil } from "../../../runtime/time/wait-until.ts";
 import { soon } from "../../../runtime/time/wall-clock.ts";
 import type { Callbacks } from "../../../runtime/wait/callbacks.ts";
-import { ended } from "../refusals.ts";
-import type { Refusal } from "../refusals.ts";
+import { ended } from "../state/refusals.ts";
+import type { Refusal } from "../state/refusals.ts";
 import { SERVER } from "../../wire/roles.ts";
 import { secondAfter } from "../../wire/seconds.ts";
 import { entered, gathered, gatheringTime, reclaimed } from "../state/gathering.ts";
@@ -28,7 +28,7 @@ import {
   takenOver,
 } from "../state/stall.ts";
 import type { Revision, SessionRow } from "../store/session-row.ts";
-import type { SessionContext } from "./context.ts";
+import type { SessionContext } from "../options/context.ts";
 import {
   HOLDER_SECONDS,
   hasLeft,
@@ -47,11 +47,11 @@ import {
   withReportsDue,
 } from "../state/inbox.ts";
 import { InboxNotices } from "./inbox-notices.ts";
-import { SessionLease } from "./lease.ts";
-import { RoleHost, SEALING_SECRET } from "./role-host.ts";
+import { SessionLease } from "../replica/session-lease.ts";
+import { RoleHost, SEALING_SECRET } from "../roles/role-host.ts";
 import { SessionClients } from "./session-clients.ts";
-import { SessionLedger, needingRole } from "./session-ledger.ts";
-import { SessionReplica } from "./session-replica.ts";
+import { SessionLedger, needingRole } from "../replica/session-ledger.ts";
+import { SessionReplica } from "../replica/session-replica.ts";
 import { desertedTime, lapseTime, neededTime, reportTime } from "./times.ts";
 
 export interface ServerSessionOptions {

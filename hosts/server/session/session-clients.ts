@@ -5,18 +5,18 @@ import { fromHex } from "../../../runtime/crypto/hash.ts";
 import { peerText } from "../../../runtime/event/peer-text.ts";
 import { hasCommitPoint } from "../../../runtime/monitor/local-types.ts";
 import { LinkBacklog } from "../../wire/link-backlog.ts";
-import { SEAT_LOST, ended, refuse } from "../refusals.ts";
-import type { Refusal } from "../refusals.ts";
+import { SEAT_LOST, ended, refuse } from "../state/refusals.ts";
+import type { Refusal } from "../state/refusals.ts";
 import { partiesOf } from "../state/gathering.ts";
 import { ownerTag } from "../state/owner.ts";
 import { ENDLESS_SECONDS, RESUME_SECONDS } from "../../wire/web-frames.ts";
 import type { Frame } from "../../wire/web-frames.ts";
 import { ClientLink } from "./client-link.ts";
 import type { Progress } from "./client-link.ts";
-import type { SessionContext } from "./context.ts";
+import type { SessionContext } from "../options/context.ts";
 import { NEVER, hasFinished, isGathering, withEnding, withSeat } from "../state/head.ts";
 import type { Ending, Head, Seat } from "../state/head.ts";
-import type { SessionReplica } from "./session-replica.ts";
+import type { SessionReplica } from "../replica/session-replica.ts";
 
 interface SessionClientsOptions {
   readonly context: SessionContext;

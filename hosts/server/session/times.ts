@@ -2,7 +2,7 @@
 import { RESUME_SECONDS } from "../../wire/web-frames.ts";
 import { noticeTime } from "../state/inbox.ts";
 import { isStalled } from "../state/stall.ts";
-import type { SessionContext } from "./context.ts";
+import type { SessionContext } from "../options/context.ts";
 import { hasFinished, isGathering, isOpen } from "../state/head.ts";
 import type { Head, Seat } from "../state/head.ts";
 

@@ -2,7 +2,7 @@
 import type { ProtocolError } from "../../../dsl/errors.ts";
 import type { Attempt } from "../../../runtime/task.ts";
 import { SERVER } from "../../wire/roles.ts";
-import type { Ending } from "../refusals.ts";
+import type { Ending } from "./refusals.ts";
 
 export type { Ending };
 

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { mock } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 import { ask, serve } from "../../../hosts/server/index.ts";
-import { ServedSessions } from "../../../hosts/server/sessions.ts";
+import { ServedSessions } from "../../../hosts/server/registry/served-sessions.ts";
 import { checkReceipt } from "../../../runtime/index.ts";
 import { claim as contract } from "./generated/claim.protocol.ts";
 import { idOf } from "./office.ts";

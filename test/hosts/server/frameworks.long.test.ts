@@ -17,7 +17,7 @@ import { WebSocket, WebSocketServer } from "ws";
 import { connect } from "../../../hosts/client/index.ts";
 import { serve } from "../../../hosts/server/index.ts";
 import type { Service } from "../../../hosts/server/index.ts";
-import type { HttpServer } from "../../../hosts/server/upgrades.ts";
+import type { HttpServer } from "../../../hosts/server/http/upgrades.ts";
 import { testWith } from "../../tools.ts";
 import { selfSigned } from "../relay/certificate.ts";
 import { temporaryFolder } from "../relay/harness.ts";

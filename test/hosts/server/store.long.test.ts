@@ -3,7 +3,7 @@ import { cpSync } from "node:fs";
 import { createServer } from "node:http";
 import { describe, expect, onTestFinished, test, vi } from "vitest";
 import { serve } from "../../../hosts/server/index.ts";
-import { ServedSessions } from "../../../hosts/server/sessions.ts";
+import { ServedSessions } from "../../../hosts/server/registry/served-sessions.ts";
 import { passedAction } from "../../../dsl/contract.ts";
 import type { ScriptNode } from "../../../dsl/projection/script.ts";
 import { checkReceipt, withVersions } from "../../../runtime/index.ts";

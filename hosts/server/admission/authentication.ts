@@ -1,0 +1,122 @@
+/** Checks a client's greeting. Until it is authenticated, a client causes no public-key operation and learns nothing of the protocol. */
+import type { IncomingMessage } from "node:http";
+import { present } from "../../../dsl/present.ts";
+import { isPublicKey } from "../../../runtime/account/constitution.ts";
+import { sha256Hex, toHex } from "../../../runtime/crypto/hash.ts";
+import { parsedParams } from "../../../runtime/origin/params.ts";
+import type { AnyProtocol } from "../../../runtime/session/parties/requirements.ts";
+import { versionsOf } from "../../../runtime/session/open/versions.ts";
+import { isSealed } from "../../../runtime/session/sealing/offers.ts";
+import { sameValue } from "../../../runtime/value/canonical.ts";
+import { fromWire } from "../../../runtime/value/wire.ts";
+import { credentialHash } from "../../wire/credential.ts";
+import { decodeParams, headOf } from "../../wire/opening.ts";
+import * as refusals from "../state/refusals.ts";
+import type { Refusal } from "../state/refusals.ts";
+import type { Logins } from "./logins.ts";
+import type { Entrant } from "../state/gathering.ts";
+import { storedUser } from "../state/owner.ts";
+import type { ServiceContext } from "../options/context.ts";
+import { MAX_ROOM_NAME } from "../../wire/web-frames.ts";
+import type { Frame } from "../../wire/web-frames.ts";
+
+/** A client that may have a seat. */
+export interface Admitted extends Entrant {
+  readonly protocol: AnyProtocol;
+  readonly room: string | undefined;
+  /** The roles that the server leaves to clients. */
+  readonly clientRoles: readonly string[];
+  readonly user: unknown;
+}
+
+export async function authenticate(
+  context: ServiceContext,
+  logins: Logins,
+  request: IncomingMessage,
+  hello: Frame<"hello">,
+): Promise<Admitted | Refusal> {
+  const { served, roles: own } = context;
+  const { room } = hello;
+  const protocol = versionsOf(served).find(({ digest }) => digest === hello.digest);
+  const clientRoles = Object.keys((protocol ?? served).roles).filter((role) => !own.includes(role));
+  const roles = clientRoles.filter((role) => room === undefined || hello.roles.includes(role));
+  if (room !== undefined && (room === "" || room.length > MAX_ROOM_NAME))
+    return refusals.INVALID_GREETING;
+  if (clientRoles.length === 0) return refusals.NO_CLIENTS;
+  const login = await logins.first(request, hello, { protocol: protocol ?? served, room, roles });
+  if ("code" in login) return login;
+  if (protocol === undefined) return refusals.otherVersion(served.name);
+  const fault =
+    room === undefined
+      ? pairFault(hello, context, clientRoles)
+      : roomFault(hello, protocol, own, roles);
+  if (fault !== undefined) return fault;
+  if (!isPublicKey(hello.key)) return refusals.INVALID_GREETING;
+  const { id, user, owner } = login;
+  const identity = identityOf(user, context);
+  if ("code" in identity) return identity;
+  const [key, sealingKey] = [toHex(hello.key), hello.sealingKey && toHex(hello.sealingKey)];
+  const params = room === undefined ? undefined : hello.params && toHex(hello.params);
+  const [token, isDurable] = [sha256Hex(hello.token), hello.isDurable === true];
+  const hasParams = params === undefined ? undefined : true;
+  const seat = {
+    id,
+    token,
+    roles,
+    key,
+    isDurable,
+    credential: credentialHash(hello),
+    ...present({ sealingKey, hasParams, owner }),
+    ...identity,
+  };
+  return { protocol, room, clientRoles, user, seat, digest: protocol.digest, params };
+}
+
+function pairFault(
+  { roles }: Frame<"hello">,
+  { roles: own, settings }: ServiceContext,
+  rest: readonly string[],
+): Refusal | undefined {
+  // Alone, a client would play every role that the server means to divide.
+  if (
+    own.length === 0 ||
+    settings.invitedOnly === true ||
+    (settings.families ?? settings.roomTimeout) !== undefined
+  )
+    return refusals.NEEDS_ROOM;
+  return sameValue(roles.toSorted(), rest.toSorted()) ? undefined : refusals.wrongRoles(rest);
+}
+
+/** One client's faulty greeting must not end a room for the others. */
+function roomFault(
+  hello: Frame<"hello">,
+  protocol: AnyProtocol,
+  own: readonly string[],
+  roles: readonly string[],
+): Refusal | undefined {
+  const taken = own.find((role) => hello.roles.includes(role));
+  if (taken !== undefined) return refusals.roleTaken(taken);
+  const lacksKey = hello.sealingKey === undefined && isSealed(Object.values(protocol.scripts));
+  if (lacksKey || roles.length === 0 || roles.length !== hello.roles.length)
+    return refusals.INVALID_GREETING;
+  try {
+    if (hello.params) parsedParams(headOf(protocol), fromWire(decodeParams(hello.params)));
+    return undefined;
+  } catch {
+    return refusals.INVALID_GREETING;
+  }
+}
+
+/** What the seat keeps of its user. */
+function identityOf(
+  user: unknown,
+  { settings, reporter }: ServiceContext,
+): { readonly user?: string } | Refusal {
+  if (settings.store === undefined) return {};
+  try {
+    return { user: storedUser(user, "the user that authenticate returned") };
+  } catch (error) {
+    reporter.error(error);
+    return refusals.UNSTORABLE_USER;
+  }
+}

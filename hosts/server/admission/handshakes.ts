@@ -1,0 +1,130 @@
+/** Connections that have no session yet. Each gets a time limit for its greeting. */
+import type { IncomingMessage } from "node:http";
+import type { Duplex } from "node:stream";
+import { WebSocketServer } from "ws";
+import type { WebSocket } from "ws";
+import { ProtocolError } from "../../../dsl/errors.ts";
+import type { TimeSource } from "../../../runtime/time/time-source.ts";
+import { secondAfter } from "../../wire/seconds.ts";
+import { NEWER_CLIENT, refuse, slowAuthentication } from "../state/refusals.ts";
+import type { Refusal } from "../state/refusals.ts";
+import { refuseUpgrade } from "../http/upgrades.ts";
+import { MAX_FRAME_BYTES, readFrame } from "../../wire/web-frames.ts";
+import type { Frame } from "../../wire/web-frames.ts";
+
+interface HandshakesOptions {
+  readonly limit: number;
+  readonly seconds: number;
+  readonly time: TimeSource;
+  /** Gives the socket to a session, or refuses it. The socket may close meanwhile. Resolves with whether another greeting may follow. */
+  readonly greet: (
+    socket: WebSocket,
+    request: IncomingMessage,
+    frame: Frame<"hello" | "resume">,
+  ) => Promise<boolean>;
+  /** Whether the socket waits for the application. After any other delay, such as the store's, the client tries again. */
+  readonly isAuthenticating: (socket: WebSocket) => boolean;
+  readonly onError: (error: unknown) => void;
+}
+
+const SOCKETS = {
+  noServer: true,
+  maxPayload: MAX_FRAME_BYTES,
+  closeTimeout: 2000,
+  autoPong: false,
+};
+
+export class Handshakes {
+  readonly #options: HandshakesOptions;
+  readonly #sockets = new WebSocketServer(SOCKETS);
+  readonly #pending = new Set<WebSocket>();
+  readonly #greeted = new WeakSet<WebSocket>();
+  #hasReportedListener = false;
+
+  constructor(options: HandshakesOptions) {
+    this.#options = options;
+  }
+
+  upgrade(request: IncomingMessage, stream: Duplex, head: Buffer): void {
+    if (this.#pending.size >= this.#options.limit)
+      return refuseUpgrade(stream, "503 Service Unavailable");
+    this.#sockets.handleUpgrade(request, stream, head, (socket) => {
+      let bytes = 0;
+      const count = ({ length }: Buffer): void =>
+        void ((bytes += length) > MAX_FRAME_BYTES && socket.terminate());
+      const closed = new Promise<void>((resolve) => socket.once("close", () => resolve()));
+      socket.on("error", () => socket.terminate());
+      stream.on("data", count);
+      // ws leaves the state OPEN before it ends a stream itself.
+      stream.once("finish", () => socket.readyState === socket.OPEN && this.#reportListener());
+      void this.#run(socket, request, closed).then(() => stream.off("data", count));
+    });
+  }
+
+  /** Refuses the clients that wait for `authenticate`. The others may yet resume a session. */
+  refuseWaiting(refusal: Refusal): void {
+    for (const socket of this.#pending) if (this.#greeted.has(socket)) refuse(socket, refusal);
+  }
+
+  /** Resolves once every connection has closed, including those of sessions. A peer has so many seconds to agree. */
+  async close(seconds: number): Promise<void> {
+    const { time } = this.#options;
+    const cancelTimer = time.at(secondAfter(time, seconds), () => {
+      for (const socket of this.#sockets.clients) socket.terminate();
+    });
+    for (const socket of this.#pending) socket.close();
+    await new Promise((resolve) => this.#sockets.close(resolve));
+    cancelTimer();
+  }
+
+  async #run(socket: WebSocket, request: IncomingMessage, closed: Promise<void>): Promise<void> {
+    const { time, seconds } = this.#options;
+    const cancelTimer = time.at(secondAfter(time, seconds), () => this.#expire(socket));
+    this.#pending.add(socket);
+    socket.on("ping", (data) => socket.bufferedAmount === 0 && socket.pong(data));
+    for (let isExpected: unknown = true; isExpected === true;) {
+      const greeting = new Promise<Buffer>((resolve) => socket.once("message", resolve));
+      isExpected = await Promise.race([
+        closed,
+        greeting.then((bytes) => this.#read(socket, request, bytes)),
+      ]);
+    }
+    if (socket.readyState !== socket.OPEN) await closed;
+    cancelTimer();
+    this.#pending.delete(socket);
+  }
+
+  async #read(socket: WebSocket, request: IncomingMessage, bytes: Buffer): Promise<boolean | void> {
+    try {
+      const frame = readFrame(new Uint8Array(bytes));
+      if (frame?.type !== "hello" && frame?.type !== "resume") return socket.terminate();
+      // A client that resumes must not be refused for a delay: it tries again.
+      if (frame.type === "hello") this.#greeted.add(socket);
+      else this.#greeted.delete(socket);
+      return await this.#options.greet(socket, request, frame);
+    } catch (error) {
+      if (error instanceof ProtocolError && error.code === "Outdated") refuse(socket, NEWER_CLIENT);
+      else socket.terminate();
+    }
+  }
+
+  #reportListener(): void {
+    if (this.#hasReportedListener) return;
+    this.#hasReportedListener = true;
+    this.#options.onError(
+      new ProtocolError({
+        code: "InvalidState",
+        what: "other code on the HTTP server has ended a client's WebSocket, as Next.js does at the path of a page",
+        todo: "Unless that is intended, pass exclusive: true to serve, which hides its WebSockets from other upgrade listeners",
+      }),
+    );
+  }
+
+  #expire(socket: WebSocket): void {
+    const { seconds, isAuthenticating, onError } = this.#options;
+    if (!isAuthenticating(socket) || socket.readyState !== socket.OPEN) return socket.terminate();
+    const refusal = slowAuthentication(seconds);
+    refuse(socket, this.#greeted.has(socket) ? refusal : { ...refusal, isTemporary: true });
+    onError(new ProtocolError(refusal));
+  }
+}

@@ -1,0 +1,156 @@
+/** Asks the application who a connection's user is, and decides whether that user may continue a session. */
+import type { IncomingMessage } from "node:http";
+import { ProtocolError } from "../../../dsl/errors.ts";
+import { toHex } from "../../../runtime/crypto/hash.ts";
+import { systemEntropy as random } from "../../../runtime/crypto/system-entropy.ts";
+import type { AnyProtocol } from "../../../runtime/session/parties/requirements.ts";
+import { loggable } from "../../../runtime/value/loggable.ts";
+import { credentialHash } from "../../wire/credential.ts";
+import { castOf } from "../../wire/opening.ts";
+import { SERVER } from "../../wire/roles.ts";
+import type { Frame } from "../../wire/web-frames.ts";
+import * as refusals from "../state/refusals.ts";
+import type { Refusal } from "../state/refusals.ts";
+import type { ServiceContext } from "../options/context.ts";
+import type { Seat } from "../state/head.ts";
+import { ownerTag, ownershipOf } from "../state/owner.ts";
+import type { Ownership } from "../state/owner.ts";
+
+type Greeting = Frame<"hello" | "resume">;
+
+/** The seat that a client asks for. */
+export interface Place {
+  readonly protocol: AnyProtocol;
+  readonly room: string | undefined;
+  readonly roles: readonly string[];
+}
+
+/** A seat that a client has had. */
+export interface Claim extends Place, Pick<Seat, "token" | "credential"> {
+  /** As `ownerTag`. */
+  readonly tag: string;
+}
+
+export interface Login extends Ownership {
+  /** For a new seat. A fresh name makes a fresh ledger id, so that no earlier session's events can be replayed. */
+  readonly id: string;
+  readonly user: unknown;
+}
+
+const NO_ID =
+  "the server cannot tell users apart reliably: authenticate returned one without an id";
+const RETURN_ID =
+  "Return a string, or an object whose id is a string or a number that is unique and never changes, such as { id: String(row.key) }";
+
+export class Logins {
+  readonly #context: ServiceContext;
+  readonly #reportSeldom: (error: unknown) => void;
+  /** A connection may ask for several sessions, with a credential that works only once. */
+  readonly #answers = new WeakMap<IncomingMessage, { question: string; login: Login }>();
+  #hasWarned = false;
+
+  /** @param reportSeldom for the errors of clients that keep trying */
+  constructor(context: ServiceContext, reportSeldom: (error: unknown) => void) {
+    this.#context = context;
+    this.#reportSeldom = reportSeldom;
+  }
+
+  /** The user of a new seat. */
+  async first(
+    request: IncomingMessage,
+    hello: Frame<"hello">,
+    place: Place,
+  ): Promise<Login | Refusal> {
+    const { settings, limits, reporter } = this.#context;
+    const login = await this.#ask(request, hello, place, (error) => reporter.error(error));
+    if ("code" in login || login.hasId || login.user === true) return login;
+    if (settings.reauthenticate === true && login.owner === undefined) {
+      reporter.error(new ProtocolError({ code: "InvalidInput", what: NO_ID, todo: RETURN_ID }));
+      return refusals.USER_WITHOUT_ID;
+    }
+    if (limits.sessionsPerUser < Infinity || place.room !== undefined) this.#warn();
+    return login;
+  }
+
+  /** Whether the session's token alone does not admit this client. */
+  isNeeded(frame: Greeting, { credential }: Claim): boolean {
+    if (this.#context.settings.reauthenticate === true) return true;
+    if (frame.type === "resume" && frame.login === undefined) return false;
+    if (credential === credentialHash(frame)) return false;
+    const isComparable = credential !== undefined && frame.credential !== undefined;
+    return isComparable || !isKnown(frame);
+  }
+
+  /** Returns nothing if the seat is this user's. No refusal ends the session. */
+  async again(
+    request: IncomingMessage,
+    frame: Greeting,
+    claim: Claim,
+  ): Promise<Refusal | undefined> {
+    const login = await this.#ask(request, frame, claim, this.#reportSeldom);
+    if (login === refusals.UNKNOWN_USER) return refusals.LOGIN_ENDED;
+    if ("code" in login) return { ...login, isTemporary: true };
+    if (!login.hasId) this.#warn();
+    const isOwner = ownerTag(claim.token, login.owner) === claim.tag;
+    // Version 0.2 recorded no credential.
+    const isUnrecorded =
+      claim.credential === undefined && frame.type === "resume" && frame.login?.user === undefined;
+    // Only their credentials tell anonymous users apart.
+    const isUnchanged =
+      isUnrecorded || isKnown(frame) || claim.credential === credentialHash(frame);
+    return isOwner && (login.owner !== undefined || isUnchanged) ? undefined : refusals.OTHER_USER;
+  }
+
+  async #ask(
+    request: IncomingMessage,
+    { credential }: Greeting,
+    { protocol, room, roles }: Place,
+    report: (error: unknown) => void,
+  ): Promise<Login | Refusal> {
+    const { roles: current, settings } = this.#context;
+    // A seat outlasts the move of its role to the server.
+    const own = current.filter((role) => !roles.includes(role));
+    const open = Object.keys(protocol.roles).filter((role) => !own.includes(role));
+    const played = open.filter((role) => room === undefined || roles.includes(role));
+    // In a room the client chooses its roles, so each needs the application's consent.
+    const asked = room !== undefined && played.length > 0 ? played : open.slice(0, 1);
+    const question = JSON.stringify([credential, room, played]);
+    const earlier = this.#answers.get(request);
+    if (earlier?.question === question) return earlier.login;
+    const id = `client-${toHex(random(12))}`;
+    const participants = castOf(protocol, [
+      { id: SERVER, roles: own },
+      { id, roles: played },
+    ]);
+    const users: unknown[] = [];
+    try {
+      for (const role of asked)
+        if (users.every(Boolean))
+          users.push(
+            await settings.authenticate?.(
+              loggable({ credential, request, participants, role, room }),
+            ),
+          );
+    } catch (error) {
+      report(error);
+      return refusals.AUTHENTICATE_THREW;
+    }
+    if (!users.every(Boolean)) return refusals.UNKNOWN_USER;
+    const login = { id, user: users[0], ...ownershipOf(users[0]) };
+    this.#answers.set(request, { question, login });
+    return login;
+  }
+
+  #warn(): void {
+    if (this.#hasWarned) return;
+    this.#hasWarned = true;
+    process.emitWarning(
+      `${this.#context.served.name}: ${NO_ID}. Resuming after a new login, seats in rooms and limits.sessionsPerUser depend on it. ${RETURN_ID}.`,
+      { code: "AURA_USER_WITHOUT_ID" },
+    );
+  }
+}
+
+function isKnown(frame: Greeting): boolean {
+  return frame.type === "resume" && frame.login?.isKnown === true;
+}

@@ -1,0 +1,249 @@
+/** Gives each client that greets the server its seat: the one that it had, one in its room, or one in a new session. */
+import type { IncomingMessage } from "node:http";
+import type { WebSocket } from "ws";
+import { ProtocolError } from "../../../dsl/errors.ts";
+import { sha256Hex, toHex } from "../../../runtime/crypto/hash.ts";
+import { systemEntropy as random } from "../../../runtime/crypto/system-entropy.ts";
+import { credentialHash } from "../../wire/credential.ts";
+import { secondAfter } from "../../wire/seconds.ts";
+import { authenticate } from "./authentication.ts";
+import type { Admitted } from "./authentication.ts";
+import { Logins } from "./logins.ts";
+import type { Claim } from "./logins.ts";
+import * as refusals from "../state/refusals.ts";
+import { refuse } from "../state/refusals.ts";
+import type { Refusal } from "../state/refusals.ts";
+import { seatOf } from "../state/gathering.ts";
+import { sizesOf } from "../state/room-sizes.ts";
+import type { ServiceContext } from "../options/context.ts";
+import { isOpen } from "../state/head.ts";
+import type { Room } from "../state/head.ts";
+import { ownerTag } from "../state/owner.ts";
+import { awaitsVersion } from "../state/stall.ts";
+import type { ServerSession } from "../session/server-session.ts";
+import type { ServedSessions } from "../registry/served-sessions.ts";
+import { startedId } from "../store/session-row.ts";
+import { Turns } from "../registry/turns.ts";
+import { RESUME_SECONDS } from "../../wire/web-frames.ts";
+import type { Frame } from "../../wire/web-frames.ts";
+
+/** The socket is a session's, or has closed; or it is to be refused. */
+type Outcome = "seated" | Refusal;
+
+export class Reception {
+  /** The sockets that wait for the application's `authenticate` or `families`. */
+  readonly authenticating: WeakSet<WebSocket> = new WeakSet();
+  readonly #context: ServiceContext;
+  readonly #sessions: ServedSessions;
+  readonly #logins: Logins;
+  readonly #turns = { token: new Turns(), owner: new Turns(), room: new Turns() };
+  #isClosing = false;
+
+  constructor(context: ServiceContext, sessions: ServedSessions) {
+    [this.#context, this.#sessions] = [context, sessions];
+    this.#logins = new Logins(context, (error) => sessions.reportSeldom(error));
+  }
+
+  /** Takes no new client. Without a store, those of open sessions can still come back. */
+  close(): void {
+    this.#isClosing = true;
+  }
+
+  /** Resolves with whether another greeting may follow. */
+  async greet(
+    socket: WebSocket,
+    request: IncomingMessage,
+    frame: Frame<"hello" | "resume">,
+  ): Promise<boolean> {
+    const outcome = await this.#seat(socket, request, frame).catch((error: unknown) =>
+      this.#failed(error),
+    );
+    if (outcome !== "seated") refuse(socket, outcome);
+    return outcome === refusals.OTHER_USER;
+  }
+
+  get #closed(): Refusal {
+    return this.#context.settings.store === undefined ? refusals.CLOSING : refusals.HANDING_OVER;
+  }
+
+  #failed(error: unknown): Refusal {
+    if (!(error instanceof ProtocolError) || this.#context.settings.store === undefined)
+      throw error;
+    if (this.#isClosing) return this.#closed;
+    this.#sessions.reportSeldom(error);
+    return refusals.STORE_FAILED;
+  }
+
+  async #seat(
+    socket: WebSocket,
+    request: IncomingMessage,
+    frame: Frame<"hello" | "resume">,
+  ): Promise<Outcome> {
+    const token = sha256Hex(frame.token);
+    const fault = await this.#originFault(request, frame.type === "resume");
+    if (fault !== undefined) return fault;
+    const check = (claim: Claim): Promise<Refusal | undefined> =>
+      this.#asking(socket, this.#logins.again(request, frame, claim));
+    let known = await this.#return(socket, token, frame, false);
+    if (typeof known === "object" && "tag" in known)
+      known = (await check(known)) ?? (await this.#return(socket, token, frame, true));
+    if (known === "seated" || (known !== undefined && "code" in known)) return known;
+    if (frame.type === "resume") {
+      const claim = this.#forgotten(token, frame);
+      return (
+        (claim && (await check(claim))) ??
+        this.#sessions.endingOf(token) ??
+        refusals.UNKNOWN_SESSION
+      );
+    }
+    if (this.#isClosing) return this.#closed;
+    const admitted = await this.#asking(
+      socket,
+      authenticate(this.#context, this.#logins, request, frame),
+    );
+    if ("code" in admitted) return admitted;
+    if (admitted.room !== undefined)
+      this.#context.unsealed.warn(admitted.protocol, frame.roles, true);
+    const { token: tokens, owner: owners, room: rooms } = this.#turns;
+    const isLimited = this.#context.limits.sessionsPerUser < Infinity;
+    return tokens.take(token, () =>
+      owners.take(isLimited ? admitted.seat.owner : undefined, () =>
+        rooms.take(admitted.room, () => this.#admit(socket, admitted)),
+      ),
+    );
+  }
+
+  /** A client that returns keeps its session, and outwaits a test that fails. */
+  async #originFault(request: IncomingMessage, isReturning: boolean): Promise<Refusal | undefined> {
+    try {
+      if (await this.#context.origins.allows(request)) return undefined;
+      return isReturning ? refusals.denied(refusals.OTHER_ORIGIN) : refusals.OTHER_ORIGIN;
+    } catch (error) {
+      this.#sessions.reportSeldom(error);
+      return { ...refusals.ORIGINS_THREW, ...(isReturning && { isTemporary: true }) };
+    }
+  }
+
+  #asking<Answer>(socket: WebSocket, answer: Promise<Answer>): Promise<Answer> {
+    this.authenticating.add(socket);
+    return answer.finally(() => this.authenticating.delete(socket));
+  }
+
+  /** What to check before a client learns that its session is gone. Another user's client would end it in the folder. */
+  #forgotten(token: string, frame: Frame<"resume">): Claim | undefined {
+    if (frame.login?.user === undefined) return undefined;
+    const { user: tag, room, roles } = frame.login;
+    const claim = { protocol: this.#context.served, room, roles, token, tag };
+    return this.#logins.isNeeded(frame, claim) ? claim : undefined;
+  }
+
+  /** Returns nothing if the token has no seat, and the claim if its user must be checked first. */
+  async #return(
+    socket: WebSocket,
+    token: string,
+    frame: Frame<"hello" | "resume">,
+    isChecked: boolean,
+  ): Promise<Outcome | Claim | undefined> {
+    const id = await this.#sessions.find("token", token);
+    if (id === undefined) return undefined;
+    const outcome = await this.#sessions.use<Outcome | Claim | "ended">(id, async (session) => {
+      const { protocol, opening, served, time } = session.context;
+      const { ending, seats, room } = session.head;
+      if (opening === undefined && ending !== undefined) return "ended";
+      const seat = seatOf(seats, token);
+      if (seat === undefined) return "ended";
+      const tag = ownerTag(token, seat.owner);
+      const claim = { ...seat, protocol: protocol ?? served, room: room?.name, tag };
+      if (!isChecked && this.#logins.isNeeded(frame, claim)) return claim;
+      const isSeated = seats.includes(seat) || (await session.reclaim(token));
+      if (isSeated !== true) return isSeated === false ? refusals.SEAT_TAKEN_OVER : undefined;
+      if (isChecked && !(await session.keepCredential(seat, credentialHash(frame))))
+        return undefined;
+      if (protocol === undefined && awaitsVersion(session.head, frame, time.epoch()))
+        return refusals.versionGone(served.name);
+      session.attach(socket, token, frame.type === "resume" ? frame.have : 0, true);
+      return "seated";
+    });
+    return outcome === "ended" ? undefined : outcome;
+  }
+
+  async #admit(socket: WebSocket, admitted: Admitted): Promise<Outcome> {
+    const { room, seat } = admitted;
+    const { sessionsPerUser } = this.#context.limits;
+    // No roster has a key twice.
+    if (this.#sessions.isOwnKey(seat.key)) socket.terminate();
+    const isCounted = seat.owner !== undefined && sessionsPerUser < Infinity;
+    const isAtLimit = isCounted && (await this.#sessions.countOf(seat.owner)) >= sessionsPerUser;
+    // Another process may be creating the room, or closing it.
+    while (socket.readyState === socket.OPEN) {
+      if (this.#isClosing) return this.#closed;
+      const id = room === undefined ? undefined : await this.#sessions.find("room", room);
+      if (isAtLimit && id === undefined) return refusals.TOO_MANY_OF_USER;
+      const outcome = await (id === undefined
+        ? this.#create(socket, admitted)
+        : this.#enter(id, socket, { ...admitted, isAtLimit }));
+      if (outcome !== undefined) return outcome;
+      if (room === undefined) socket.terminate();
+    }
+    return "seated";
+  }
+
+  async #enter(id: string, socket: WebSocket, admitted: Admitted): Promise<Outcome | undefined> {
+    const outcome = await this.#sessions.use(id, async (session) => {
+      const entry = await session.enter({ ...admitted, seat: this.#present(admitted) });
+      if (entry === "seated") return this.#attach(session, socket, admitted);
+      return entry !== undefined && !isOpen(session.head) ? "over" : entry;
+    });
+    return outcome === "over" ? undefined : outcome;
+  }
+
+  async #create(socket: WebSocket, admitted: Admitted): Promise<Outcome | undefined> {
+    const { protocol, seat } = admitted;
+    if (await this.#isReserved(admitted)) return refusals.NOT_INVITED;
+    const room = await this.#asking(socket, this.#roomOf(admitted));
+    if (room !== undefined && "code" in room) return room;
+    const id = room === undefined ? seat.token : toHex(random(16));
+    const outcome = await this.#sessions.create(id, protocol, {
+      head: () => {
+        const seats = [room === undefined ? seat : this.#present(admitted)];
+        const isWanted = socket.readyState === socket.OPEN;
+        return isWanted ? { serverRoles: this.#context.roles, seats, room } : undefined;
+      },
+      store: async (session, secret) =>
+        (await session.create(secret)) ? this.#attach(session, socket, admitted) : undefined,
+    });
+    return outcome === "full" ? refusals.TOO_MANY_SESSIONS : outcome;
+  }
+
+  /** A page that is reloaded after the end of a started session must not begin it again, with params of its own. */
+  async #isReserved({ room }: Admitted): Promise<boolean> {
+    if (this.#context.settings.invitedOnly === true) return true;
+    return room !== undefined && (await this.#sessions.reader.read(startedId(room))) !== undefined;
+  }
+
+  #attach(session: ServerSession, socket: WebSocket, { seat, user }: Admitted): "seated" {
+    // A stored session sees a copy, as it will in any other process.
+    if (seat.user === undefined) session.context.users.set(seat.id, user);
+    session.attach(socket, seat.token, 0, false);
+    return "seated";
+  }
+
+  #present({ seat }: Admitted): Admitted["seat"] {
+    return { ...seat, awayAt: this.#context.time.epoch() + RESUME_SECONDS };
+  }
+
+  async #roomOf(admitted: Admitted): Promise<Room | Refusal | undefined> {
+    const { settings, time, seconds, reporter } = this.#context;
+    const { room: name, protocol, clientRoles, params } = admitted;
+    if (name === undefined) return undefined;
+    try {
+      const { families } = settings;
+      const given = typeof families === "function" ? await families(name) : families;
+      const sizes = sizesOf(protocol, clientRoles, given);
+      return { name, sizes, params, deadline: secondAfter(time, seconds.room) };
+    } catch (error) {
+      reporter.error(error);
+      return refusals.NO_SIZES;
+    }
+  }
+}

@@ -1,0 +1,211 @@
+/** `service.answer`: checks the user and the value, and stores the answer. The role takes it from there, in whichever process. */
+import { ProtocolError } from "../../../dsl/errors.ts";
+import type { ErrorPlace } from "../../../dsl/errors.ts";
+import { labelled, toHex } from "../../../runtime/crypto/hash.ts";
+import { systemEntropy as random } from "../../../runtime/crypto/system-entropy.ts";
+import { answerSnapshot } from "../../../runtime/session/actions/check-answer.ts";
+import { versionsOf } from "../../../runtime/session/open/versions.ts";
+import type { AnyProtocol } from "../../../runtime/session/parties/requirements.ts";
+import { drive } from "../../../runtime/task.ts";
+import { mutableCopy } from "../../../runtime/value/plain.ts";
+import {
+  afterWrite,
+  fieldsOf,
+  invalidArgument,
+  optionalText,
+  quoted,
+  requireText,
+  unknownSession,
+} from "./arguments.ts";
+import { versionGone } from "../state/refusals.ts";
+import { askedSteps } from "../options/asked-steps.ts";
+import type { ServerSession } from "../session/server-session.ts";
+import type { ServedSessions } from "../registry/served-sessions.ts";
+import { assigneeAt, ownParties } from "../state/head.ts";
+import type { Slot, StoredPrompt } from "../state/head.ts";
+import {
+  EMPTY_INBOX,
+  MAX_EARLY_ANSWERS,
+  openPrompts,
+  takesAnswers,
+  targetOf,
+  withAnswer,
+} from "../state/inbox.ts";
+import type { Objection, Reply } from "../state/inbox.ts";
+import { ownershipOf } from "../state/owner.ts";
+
+interface Request extends Omit<Reply, "slots"> {
+  readonly step: string;
+  readonly value: unknown;
+  /** Empty for a user who is nobody, as in a request without a login. */
+  readonly owner: string | undefined;
+}
+
+/** False if the session has left memory first. */
+interface Attempt {
+  readonly stored: Promise<boolean>;
+}
+
+const SHOW_PROMPTS = "Show the user what service.prompts has now";
+const OBJECTIONS = {
+  ended: {
+    what: "the session takes no more answers",
+    todo: "See service.result for how it has ended",
+  },
+  left: { what: "this member has left the session", todo: SHOW_PROMPTS },
+  closed: {
+    what: "the prompt is not open: it is answered, over, or still to come",
+    todo: `${SHOW_PROMPTS}. Only for a webhook that may come early, pass key without promptId, and turn in a loop: it then answers the next such prompt`,
+  },
+  unnamed: {
+    what: "the step is asked more than once, so this answer may be meant for another prompt",
+    todo: "Put the prompt's promptId into the form or the request, and pass it with the answer",
+  },
+  full: {
+    reason: "LimitExceeded",
+    what: `${MAX_EARLY_ANSWERS} answers, or 4 MiB of them, already wait for the session's prompts`,
+    todo: "Send this one again later",
+  },
+} as const satisfies Record<Objection, unknown>;
+
+export async function answerPrompt(
+  sessions: ServedSessions,
+  given: { readonly id: unknown; readonly step: unknown; readonly value: unknown },
+  options: unknown,
+): Promise<void> {
+  const fields = fieldsOf("answer", options, ["user", "key", "promptId", "turn"]);
+  const [id, step] = [requireText("session's id", given.id), requireText("step", given.step)];
+  const { key: name, turn } = fields;
+  const key = optionalText("key", Number.isSafeInteger(name) ? String(name) : name);
+  const promptId = optionalText("promptId", fields["promptId"]);
+  if (turn !== undefined && (typeof turn !== "number" || !Number.isSafeInteger(turn) || turn < 0))
+    throw invalidArgument(
+      "the option turn is invalid",
+      "Pass the number in an action's context.turn",
+    );
+  const owner = "user" in fields ? (ownershipOf(fields["user"]).owner ?? "") : undefined;
+  const hash =
+    key === undefined ? random(12) : labelled("aura/web/answer/v1", owner ?? "", step, key);
+  const ticket = toHex(hash.subarray(0, 12));
+  const request = { step, value: mutableCopy(given.value), owner, ticket, key, promptId, turn };
+  for (let isFirst = true; ; isFirst = false) {
+    const attempt = await sessions
+      .lookUp(id, (rowId) => sessions.use(rowId, (session) => offer(session, request)))
+      .catch((error: unknown) => Promise.reject(isFirst ? error : afterWrite("answer", error)));
+    if (attempt === undefined) throw unknownSession(id);
+    if (await attempt.stored) return;
+  }
+}
+
+/** It returns before the write, so that the session can leave memory with that write. */
+async function offer(session: ServerSession, request: Request): Promise<Attempt | undefined> {
+  const { protocol, served, time } = session.context;
+  const { ticket, key, turn } = request;
+  const isTaken = (): boolean => session.head.inbox?.tickets.includes(ticket) === true;
+  if (isTaken()) return { stored: Promise.resolve(true) };
+  const where = { protocol: served.name, step: request.step };
+  if (protocol === undefined)
+    throw takesAnswers(session.head)
+      ? new ProtocolError(versionGone(served.name))
+      : objection("ended", { protocol: served.name });
+  const reply = { ...request, slots: slotsFor(session, protocol, request) };
+  let target = targetOf(session.head, reply, time.epoch());
+  if (target === "closed") {
+    // The prompt may be about to follow from the previous answer.
+    await session.rested();
+    if (!session.isResident) return undefined;
+    target = targetOf(session.head, reply, time.epoch());
+  }
+  if (target === "repeat") return { stored: Promise.resolve(true) };
+  if (typeof target === "string") throw objection(target, where);
+  const [at, value] = [time.epoch(), await checked(protocol, target, request.value)];
+  if (!session.isResident) return undefined;
+  let refused: Objection | undefined;
+  const stored = session.answer((head) => {
+    const found = targetOf(head, reply, at);
+    refused = typeof found === "string" && found !== "repeat" ? found : undefined;
+    if (typeof found === "string") return head;
+    const { party, role, step } = found;
+    const call = "call" in found ? found.call : undefined;
+    const answer = { party, role, step, turn, ticket, key, call, value, at };
+    return { ...head, inbox: withAnswer(head.inbox ?? EMPTY_INBOX, answer) };
+  });
+  const judged = stored.then((isStored) => {
+    if (isStored && refused !== undefined) throw objection(refused, where);
+    // The call that this one repeats may have been refused after all.
+    return isStored && isTaken();
+  });
+  // The caller attaches its handler a moment later.
+  judged.catch(() => undefined);
+  return { stored: judged };
+}
+
+/** Where this user may answer the step. */
+function slotsFor(
+  { head, context }: ServerSession,
+  protocol: AnyProtocol,
+  { step, owner }: Request,
+): readonly Slot[] {
+  const all = ownParties(head).flatMap(({ id: party, roles }) =>
+    roles.flatMap((role) =>
+      context.askedOf(protocol, role).map((each) => ({ party, role, step: each })),
+    ),
+  );
+  // A prompt may be older than a deployment that has given its step a function.
+  const slots = [...all, ...openPrompts(head)].filter((slot) => slot.step === step);
+  const [first] = slots;
+  if (first === undefined) throw neverAsked(context.served, step, all);
+  const own = slots.filter((slot) => assigneeAt(head, slot)?.owner === owner);
+  if (own.length > 0) return own.map(({ party, role }) => ({ party, role, step }));
+  const hasUser = assigneeAt(head, first) !== undefined;
+  throw new ProtocolError({
+    code: "NotAdmitted",
+    what: hasUser
+      ? `only the role's user may answer, and this is ${(owner ?? "") === "" ? "no" : "another"} user`
+      : "the role has no user in this session, so no user may answer for it",
+    todo: hasUser
+      ? "Pass as user the one whom service.start has named for the role"
+      : "Name one in service.start. Or check the caller yourself, as for a webhook, and leave the option user out",
+    where: { protocol: protocol.name, step, role: first.role },
+  });
+}
+
+function neverAsked(served: AnyProtocol, step: string, asked: readonly Slot[]): ProtocolError {
+  const scripts = versionsOf(served).flatMap((version) => Object.values(version.scripts));
+  const steps = [...new Set(asked.map((slot) => JSON.stringify(slot.step)))];
+  const fault = {
+    what: `no role on the server leaves ${quoted(step)} to ask in this session`,
+    todo:
+      steps.length === 0
+        ? "Pass ask as the step's action"
+        : `Pass the step of an open prompt. The server's roles have ${steps.join(", ")}`,
+    where: { protocol: served.name },
+  };
+  return scripts.some((script) => askedSteps(script).has(step))
+    ? new ProtocolError({ code: "InvalidState", ...fault })
+    : new ProtocolError({ code: "InvalidInput", ...fault });
+}
+
+/** An early answer must fit one of the schemas that its step may have. Returns its snapshot. */
+async function checked(
+  { name, scripts }: AnyProtocol,
+  target: Slot | StoredPrompt,
+  value: unknown,
+): Promise<string> {
+  const { role, step } = target;
+  const script = scripts[role];
+  const all = (script && askedSteps(script).get(step)) ?? [];
+  const own = "form" in target ? all[target.form] : undefined;
+  let failure: unknown;
+  for (const expected of own === undefined ? all : [own])
+    try {
+      return await drive(answerSnapshot(expected, value, { protocol: name, role, step }));
+    } catch (error) {
+      failure ??= error;
+    }
+  throw failure;
+}
+
+function objection(name: Objection, where: ErrorPlace): ProtocolError {
+  return new ProtocolError({ code: "InvalidState", ...OBJECTIONS[name], where });
+}

@@ -1,0 +1,88 @@
+/** Checks the arguments of a service's methods, which often come straight from a request. */
+import { ProtocolError } from "../../../dsl/errors.ts";
+import { printable } from "../../../runtime/event/show.ts";
+import { isPlainObject } from "../../../runtime/value/plain.ts";
+import { MAX_ROOM_NAME } from "../../wire/web-frames.ts";
+import { ownershipOf } from "../state/owner.ts";
+
+const MAX_SHOWN = 80;
+const MAX_REASON_LENGTH = 1000;
+
+export type WritingMethod = "start" | "answer" | "leave";
+
+export function invalidArgument(what: string, todo: string): ProtocolError {
+  return new ProtocolError({ code: "InvalidInput", what, todo });
+}
+
+export function unknownSession(id: string): ProtocolError {
+  return new ProtocolError({
+    code: "InvalidInput",
+    reason: "UnknownSession",
+    what: `there is no session ${quoted(id)}`,
+    todo: "Pass the id of a session that has been started, and whose retention has not passed",
+  });
+}
+
+export function unconfirmed(method: WritingMethod, when: string, cause?: unknown): ProtocolError {
+  return new ProtocolError({
+    code: "Storage",
+    reason: "OutcomeUnknown",
+    what: `the store has not confirmed the ${method} ${when}, but it may still count`,
+    todo: "Repeat the call later: it counts at most once. The server's onError has the store's errors",
+    cause,
+  });
+}
+
+/** For an error that follows a write whose outcome is not known. */
+export function afterWrite(method: WritingMethod, error: unknown): unknown {
+  if (!(error instanceof ProtocolError)) return error;
+  if (error.reason === "Closed") return unconfirmed(method, "before the service closed", error);
+  return error.code === "Storage" ? unconfirmed(method, "before it failed", error) : error;
+}
+
+export function quoted(text: string): string {
+  return printable(JSON.stringify(text.slice(0, MAX_SHOWN)));
+}
+
+/** A misspelt filter must not show everybody's prompts. */
+export function fieldsOf(
+  method: string,
+  given: unknown,
+  names: readonly string[],
+): Readonly<Record<string, unknown>> {
+  const todo = `Pass an object with some of these fields: ${names.join(", ")}`;
+  if (!isPlainObject(given)) throw invalidArgument(`the options of ${method} are no object`, todo);
+  const stray = Object.keys(given).find((name) => !names.includes(name));
+  if (stray !== undefined) throw invalidArgument(`${method} has no option ${quoted(stray)}`, todo);
+  return given;
+}
+
+/** Texts with lone surrogates would share a hash. */
+export function requireText(name: string, value: unknown): string {
+  const isText = typeof value === "string" && value !== "" && value.length <= MAX_ROOM_NAME;
+  if (isText && !/\p{Cs}/u.test(value)) return value;
+  throw invalidArgument(
+    `the ${name} is missing or invalid`,
+    `Pass a string of 1 to ${MAX_ROOM_NAME} characters`,
+  );
+}
+
+export function optionalText(name: string, value: unknown): string | undefined {
+  return value === undefined ? undefined : requireText(name, value);
+}
+
+export function requireOwner(name: string, user: unknown): string {
+  const { owner, hasId } = ownershipOf(user);
+  if (owner !== undefined && hasId) return owner;
+  throw invalidArgument(
+    `${name} is missing or has no id`,
+    "Pass a string, or an object with an id that is unique and never changes",
+  );
+}
+
+/** The reason for a cancellation, as an event can hold it. */
+export function reasonText(reason: unknown): string {
+  return String(reason)
+    .slice(0, MAX_REASON_LENGTH)
+    .replace(/\p{Cs}/gu, "\uFFFD");
+}

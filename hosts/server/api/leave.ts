@@ -1,0 +1,64 @@
+/** `service.leave`: a user cancels the run of its member of a family, which is also how it vetoes a wait. */
+import { ProtocolError } from "../../../dsl/errors.ts";
+import { SERVER } from "../../wire/roles.ts";
+import {
+  afterWrite,
+  fieldsOf,
+  invalidArgument,
+  reasonText,
+  requireText,
+  unknownSession,
+} from "./arguments.ts";
+import type { ServedSessions } from "../registry/served-sessions.ts";
+import type { Head } from "../state/head.ts";
+import { ownershipOf } from "../state/owner.ts";
+
+export async function leaveSession(
+  sessions: ServedSessions,
+  givenId: unknown,
+  options: unknown,
+): Promise<void> {
+  const { user, reason } = fieldsOf("leave", options, ["user", "reason"]);
+  const id = requireText("session's id", givenId);
+  const text = reason ?? "its user has left";
+  if (typeof text !== "string")
+    throw invalidArgument("the option reason is invalid", "Pass a string");
+  const why = reasonText(text);
+  let mayBeStored = false;
+  const hasLeft = await sessions
+    .lookUp(id, (rowId) =>
+      sessions.use(rowId, (session) => {
+        const parties = partiesOf(session.head, user);
+        mayBeStored = true;
+        return session.cancelMembers(parties, why);
+      }),
+    )
+    .catch((error: unknown) => Promise.reject(mayBeStored ? afterWrite("leave", error) : error));
+  if (hasLeft === undefined) throw unknownSession(id);
+  if (!hasLeft)
+    throw new ProtocolError({
+      code: "InvalidState",
+      what: "it is too late to leave: the member's part or the session has ended",
+      todo: "See service.list({ id }) for how the session stands",
+    });
+}
+
+/** A user can be a member of several families. */
+function partiesOf({ start }: Head, user: unknown): readonly string[] {
+  const { owner } = ownershipOf(user);
+  const members = (start?.users ?? []).filter(({ isMember }) => isMember);
+  const own = members.flatMap((member) => (member.owner === owner ? (member.party ?? []) : []));
+  if (own.length === 0)
+    throw new ProtocolError({
+      code: "NotAdmitted",
+      what: "the user is no member of a family that the server plays in this session",
+      todo: "Pass as user a member whom service.start has named. To end the whole session, call service.cancel",
+    });
+  if (members.some(({ party }) => party === SERVER))
+    throw new ProtocolError({
+      code: "InvalidState",
+      what: "the server plays no single role, so its members cannot leave one by one",
+      todo: "Call service.cancel. For new sessions, let the server play a single role too",
+    });
+  return own;
+}

@@ -1,0 +1,130 @@
+/** `service.prompts`, and `service.list` with a filter. Both read an index, and wake no session. */
+import { versionsOf } from "../../../runtime/session/open/versions.ts";
+import {
+  fieldsOf,
+  invalidArgument,
+  optionalText,
+  quoted,
+  requireOwner,
+  requireText,
+  unknownSession,
+} from "./arguments.ts";
+import type { ListedSession } from "../options/serve-options.ts";
+import type { ServiceContext } from "../options/context.ts";
+import { detailsOf, shownPrompt } from "../views.ts";
+import type { ServedSessions } from "../registry/served-sessions.ts";
+import { assigneeAt, hasLeft, isOpen } from "../state/head.ts";
+import { openPrompts } from "../state/inbox.ts";
+import { ownersOf, promptList, sessionList, sessionPlace } from "../state/lists.ts";
+import type { HeadRow } from "../store/session-row.ts";
+import type { ServedPrompt } from "../options/workflow-types.ts";
+
+interface Filter {
+  readonly id: string | undefined;
+  readonly owner: string | undefined;
+  readonly limit: number;
+  readonly after: string | undefined;
+}
+
+const [MIN_PAGE, MAX_PAGE] = [32, 500];
+const COMMON = ["id", "user", "limit", "after"];
+
+export async function listPrompts(
+  context: ServiceContext,
+  sessions: ServedSessions,
+  given: unknown,
+): Promise<readonly ServedPrompt[]> {
+  const { served, time } = context;
+  const fields = fieldsOf("prompts", given, [...COMMON, "role"]);
+  const [filter, role] = [filterOf(fields), optionalText("role", fields["role"])];
+  const { id, owner, limit, after = "" } = filter;
+  if (role !== undefined && !versionsOf(served).some(({ roles }) => Object.hasOwn(roles, role)))
+    throw invalidArgument(
+      `the protocol has no role ${quoted(role)}`,
+      `Choose from these roles: ${Object.keys(served.roles).join(", ")}`,
+    );
+  if (!/^(?:[\da-f]{14,}-[\da-f]{12})?$/.test(after))
+    throw invalidArgument(
+      "the option after is no promptId",
+      "Pass that of the last page's last prompt",
+    );
+  const promptsOf = ({ id: rowId, head }: HeadRow, place?: string): readonly ServedPrompt[] =>
+    openPrompts(head, time.epoch())
+      .filter((prompt) => prompt.id === (place ?? prompt.id) && prompt.id > after)
+      .filter((prompt) => prompt.role === (role ?? prompt.role) && !hasLeft(head, prompt.party))
+      .filter((prompt) => owner === undefined || assigneeAt(head, prompt)?.owner === owner)
+      .toSorted((one, other) => (one.id < other.id ? -1 : 1))
+      .map((prompt) => shownPrompt(context, rowId, head, prompt));
+  if (id === undefined) return collect(sessions, promptList(owner, role), filter, promptsOf);
+  const row = await find(sessions, id);
+  return row === undefined ? [] : promptsOf(row).slice(0, limit);
+}
+
+export async function listSessions(
+  context: ServiceContext,
+  sessions: ServedSessions,
+  given: unknown,
+): Promise<readonly ListedSession[]> {
+  const fields = fieldsOf("list", given, [...COMMON, "ended"]);
+  const [{ id, owner, limit, after }, { ended }] = [filterOf(fields), fields];
+  if (ended !== undefined && typeof ended !== "boolean")
+    throw invalidArgument("the option ended is invalid", "Pass true or false");
+  const isEnded = ended ?? (id === undefined ? false : undefined);
+  const matching = (row: HeadRow | undefined): readonly HeadRow[] => {
+    if (row === undefined || isOpen(row.head) === isEnded) return [];
+    return owner === undefined || ownersOf(row.head).includes(owner) ? [row] : [];
+  };
+  let rows: readonly HeadRow[];
+  if (id === undefined) {
+    const last = after === undefined ? undefined : await find(sessions, after);
+    if (after !== undefined && last === undefined) throw unknownSession(after);
+    const range = { limit, after: last && sessionPlace(last.id, last.head), isReversed: ended };
+    await sessions.reader.indexEarlier();
+    rows = await collect(sessions, sessionList(ended === true, owner), range, matching);
+  } else rows = after === undefined ? matching(await find(sessions, id)) : [];
+  const list: ListedSession[] = [];
+  for (const row of rows) {
+    const details = await detailsOf(context, row.head, () => sessions.reader.eventsOf(row.id));
+    list.push({ ...sessions.reader.listed(row), ...details });
+  }
+  return list;
+}
+
+/** A field that is there and empty is an error: a request without a login must not get everybody's entries. */
+function filterOf(fields: Readonly<Record<string, unknown>>): Filter {
+  const { id, user, after, limit = Infinity } = fields;
+  if (typeof limit !== "number" || limit < 1 || Math.floor(limit) !== limit)
+    throw invalidArgument("the option limit is invalid", "Pass a whole number, at least 1");
+  return {
+    id: "id" in fields ? requireText("session's id", id) : undefined,
+    owner: "user" in fields ? requireOwner("the user", user) : undefined,
+    limit,
+    after: optionalText("option after", after),
+  };
+}
+
+function find(sessions: ServedSessions, id: string): Promise<HeadRow | undefined> {
+  return sessions.lookUp(id, (rowId) => sessions.reader.read(rowId));
+}
+
+/** The head decides what is listed. The index only finds it. */
+async function collect<Item>(
+  sessions: ServedSessions,
+  list: string,
+  range: Pick<Filter, "limit" | "after"> & { readonly isReversed?: boolean | undefined },
+  itemsOf: (row: HeadRow, place: string) => readonly Item[],
+): Promise<readonly Item[]> {
+  const { limit, isReversed = false } = range;
+  const items: Item[] = [];
+  let last = range.after ?? (isReversed ? "~" : "");
+  for (let size = Math.min(limit, MAX_PAGE); ; size = Math.max(size, MIN_PAGE)) {
+    const [above, below] = isReversed ? [list, list + last] : [list + last, `${list}~`];
+    const page = await sessions.reader.indexed({ above, below, isReversed, limit: size });
+    for (const { key, row } of page) {
+      const place = key.slice(list.length);
+      if (row !== undefined && place !== last) items.push(...itemsOf(row, place));
+      last = place;
+    }
+    if (page.length < size || items.length >= limit) return items.slice(0, limit);
+  }
+}

@@ -1,0 +1,79 @@
+/** `service.result`: follows a session's writes, by any process, without keeping it in memory. */
+import { ProtocolError } from "../../../dsl/errors.ts";
+import { Notifier } from "../../../runtime/time/notifier.ts";
+import { isSignal } from "../../../runtime/time/signals.ts";
+import { waitUntil } from "../../../runtime/time/wait-until.ts";
+import { secondAfter } from "../../wire/seconds.ts";
+import { fieldsOf, invalidArgument, quoted, requireText, unknownSession } from "./arguments.ts";
+import type { ServiceContext } from "../options/context.ts";
+import { CLOSED } from "../registry/served-sessions.ts";
+import type { ServedSessions } from "../registry/served-sessions.ts";
+import type { Head } from "../state/head.ts";
+import { isDecided, outcomeOf } from "../state/outcome.ts";
+
+const RETRY_SECONDS = 2;
+
+export async function resultOf(
+  context: ServiceContext,
+  sessions: ServedSessions,
+  given: unknown,
+  options: unknown,
+): Promise<unknown> {
+  const id = requireText("session's id", given);
+  const { signal } = fieldsOf("result", options, ["signal"]);
+  if (signal !== undefined && !isSignal(signal))
+    throw invalidArgument("the option signal is invalid", "Pass an AbortSignal");
+  const head = await sessions.lookUp(id, (rowId) => lastHead(context, sessions, rowId, signal));
+  if (head === undefined) throw unknownSession(id);
+  const outcome = outcomeOf(head, context.served.name);
+  if (outcome.error !== undefined) throw outcome.error;
+  if ("result" in outcome) return outcome.result;
+  throw new ProtocolError({
+    code: "InvalidState",
+    what: `session ${quoted(id)} has completed, but the server has not kept its result`,
+    todo: "Take it in save or in a client. The server keeps plain data that its own roles return, unless a client began the session and a step is sealed",
+  });
+}
+
+/** Once the session is found, the wait outlasts a failing store. */
+async function lastHead(
+  { time }: ServiceContext,
+  sessions: ServedSessions,
+  id: string,
+  signal: AbortSignal | undefined,
+): Promise<Head | undefined> {
+  const changes = new Notifier();
+  const seen: { version: number; isStale: boolean; last?: Head } = { version: 0, isStale: false };
+  const hear = (version: number, head?: Head): void => {
+    if (head === undefined) seen.isStale ||= version > seen.version;
+    else seen.version = Math.max(seen.version, version);
+    if (head !== undefined && isDecided(head)) seen.last ??= head;
+    changes.notify();
+  };
+  const stop = sessions.watchers.add(id, hear);
+  try {
+    for (; seen.last === undefined; seen.isStale = false) {
+      const row = await sessions.reader.read(id).catch((error: unknown) => {
+        const isOutage = error instanceof ProtocolError && error.code === "Storage";
+        if (seen.version === 0 || !isOutage) throw error;
+        sessions.reportSeldom(error);
+        return "failed" as const;
+      });
+      if (row === undefined) break;
+      if (row !== "failed" && isDecided(row.head)) return row.head;
+      if (row !== "failed") hear(row.version, row.head);
+      if (sessions.watchers.isClosed) throw new ProtocolError(CLOSED);
+      const epoch = row === "failed" ? secondAfter(time, RETRY_SECONDS) : Infinity;
+      const hasNews = (): boolean => seen.isStale || seen.last !== undefined;
+      const isWoken = await waitUntil(hasNews, {
+        watch: changes.watch,
+        signal,
+        deadline: { time, epoch },
+      });
+      if (!isWoken) signal?.throwIfAborted();
+    }
+    return seen.last;
+  } finally {
+    stop();
+  }
+}

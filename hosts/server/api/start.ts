@@ -1,0 +1,232 @@
+/** `service.start`: makes a session under the application's id, unless there is one. */
+import { ProtocolError } from "../../../dsl/errors.ts";
+import { allNodes } from "../../../dsl/projection/script.ts";
+import type { Script } from "../../../dsl/projection/script.ts";
+import { fromHex, labelled, toHex } from "../../../runtime/crypto/hash.ts";
+import { parsedParams } from "../../../runtime/origin/params.ts";
+import { issuesOf } from "../../../runtime/session/actions/check-answer.ts";
+import { fieldOf } from "../../../runtime/session/host/passed-actions.ts";
+import { requireRunnable } from "../../../runtime/session/run/preconditions.ts";
+import { canonicalText, sameValue } from "../../../runtime/value/canonical.ts";
+import { fromWire } from "../../../runtime/value/wire.ts";
+import { castOf, decodeParams, encodeParams, headOf } from "../../wire/opening.ts";
+import { SERVER } from "../../wire/roles.ts";
+import { secondAfter } from "../../wire/seconds.ts";
+import {
+  afterWrite,
+  fieldsOf,
+  invalidArgument,
+  quoted,
+  requireOwner,
+  requireText,
+} from "./arguments.ts";
+import { TOO_MANY_SESSIONS } from "../state/refusals.ts";
+import type { ServiceContext } from "../options/context.ts";
+import type { ServedSessions } from "../registry/served-sessions.ts";
+import type { Assignee, Head, Room, Start } from "../state/head.ts";
+import { storedUser } from "../state/owner.ts";
+import { MAX_PARTIES, sizesOf } from "../state/room-sizes.ts";
+import { memberKey } from "../store/server-keys.ts";
+import type { ServerKey } from "../store/server-keys.ts";
+import { startedId } from "../store/session-row.ts";
+
+interface Request extends Omit<Start, "params"> {
+  readonly params: unknown;
+}
+
+/** Its users may first hear of the session by mail. */
+const ROOM_SECONDS = 30 * 24 * 60 * 60;
+
+export async function startSession(
+  context: ServiceContext,
+  sessions: ServedSessions,
+  options: unknown,
+): Promise<void> {
+  const { id, params = {}, users = {} } = fieldsOf("start", options, ["id", "params", "users"]);
+  refuseVetoes(context);
+  const request = {
+    id: requireText("session's id", id),
+    params,
+    fingerprint: toHex(labelled("aura/web/start/v1", canonicalText(params))),
+    users: assigneesOf(context, users),
+  };
+  if (await attempt(context, sessions, request, false)) return;
+  try {
+    while (!(await attempt(context, sessions, request, true)));
+  } catch (error) {
+    throw afterWrite("start", error);
+  }
+}
+
+/** Returns false if another call has taken the id or the room meanwhile. */
+async function attempt(
+  context: ServiceContext,
+  sessions: ServedSessions,
+  request: Request,
+  isRepeated: boolean,
+): Promise<boolean> {
+  const id = startedId(request.id);
+  const earlier = (await sessions.reader.read(id))?.head.start;
+  if (earlier !== undefined) return requireSame(context, earlier, request).then(() => true);
+  if ((await sessions.lookUpMade(request.id, (rowId) => sessions.reader.read(rowId))) !== undefined)
+    throw invalidArgument("the server has given this id to another session", "Pass another id");
+  const start = { ...request, params: await encoded(context, request.params) };
+  const room = await roomOf(context, start);
+  requireFeasible(context, start, room);
+  if (room !== undefined && isRepeated && ((await sessions.find("room", room.name)) ?? id) !== id)
+    throw roomTaken(room.name);
+  const outcome = await sessions.create(id, context.served, {
+    head: (key) => ({ ...ownRoles(context, start, key), seats: [], room }),
+    // It returns before the write, so that the session can leave memory with that write.
+    store: (session, secret) => ({ stored: session.start(secret) }),
+  });
+  if (outcome === "full") throw new ProtocolError(TOO_MANY_SESSIONS);
+  return outcome?.stored ?? false;
+}
+
+/** A member vetoes by leaving. Without a single role on the server, its first member decides the outcome, and must stay. */
+function refuseVetoes({ served, roles }: ServiceContext): void {
+  if (roles.some((role) => served.roles[role] === "one")) return;
+  const vetoers = ({ steps }: Script): readonly string[] =>
+    allNodes(steps).flatMap((node) => {
+      if (node.instruction === "RunSubProtocol")
+        return vetoers(node.script).flatMap((role) => node.roles[role] ?? []);
+      return node.instruction === "WaitEpochs" ? (node.vetoedBy ?? []) : [];
+    });
+  const role = Object.values(served.scripts)
+    .flatMap(vetoers)
+    .find((each) => roles.includes(each));
+  if (role !== undefined)
+    throw invalidArgument(
+      `'${role}' may veto a wait, but the server plays no single role beside it`,
+      "Let the server play a single role too, or let the members connect",
+    );
+}
+
+function assigneesOf({ served, roles }: ServiceContext, given: unknown): readonly Assignee[] {
+  const users = fieldsOf("users", given, Object.keys(served.roles));
+  return Object.entries(served.roles).flatMap(([role, kind]) => {
+    const [name, named] = [`users.${role}`, users[role]];
+    if (!Object.hasOwn(users, role) && (kind === "one" || !roles.includes(role))) return [];
+    const list: readonly unknown[] = Array.isArray(named) ? named : [named];
+    if (kind === "one" && Array.isArray(named))
+      throw invalidArgument(`${name} is a list, but the role is no family`, "Pass one user");
+    if (kind === "many" && (list !== named || list.length === 0 || list.length >= MAX_PARTIES))
+      throw invalidArgument(
+        `${name} is not a list of 1 to ${MAX_PARTIES - 1} users`,
+        "Pass a user for each member of the family",
+      );
+    const members = Array.from(list, (user) => ({
+      role,
+      isMember: kind === "many",
+      owner: requireOwner(name, user),
+      user: storedUser(user, name),
+    }));
+    if (new Set(members.map(({ owner }) => owner)).size === members.length) return members;
+    throw invalidArgument(`${name} has a user twice`, "List each member once");
+  });
+}
+
+/** A server without a single role is its first member. */
+function ownRoles(
+  { served, roles }: ServiceContext,
+  start: Start,
+  key: ServerKey,
+): Pick<Head, "start" | "serverRoles"> {
+  const serverRoles = roles.filter((role) => served.roles[role] === "one");
+  let members = 0;
+  const users = start.users.map((user) => {
+    if (!roles.includes(user.role)) return user;
+    if (!user.isMember) return { ...user, party: SERVER };
+    const party = `${SERVER}-${String((members += 1)).padStart(2, "0")}`;
+    if (serverRoles.length > 0)
+      return { ...user, party, key: toHex(memberKey(key, party).publicKey) };
+    serverRoles.push(user.role);
+    return { ...user, party: SERVER };
+  });
+  return { start: { ...start, users }, serverRoles };
+}
+
+/** Nothing if the server plays every role. */
+async function roomOf(
+  { served, roles, settings, time, seconds }: ServiceContext,
+  { id: name, params, users }: Start,
+): Promise<Room | undefined> {
+  const { families, roomTimeout } = settings;
+  const rest = Object.keys(served.roles).filter((role) => !roles.includes(role));
+  const given = typeof families === "function" && rest.length > 0 ? await families(name) : families;
+  const sizeOf = (role: string): unknown => {
+    const [max, size] = [users.filter((user) => user.role === role).length, fieldOf(given, role)];
+    const min = fieldOf(size, "min");
+    return max === 0 ? size : typeof min === "number" && min < max ? { min, max } : max;
+  };
+  const sizes = sizesOf(served, rest, Object.fromEntries(rest.map((role) => [role, sizeOf(role)])));
+  const members = users.filter(({ role, isMember }) => isMember && roles.includes(role)).length;
+  if (members > 0 && sizes.reduce((sum, { max }) => sum + max, members) >= MAX_PARTIES)
+    throw invalidArgument(
+      `a session has at most ${MAX_PARTIES - 1} members and clients`,
+      "Pass fewer users",
+    );
+  const deadline = secondAfter(time, roomTimeout === undefined ? ROOM_SECONDS : seconds.room);
+  return rest.length === 0 ? undefined : { name, sizes, params, deadline };
+}
+
+/** A quorum can be larger than its family, and the users cannot change later. */
+function requireFeasible({ served }: ServiceContext, start: Start, room: Room | undefined): void {
+  const { name: protocol, digest, roles, scripts } = served;
+  const parties = Object.keys(roles).flatMap((role) => {
+    const named = start.users.filter((user) => user.role === role).length;
+    const length = room?.sizes.find((size) => size.role === role)?.max ?? Math.max(named, 1);
+    return Array.from({ length }, (_, at) => ({ id: `${role}-${at}`, roles: [role] }));
+  });
+  const params = parsedParams(headOf(served), fromWire(decodeParams(fromHex(start.params))));
+  const participants = castOf(served, parties);
+  try {
+    requireRunnable(Object.values(scripts), { protocol, digest, params, participants });
+  } catch (cause) {
+    if (!(cause instanceof ProtocolError)) throw cause;
+    const { what, where } = cause;
+    throw new ProtocolError({
+      code: "InvalidInput",
+      what,
+      todo: "Pass more users, or other params",
+      where,
+      cause,
+    });
+  }
+}
+
+async function encoded({ served }: ServiceContext, params: unknown): Promise<string> {
+  try {
+    return toHex(encodeParams(served, params));
+  } catch (error) {
+    if (!(error instanceof ProtocolError)) throw error;
+    const { what, todo, where, cause } = error;
+    const found = await issuesOf(served.params, params);
+    const issues = found.length > 0 ? found : [{ path: [], message: what }];
+    throw new ProtocolError({ code: "InvalidInput", what, todo, where, cause, issues });
+  }
+}
+
+/** A default can be random, or have changed with a deployment, so the params are first compared as they were passed. */
+async function requireSame(context: ServiceContext, start: Start, request: Request): Promise<void> {
+  const cast = ({ users }: Request): readonly string[] =>
+    users.map(({ role, owner }) => `${role} ${owner}`).toSorted();
+  const hasSameParams =
+    start.fingerprint === request.fingerprint ||
+    start.params === (await encoded(context, request.params));
+  if (hasSameParams && sameValue(cast(start), cast(request))) return;
+  throw new ProtocolError({
+    code: "InvalidInput",
+    what: `session ${quoted(start.id)} was started with other ${hasSameParams ? "users" : "params"}`,
+    todo: "Pass another id for a new session",
+  });
+}
+
+function roomTaken(id: string): ProtocolError {
+  return new ProtocolError({
+    code: "InvalidState",
+    what: `a client has already opened a room named ${quoted(id)}`,
+    todo: "Cancel that session or pass another id. With invitedOnly: true, clients cannot open rooms",
+  });
+}

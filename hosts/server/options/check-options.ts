@@ -1,0 +1,155 @@
+/** Checks the options of `serve`, and fills in their defaults. */
+import { isBytes } from "../../../dsl/built-ins.ts";
+import { ProtocolError } from "../../../dsl/errors.ts";
+import type { Script } from "../../../dsl/projection/script.ts";
+import { getOrMake } from "../../../runtime/get-or-make.ts";
+import { requireAccountless } from "../../../runtime/session/parties/requirements.ts";
+import type { AnyProtocol } from "../../../runtime/session/parties/requirements.ts";
+import { requireCode } from "../../../runtime/session/host/passed-actions.ts";
+import { versionsOf } from "../../../runtime/session/open/versions.ts";
+import { epochsOf } from "../../../runtime/time/durations.ts";
+import type { TimeSource } from "../../../runtime/time/time-source.ts";
+import { wallClock } from "../../../runtime/time/wall-clock.ts";
+import { requirePositive } from "../../wire/limit.ts";
+import { inSeconds } from "../../wire/seconds.ts";
+import { Origins } from "./origins.ts";
+import { Reporter } from "./reporter.ts";
+import { otherRoles } from "../../wire/roles.ts";
+import { askedSteps, promptedSteps } from "./asked-steps.ts";
+import { orderClock } from "../state/lists.ts";
+import { sizesOf } from "../state/room-sizes.ts";
+import type { Settings } from "./serve-options.ts";
+import { mayHaveEffects, servedScripts } from "./served-scripts.ts";
+import type { ServiceContext } from "./context.ts";
+import { UnsealedSteps } from "./unsealed-steps.ts";
+import { requireHttpServer } from "../http/upgrades.ts";
+
+/** A lease is renewed after a third of its time, on a clock that counts whole seconds. */
+const MIN_LEASE_SECONDS = 2;
+
+/** @throws ProtocolError `InvalidInput` for an invalid option, or a protocol that needs an account */
+export function contextOf(served: AnyProtocol, given: Settings): ServiceContext {
+  const settings = isRoleless(given) ? withoutRole(given) : given;
+  const roles = [settings.role].flat();
+  const bound = new Map<AnyProtocol, readonly Script[]>();
+  for (const version of versionsOf(served)) {
+    requireAccountless(version);
+    if (!isRoleless(given)) otherRoles(version, settings.role, true);
+    bound.set(version, servedScripts({ ...served, scripts: version.scripts }, settings));
+    bound.get(version)?.forEach(requireCode);
+  }
+  const clientRoles = Object.keys(served.roles).filter((role) => !roles.includes(role));
+  requireReception(settings, clientRoles);
+  if (settings.onPrompt !== undefined && typeof settings.onPrompt !== "function")
+    throw invalid("onPrompt", "a function");
+  const path: unknown = settings.path ?? "/";
+  if (typeof path !== "string" || !path.startsWith("/"))
+    throw invalid("path", "a path that starts with /");
+  const key: unknown = settings.secretKey ?? new Uint8Array(32);
+  if (!isBytes(key) || key.length !== 32)
+    throw invalid("secretKey", 'a Uint8Array of 32 secret bytes, such as Buffer.from(hex, "hex")');
+  if (settings.families !== undefined && typeof settings.families !== "function")
+    sizesOf(served, clientRoles, settings.families);
+  const time = inSeconds(settings.time ?? wallClock({ epochMs: 1000 }));
+  const unsealed = new UnsealedSteps(served);
+  for (const version of versionsOf(served)) {
+    const others = Object.keys(version.roles).filter((role) => !roles.includes(role));
+    if (others.length > 0) unsealed.warn(version, others, false);
+  }
+  const effects = new Map<AnyProtocol, boolean>();
+  return {
+    settings,
+    served,
+    roles,
+    time,
+    reporter: new Reporter(settings),
+    origins: new Origins(settings.origins),
+    unsealed,
+    limits: limitsOf(settings),
+    seconds: secondsOf(settings, time),
+    hasEffects: (version) =>
+      getOrMake(effects, version, () =>
+        mayHaveEffects({ ...served, scripts: version.scripts }, settings),
+      ),
+    askedOf: (version, role) => {
+      const own = bound.get(version)?.find((each) => each.role === role);
+      if (own !== undefined && typeof settings.actions !== "function") return promptedSteps(own);
+      const script = version.scripts[role];
+      return script === undefined ? [] : [...askedSteps(script).keys()];
+    },
+    nextOrder: orderClock(time),
+  };
+}
+
+/** With `invitedOnly`, the clients may connect to another process on the store. */
+function requireReception(settings: Settings, clientRoles: readonly string[]): void {
+  const { server, authenticate, invitedOnly, store } = settings;
+  for (const name of ["reauthenticate", "invitedOnly"] as const)
+    if (typeof (settings[name] ?? false) !== "boolean") throw invalid(name, "true or false");
+  const isNeeded = clientRoles.length > 0 && (invitedOnly !== true || store === undefined);
+  if (!isNeeded && (server === undefined || (!authenticate && clientRoles.length === 0))) return;
+  if ((server ?? authenticate) === undefined)
+    throw new ProtocolError({
+      code: "InvalidInput",
+      what: `nobody can play ${clientRoles.join(" and ")}`,
+      todo: "List every role in the option role, or pass server and authenticate for the clients",
+    });
+  if (typeof authenticate !== "function")
+    throw invalid(
+      "authenticate",
+      "a function that returns the user, or () => true to admit everyone",
+    );
+  requireHttpServer(server);
+}
+
+/** @throws ProtocolError `InvalidInput` if options that only a role uses show that it was forgotten */
+function isRoleless({ role, save, actions, inputs }: Partial<Settings>): boolean {
+  if ([role ?? []].flat().length > 0) return false;
+  const hasActions = typeof actions === "function" || Object.keys(actions ?? {}).length > 0;
+  // The types ask for the inputs of a choreography that has some.
+  const hasInputs = inputs !== undefined && role === undefined;
+  if (save === undefined && !hasInputs && !hasActions) return true;
+  throw new ProtocolError({
+    code: "InvalidInput",
+    what: "the server plays no role, so it has no use for actions, inputs or save",
+    todo: "Pass its role, or remove them. Without a role, onReceipt tells how a session ended",
+  });
+}
+
+function withoutRole(settings: Settings): Settings {
+  return { ...settings, role: [] };
+}
+
+function limitsOf({ limits: given, store }: Settings): ServiceContext["limits"] {
+  const {
+    handshakes = 256,
+    sessions = store === undefined ? 1000 : 100_000,
+    sessionsPerUser = store === undefined ? Infinity : 100,
+    sessionBytes = 4 * 1024 * 1024,
+    wakesPerSecond = 50,
+  } = given ?? {};
+  const limits = { handshakes, sessions, sessionsPerUser, sessionBytes, wakesPerSecond };
+  for (const [name, limit] of Object.entries(limits)) requirePositive(`limits.${name}`, limit);
+  return limits;
+}
+
+function secondsOf(settings: Settings, time: TimeSource): ServiceContext["seconds"] {
+  const { handshakeTimeout = 10, closeTimeout = 10, lease = 10 } = settings;
+  const { retention = "30d", roomTimeout = "1h" } = settings;
+  const isImmediate = closeTimeout === 0 || closeTimeout === "0s";
+  return {
+    close: isImmediate ? 0 : epochsOf("closeTimeout", closeTimeout, time),
+    handshake: epochsOf("handshakeTimeout", handshakeTimeout, time),
+    lease: epochsOf("lease", lease, time, { min: MIN_LEASE_SECONDS }),
+    retention: epochsOf("retention", retention, time),
+    room: epochsOf("roomTimeout", roomTimeout, time),
+  };
+}
+
+function invalid(option: string, expected: string): ProtocolError {
+  return new ProtocolError({
+    code: "InvalidInput",
+    what: `the option ${option} is missing or invalid`,
+    todo: `Pass ${expected}`,
+  });
+}

@@ -1,0 +1,40 @@
+/** What the sessions of one service share. */
+import type { AnyProtocol } from "../../../runtime/session/parties/requirements.ts";
+import type { TimeSource } from "../../../runtime/time/time-source.ts";
+import type { Origins } from "./origins.ts";
+import type { Reporter } from "./reporter.ts";
+import type { ServeLimits, Settings } from "./serve-options.ts";
+import type { ServerKey } from "../store/server-keys.ts";
+import type { UnsealedSteps } from "./unsealed-steps.ts";
+
+export interface ServiceContext {
+  readonly settings: Settings;
+  /** With all versions. */
+  readonly served: AnyProtocol;
+  readonly roles: readonly string[];
+  readonly time: TimeSource;
+  readonly reporter: Reporter;
+  readonly origins: Origins;
+  readonly unsealed: UnsealedSteps;
+  readonly limits: Required<ServeLimits>;
+  readonly seconds: Readonly<
+    Record<"handshake" | "close" | "lease" | "retention" | "room", number>
+  >;
+  /** Whether a session of this version may have a side effect on the server. */
+  readonly hasEffects: (version: AnyProtocol) => boolean;
+  /** The steps that the role may leave to `ask`. */
+  readonly askedOf: (version: AnyProtocol, role: string) => readonly string[];
+  /** As `orderClock`. */
+  readonly nextOrder: () => number;
+}
+
+export interface SessionContext extends ServiceContext {
+  /** The session's version, unless this process lacks it. */
+  readonly protocol: AnyProtocol | undefined;
+  readonly key: ServerKey;
+  /** As `SessionTables.opening`. Absent without a store. */
+  readonly opening: string | undefined;
+  readonly isShared: boolean;
+  /** By the client's id, what `authenticate` returned. */
+  readonly users: Map<string, unknown>;
+}

@@ -1,0 +1,77 @@
+/** Calls the application's callbacks for a server. None of them can crash it. */
+import { inspect } from "node:util";
+import { isError } from "../../../dsl/built-ins.ts";
+import { aMoment } from "../../../runtime/task.ts";
+import { Notifier } from "../../../runtime/time/notifier.ts";
+import { waitUntil } from "../../../runtime/time/wait-until.ts";
+import { forLoggers } from "../../../runtime/value/loggable.ts";
+import type { ServedSession, Settings } from "./serve-options.ts";
+
+type Client = ServedSession<unknown, unknown>;
+
+export class Reporter {
+  readonly #onError: Settings["onError"];
+  /** The callbacks that have not returned. */
+  #running = 0;
+  readonly returns = new Notifier();
+  readonly #follow: (returned: unknown) => unknown;
+
+  /** @param follow wraps what each callback returns */
+  constructor({ onError }: Settings, follow = (returned: unknown): unknown => returned) {
+    this.#onError = onError;
+    this.#follow = follow;
+  }
+
+  get isBusy(): boolean {
+    return this.#running > 0;
+  }
+
+  /** @param isRoutine a client's doing, which is worth no warning */
+  error(failure: unknown, client?: Client, isRoutine = false): void {
+    const onError = this.#onError;
+    if (onError === undefined) return void (isRoutine || warn(failure));
+    const report = (): unknown => {
+      try {
+        return onError(failure, client && forLoggers(client));
+      } catch (error) {
+        // A general reporter may have a second parameter of its own, with a default, which the client does not fit.
+        if (
+          client === undefined ||
+          onError.length > 1 ||
+          !isError(error) ||
+          error.name !== "TypeError"
+        )
+          throw error;
+        return onError(failure);
+      }
+    };
+    this.track(report).catch((error: unknown) => {
+      if (!isRoutine && error !== failure) warn(failure);
+      warn(error);
+    });
+  }
+
+  /** Never rejects: the callback's error is reported. */
+  call(callback: () => unknown, client: Client | undefined): Promise<void> {
+    return this.track(callback).catch((error: unknown) => this.error(error, client));
+  }
+
+  async idle(): Promise<void> {
+    // A callback that fails is followed by a call of onError.
+    while (this.isBusy) await waitUntil(() => !this.isBusy, this.returns).then(aMoment);
+  }
+
+  /** Rejects with the callback's error. */
+  async track(callback: () => unknown): Promise<void> {
+    const running = new Promise((resolve) => resolve(this.#follow(callback())));
+    this.#running += 1;
+    await running.finally(() => {
+      this.#running -= 1;
+      this.returns.notify();
+    });
+  }
+}
+
+function warn(error: unknown): void {
+  process.emitWarning(isError(error) ? error : inspect(error));
+}

@@ -1,0 +1,26 @@
+/** What the server knows of its own roles before a session begins. */
+import type { Script } from "../../../dsl/projection/script.ts";
+import { hasOnceStep } from "../../../runtime/monitor/local-types.ts";
+import { takesActions } from "../../../runtime/session/actions/empty-message.ts";
+import { bindRoles, ownActions } from "../../../runtime/session/host/passed-actions.ts";
+import type { Versioned } from "../../../runtime/session/host/passed-actions.ts";
+import type { Settings } from "./serve-options.ts";
+
+/**
+ * The scripts of the server's roles, with their actions unless those are made for each session.
+ *
+ * @throws ProtocolError `InvalidInput` for actions that do not fit
+ */
+export function servedScripts(protocol: Versioned, { role, actions }: Settings): readonly Script[] {
+  const roles = [role].flat();
+  return typeof actions === "function"
+    ? roles.flatMap((each) => protocol.scripts[each] ?? [])
+    : bindRoles(protocol.scripts, roles, ownActions(protocol, actions));
+}
+
+/** Whether a session may have a side effect. Actions that are not made yet may come with an `undo`, and so be `once`. */
+export function mayHaveEffects(protocol: Versioned, settings: Settings): boolean {
+  const scripts = servedScripts(protocol, settings);
+  const isOpen = typeof settings.actions === "function" && takesActions(scripts);
+  return settings.save !== undefined || hasOnceStep(scripts) || isOpen;
+}

@@ -1,0 +1,188 @@
+/** The types of a service whose sessions the application starts, answers and lists. */
+import type { ProtocolError } from "../../../dsl/errors.ts";
+import type { Prompt, PromptsIn } from "../../../dsl/prompt.ts";
+
+/** A prompt of a role on the server, as plain data. */
+export interface ServedPrompt<
+  Step extends string = string,
+  Context = unknown,
+  Role extends string = string,
+  User = unknown,
+> {
+  /** The session's id, for `service.answer`. */
+  readonly id: string;
+  /** Names this prompt. A form that passes it to `service.answer` can answer no other. */
+  readonly promptId: string;
+  readonly role: Role;
+  /** The step's label. Inside a call it follows the call's label, as in `"Pay.Bill"`. */
+  readonly step: Step;
+  /**
+   * The params, and the values that the role knows at this step, by label. Values that are not plain data are left
+   * out, and `onError` is told.
+   */
+  readonly context: Context;
+  /** When the first peer may stop waiting, in milliseconds like `Date.now()`. */
+  readonly deadline: number | undefined;
+  /** The role's user, if `service.start` has named one. */
+  readonly user?: User;
+}
+
+/** A {@link ServedPrompt} for each action in the option `actions`: a union that narrows on `step`. */
+export type ServedPromptsIn<Actions, User> = Served<PromptsIn<Actions>, User>;
+
+/** `Only` are the roles whose prompts are wanted. */
+type Served<Asked, User, Only = string> =
+  Asked extends Prompt<infer Step, infer Context, infer _Answer, infer Role>
+    ? [string extends Role ? Role : Role & Only] extends [never]
+      ? never
+      : ServedPrompt<Step, unknown extends Context ? unknown : Omit<Context, Unstored>, Role, User>
+    : never;
+
+type Unstored = "device" | "entropy" | "signal" | "account" | "epoch" | "cast";
+
+type StepsOf<Asked> = Asked extends { readonly step: infer Step } ? Step : never;
+
+type StepsWithoutValue<Asked> =
+  Asked extends Prompt<infer Step, unknown, infer Value>
+    ? undefined extends Value
+      ? Step
+      : never
+    : never;
+
+/** A literal step must be one of the service's. The compiler's message then lists those. */
+type KnownStep<Asked, Step> = string extends Step
+  ? Step
+  : Step extends StepsOf<Asked>
+    ? Step
+    : StepsOf<Asked>;
+
+/** The compiler checks a value only if it knows both its type and its step. The schema checks all. */
+type CheckedValue<Asked, Step, Value> = unknown extends Value
+  ? Value
+  : string extends Step | StepsOf<Asked>
+    ? Value
+    : AnswerAt<Asked, Step>;
+
+/** With a union of steps, it must fit each. */
+type AnswerAt<Asked, Step> =
+  TakerAt<Asked, Step> extends (value: infer Value) => void ? Value : never;
+
+type TakerAt<Asked, Step> =
+  Asked extends Prompt<Step & string, unknown, infer Value> ? (value: Value) => void : never;
+
+/** By role, a user, or a list of users for a family. */
+type UsersByRole<Who, User> = {
+  readonly [Role in keyof Who]?: Who[Role] extends string ? User : Members<Who[Role], User>;
+};
+
+type Members<Players, User> = string extends Players ? User | readonly User[] : readonly User[];
+
+/** The argument of `service.start`. */
+type StartOptions<Params, Who, User> = {
+  /** Your own name for the session, of at most 256 characters. It is the same session until `retention` after its end. */
+  readonly id: string;
+  /** Who may answer for each role, or connect to play it. Each is a string or has an `id`, and is stored. */
+  readonly users?: UsersByRole<Who, User>;
+} & (object extends Params ? { readonly params?: Params } : { readonly params: Params });
+
+interface AnswerOptions {
+  /** Who answers. Leave the field out for a role that has no user. */
+  readonly user?: unknown;
+  /**
+   * Names this answer, as a webhook's event id does. A repeat does nothing, and an early answer is kept for the step's
+   * next prompt. An early answer causes no `onPrompt`. If no prompt takes it, it is an orphan with this
+   * `idempotencyKey`, or goes to `onError` if the session never began.
+   */
+  readonly key?: string | number | undefined;
+  /** In a loop, the only iteration that this answer is for: the `turn` of the action that has asked for it. */
+  readonly turn?: number | undefined;
+  /**
+   * The prompt that is meant. A step that has been asked before needs this, `turn` or `key`. If several prompts of one
+   * step are open, only this will do.
+   */
+  readonly promptId?: string | undefined;
+}
+
+interface Filter {
+  /** Only of this session. */
+  readonly id?: string;
+  /** Only of this user. */
+  readonly user?: unknown;
+  /** The size of a page. By default, there is one page. */
+  readonly limit?: number | undefined;
+}
+
+interface PromptFilter<Role = string> extends Filter {
+  readonly role?: Role | undefined;
+  /** The last `promptId` of the previous page. */
+  readonly after?: string | undefined;
+}
+
+export interface SessionFilter extends Filter {
+  /**
+   * Lists the sessions that have ended, the newest first, in place of the open ones. One that a client began, and in
+   * which the server had no prompt, is listed only with a store, and without its result if a step is sealed.
+   */
+  readonly ended?: boolean | undefined;
+  /** The last `id` of the previous page. */
+  readonly after?: string | undefined;
+}
+
+/** What `service.list` adds to each session if it gets a filter. */
+export interface SessionDetails<Params, Who, Result, User> {
+  /** Also `undefined` until a session that a client begins has its params. */
+  readonly params: Params;
+  /** Those of `service.start`. */
+  readonly users: UsersByRole<Who, User>;
+  readonly endedAt?: Date;
+  readonly result?: Result;
+  readonly error?: ProtocolError;
+}
+
+/** The methods by which an application drives the roles on its server. `Asked` is the union of their prompts. */
+export interface Workflows<Given, Who, Result, Asked, User> {
+  /**
+   * Begins a session, and resolves once it is stored. A repeat does nothing.
+   *
+   * @throws ProtocolError `InvalidInput` if the id has a session with other params or users
+   */
+  start(options: StartOptions<Given, Who, User>): Promise<void>;
+  /**
+   * The open prompts, the oldest first. After `start` or `answer` it has the next ones, unless an asynchronous action
+   * comes first, another process runs the session, or a client has just disconnected. A `user` or `id` of `undefined`
+   * is refused, so a request without a login sees nothing.
+   */
+  prompts<Role extends keyof Who & string = keyof Who & string>(
+    filter?: PromptFilter<Role>,
+  ): Promise<readonly Served<Asked, User, Role>[]>;
+  /** Answers a prompt that takes no value, such as that of an empty message. */
+  answer(id: string, step: StepsWithoutValue<Asked>): Promise<void>;
+  /**
+   * Answers a prompt, and resolves once the answer is stored. `step` can be any `string`, and `value` can be `unknown`.
+   *
+   * @throws ProtocolError `NotAdmitted` for another user than the role's; `InvalidInput` with `issues` for an invalid
+   *   value; `InvalidState` if the step is not open
+   */
+  answer<Step extends string, Value>(
+    id: string,
+    step: KnownStep<Asked, Step>,
+    value: CheckedValue<Asked, Step, Value>,
+    options?: AnswerOptions,
+  ): Promise<void>;
+  /**
+   * Cancels a user's part in the server's families, and resolves once that is stored. It is that member's veto of a `wait`
+   * with `vetoedBy`, if the waiting role hears of it in time. All parties can read `reason`. A repeat does nothing.
+   *
+   * @throws ProtocolError `NotAdmitted` if the user is no member on the server; `InvalidState` if its part has ended, or
+   *   the server plays no single role
+   */
+  leave(
+    id: string,
+    options: { readonly user: unknown; readonly reason?: string | undefined },
+  ): Promise<void>;
+  /**
+   * The session's result, now or when it ends. Rejects with its error. `signal` ends only this wait. It is
+   * `InvalidState` if the result is not plain data, or the server has no role.
+   */
+  result(id: string, options?: { readonly signal?: AbortSignal | undefined }): Promise<Result>;
+}

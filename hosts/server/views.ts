@@ -1,0 +1,197 @@
+/** A session as the application sees it. */
+import { present } from "../../dsl/present.ts";
+import type { Participants } from "../../dsl/role.ts";
+import { fromHex } from "../../runtime/crypto/hash.ts";
+import type { SignedEvent } from "../../runtime/event/envelope.ts";
+import { openedStep, readRecord } from "../../runtime/event/record.ts";
+import { readOrigin } from "../../runtime/event/session.ts";
+import type { Ledger } from "../../runtime/ledger/ledger.ts";
+import { joinedParams, parsedParams, withParsedParams } from "../../runtime/origin/params.ts";
+import { versionFor } from "../../runtime/session/open/versions.ts";
+import { loggable } from "../../runtime/value/loggable.ts";
+import { restore } from "../../runtime/value/snapshot.ts";
+import { fromWire } from "../../runtime/value/wire.ts";
+import { vacancies } from "./state/gathering.ts";
+import { decodeParams, headOf } from "../wire/opening.ts";
+import type { OpenSession, ServedSession } from "./options/serve-options.ts";
+import type { ServiceContext, SessionContext } from "./options/context.ts";
+import {
+  assigneeAt,
+  hasFinished,
+  isGathering,
+  isOpen,
+  isWorkflow,
+  NEVER,
+  ownParties,
+} from "./state/head.ts";
+import type { Head, Seat, Stall, StoredPrompt, Wait } from "./state/head.ts";
+import { openPrompts } from "./state/inbox.ts";
+import { outcomeOf } from "./state/outcome.ts";
+import type { ServedPrompt, SessionDetails } from "./options/workflow-types.ts";
+
+export type Client = ServedSession<unknown, unknown>;
+
+type Users = ReadonlyMap<string, unknown>;
+
+/** The argument of the application's callbacks. Nothing, unless the ledger has the session's opening. */
+export function clientOf(
+  { served, protocol, users: known }: SessionContext,
+  { session: id = "", seats, room, wasJoined, start }: Head,
+  ledger: Ledger,
+): Client | undefined {
+  const [record] = ledger.events({ session: id, step: openedStep }).map(readRecord);
+  if (record?.kind !== "opened") return undefined;
+  const { origin } = record;
+  const [script] = Object.values(protocol?.scripts ?? {});
+  const {
+    params: own,
+    participants,
+    digest,
+  } = withParsedParams(
+    { ...record.session, origin },
+    script,
+    wasJoined === true || (room ?? start) !== undefined ? joinedParams : undefined,
+  );
+  const versions = protocol === undefined || digest === served.digest ? undefined : served.versions;
+  const params = versions === undefined ? own : versions.paramsFor(own, readOrigin(origin)?.params);
+  const named = (start?.users ?? []).flatMap(({ role, isMember, party, user }) => {
+    const name = isMember ? party : role;
+    return name === undefined ? [] : [[name, restore(user)] as const];
+  });
+  const users = [...named, ...seats.map((seat) => [seat.id, userOf(seat, known)] as const)];
+  const all = (room ?? start) && Object.fromEntries(users);
+  const inRoom = present({ id: start?.id, room: room?.name, users: all });
+  return loggable({ user: users[0]?.[1], params, session: id, participants, ...inRoom });
+}
+
+/** @param waits those of the server's role */
+export function listed(id: string, head: Head, waits: readonly Wait[], known: Users): OpenSession {
+  const { room, session, seats, since, stall, running = [] } = head;
+  const rolesOf = (party: string): readonly string[] =>
+    [...ownParties(head), ...seats].find((each) => each.id === party)?.roles ?? [];
+  const shown = ({ step, from, deadline }: Wait): OpenSession["waiting"][number] => ({
+    step,
+    roles: [...new Set(from.flatMap(rolesOf))],
+    from,
+    deadline: dateOf(deadline),
+  });
+  return {
+    id: head.start?.id ?? id,
+    ...present({ session, room: room?.name, stalled: stall && shownStall(stall) }),
+    ...(running.length > 0 && {
+      running: running.map(({ step, attempt, retryAt }) => ({
+        step,
+        attempt,
+        ...shownRetry(retryAt),
+      })),
+    }),
+    since: dateOf(since),
+    clients: seats.map((seat) => ({ id: seat.id, roles: seat.roles, user: userOf(seat, known) })),
+    waiting:
+      room !== undefined && isGathering(head)
+        ? [{ roles: vacancies(head), from: [], deadline: dateOf(room.deadline) }]
+        : [
+            ...openPrompts(head).map(({ step, role, party, deadline = NEVER }) => ({
+              step,
+              roles: [role],
+              from: [party],
+              deadline: dateOf(deadline),
+            })),
+            ...(!isOpen(head)
+              ? []
+              : head.isDone
+                ? clientWaits(seats)
+                : outerWaits(head, waits)
+            ).map(shown),
+          ],
+  };
+}
+
+/** In a workflow, the prompts stand for the waits of the server's parties for each other. If nothing else is left, the first to time out is shown. */
+function outerWaits(head: Head, waits: readonly Wait[]): readonly Wait[] {
+  if (!isWorkflow(head)) return waits;
+  const own = new Set(ownParties(head).map(({ id }) => id));
+  const asked = new Set(openPrompts(head).map(({ step }) => step.split(".").at(-1)));
+  const outer = waits.filter(({ step, from }) =>
+    from.length === 0 ? !asked.has(step) : from.some((party) => !own.has(party)),
+  );
+  if (outer.length + asked.size + (head.running?.length ?? 0) === 0 && head.wake !== 0)
+    return waits.toSorted((one, other) => one.deadline - other.deadline).slice(0, 1);
+  return [...new Map(outer.map((wait) => [wait.step, wait])).values()];
+}
+
+export function shownPrompt(
+  { served }: ServiceContext,
+  id: string,
+  head: Head,
+  prompt: StoredPrompt,
+): ServedPrompt {
+  const { role, step, deadline } = prompt;
+  const valueAt = (at: number): unknown => restore(head.inbox?.values[at] ?? "null");
+  const assignee = assigneeAt(head, prompt);
+  const context = Object.fromEntries(prompt.context.map(([name, at]) => [name, valueAt(at)]));
+  const { params } = context;
+  // The prompt may be older than the current version's defaults. A callee has params of its own.
+  const versions =
+    head.digest !== served.digest && !step.includes(".") ? served.versions : undefined;
+  return {
+    id: head.start?.id ?? id,
+    promptId: prompt.id,
+    role,
+    step,
+    context: versions ? { ...context, params: versions.paramsFor(params, params) } : context,
+    deadline: deadline === undefined ? undefined : Math.round(deadline * 1000),
+    ...(assignee && { user: restore(assignee.user) }),
+  };
+}
+
+/** @param events are needed for the params of a client without a room */
+export async function detailsOf(
+  { served }: ServiceContext,
+  head: Head,
+  events: () => Promise<readonly SignedEvent[]>,
+): Promise<SessionDetails<unknown, Participants, unknown, unknown>> {
+  const { start, room, digest, overAt } = head;
+  const hex = (start ?? room)?.params;
+  const sent = hex === undefined ? paramsIn(await events()) : fromWire(decodeParams(fromHex(hex)));
+  const version = sent === undefined ? undefined : versionFor(served, digest);
+  const own = version === undefined ? sent : parsedParams(headOf(version), sent, joinedParams);
+  const versions = version === undefined || version === served ? undefined : served.versions;
+  const named = start?.users ?? [];
+  const users = [...new Map(named.map((each) => [each.role, each]))].map(([role, { isMember }]) => {
+    const all = named.filter((each) => each.role === role).map(({ user }) => restore(user));
+    return [role, isMember ? all : all[0]] as const;
+  });
+  return {
+    params: versions === undefined ? own : versions.paramsFor(own, sent),
+    users: Object.fromEntries(users),
+    ...(overAt !== undefined && { endedAt: dateOf(overAt), ...outcomeOf(head, served.name) }),
+  };
+}
+
+function paramsIn([first]: readonly SignedEvent[]): unknown {
+  const record = first && readRecord(first);
+  return record?.kind === "opened" ? record.session.params : undefined;
+}
+
+function shownStall({ cause, attempts, retryAt }: Stall): OpenSession["stalled"] {
+  return { cause, attempts, ...shownRetry(retryAt) };
+}
+
+function shownRetry(retryAt: number | undefined): { readonly retryAt?: Date } {
+  return retryAt === undefined ? {} : { retryAt: dateOf(retryAt) };
+}
+
+/** Clients that wait for the same step count once. */
+function clientWaits(seats: readonly Seat[]): readonly Wait[] {
+  const waits = seats.flatMap((seat) => (hasFinished(seat) ? [] : (seat.wait ?? [])));
+  return [...new Map(waits.map((wait) => [wait.step, wait])).values()];
+}
+
+function userOf({ id, user }: Seat, known: Users): unknown {
+  return known.has(id) || user === undefined ? known.get(id) : restore(user);
+}
+
+function dateOf(seconds: number): Date {
+  return new Date(Math.min(seconds, NEVER) * 1000);
+}
