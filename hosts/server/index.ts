@@ -17,7 +17,7 @@ import { reasonText, unconfirmed } from "./api/arguments.ts";
 import type { WritingMethod } from "./api/arguments.ts";
 import { Handshakes } from "./admission/handshakes.ts";
 import { leaveSession } from "./api/leave.ts";
-import { listPrompts, listSessions } from "./api/list.ts";
+import { listActive, listPrompts, listSessions } from "./api/list.ts";
 import { resultOf } from "./api/result.ts";
 import { startSession } from "./api/start.ts";
 import type { ServedPrompt } from "./options/workflow-types.ts";
@@ -43,7 +43,7 @@ import type { ServiceContext } from "./options/context.ts";
 import type { ServerSession } from "./session/server-session.ts";
 import { ServedSessions } from "./registry/served-sessions.ts";
 import { serverKey } from "./store/server-keys.ts";
-import { ServerStore } from "./store/server-store.ts";
+import { DatabaseLocation } from "./store/database-location.ts";
 import { route } from "./http/upgrades.ts";
 import { subprotocolOf } from "../wire/web-frames.ts";
 
@@ -121,7 +121,6 @@ export function serve(protocol: AnyProtocol, settings: Settings): SessionService
 class ProtocolService implements WorkflowService {
   readonly ready: Promise<void>;
   readonly #context: ServiceContext;
-  readonly #store: ServerStore | undefined;
   readonly #sessions: ServedSessions;
   readonly #reception: Reception;
   readonly #handshakes: Handshakes;
@@ -132,8 +131,10 @@ class ProtocolService implements WorkflowService {
     const { served, settings, time, limits, seconds, reporter } = (this.#context = context);
     const { server, path, store, secretKey } = settings;
     const key = secretKey ? serverKey(secretKey) : undefined;
-    if (store !== undefined)
-      this.#store = new ServerStore(store, JSON.stringify([served.name, path ?? ""]), key);
+    const location =
+      store === undefined
+        ? undefined
+        : new DatabaseLocation(store, JSON.stringify([served.name, path ?? ""]), key);
     this.#handshakes = new Handshakes({
       limit: limits.handshakes,
       seconds: seconds.handshake,
@@ -149,14 +150,14 @@ class ProtocolService implements WorkflowService {
         isExclusive: settings.exclusive === true,
         isClosing: () => this.#closing !== undefined,
       });
-    this.#sessions = new ServedSessions(context, this.#store ?? key ?? serverKey(random(32)));
+    this.#sessions = new ServedSessions(context, location ?? key ?? serverKey(random(32)));
     this.#reception = new Reception(context, this.#sessions);
-    this.ready = Promise.resolve(this.#sessions.tables()).then(() => undefined);
+    this.ready = this.#sessions.store.open().then(() => undefined);
     this.ready.catch((error: unknown) => this.#closing ?? this.#sessions.reportSeldom(error));
   }
 
   get publicKey(): string {
-    const { key } = this.#sessions;
+    const [key] = this.#sessions.store.keys;
     if (key !== undefined) return key.publicKey;
     throw new ProtocolError({
       code: "InvalidState",
@@ -166,7 +167,7 @@ class ProtocolService implements WorkflowService {
   }
 
   get sessions(): number {
-    return this.#sessions.count;
+    return this.#sessions.store.count;
   }
 
   start(options: unknown): Promise<void> {
@@ -192,7 +193,7 @@ class ProtocolService implements WorkflowService {
   list(filter: unknown): Promise<readonly ListedSession[]>;
   list(): Promise<readonly OpenSession[]>;
   list(filter?: unknown): Promise<readonly OpenSession[]> {
-    if (filter === undefined) return this.#sessions.reader.list();
+    if (filter === undefined) return listActive(this.#sessions);
     return listSessions(this.#context, this.#sessions, filter);
   }
 
@@ -249,22 +250,22 @@ class ProtocolService implements WorkflowService {
 
   /** The route stays while sessions drain, so that their clients can reconnect. */
   async #close(): Promise<void> {
-    const { resident } = this.#sessions;
+    const { resident, store } = this.#sessions;
     const { time, seconds } = this.#context;
     this.#reception.close();
     this.#sessions.stop();
-    this.#handshakes.refuseWaiting(this.#store === undefined ? CLOSING : HANDING_OVER);
+    this.#handshakes.refuseWaiting(store.isDurable ? HANDING_OVER : CLOSING);
     for (const session of resident.values()) session.close();
     await this.#settle(secondAfter(time, seconds.close));
     this.#detach?.();
     for (const session of resident.values()) session.abandon();
     const reportBy = secondAfter(time, REPORT_SECONDS);
     const disconnected = this.#handshakes.close(REPORT_SECONDS);
-    if (this.#store === undefined) return disconnected.then(() => this.#settle(reportBy));
+    if (!store.isDurable) return disconnected.then(() => this.#settle(reportBy));
     await this.#settle(reportBy);
     for (const session of resident.values()) session.drop();
     await disconnected;
-    await this.#store.close();
+    await store.close();
   }
 
   /** Waits until no session, action or callback runs, except those that await `close`. */

@@ -14,7 +14,8 @@ import { fromWire } from "../../runtime/value/wire.ts";
 import { vacancies } from "./state/gathering.ts";
 import { decodeParams, headOf } from "../wire/opening.ts";
 import type { OpenSession, ServedSession } from "./options/serve-options.ts";
-import type { ServiceContext, SessionContext } from "./options/context.ts";
+import type { ServiceContext } from "./options/context.ts";
+import type { SessionContext } from "./replica/session-context.ts";
 import {
   assigneeAt,
   hasFinished,

@@ -14,10 +14,18 @@ export class LinkBacklog {
   readonly #isOpen: () => boolean;
   #cancelTimer: (() => void) | undefined;
   #expectations = 0;
+  /** The expectation of a drain that began with nothing unread, until it ends. */
+  #polled: number | undefined;
 
   /** @param isOpen false from the moment that the peer's close frame is read */
   constructor(time: TimeSource, isOpen: () => boolean) {
     [this.#time, this.#isOpen] = [time, isOpen];
+  }
+
+  /** `polling` ends without a message or a timer, and with a notification. */
+  get status(): "read" | "polling" | "unread" {
+    if (!this.isUnread()) return "read";
+    return this.#polled === undefined ? "unread" : "polling";
   }
 
   isUnread(): boolean {
@@ -32,9 +40,17 @@ export class LinkBacklog {
 
   /** The peer has announced nothing more. Its next message may still be in the socket's buffer, so that is polled first. */
   drain(): void {
+    const isFirst = !this.isUnread();
     this.expect();
     const last = this.#expectations;
-    soon(() => soon(() => last === this.#expectations && this.#isOpen() && this.clear()));
+    if (isFirst) this.#polled = last;
+    const end = (): void => {
+      if (this.#polled === last) this.#polled = undefined;
+      if (last === this.#expectations && this.#isOpen()) this.clear();
+      else if (isFirst) this.#changes.notify();
+    };
+    // The event loop polls its sockets between these two tasks.
+    soon(() => soon(end));
   }
 
   clear(): void {

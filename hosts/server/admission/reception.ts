@@ -92,7 +92,7 @@ export class Reception {
       const claim = this.#forgotten(token, frame);
       return (
         (claim && (await check(claim))) ??
-        this.#sessions.endingOf(token) ??
+        this.#sessions.store.endingOf(token) ??
         refusals.UNKNOWN_SESSION
       );
     }
@@ -147,9 +147,9 @@ export class Reception {
     const id = await this.#sessions.find("token", token);
     if (id === undefined) return undefined;
     const outcome = await this.#sessions.use<Outcome | Claim | "ended">(id, async (session) => {
-      const { protocol, opening, served, time } = session.context;
+      const { protocol, store, served, time } = session.context;
       const { ending, seats, room } = session.head;
-      if (opening === undefined && ending !== undefined) return "ended";
+      if (!store.isDurable && ending !== undefined) return "ended";
       const seat = seatOf(seats, token);
       if (seat === undefined) return "ended";
       const tag = ownerTag(token, seat.owner);
@@ -218,7 +218,7 @@ export class Reception {
   /** A page that is reloaded after the end of a started session must not begin it again, with params of its own. */
   async #isReserved({ room }: Admitted): Promise<boolean> {
     if (this.#context.settings.invitedOnly === true) return true;
-    return room !== undefined && (await this.#sessions.reader.read(startedId(room))) !== undefined;
+    return room !== undefined && (await this.#sessions.store.head(startedId(room))) !== undefined;
   }
 
   #attach(session: ServerSession, socket: WebSocket, { seat, user }: Admitted): "seated" {

@@ -3,7 +3,8 @@ import { ProtocolError } from "../../../dsl/errors.ts";
 import type { ErrorPlace } from "../../../dsl/errors.ts";
 import { labelled, toHex } from "../../../runtime/crypto/hash.ts";
 import { systemEntropy as random } from "../../../runtime/crypto/system-entropy.ts";
-import { answerSnapshot } from "../../../runtime/session/actions/check-answer.ts";
+import { acceptAnswer } from "../../../runtime/session/actions/check-answer.ts";
+import type { CheckedAnswer } from "../../../runtime/session/actions/check-answer.ts";
 import { versionsOf } from "../../../runtime/session/open/versions.ts";
 import type { AnyProtocol } from "../../../runtime/session/parties/requirements.ts";
 import { drive } from "../../../runtime/task.ts";
@@ -23,14 +24,7 @@ import type { ServerSession } from "../session/server-session.ts";
 import type { ServedSessions } from "../registry/served-sessions.ts";
 import { assigneeAt, ownParties } from "../state/head.ts";
 import type { Slot, StoredPrompt } from "../state/head.ts";
-import {
-  EMPTY_INBOX,
-  MAX_EARLY_ANSWERS,
-  openPrompts,
-  takesAnswers,
-  targetOf,
-  withAnswer,
-} from "../state/inbox.ts";
+import { MAX_EARLY_ANSWERS, openPrompts, takesAnswers, targetOf } from "../state/inbox.ts";
 import type { Objection, Reply } from "../state/inbox.ts";
 import { ownershipOf } from "../state/owner.ts";
 
@@ -100,7 +94,7 @@ export async function answerPrompt(
 /** It returns before the write, so that the session can leave memory with that write. */
 async function offer(session: ServerSession, request: Request): Promise<Attempt | undefined> {
   const { protocol, served, time } = session.context;
-  const { ticket, key, turn } = request;
+  const { ticket } = request;
   const isTaken = (): boolean => session.head.inbox?.tickets.includes(ticket) === true;
   if (isTaken()) return { stored: Promise.resolve(true) };
   const where = { protocol: served.name, step: request.step };
@@ -109,31 +103,18 @@ async function offer(session: ServerSession, request: Request): Promise<Attempt 
       ? new ProtocolError(versionGone(served.name))
       : objection("ended", { protocol: served.name });
   const reply = { ...request, slots: slotsFor(session, protocol, request) };
-  let target = targetOf(session.head, reply, time.epoch());
-  if (target === "closed") {
-    // The prompt may be about to follow from the previous answer.
-    await session.rested();
-    if (!session.isResident) return undefined;
-    target = targetOf(session.head, reply, time.epoch());
-  }
+  const at = time.epoch();
+  // The prompt may be about to follow from the previous answer, or to close with a timer that has ended.
+  if (session.isOverdue || targetOf(session.head, reply, at) === "closed") await session.rested();
+  if (!session.isResident) return undefined;
+  const target = targetOf(session.head, reply, at);
   if (target === "repeat") return { stored: Promise.resolve(true) };
   if (typeof target === "string") throw objection(target, where);
-  const [at, value] = [time.epoch(), await checked(protocol, target, request.value)];
-  if (!session.isResident) return undefined;
-  let refused: Objection | undefined;
-  const stored = session.answer((head) => {
-    const found = targetOf(head, reply, at);
-    refused = typeof found === "string" && found !== "repeat" ? found : undefined;
-    if (typeof found === "string") return head;
-    const { party, role, step } = found;
-    const call = "call" in found ? found.call : undefined;
-    const answer = { party, role, step, turn, ticket, key, call, value, at };
-    return { ...head, inbox: withAnswer(head.inbox ?? EMPTY_INBOX, answer) };
-  });
-  const judged = stored.then((isStored) => {
-    if (isStored && refused !== undefined) throw objection(refused, where);
+  const accepted = await checked(protocol, target, request.value);
+  const judged = session.answer({ ...reply, ...accepted, at }).then((outcome) => {
+    if (outcome !== undefined && outcome !== "stored") throw objection(outcome, where);
     // The call that this one repeats may have been refused after all.
-    return isStored && isTaken();
+    return outcome === "stored" && isTaken();
   });
   // The caller attaches its handler a moment later.
   judged.catch(() => undefined);
@@ -186,12 +167,12 @@ function neverAsked(served: AnyProtocol, step: string, asked: readonly Slot[]): 
     : new ProtocolError({ code: "InvalidInput", ...fault });
 }
 
-/** An early answer must fit one of the schemas that its step may have. Returns its snapshot. */
+/** An early answer must fit one of the schemas that its step may have. */
 async function checked(
   { name, scripts }: AnyProtocol,
   target: Slot | StoredPrompt,
   value: unknown,
-): Promise<string> {
+): Promise<CheckedAnswer> {
   const { role, step } = target;
   const script = scripts[role];
   const all = (script && askedSteps(script).get(step)) ?? [];
@@ -199,7 +180,9 @@ async function checked(
   let failure: unknown;
   for (const expected of own === undefined ? all : [own])
     try {
-      return await drive(answerSnapshot(expected, value, { protocol: name, role, step }));
+      const accepted = await drive(acceptAnswer(expected, value, { protocol: name, role, step }));
+      // One schema's reading says nothing about the others, of which the prompt may have one.
+      return own === undefined && all.length > 1 ? { value: accepted.value } : accepted;
     } catch (error) {
       failure ??= error;
     }

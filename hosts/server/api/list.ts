@@ -1,4 +1,4 @@
-/** `service.prompts`, and `service.list` with a filter. Both read an index, and wake no session. */
+/** `service.prompts` and `service.list`. Neither wakes a session. */
 import { versionsOf } from "../../../runtime/session/open/versions.ts";
 import {
   fieldsOf,
@@ -9,7 +9,7 @@ import {
   requireText,
   unknownSession,
 } from "./arguments.ts";
-import type { ListedSession } from "../options/serve-options.ts";
+import type { ListedSession, OpenSession } from "../options/serve-options.ts";
 import type { ServiceContext } from "../options/context.ts";
 import { detailsOf, shownPrompt } from "../views.ts";
 import type { ServedSessions } from "../registry/served-sessions.ts";
@@ -60,6 +60,14 @@ export async function listPrompts(
   return row === undefined ? [] : promptsOf(row).slice(0, limit);
 }
 
+/** The open and the stalled sessions, oldest first. */
+export async function listActive(sessions: ServedSessions): Promise<readonly OpenSession[]> {
+  const rows = await sessions.store.active();
+  return [...new Map(rows.map((row) => [sessionPlace(row.id, row.head), row]))]
+    .toSorted(([one], [other]) => (one < other ? -1 : 1))
+    .map(([, row]) => sessions.listed(row));
+}
+
 export async function listSessions(
   context: ServiceContext,
   sessions: ServedSessions,
@@ -79,13 +87,17 @@ export async function listSessions(
     const last = after === undefined ? undefined : await find(sessions, after);
     if (after !== undefined && last === undefined) throw unknownSession(after);
     const range = { limit, after: last && sessionPlace(last.id, last.head), isReversed: ended };
-    await sessions.reader.indexEarlier();
+    await sessions.store.indexEarlier();
     rows = await collect(sessions, sessionList(ended === true, owner), range, matching);
   } else rows = after === undefined ? matching(await find(sessions, id)) : [];
   const list: ListedSession[] = [];
   for (const row of rows) {
-    const details = await detailsOf(context, row.head, () => sessions.reader.eventsOf(row.id));
-    list.push({ ...sessions.reader.listed(row), ...details });
+    const details = await detailsOf(
+      context,
+      row.head,
+      async () => (await sessions.store.load(row.id))?.revision.events ?? [],
+    );
+    list.push({ ...sessions.listed(row), ...details });
   }
   return list;
 }
@@ -104,7 +116,7 @@ function filterOf(fields: Readonly<Record<string, unknown>>): Filter {
 }
 
 function find(sessions: ServedSessions, id: string): Promise<HeadRow | undefined> {
-  return sessions.lookUp(id, (rowId) => sessions.reader.read(rowId));
+  return sessions.lookUp(id, (rowId) => sessions.store.head(rowId));
 }
 
 /** The head decides what is listed. The index only finds it. */
@@ -119,7 +131,7 @@ async function collect<Item>(
   let last = range.after ?? (isReversed ? "~" : "");
   for (let size = Math.min(limit, MAX_PAGE); ; size = Math.max(size, MIN_PAGE)) {
     const [above, below] = isReversed ? [list, list + last] : [list + last, `${list}~`];
-    const page = await sessions.reader.indexed({ above, below, isReversed, limit: size });
+    const page = await sessions.store.indexed({ above, below, isReversed, limit: size });
     for (const { key, row } of page) {
       const place = key.slice(list.length);
       if (row !== undefined && place !== last) items.push(...itemsOf(row, place));

@@ -6,7 +6,7 @@ import { waitUntil } from "../../../runtime/time/wait-until.ts";
 import { secondAfter } from "../../wire/seconds.ts";
 import { fieldsOf, invalidArgument, quoted, requireText, unknownSession } from "./arguments.ts";
 import type { ServiceContext } from "../options/context.ts";
-import { CLOSED } from "../registry/served-sessions.ts";
+import { CLOSED } from "../store/session-store.ts";
 import type { ServedSessions } from "../registry/served-sessions.ts";
 import type { Head } from "../state/head.ts";
 import { isDecided, outcomeOf } from "../state/outcome.ts";
@@ -53,7 +53,7 @@ async function lastHead(
   const stop = sessions.watchers.add(id, hear);
   try {
     for (; seen.last === undefined; seen.isStale = false) {
-      const row = await sessions.reader.read(id).catch((error: unknown) => {
+      const row = await sessions.store.head(id).catch((error: unknown) => {
         const isOutage = error instanceof ProtocolError && error.code === "Storage";
         if (seen.version === 0 || !isOutage) throw error;
         sessions.reportSeldom(error);

@@ -1,8 +1,8 @@
 /** `service.start`: makes a session under the application's id, unless there is one. */
 import { ProtocolError } from "../../../dsl/errors.ts";
-import { allNodes } from "../../../dsl/projection/script.ts";
 import type { Script } from "../../../dsl/projection/script.ts";
 import { fromHex, labelled, toHex } from "../../../runtime/crypto/hash.ts";
+import { scriptFacts } from "../../../runtime/interpreter/script-facts.ts";
 import { parsedParams } from "../../../runtime/origin/params.ts";
 import { issuesOf } from "../../../runtime/session/actions/check-answer.ts";
 import { fieldOf } from "../../../runtime/session/host/passed-actions.ts";
@@ -66,9 +66,9 @@ async function attempt(
   isRepeated: boolean,
 ): Promise<boolean> {
   const id = startedId(request.id);
-  const earlier = (await sessions.reader.read(id))?.head.start;
+  const earlier = (await sessions.store.head(id))?.head.start;
   if (earlier !== undefined) return requireSame(context, earlier, request).then(() => true);
-  if ((await sessions.lookUpMade(request.id, (rowId) => sessions.reader.read(rowId))) !== undefined)
+  if ((await sessions.lookUpMade(request.id, (rowId) => sessions.store.head(rowId))) !== undefined)
     throw invalidArgument("the server has given this id to another session", "Pass another id");
   const start = { ...request, params: await encoded(context, request.params) };
   const room = await roomOf(context, start);
@@ -87,8 +87,8 @@ async function attempt(
 /** A member vetoes by leaving. Without a single role on the server, its first member decides the outcome, and must stay. */
 function refuseVetoes({ served, roles }: ServiceContext): void {
   if (roles.some((role) => served.roles[role] === "one")) return;
-  const vetoers = ({ steps }: Script): readonly string[] =>
-    allNodes(steps).flatMap((node) => {
+  const vetoers = (script: Script): readonly string[] =>
+    scriptFacts(script).nodes.flatMap((node) => {
       if (node.instruction === "RunSubProtocol")
         return vetoers(node.script).flatMap((role) => node.roles[role] ?? []);
       return node.instruction === "WaitEpochs" ? (node.vetoedBy ?? []) : [];

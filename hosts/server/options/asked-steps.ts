@@ -1,8 +1,9 @@
 /** Finds what a prompt's step takes for an answer, so that any process can check one without running the role. */
 import { isPassed } from "../../../dsl/contract.ts";
-import { allNodes, isEventWrite } from "../../../dsl/projection/script.ts";
+import { isEventWrite } from "../../../dsl/projection/script.ts";
 import type { Script, ScriptNode } from "../../../dsl/projection/script.ts";
 import { getOrMake } from "../../../runtime/get-or-make.ts";
+import { scriptFacts } from "../../../runtime/interpreter/script-facts.ts";
 import { isAsk } from "../../../runtime/session/actions/asking.ts";
 import type { Expected } from "../../../runtime/session/actions/check-answer.ts";
 import { takesOptionalAction } from "../../../runtime/session/actions/empty-message.ts";
@@ -42,7 +43,7 @@ function stepsIn(
   prefix: string,
   isWanted: typeof mayAsk,
 ): readonly (readonly [string, Expected])[] {
-  return allNodes(script.steps).flatMap((node) => {
+  return scriptFacts(script).nodes.flatMap((node) => {
     const step = `${prefix}${node.label}`;
     if (node.instruction === "RunSubProtocol") return stepsIn(node.script, `${step}.`, isWanted);
     if (!isWanted(node, script)) return [];

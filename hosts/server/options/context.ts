@@ -4,7 +4,6 @@ import type { TimeSource } from "../../../runtime/time/time-source.ts";
 import type { Origins } from "./origins.ts";
 import type { Reporter } from "./reporter.ts";
 import type { ServeLimits, Settings } from "./serve-options.ts";
-import type { ServerKey } from "../store/server-keys.ts";
 import type { UnsealedSteps } from "./unsealed-steps.ts";
 
 export interface ServiceContext {
@@ -26,15 +25,4 @@ export interface ServiceContext {
   readonly askedOf: (version: AnyProtocol, role: string) => readonly string[];
   /** As `orderClock`. */
   readonly nextOrder: () => number;
-}
-
-export interface SessionContext extends ServiceContext {
-  /** The session's version, unless this process lacks it. */
-  readonly protocol: AnyProtocol | undefined;
-  readonly key: ServerKey;
-  /** As `SessionTables.opening`. Absent without a store. */
-  readonly opening: string | undefined;
-  readonly isShared: boolean;
-  /** By the client's id, what `authenticate` returned. */
-  readonly users: Map<string, unknown>;
 }

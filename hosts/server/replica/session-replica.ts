@@ -1,49 +1,45 @@
 /**
- * This process's copy of a session: its head, events and secrets. Without a store, a change counts at once. With one,
- * changes are written together, and only if nobody else has written since the last read. Otherwise they are applied again.
+ * This process's copy of a session: its head, events and secrets. Changes are committed together, and only if nobody else
+ * has written since the last read. Otherwise they are applied again, to the newer head.
  */
 import { CONTINUED } from "../../../runtime/event/continued.ts";
 import type { SignedEvent } from "../../../runtime/event/envelope.ts";
 import { passedSessions } from "../../../runtime/ledger/passed.ts";
+import { hasStream } from "../../../runtime/monitor/local-types.ts";
 import { Notifier } from "../../../runtime/time/notifier.ts";
-import type { TimeSource } from "../../../runtime/time/time-source.ts";
 import { waitUntil } from "../../../runtime/time/wait-until.ts";
-import { soon } from "../../../runtime/time/wall-clock.ts";
 import { countsOf } from "../../wire/ledger.ts";
-import { SessionSecrets } from "../store/session-secrets.ts";
-import type { Revision, SessionRow } from "../store/session-row.ts";
-import { isOpen } from "../state/head.ts";
 import type { Change, Head } from "../state/head.ts";
+import { dueTime } from "../state/lease.ts";
+import type { Report } from "../state/report.ts";
+import type { Revision } from "../store/session-row.ts";
+import { SessionSecrets } from "../store/session-secrets.ts";
+import type { RecordWriteOptions, SessionRecord } from "../store/session-store.ts";
+import type { SessionContext } from "./session-context.ts";
 
-export interface ReplicaOptions {
-  readonly stored: SessionRow | undefined;
-  readonly time: TimeSource;
-  readonly retention: number;
-  /** The last change before each write. */
-  readonly stamp: Change;
-  /** Whether old segments may be dropped. Otherwise a client could make some up, to get round its limit of bytes. */
-  readonly hasStreams: boolean;
-  /** Whether more changes are about to follow, which can share the next write. */
-  readonly expectsMore: () => boolean;
-  readonly dueOf: (head: Head) => number;
+interface ReplicaOptions extends Pick<RecordWriteOptions, "refusal"> {
+  readonly context: SessionContext;
+  readonly record: SessionRecord;
+  /** The draft or the status has changed. */
+  readonly onChange: () => void;
   /** Called after each write of this process, with the head before it if the session existed. */
   readonly onWritten: (head: Head, before: Head | undefined) => void;
-  /** Called after each read that found news, before the next write. */
+  /** Called after each read, before the next write. */
   readonly onRead: (head: Head) => void;
   /** The session was deleted or set back in the store, its room is another session's, or a speculation has failed. */
   readonly onGone: () => void;
-  /** The store failed. The log tries again. */
+  /** The store has failed. The replica tries again. */
   readonly onError: (error: unknown) => void;
 }
 
-/** A link's backlog takes two turns of the event loop to drain. After three, a quick answer shares its question's write. */
-const [TURNS, MAX_TURNS] = [3, 12];
 const RETRY_SECONDS = 1;
 
 export class SessionReplica {
   /** The stored events, in the order in which every process sends them. They are replaced whenever `head.dropped` changes. */
   readonly events: SignedEvent[] = [];
-  readonly secrets: SessionSecrets;
+  readonly secrets = new SessionSecrets(() => this.touch());
+  /** Whether old segments may be dropped. Otherwise a client could make some up, to get round its limit of bytes. */
+  readonly hasStreams: boolean;
   /** The stored head, or the first one until that is stored. */
   head: Head;
   /** The head with the changes that are not stored yet. */
@@ -63,19 +59,18 @@ export class SessionReplica {
   #isSpeculative = false;
   /** A write has been sent, and its outcome is not known. */
   #isWriting = false;
-  #isRunning = false;
-  #isClosed = false;
+  #io: "idle" | "busy" | "closed" = "idle";
 
   constructor(first: Head | Revision, options: ReplicaOptions) {
     this.#options = options;
-    this.secrets = new SessionSecrets(options.stored && (() => this.touch()));
+    this.hasStreams = Object.values(options.context.protocol?.scripts ?? {}).some(hasStream);
     this.head = this.draft = "head" in first ? first.head : first;
     if ("head" in first) this.#take(first);
   }
 
-  /** Nothing is left to write or to read. */
-  get isClean(): boolean {
-    return !this.#isRunning;
+  get status(): Report["replica"] {
+    if (this.#io === "busy") return "busy";
+    return this.#writes.done < this.#writes.wanted ? "dirty" : "clean";
   }
 
   /** Whether a change is stored together with all those before it. */
@@ -93,10 +88,6 @@ export class SessionReplica {
     this.#isSpeculative = true;
   }
 
-  get hasStreams(): boolean {
-    return this.#options.hasStreams;
-  }
-
   /** With the events that are not stored yet. */
   get allEvents(): readonly SignedEvent[] {
     return [...this.events, ...this.#unstored];
@@ -104,7 +95,7 @@ export class SessionReplica {
 
   update(change: Change): void {
     const draft = change(this.draft);
-    if (draft === this.draft || this.#isClosed) return;
+    if (draft === this.draft || this.#isClosed()) return;
     this.draft = draft;
     this.#changes.push(change);
     this.touch();
@@ -112,142 +103,142 @@ export class SessionReplica {
 
   append(events: readonly SignedEvent[]): void {
     const added = events.filter(({ hash }) => !this.#hashes.has(hash));
-    if (added.length === 0 || this.#isClosed) return;
+    if (added.length === 0 || this.#isClosed()) return;
     this.#unstored.push(...added);
     this.touch();
   }
 
   /** Asks for a write, even if nothing has changed. */
   touch(): void {
-    const { stored } = this.#options;
-    if (this.#isClosed) return;
+    if (this.#isClosed()) return;
     this.#writes.wanted += 1;
-    if (stored !== undefined) return void this.#run(stored);
-    this.#written({ ...this.#next(), secrets: [] }, this.#changes.length, this.#writes.wanted);
+    this.#options.onChange();
   }
 
-  /** Resolves when the changes so far are stored: with false, if the log closes first. */
+  /** Writes the draft, if it has changes and no read or write is under way. */
+  commit(): void {
+    if (this.status === "dirty") void this.#run(() => this.#write());
+  }
+
+  /** Resolves when the changes so far are stored: with false, if the replica closes first. */
   flushed(): Promise<boolean> {
     return this.#until(this.#writes);
   }
 
   /** Reads what others have written, or waits until a new session is stored. Resolves like `flushed`. */
   refresh(): Promise<boolean> {
-    const { stored } = this.#options;
     if (this.version === 0) return this.flushed();
-    if (stored !== undefined && !this.#isClosed) {
-      this.#reads.wanted += 1;
-      void this.#run(stored);
-    }
+    this.#reads.wanted += 1;
+    // Otherwise the coming write shows whether the copy is current, so that reads cannot starve writes.
+    if (this.status === "clean") void this.#run(() => this.#read());
     return this.#until(this.#reads);
   }
 
   /** Discards what is not stored. */
   close(): void {
-    this.#isClosed = true;
+    this.#io = "closed";
     this.#progress.notify();
   }
 
   async #until(counter: { readonly wanted: number; readonly done: number }): Promise<boolean> {
     const { wanted } = counter;
-    await waitUntil(() => counter.done >= wanted || this.#isClosed, this.#progress);
+    await waitUntil(() => counter.done >= wanted || this.#isClosed(), this.#progress);
     return counter.done >= wanted;
   }
 
-  async #run(stored: SessionRow): Promise<void> {
-    if (this.#isRunning) return;
-    this.#isRunning = true;
-    const [reads, writes] = [this.#reads, this.#writes];
-    while (!this.#isClosed && (reads.done < reads.wanted || writes.done < writes.wanted)) {
+  #isClosed(): boolean {
+    return this.#io === "closed";
+  }
+
+  async #run(first: () => Promise<void>): Promise<void> {
+    if (this.#isClosed()) return;
+    this.#io = "busy";
+    for (let call = first; !this.#isClosed(); call = () => this.#read())
       try {
-        await (reads.done < reads.wanted ? this.#read(stored) : this.#write(stored));
+        await call();
+        const isRead = this.#reads.done >= this.#reads.wanted;
+        if (isRead || this.#writes.done < this.#writes.wanted) break;
       } catch (error) {
-        // A write that failed may have taken effect.
-        reads.wanted += 1;
+        // A write that failed may have taken effect, which the next read shows.
         await this.#backOff(error);
       }
-    }
-    this.#isRunning = false;
+    if (!this.#isClosed()) this.#io = "idle";
+    this.#options.onChange();
   }
 
   async #backOff(error: unknown): Promise<void> {
-    const { time, onError } = this.#options;
-    if (!this.#isClosed) onError(error);
+    const { time } = this.#options.context;
+    if (!this.#isClosed()) this.#options.onError(error);
     const deadline = { time, epoch: time.epoch() + RETRY_SECONDS };
-    await waitUntil(() => this.#isClosed, { watch: this.#progress.watch, deadline });
+    await waitUntil(() => this.#isClosed(), { watch: this.#progress.watch, deadline });
   }
 
-  async #read(stored: SessionRow): Promise<void> {
+  async #read(): Promise<void> {
+    const { record, onGone, onRead } = this.#options;
     const { wanted } = this.#reads;
-    const row = await stored.tables.read(stored.id, this.version);
-    if (this.#isClosed) return;
-    if ((row?.version ?? 0) < this.version) return this.#options.onGone();
-    if (row !== undefined && row.version > this.version) {
-      if (this.#isSpeculative) return this.#options.onGone();
-      const revision = stored.revisionOf(row);
+    const news = await record.read(this.version);
+    if (this.#isClosed()) return;
+    if (news === "lost") return onGone();
+    if (news !== "current") {
       // Only this copy can have made a session of its id with this first seat.
-      if (this.version === 0 && revision.head.seats[0]?.id !== this.head.seats[0]?.id)
-        return this.#options.onGone();
-      this.#take(revision);
+      const isForeign = this.version === 0 && news.head.seats[0]?.id !== this.head.seats[0]?.id;
+      if (this.#isSpeculative || isForeign) return onGone();
+      this.#take(news);
     }
-    this.#options.onRead(this.head);
+    onRead(this.head);
     this.#reads.done = wanted;
     this.#progress.notify();
   }
 
-  async #write(stored: SessionRow): Promise<void> {
-    for (let turn = 0; turn < (this.#options.expectsMore() ? MAX_TURNS : TURNS); turn += 1)
-      await new Promise<void>(soon);
-    if (this.#isClosed) return;
+  async #write(): Promise<void> {
+    const { context, record, refusal, onGone, onWritten } = this.#options;
+    const covered = {
+      changes: this.#changes.length,
+      writes: this.#writes.wanted,
+      reads: this.#reads.wanted,
+    };
+    const before = this.version === 0 ? undefined : this.head;
+    const revision = this.#nextRevision();
+    const { version, head, secrets } = revision;
     this.#isWriting = true;
-    const [{ dueOf, retention }, { wanted }] = [this.#options, this.#writes];
-    const [next, changes] = [this.#next(), this.#changes.length];
-    const isReplacement = next.head.dropped?.version === next.version;
-    const secrets = isReplacement ? this.secrets.snapshot() : this.secrets.edits();
-    const isErased = secrets.length > 0 ? this.secrets.isEmpty : next.head.isErased;
-    const head = { ...next.head, isErased };
-    const revision = { ...next, head, secrets };
-    const isWritten = await stored.write(revision, {
-      due: dueOf(head),
-      expires: head.reportedAt === undefined ? undefined : head.reportedAt + retention,
-      erasesSecrets: secrets.length > 0 && isErased === true,
-      before: this.version === 0 ? undefined : this.head,
+    const isWritten = await record.write(revision, {
+      due: dueTime(head, context),
+      expires:
+        head.reportedAt === undefined ? undefined : head.reportedAt + context.seconds.retention,
+      erasesSecrets: secrets.length > 0 && head.isErased === true,
+      before,
+      refusal,
     });
-    if (isWritten) this.#written(revision, changes, wanted);
-    else if (this.version > 0 && !this.#isSpeculative) this.#reads.wanted += 1;
-    else this.#options.onGone();
-    if (isWritten && isReplacement) await stored.tables.truncate(stored.id, next.version);
+    if (!isWritten) return before === undefined || this.#isSpeculative ? onGone() : this.#read();
+    this.#isWriting = this.#isSpeculative = false;
+    this.#changes = this.#changes.slice(covered.changes);
+    this.#take(revision);
+    this.#writes.done = covered.writes;
+    this.#reads.done = covered.reads;
+    onWritten(head, before);
+    this.#progress.notify();
+    if (head.dropped?.version === version) await record.truncate(version);
   }
 
-  #next(): Omit<Revision, "secrets"> {
-    const head = this.#options.stamp(this.draft);
-    const isJustOver = head.overAt === undefined && !isOpen(head);
+  #nextRevision(): Revision {
+    const { draft } = this;
     const version = this.version + 1;
-    const over = isJustOver && { overAt: this.#options.time.epoch() };
     const passed = this.#passed();
     const gone = passed.size === 0 ? [] : this.events.filter(({ session }) => passed.has(session));
     // Replacing the log writes all of it again, so that waits until it saves enough.
-    if (gone.length * 3 <= this.events.length)
-      return { version, head: { ...head, ...over }, events: [...this.#unstored] };
+    const isReplaced = gone.length * 3 > this.events.length;
+    const secrets = isReplaced ? this.secrets.snapshot() : this.secrets.edits();
+    const head = { ...draft, isErased: secrets.length > 0 ? this.secrets.isEmpty : draft.isErased };
+    if (!isReplaced) return { version, head, events: [...this.#unstored], secrets };
     const dropped = { version, counts: countsOf(gone, head.dropped?.counts) };
     const kept = this.events.filter(({ session }) => !passed.has(session));
-    return { version, head: { ...head, ...over, dropped }, events: [...kept, ...this.#unstored] };
+    return { version, head: { ...head, dropped }, events: [...kept, ...this.#unstored], secrets };
   }
 
   #passed(): ReadonlySet<string> {
-    const isDue = this.#mayDrop && this.#options.hasStreams && this.draft.saved === undefined;
+    const isDue = this.#mayDrop && this.hasStreams && this.draft.saved === undefined;
     this.#mayDrop = false;
     return isDue ? passedSessions(this.events) : new Set();
-  }
-
-  #written(revision: Revision, changes: number, wanted: number): void {
-    const before = this.version === 0 ? undefined : this.head;
-    [this.#isWriting, this.#isSpeculative] = [false, false];
-    this.#changes = this.#changes.slice(changes);
-    this.#take(revision);
-    this.#writes.done = wanted;
-    this.#options.onWritten(this.head, before);
-    this.#progress.notify();
   }
 
   #take({ version, head, events, secrets }: Revision): void {
@@ -264,7 +255,6 @@ export class SessionReplica {
       this.#mayDrop ||= event.type === CONTINUED;
     }
     this.#unstored = this.#unstored.filter(({ hash }) => !this.#hashes.has(hash));
-    if (this.#options.stored === undefined) return;
     // The write that erased the secrets also removed the edits that would say so.
     if (head.isErased === true || isReplaced) this.secrets.forgetStored();
     this.secrets.apply(secrets);

@@ -4,133 +4,135 @@ import type { Prompt } from "../../../dsl/prompt.ts";
 import { getOrMake } from "../../../runtime/get-or-make.ts";
 import { hasRace } from "../../../runtime/monitor/local-types.ts";
 import { questionOf } from "../../../runtime/session/actions/ask.ts";
+import { AcceptedAnswer } from "../../../runtime/session/actions/check-answer.ts";
 import { fieldOf } from "../../../runtime/session/host/passed-actions.ts";
+import { isSending } from "../../../runtime/session/observe/activity.ts";
+import type { Activity } from "../../../runtime/session/observe/activity.ts";
 import { nowOf } from "../../../runtime/time/time-source.ts";
-import { restore, snapshotOf } from "../../../runtime/value/snapshot.ts";
+import { snapshotOf } from "../../../runtime/value/snapshot.ts";
 import type { Inbox, StoredAnswer } from "../state/head.ts";
 import {
   holderChange,
   openPrompts,
   pendingAnswers,
   takesAnswers,
+  withClosedCalls,
   withPrompt,
   withUnused,
   withoutAnswer,
-  withoutPrompts,
 } from "../state/inbox.ts";
 import { placeAt } from "../state/lists.ts";
 import { askedSteps } from "../options/asked-steps.ts";
-import type { SessionContext } from "../options/context.ts";
-import type { SessionReplica } from "../replica/session-replica.ts";
-
-interface SessionPromptsOptions {
-  readonly context: SessionContext;
-  readonly log: SessionReplica;
-  readonly live: () => readonly Prompt[];
-  readonly onChange: () => void;
-}
+import type { RunScope } from "./run-scope.ts";
 
 /** The fields of a context that are not stored. The inputs in `device` are those of all the server's roles. */
 const UNSTORED = new Set(["device", "entropy", "signal", "account", "epoch", "cast"]);
-/** Longer than a replay waits for the application's functions. */
+/** The longest that overdue timers wait for the steps that follow from an earlier answer. */
 const HOLD_SECONDS = 30;
 
-/** It lasts for one run of the roles. */
 export class SessionPrompts {
-  readonly #options: SessionPromptsOptions;
+  /** Whether an answer has just been handed over, and its role has not run since. */
+  isHandingOver = false;
+  readonly #scope: RunScope;
+  readonly #open: () => readonly Prompt[];
   readonly #calls = new WeakMap<Prompt, string>();
-  /** The calls whose prompts were open at the last `update`. */
-  #seen: ReadonlySet<string> = new Set();
   /** The tickets of the answers that a role is taking. */
   readonly #delivering = new Set<string>();
-  /** From the earliest answer that was taken since the roles last rested, to the moment at which the last was. */
-  #held: { readonly from: number; readonly to: number } | undefined;
-  #holdEnd = Infinity;
+  /** From the earliest answer that was taken since the roles were last idle, to the moment at which the last was. */
+  #held: { readonly from: number; readonly to: number; readonly cancel: () => void } | undefined;
   #lastStep: string | undefined;
-  #isStopped = false;
 
-  constructor(options: SessionPromptsOptions) {
-    this.#options = options;
+  /** @param open the prompts of the running roles */
+  constructor(scope: RunScope, open: () => readonly Prompt[]) {
+    this.#scope = scope;
+    this.#open = open;
   }
 
   /** Whether the head differs from the roles' prompts, or has an answer for one. */
   get isBehind(): boolean {
-    const { draft } = this.#options.log;
-    const [stored, live] = [openPrompts(draft), this.#live()];
+    const { draft } = this.#scope.replica;
     if (!takesAnswers(draft)) return false;
+    const stored = openPrompts(draft);
+    const live = this.#live();
     const isSame = stored.length === live.size && stored.every(({ call }) => live.has(call));
     return !isSame || pendingAnswers(draft).length > 0;
   }
 
-  /** An answer that was stored in time counts, however late its role runs. So the deadlines in between wait for it. */
-  holds(deadline: number): boolean {
-    const { log, context } = this.#options;
+  /** An answer that was stored before a deadline counts, however late its role runs. So that deadline waits for it. */
+  precedes(deadline: number): boolean {
+    const { draft } = this.#scope.replica;
     const { from = Infinity, to = 0 } = this.#held ?? {};
-    if (nowOf(context.time) >= this.#holdEnd) return false;
-    const isPending = pendingAnswers(log.draft).some(({ at }) => at <= deadline);
-    return isPending || (from <= deadline && deadline <= to);
+    if (!takesAnswers(draft)) return false;
+    // A prompt that has just opened may take an early answer.
+    const answers =
+      this.#unstored().length > 0 ? (draft.inbox?.answers ?? []) : pendingAnswers(draft);
+    return answers.some(({ at }) => at <= deadline) || (from <= deadline && deadline <= to);
   }
 
   /**
-   * @param rests whether every role has replayed its journal, and waits
-   * @param isSending whether a role is busy with a message, as with sealing it
+   * Call once the roles have replayed, so that a stored prompt which they lack is over.
+   *
+   * @param until answers that came later are not delivered yet
    */
-  update(rests: () => boolean, isSending: () => boolean): void {
-    const { log } = this.#options;
+  update(activity: Activity, until: number): void {
+    const { replica, context } = this.#scope;
+    if (!takesAnswers(replica.draft) || activity === "advancing") return;
     const live = this.#live();
-    if (!takesAnswers(log.draft) || (live.size === 0 && log.draft.inbox === undefined)) return;
-    const isResting = rests();
-    const items = [...openPrompts(log.draft), ...pendingAnswers(log.draft)];
-    const closed = new Set<string | undefined>();
-    for (const { call = "" } of items)
-      if (!live.has(call) && (isResting || this.#seen.has(call))) closed.add(call);
-    const isClosed = ({ call }: Pick<StoredAnswer, "call">): boolean => closed.has(call);
-    if (closed.size > 0)
-      this.#change((inbox) => withUnused(withoutPrompts(inbox, isClosed), isClosed));
-    for (const [call, prompt] of live)
-      if (!items.some((item) => item.call === call)) this.#open(call, prompt);
-    this.#seen = new Set(live.keys());
-    // One answer may fill a quorum. The next then finds its prompt closed, and is reported.
-    const pending = this.#due().toReversed();
-    for (const answer of new Map(pending.map((each) => [each.step, each])).values())
-      if (this.#lastStep !== answer.step || !isSending()) this.#deliver(answer, live);
-    this.#limitHold(isResting);
+    const closed = this.#storedCalls().filter((call) => !live.has(call));
+    if (closed.length > 0) this.#change((inbox) => withClosedCalls(inbox, closed));
+    for (const [call, prompt] of this.#unstored()) this.#store(call, prompt);
+    if (activity === "idle") this.release();
+    const pending = pendingAnswers(replica.draft).filter(({ at }) => at <= until);
+    // In a race the earlier answer must win, so they are delivered one at a time.
+    const isOrdered =
+      pending.length > 1 && Object.values(context.protocol?.scripts ?? {}).some(hasRace);
+    const due = pending.slice(0, isOrdered ? 1 : undefined).toReversed();
+    // One answer to a step may fill its quorum. The next then finds its prompt closed, and is reported.
+    for (const answer of new Map(due.map((each) => [each.step, each])).values())
+      if (this.#lastStep !== answer.step || !isSending(activity)) this.#deliver(answer, live);
   }
 
-  /** The roles are paused, so their prompts close only in this process. */
-  stop(): void {
-    this.#isStopped = true;
+  /** Lets the timers fire that have waited for the steps after an answer. */
+  release(): void {
+    this.#held?.cancel();
+    this.#held = undefined;
   }
 
-  /** In a race the earlier answer must win, so they are delivered one at a time. */
-  #due(): readonly StoredAnswer[] {
-    const { log, context } = this.#options;
-    const isOrdered = Object.values(context.protocol?.scripts ?? {}).some(hasRace);
-    return pendingAnswers(log.draft).slice(0, isOrdered ? 1 : undefined);
+  #hold(answeredAt: number): void {
+    const { context, off, onChange } = this.#scope;
+    const from = Math.min(answeredAt, this.#held?.from ?? answeredAt);
+    const to = nowOf(context.time);
+    this.release();
+    if (off.aborted) return;
+    const cancel = context.time.at(to + HOLD_SECONDS, () => (this.release(), onChange()));
+    this.#held = { from, to, cancel };
   }
 
-  #limitHold(isResting: boolean): void {
-    const { log, context } = this.#options;
-    const isPending = pendingAnswers(log.draft).length > 0;
-    const [now, before] = [nowOf(context.time), this.#holdEnd];
-    if (!isPending && (isResting || now >= before))
-      [this.#held, this.#holdEnd] = [undefined, Infinity];
-    else if (isPending) this.#holdEnd = Math.min(before, now + HOLD_SECONDS);
+  /** The calls that have an open prompt or a pending answer in the head. */
+  #storedCalls(): readonly string[] {
+    const { draft } = this.#scope.replica;
+    return [...openPrompts(draft), ...pendingAnswers(draft)].flatMap(({ call }) => call ?? []);
+  }
+
+  #unstored(): readonly (readonly [call: string, prompt: Prompt])[] {
+    const stored = new Set(this.#storedCalls());
+    return [...this.#live()].filter(([call]) => !stored.has(call));
   }
 
   #live(): ReadonlyMap<string, Prompt> {
     const callOf = (prompt: Prompt): string =>
       getOrMake(this.#calls, prompt, () => String(fieldOf(prompt.context, "idempotencyKey")));
-    return new Map(this.#options.live().map((prompt) => [callOf(prompt), prompt]));
+    return new Map(this.#open().map((prompt) => [callOf(prompt), prompt]));
   }
 
+  /** The prompts of roles that have been stopped close only in this process. */
   #change(change: (inbox: Inbox) => Inbox): void {
-    const { log } = this.#options;
-    if (!this.#isStopped) log.update(holderChange(log.draft, change));
+    const { replica, off } = this.#scope;
+    if (!off.aborted) replica.update(holderChange(replica.draft, change));
   }
 
-  #open(call: string, prompt: Prompt): void {
-    const { protocol, settings, nextOrder } = this.#options.context;
+  #store(call: string, prompt: Prompt): void {
+    const { protocol, settings, nextOrder } = this.#scope.context;
     const { role, step, deadline } = prompt;
     const script = protocol?.scripts[role];
     const forms = (script && askedSteps(script).get(step)) ?? [];
@@ -152,7 +154,7 @@ export class SessionPrompts {
   }
 
   #fieldsOf({ context, role, step }: Prompt): readonly (readonly [string, string])[] {
-    const { reporter, served } = this.#options.context;
+    const { reporter, served } = this.#scope.context;
     return Object.keys(context ?? {}).flatMap((name) => {
       if (UNSTORED.has(name)) return [];
       const snapshot = snapshotOf(fieldOf(context, name));
@@ -171,23 +173,26 @@ export class SessionPrompts {
 
   /** The answer leaves the head with the write that adds it to the journal. */
   #deliver(
-    { ticket, call = "", step, value, at }: StoredAnswer,
+    { ticket, call = "", step, value, reading, at }: StoredAnswer,
     live: ReadonlyMap<string, Prompt>,
   ): void {
-    const { log, context, onChange } = this.#options;
+    const { replica, onChange } = this.#scope;
     // Until it is stored, another process may store a rival.
-    const isCertain = log.isSpeculating || log.head.inbox?.tickets.includes(ticket) === true;
+    const isCertain =
+      replica.isSpeculating || replica.head.inbox?.tickets.includes(ticket) === true;
     const prompt = live.get(call);
     if (prompt === undefined || !isCertain || this.#delivering.has(ticket)) return;
     const end = (change: (inbox: Inbox) => Inbox): void => {
-      this.#held = { from: Math.min(at, this.#held?.from ?? at), to: nowOf(context.time) };
+      this.#hold(at);
       this.#delivering.delete(ticket);
       this.#change(change);
       onChange();
     };
     this.#delivering.add(ticket);
     this.#lastStep = step;
-    prompt.answer(restore(value)).then(
+    this.isHandingOver = true;
+    void Promise.resolve().then(() => ((this.isHandingOver = false), onChange()));
+    prompt.answer(new AcceptedAnswer({ value, reading })).then(
       () => end((inbox) => withoutAnswer(inbox, ticket)),
       () => end((inbox) => withUnused(inbox, (answer) => answer.ticket === ticket)),
     );

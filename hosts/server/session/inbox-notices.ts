@@ -1,6 +1,5 @@
 /** For the lease's holder: calls `onPrompt` for each open prompt, and reports each unused answer, until that has succeeded. */
 import { ProtocolError } from "../../../dsl/errors.ts";
-import type { Ledger } from "../../../runtime/ledger/ledger.ts";
 import { stallPause } from "../../../runtime/session/host/stall.ts";
 import { sessionOn } from "../../../runtime/session/journal/erase.ts";
 import { loggable } from "../../../runtime/value/loggable.ts";
@@ -10,18 +9,9 @@ import { secondAfter } from "../../wire/seconds.ts";
 import { assigneeAt } from "../state/head.ts";
 import type { Inbox, Notice, StoredAnswer, StoredPrompt } from "../state/head.ts";
 import { holderChange, openPrompts, withoutAnswer } from "../state/inbox.ts";
-import type { SessionContext } from "../options/context.ts";
+import type { SessionCopy } from "../roles/run-scope.ts";
 import { clientOf, shownPrompt } from "../views.ts";
 import type { Client } from "../views.ts";
-import type { SessionReplica } from "../replica/session-replica.ts";
-
-interface InboxNoticesOptions {
-  readonly id: string;
-  readonly context: SessionContext;
-  readonly log: SessionReplica;
-  readonly ledger: () => Ledger;
-  readonly onChange: () => void;
-}
 
 type Item = StoredPrompt | StoredAnswer;
 
@@ -29,14 +19,14 @@ const CALLBACK_SECONDS = 60;
 
 export class InboxNotices {
   readonly callbacks = new Callbacks();
-  readonly #options: InboxNoticesOptions;
+  readonly #copy: SessionCopy;
   /** The attempts that have begun, and that the stored head still shows as due. */
   #begun: ReadonlySet<string> = new Set();
   /** For each running callback, how to cancel its timer. */
   readonly #running = new Set<() => void>();
 
-  constructor(options: InboxNoticesOptions) {
-    this.#options = options;
+  constructor(copy: SessionCopy) {
+    this.#copy = copy;
   }
 
   get isBusy(): boolean {
@@ -45,7 +35,7 @@ export class InboxNotices {
 
   /** Tells only of what is stored. */
   update(now: number): void {
-    const { head } = this.#options.log;
+    const { head } = this.#copy.replica;
     if (head.inbox === undefined) return;
     const [before, begun] = [this.#begun, new Set<string>()];
     this.#begun = begun;
@@ -62,7 +52,7 @@ export class InboxNotices {
   }
 
   async #attempt(item: Item, { failures }: Notice): Promise<void> {
-    const { id, log, context, onChange } = this.#options;
+    const { replica, context, onChange } = this.#copy;
     const { time, reporter } = context;
     let cancel = (): void => undefined;
     const late = new Promise((_, reject) => {
@@ -72,29 +62,29 @@ export class InboxNotices {
     this.#running.add(cancel);
     try {
       const returned = "ticket" in item ? this.#tellUnused(item) : this.#tellOpen(item);
-      await Promise.race([late, this.callbacks.follow(id, returned)]);
+      await Promise.race([late, this.callbacks.follow(context.id, returned)]);
     } catch (error) {
       reporter.error(error, this.#client());
       next = { at: secondAfter(time, stallPause(nameOf(item), failures)), failures: failures + 1 };
     }
     cancel();
     this.#running.delete(cancel);
-    log.update(holderChange(log.draft, (inbox) => withNotice(inbox, item, next)));
+    replica.update(holderChange(replica.draft, (inbox) => withNotice(inbox, item, next)));
     onChange();
   }
 
   #tellOpen(prompt: StoredPrompt): unknown {
-    const { id, log, context } = this.#options;
-    const shown = shownPrompt(context, id, log.head, prompt);
+    const { replica, context } = this.#copy;
+    const shown = shownPrompt(context, context.id, replica.head, prompt);
     return context.settings.onPrompt?.(loggable(shown, ["user", "context"]));
   }
 
   #tellUnused(answer: StoredAnswer): unknown {
-    const { id, log, context, ledger } = this.#options;
+    const { replica, context, events } = this.#copy;
     const { role, step, ticket, key: idempotencyKey = ticket, value } = answer;
     const [{ onOrphan }, client] = [context.settings, this.#client()];
-    const session = client && sessionOn(ledger(), client.session);
-    const assignee = assigneeAt(log.head, answer);
+    const session = client && sessionOn(events.ledger, client.session);
+    const assignee = assigneeAt(replica.head, answer);
     const user = assignee === undefined ? client?.user : restore(assignee.user);
     const end = {
       status: "answered",
@@ -108,7 +98,7 @@ export class InboxNotices {
     const error = new ProtocolError({
       code: "Aborted",
       reason: "Orphaned",
-      what: `session ${JSON.stringify(log.head.start?.id ?? id)} has stored an answer that no prompt took`,
+      what: `session ${JSON.stringify(replica.head.start?.id ?? context.id)} has stored an answer that no prompt took`,
       todo: "Settle it with its sender. This error's field orphan has the answer, and onOrphan gets those of sessions that have begun",
       where: { protocol: context.served.name, role, step },
     });
@@ -117,8 +107,10 @@ export class InboxNotices {
   }
 
   #client(): Client | undefined {
-    const { log, context, ledger } = this.#options;
-    return log.head.isOpened === true ? clientOf(context, log.head, ledger()) : undefined;
+    const { replica, context, events } = this.#copy;
+    return replica.head.isOpened === true
+      ? clientOf(context, replica.head, events.ledger)
+      : undefined;
   }
 
   #tooSlow(item: Item): ProtocolError {
@@ -126,7 +118,7 @@ export class InboxNotices {
       code: "Timeout",
       what: `${"ticket" in item ? "onOrphan" : "onPrompt"} did not return within ${CALLBACK_SECONDS} s, and is called again`,
       todo: "Give its requests a timeout, and do not wait for the session in it",
-      where: { protocol: this.#options.context.served.name, role: item.role, step: item.step },
+      where: { protocol: this.#copy.context.served.name, role: item.role, step: item.step },
     });
   }
 }

@@ -13,14 +13,15 @@ import { ENDLESS_SECONDS, RESUME_SECONDS } from "../../wire/web-frames.ts";
 import type { Frame } from "../../wire/web-frames.ts";
 import { ClientLink } from "./client-link.ts";
 import type { Progress } from "./client-link.ts";
-import type { SessionContext } from "../options/context.ts";
+import type { SessionContext } from "../replica/session-context.ts";
 import { NEVER, hasFinished, isGathering, withEnding, withSeat } from "../state/head.ts";
 import type { Ending, Head, Seat } from "../state/head.ts";
 import type { SessionReplica } from "../replica/session-replica.ts";
+import type { ClientsReport } from "../state/report.ts";
 
 interface SessionClientsOptions {
   readonly context: SessionContext;
-  readonly log: SessionReplica;
+  readonly replica: SessionReplica;
   /** What a client is told of the session's ending, or else of its seat's. */
   readonly refusal: (seatEnding?: Ending) => Refusal | undefined;
   readonly onFrame: (seat: string, frame: Frame<"events">) => boolean;
@@ -45,50 +46,45 @@ export class SessionClients {
     this.backlog = new LinkBacklog(options.context.time, () => this.#all().some(isOpen));
   }
 
-  get isConnected(): boolean {
-    return this.#all().some(({ isConnected }) => isConnected);
-  }
-
-  /** When a client last sent a message. */
-  get heardAt(): number {
-    return Math.max(this.#options.log.head.since, ...this.#all().map(({ heardAt }) => heardAt));
-  }
-
-  /** When `update` may next close a silent connection. */
-  get silenceTime(): number {
-    return Math.min(...this.#all().map(({ silentSince }) => silentSince)) + RESUME_SECONDS;
+  get report(): ClientsReport {
+    const links = this.#all();
+    return {
+      isConnected: links.some(({ isConnected }) => isConnected),
+      backlog: this.backlog.status,
+      heardAt: Math.max(this.#options.replica.head.since, ...links.map(({ heardAt }) => heardAt)),
+      silenceTime: Math.min(...links.map(({ silentSince }) => silentSince)) + RESUME_SECONDS,
+    };
   }
 
   attach(socket: WebSocket, token: string, have: number, isResumed: boolean): void {
-    const { context, log } = this.#options;
-    const { head } = log;
+    const { context, replica } = this.#options;
+    const { head } = replica;
     const seat = head.seats.find((each) => each.token === token);
     if (seat === undefined) return refuse(socket, this.#options.refusal() ?? SEAT_LOST);
-    // The session may have left memory with its ending.
-    const refusal = context.opening === undefined ? this.#options.refusal() : undefined;
+    const refusal = context.store.isDurable ? undefined : this.#options.refusal();
     if (refusal !== undefined) return refuse(socket, refusal);
     if (socket.readyState !== socket.OPEN) return this.#markAway(seat.id);
     const link = this.#links.get(seat.id) ?? this.#add(seat, isResumed);
-    link.update(log.events, this.#progress(head));
+    link.update(replica.events, this.#progress(head));
     // Continuing would sign other events for the same steps.
-    const isSetBack = context.opening !== undefined && have > link.offered;
-    if (isSetBack && head.room === undefined) log.update(withEnding(SET_BACK));
-    else if (isSetBack) log.update(withSeat(seat.id, { ending: SET_BACK }));
+    const isSetBack = context.store.isDurable && have > link.offered;
+    if (isSetBack && head.room === undefined) replica.update(withEnding(SET_BACK));
+    else if (isSetBack) replica.update(withSeat(seat.id, { ending: SET_BACK }));
     if (isSetBack) return refuse(socket, ended(SET_BACK, true));
     link.attach(socket, have, this.#welcome(head, seat));
-    link.update(log.events, this.#progress(head));
+    link.update(replica.events, this.#progress(head));
   }
 
   /** Tells each client what is stored, and records who is present. */
   update(): void {
-    const { context, log } = this.#options;
-    const [{ head }, now] = [log, context.time.epoch()];
+    const { context, replica } = this.#options;
+    const [{ head }, now] = [replica, context.time.epoch()];
     const progress = this.#progress(head);
     const needsAbort = needsAbortRecord(head, context);
     const isAborting = needsAbort && !head.isDone && head.stall === undefined;
-    const sendsAll = needsAbort || context.opening !== undefined;
+    const sendsAll = needsAbort || context.store.isDurable;
     // All seats are renewed by one write.
-    const isRenewalDue = log.draft.seats.some(
+    const isRenewalDue = replica.draft.seats.some(
       ({ id, awayAt = Infinity }) =>
         awayAt < now + RESUME_SECONDS / 2 && this.#links.get(id)?.isConnected === true,
     );
@@ -99,12 +95,13 @@ export class SessionClients {
           ? undefined
           : (this.#options.refusal(seat?.ending) ?? (seat ? undefined : SEAT_LOST));
       if (seat !== undefined && (sendsAll || refusal === undefined))
-        link.update(log.events, progress);
+        link.update(replica.events, progress);
       if (refusal !== undefined) link.refuse(refusal, sendsAll && head.isOpened === true);
       else if (link.silentSince + RESUME_SECONDS <= now) this.#disconnect(id, link);
       else if (link.isConnected) this.#markPresent(id, now, isRenewalDue);
       if (seat === undefined) this.#links.delete(id);
     }
+    if (head.ending !== undefined && this.backlog.isUnread()) this.backlog.clear();
   }
 
   /** The clients may connect again, to any process. */
@@ -125,7 +122,7 @@ export class SessionClients {
       backlog: this.backlog,
       isResumed,
       maxBytes: context.limits.sessionBytes,
-      isStored: context.opening !== undefined,
+      isStored: context.store.isDurable,
       onFrame: (frame) => onFrame(id, frame),
       onWait: (wait) => this.#noteWait(id, wait),
       onEnd: (ending) => onEnd(id, ending),
@@ -141,26 +138,27 @@ export class SessionClients {
   }
 
   #markAway(id: string): void {
-    const { context, log } = this.#options;
-    const seat = log.draft.seats.find((each) => each.id === id);
-    const isNews = seat !== undefined && !hasFinished(seat) && log.draft.reportedAt === undefined;
-    if (isNews) log.update(withSeat(id, { awayAt: context.time.epoch() }));
+    const { context, replica } = this.#options;
+    const seat = replica.draft.seats.find((each) => each.id === id);
+    const isNews =
+      seat !== undefined && !hasFinished(seat) && replica.draft.reportedAt === undefined;
+    if (isNews) replica.update(withSeat(id, { awayAt: context.time.epoch() }));
   }
 
   #markPresent(id: string, now: number, isRenewalDue: boolean): void {
-    const { log } = this.#options;
-    const seat = log.draft.seats.find((each) => each.id === id);
-    if (seat === undefined || log.draft.reportedAt !== undefined) return;
-    if (isGathering(log.draft) || log.draft.stream !== undefined) {
+    const { replica } = this.#options;
+    const seat = replica.draft.seats.find((each) => each.id === id);
+    if (seat === undefined || replica.draft.reportedAt !== undefined) return;
+    if (isGathering(replica.draft) || replica.draft.stream !== undefined) {
       if (isRenewalDue || seat.awayAt === undefined)
-        log.update(withSeat(id, { awayAt: now + RESUME_SECONDS }));
-    } else if (seat.awayAt !== undefined) log.update(withSeat(id, { awayAt: undefined }));
+        replica.update(withSeat(id, { awayAt: now + RESUME_SECONDS }));
+    } else if (seat.awayAt !== undefined) replica.update(withSeat(id, { awayAt: undefined }));
   }
 
   /** Only its clients know what a room waits for, unless the server's role is running. */
   #noteWait(id: string, waiting: Frame<"events">["waiting"]): boolean {
-    const { context, log } = this.#options;
-    const { room, isDone, overAt, seats } = log.draft;
+    const { context, replica } = this.#options;
+    const { room, isDone, overAt, seats } = replica.draft;
     if (room === undefined || !isDone || overAt !== undefined) return false;
     const known = seats.find((seat) => seat.id === id)?.wait;
     const wait = waiting && {
@@ -171,7 +169,7 @@ export class SessionClients {
     const drift = Math.abs((wait?.deadline ?? 0) - (known?.deadline ?? 0));
     const isSame = wait?.step === known?.step && wait?.from.join() === known?.from.join();
     if (isSame && drift <= MAX_DRIFT_SECONDS) return false;
-    log.update(withSeat(id, { wait }));
+    replica.update(withSeat(id, { wait }));
     return true;
   }
 
@@ -192,16 +190,16 @@ export class SessionClients {
   }
 
   #welcome({ sealingKey, room }: Head, { id, token, owner }: Seat): Omit<Frame<"welcome">, "have"> {
-    const { key, opening, protocol, hasEffects, settings } = this.#options.context;
+    const { key, store, mayHaveEffects, settings } = this.#options.context;
     return {
       type: "welcome",
       client: id,
       user: ownerTag(token, owner),
       key: key.signing.publicKey,
-      hasEffects: protocol === undefined || hasEffects(protocol),
+      hasEffects: mayHaveEffects,
       ...present({
         sealingKey: sealingKey === undefined ? undefined : fromHex(sealingKey),
-        isDurable: opening !== undefined || undefined,
+        isDurable: store.isDurable || undefined,
         reauthenticates: settings.reauthenticate === true || undefined,
         isRoom: room !== undefined || undefined,
       }),

@@ -1,6 +1,7 @@
 /** The state of a served session beside its events. It changes only through pure functions, which a store can apply again after a conflict. */
 import type { ProtocolError } from "../../../dsl/errors.ts";
 import type { Attempt } from "../../../runtime/task.ts";
+import type { Outage } from "../../../runtime/wait/outages.ts";
 import { SERVER } from "../../wire/roles.ts";
 import type { Ending } from "./refusals.ts";
 
@@ -56,6 +57,10 @@ export interface Head {
   readonly lease?: Lease | undefined;
   /** When the server's role needs a process: 0 for now, or its next deadline. */
   readonly wake?: number | undefined;
+  /** While `wake` is 0: from when the roles could have acted. Version 0.3 stored neither this nor `outages`. */
+  readonly dueSince?: number | undefined;
+  /** The periods in which the roles could have acted, but were not run. */
+  readonly outages?: readonly Outage[] | undefined;
   /** The role was working at its last write, so it may have begun a side effect since. */
   readonly isBusy?: boolean | undefined;
   readonly hasActed?: boolean | undefined;
@@ -142,11 +147,15 @@ export interface StoredAnswer extends Slot {
   /** A hash of its user, step and key. Without a key it is random, and tells a call whether its own write took effect. */
   readonly ticket: string;
   readonly key?: string | undefined;
-  /** That of its prompt. Absent while the answer is early. */
+  /** The `call` of the prompt that it answers. Absent while the answer is early. */
   readonly call?: string | undefined;
   /** A snapshot. */
   readonly value: string;
+  /** The schema's reading of the value, if it may judge differently after a wake. */
+  readonly reading?: string | undefined;
   readonly at: number;
+  /** The answer came while a timer was overdue. If that timer closes its prompt, the answer is early for the next one. */
+  readonly mayWait?: boolean | undefined;
   /** Set once no role can take it, until it is reported. */
   readonly notice?: Notice | undefined;
 }
@@ -281,6 +290,26 @@ export function ownParties({
     id === undefined || key === undefined ? [] : { id, roles: [role], key },
   );
   return [{ id: SERVER, roles: serverRoles }, ...members];
+}
+
+export function isOwnParty(head: Head, party: string): boolean {
+  return ownParties(head).some(({ id }) => id === party);
+}
+
+/** From when the roles could have acted, if they must now. `wake` is the second after that of their first timer. */
+export function dueSince(head: Head, now: number): number {
+  const { wake = Infinity, dueSince: since = head.activeAt } = head;
+  return Math.min(wake === 0 ? since : wake - 1, now);
+}
+
+/** Marks the roles as needing a process now. */
+export function madeDue(head: Head, now: number): Head {
+  return { ...head, wake: 0, dueSince: dueSince(head, now) };
+}
+
+/** Whether a timer of the roles has ended since they last ran. */
+export function isOverdue({ waits = [] }: Head, now: number): boolean {
+  return waits.some(({ deadline }) => deadline < now);
 }
 
 export function assigneeAt({ start }: Head, { party, role }: Slot): Assignee | undefined {

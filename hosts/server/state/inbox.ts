@@ -2,7 +2,7 @@
  * A session's open prompts, and the answers that its roles have not taken yet. Any process can add an answer. Only the
  * lease's holder opens and closes prompts.
  */
-import { hasLeft, isOpen } from "./head.ts";
+import { hasLeft, isOpen, isOverdue } from "./head.ts";
 import type { Head, Inbox, Slot, Stall, StoredAnswer, StoredPrompt } from "./head.ts";
 
 /** A call of `service.answer`, by a user who may answer at these slots. */
@@ -13,6 +13,9 @@ export interface Reply {
   readonly promptId: string | undefined;
   readonly turn: number | undefined;
 }
+
+/** A reply whose value fits its step. */
+export type CheckedReply = Reply & Pick<StoredAnswer, "value" | "reading" | "at">;
 
 /** Why a reply is not taken. An `unnamed` one could be meant for another prompt of its step. */
 export type Objection = "ended" | "left" | "closed" | "unnamed" | "full";
@@ -34,10 +37,10 @@ const MAX_TICKETS = 1000;
 
 /** A prompt's deadline is only an estimate, so it closes the prompt only while a role is yet to time out. */
 export function openPrompts(head: Head, now = -Infinity): readonly StoredPrompt[] {
-  const { inbox = EMPTY_INBOX, waits = [] } = head;
+  const { inbox = EMPTY_INBOX } = head;
   if (!takesAnswers(head)) return [];
-  const isOverdue = waits.some(({ deadline }) => deadline < now);
-  return inbox.prompts.filter(({ deadline = Infinity }) => !isOverdue || deadline >= now);
+  if (!isOverdue(head, now)) return inbox.prompts;
+  return inbox.prompts.filter(({ deadline = Infinity }) => deadline >= now);
 }
 
 export function takesAnswers(head: Head): boolean {
@@ -143,7 +146,7 @@ export function withPrompt(
 }
 
 /** The values that only these prompts have go with them. */
-export function withoutPrompts(inbox: Inbox, isClosed: (prompt: StoredPrompt) => boolean): Inbox {
+function withoutPrompts(inbox: Inbox, isClosed: (prompt: StoredPrompt) => boolean): Inbox {
   const kept = inbox.prompts.filter((prompt) => !isClosed(prompt));
   const used = [...new Set(kept.flatMap(({ context }) => context.map(([, at]) => at)))];
   return {
@@ -162,6 +165,17 @@ export function withUnused(inbox: Inbox, isUnused: (answer: StoredAnswer) => boo
     isUnused(answer) ? { ...answer, notice: answer.notice ?? { at: 0, failures: 0 } } : answer,
   );
   return { ...inbox, answers };
+}
+
+/** Closes the prompts of these calls. Their answers are reported, unless they may wait for the next prompt. */
+export function withClosedCalls(inbox: Inbox, calls: readonly string[]): Inbox {
+  const isClosed = ({ call = "" }: Pick<StoredAnswer, "call">): boolean => calls.includes(call);
+  const answers = inbox.answers.map((answer) =>
+    isClosed(answer) && answer.mayWait === true
+      ? { ...answer, call: undefined, mayWait: undefined }
+      : answer,
+  );
+  return withUnused(withoutPrompts({ ...inbox, answers }, isClosed), isClosed);
 }
 
 /** For a session whose roles have ended, or will never begin. */

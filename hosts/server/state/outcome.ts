@@ -5,7 +5,7 @@ import { concealed } from "../../../runtime/session/actions/own-error.ts";
 import { restore } from "../../../runtime/value/snapshot.ts";
 import { startAgain } from "../../../runtime/wait/aborts.ts";
 import { NEVER, isOpen, isWorkflow, ownParties } from "./head.ts";
-import type { Ending, Head, StoredError } from "./head.ts";
+import type { Change, Ending, Head, StoredError } from "./head.ts";
 import { openPrompts } from "./inbox.ts";
 import { isStalled } from "./stall.ts";
 
@@ -20,8 +20,16 @@ const UNRECORDED: Ending = {
   why: "a party has aborted it, as its receipt shows",
 };
 
+export function withResult(result: string): Change {
+  return (head) => ({ ...head, result });
+}
+
+export function withError(error: ProtocolError): Change {
+  return (head) => ({ ...head, error: storedError(error) });
+}
+
 /** A history shows it to all of the session's users, so it has nothing of what an action threw. */
-export function storedError(error: ProtocolError): StoredError {
+function storedError(error: ProtocolError): StoredError {
   const isLimit = error.code === "Infeasible" && error.reason === undefined;
   const shown = isLimit ? error : concealed(error);
   const { code, reason, detail, what, blamed, missing } = shown;

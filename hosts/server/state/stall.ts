@@ -1,34 +1,67 @@
 /** A stored session that the server cannot run is stalled: it stays as it is, and is tried again. */
 import { CULPRIT, crashPause, stallPause } from "../../../runtime/session/host/stall.ts";
+import { versionFor } from "../../../runtime/session/open/versions.ts";
+import type { AnyProtocol } from "../../../runtime/session/parties/requirements.ts";
 import type { Frame } from "../../wire/web-frames.ts";
+import { isOpen, madeDue } from "./head.ts";
 import type { Change, Head, Stall } from "./head.ts";
+import { failedReport } from "./inbox.ts";
+import type { FailedRoles } from "./report.ts";
 
 /** One crash is routine. After two, the sessions that were running spread out, so that only the culprit has a third. */
 const SUSPECT = CULPRIT - 1;
 const SPREAD = { first: 10, max: 10 };
 const RETURN_SECONDS = 5;
+/** An `undo` or `onOrphan` that threw is called again after the time since the session's end, within these bounds. */
+const DEBT_SECONDS = { min: 60, max: 24 * 60 * 60 };
 
 /** Whether the session waits for its next attempt. */
 export function isStalled({ stall }: Head): boolean {
   return stall?.retryAt !== undefined;
 }
 
-/** @param before the head at the beginning of the attempt */
-export function afterFailure(before: Head, cause: string, now: number): Stall {
-  const retries = before.stall?.attempts ?? 0;
-  const retryAt = now + stallPause(before.session ?? "", retries);
-  return { cause, attempts: retries + 1, retryAt, earliest: now + RETURN_SECONDS };
+/** The stall that `service.list` shows, also for a version that this process lacks. */
+export function stallOf(head: Head, served: AnyProtocol): Stall | undefined {
+  const isStranded =
+    versionFor(served, head.digest) === undefined && (isOpen(head) || needsVersion(head));
+  const cause = `this process does not serve version ${head.digest} of ${served.name}`;
+  return isStranded ? { cause, attempts: 0 } : (head.stall ?? failedReport(head));
 }
 
-export function withStall(stall: Stall): Change {
-  return (head) => ({
-    ...head,
-    stall,
-    wake: 0,
-    running: undefined,
-    isWorking: false,
-    isBusy: false,
-  });
+/** The roles could not be resumed, so they still wait as they did before the attempt. */
+export function stalledByFailure(head: Head, { before, cause }: FailedRoles, now: number): Head {
+  const retries = before.stall?.attempts ?? 0;
+  const retryAt = now + stallPause(before.session ?? "", retries);
+  const stall = { cause, attempts: retries + 1, retryAt, earliest: now + RETURN_SECONDS };
+  return withStall({ ...head, waits: before.waits }, stall, now);
+}
+
+/** An `undo` or `onOrphan` has failed. After the last attempt at the `undo` functions, what is left goes to `onOrphan`. */
+export function stalledByDebt(head: Head, cause: string, now: number): Head {
+  const attempts = (head.stall?.attempts ?? 0) + 1;
+  return head.lastTry === "undo"
+    ? withStall({ ...head, lastTry: "report" }, { cause, attempts, retryAt: now }, now)
+    : withStall(head, { cause, attempts, retryAt: debtRetryTime(head, now) }, now);
+}
+
+/** Shows why a running attempt is stuck, or that it no longer is. The session stays in its phase. */
+export function withHang(head: Head, cause: string | undefined): Head {
+  if (cause === undefined)
+    return head.stall?.attempts === 0 && !head.isDone ? withoutStall(head) : head;
+  return head.stall === undefined ? { ...head, stall: { cause, attempts: 0 } } : head;
+}
+
+export function debtRetryTime({ overAt = Infinity }: Head, attemptedAt: number): number {
+  return attemptedAt + Math.min(Math.max(attemptedAt - overAt, DEBT_SECONDS.min), DEBT_SECONDS.max);
+}
+
+function withStall(head: Head, stall: Stall, now: number): Head {
+  return { ...madeDue(head, now), stall, running: undefined, isWorking: false, isBusy: false };
+}
+
+/** An event of the server shows that its roles get further. */
+export function withoutCrashes(head: Head): Head {
+  return head.crashes === undefined ? head : { ...head, crashes: undefined };
 }
 
 export function withoutStall(head: Head): Head {
@@ -54,7 +87,7 @@ export function takenOver(head: Head, now: number): Head {
   const place =
     running.length === 0 ? "" : `, last seen in ${running.map(({ step }) => step).join(" and ")}`;
   const cause = `${crashes} processes in a row have stopped while they ran it${place}`;
-  return withStall({ cause, attempts: crashes, retryAt: now + pause })({ ...head, crashes });
+  return withStall({ ...head, crashes }, { cause, attempts: crashes, retryAt: now + pause }, now);
 }
 
 /** Whether this write has stalled a session that seems to end its processes. */
@@ -76,15 +109,9 @@ export function retriedBy(time: number): Change {
 export function givenUp(head: Head, now: number): Head {
   const isUnsafe = head.saved !== undefined || ((head.crashes ?? 0) >= CULPRIT && head.isDone);
   return retriedBy(now)({
-    ...head,
-    wake: 0,
+    ...madeDue(head, now),
     lastTry: isUnsafe ? "report" : (head.lastTry ?? "undo"),
   });
-}
-
-/** After the last attempt at the `undo` functions, what is left goes to `onOrphan`. */
-export function reportedOnly(now: number): Change {
-  return (head) => retriedBy(now)({ ...head, lastTry: "report" });
 }
 
 /** Whether the session is to be ended even without its version or its actions. */

@@ -1,12 +1,13 @@
 /** A session with a stream has no last deadline. These terms end it when its clients are gone. */
-import { allNodes } from "../../../dsl/projection/script.ts";
 import type { Script, ScriptNode } from "../../../dsl/projection/script.ts";
 import { UNTIL_CANCELLED } from "../../../dsl/stream.ts";
 import type { ScriptSession } from "../../../runtime/interpreter/instruction.ts";
+import { scriptFacts } from "../../../runtime/interpreter/script-facts.ts";
 import { hasStream } from "../../../runtime/monitor/local-types.ts";
-import { parsedParams } from "../../../runtime/origin/params.ts";
+import { joinedParams, parsedParams } from "../../../runtime/origin/params.ts";
 import type { AnyProtocol } from "../../../runtime/session/parties/requirements.ts";
 import { sessionDuration } from "../../../runtime/session/role/duration.ts";
+import { rolesRequiredByStreams } from "../../../runtime/session/role/required-roles.ts";
 import { isScheduled } from "../../../runtime/session/role/scheduled.ts";
 import { SERVER } from "../../wire/roles.ts";
 import type { StreamTerms } from "./head.ts";
@@ -15,11 +16,13 @@ import type { StreamTerms } from "./head.ts";
 export function streamTerms(protocol: AnyProtocol, opened: ScriptSession): StreamTerms | undefined {
   const scripts = Object.values(protocol.scripts);
   if (!scripts.some(hasStream)) return undefined;
-  const parties = scripts.flatMap(requiredRoles).map((role) => opened.participants[role]);
+  const parties = rolesRequiredByStreams({ scripts: protocol.scripts, session: opened }).map(
+    (role) => opened.participants[role],
+  );
   const required = [...new Set(parties.filter((party) => typeof party === "string"))];
   try {
     const spans = scripts.flatMap((script) =>
-      spansOf(script, { ...opened, params: parsedParams(script, opened.params) }),
+      spansOf(script, { ...opened, params: parsedParams(script, opened.params, joinedParams) }),
     );
     const longest = Math.max(0, ...spans.filter((span) => span < UNTIL_CANCELLED - 1));
     const served = scripts.filter(({ role }) => opened.participants[role] === SERVER);
@@ -30,26 +33,11 @@ export function streamTerms(protocol: AnyProtocol, opened: ScriptSession): Strea
   }
 }
 
-/** The roles that a stream of the script waits for, unless they are families. */
-function requiredRoles({ streams = [], steps }: Script): readonly string[] {
-  const own = streams.flatMap(({ roles, optional = [] }) =>
-    roles.filter((role) => !optional.includes(role)),
-  );
-  const called = allNodes(steps).flatMap((node) =>
-    node.instruction === "RunSubProtocol" && (node.onAbort ?? node.each) === undefined
-      ? requiredRoles(node.script).flatMap((role) =>
-          node.families?.includes(role) === true ? [] : (node.roles[role] ?? []),
-        )
-      : [],
-  );
-  return [...own, ...called];
-}
-
 /** How long each step and block can take, in seconds. */
 function spansOf(script: Script, session: ScriptSession): readonly number[] {
   const spanOf = (node: ScriptNode): number =>
     sessionDuration({ scripts: { [script.role]: { ...script, steps: [node] } }, session }, 0);
-  return allNodes(script.steps).flatMap((node) => [
+  return scriptFacts(script).nodes.flatMap((node) => [
     spanOf(node),
     ...(node.instruction === "RunSubProtocol"
       ? spansOf(node.script, { ...session, params: undefined })

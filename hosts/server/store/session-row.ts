@@ -28,6 +28,8 @@ export interface Revision {
 
 export interface HeadRow extends Pick<Revision, "version" | "head"> {
   readonly id: string;
+  /** As `SessionRecord.users`. */
+  readonly users?: ReadonlyMap<string, unknown>;
 }
 
 export interface WriteOptions {

@@ -9,13 +9,11 @@ export class SessionSecrets {
   /** `undefined` for an erased one. */
   readonly #changed = new Map<string, Uint8Array | undefined>();
 
-  /** @param onChange absent without a store */
-  constructor(onChange?: () => void) {
+  constructor(onChange: () => void) {
     const change = (name: string, secret?: Uint8Array): void => {
       if (secret === undefined && this.load(name) === undefined) return;
-      if (secret === undefined && onChange === undefined) this.#changed.delete(name);
-      else this.#changed.set(name, secret);
-      onChange?.();
+      this.#changed.set(name, secret);
+      onChange();
     };
     this.erasable = {
       load: (name) => this.load(name),

@@ -2,6 +2,7 @@
 import { Notifier } from "../../../runtime/time/notifier.ts";
 import type { TimeSource } from "../../../runtime/time/time-source.ts";
 import { waitUntil } from "../../../runtime/time/wait-until.ts";
+import { detached } from "./detached.ts";
 import type { DueSession, SessionTables } from "./session-tables.ts";
 
 export interface SweeperOptions {
@@ -11,8 +12,8 @@ export interface SweeperOptions {
   readonly tables: () => Promise<SessionTables>;
   /** The kinds of sessions that this process can run. */
   readonly kinds: () => readonly string[];
-  /** Resolves when the session's work has begun. Never rejects. */
-  readonly attend: (id: string) => Promise<void>;
+  /** Resolves when the session's work has begun. */
+  readonly attend: (id: string) => Promise<unknown>;
   /** Called now and then. */
   readonly onTick: (tables: SessionTables) => Promise<void>;
   readonly onError: (error: unknown) => void;
@@ -23,6 +24,7 @@ const START_SECONDS = 3;
 /** Other processes add sessions without telling this one. */
 const [SHARED_SECONDS, TICK_SECONDS, EXPIRY_SECONDS] = [2, 10, 3600];
 const BATCH = 32;
+const RETRY_SECONDS = 10;
 
 export class Sweeper {
   readonly #options: SweeperOptions;
@@ -30,13 +32,13 @@ export class Sweeper {
   #next: number;
   #tickAt = 0;
   #expiryAt = 0;
-  #isStopped = false;
+  isStopped = false;
   #budget = { until: -Infinity, left: 0 };
 
   constructor(options: SweeperOptions) {
     this.#options = options;
     this.#next = options.time.epoch() + START_SECONDS;
-    void this.#run();
+    void detached(() => this.#run());
   }
 
   /** A session that is not in memory is due then. */
@@ -47,20 +49,20 @@ export class Sweeper {
   }
 
   stop(): void {
-    this.#isStopped = true;
+    this.isStopped = true;
     this.#changes.notify();
   }
 
   async #run(): Promise<void> {
     const { time, onError } = this.#options;
-    while (!this.#isStopped) {
+    while (!this.isStopped) {
       const epoch = this.#next;
-      const isChanged = (): boolean => this.#isStopped || this.#next !== epoch;
+      const isChanged = (): boolean => this.isStopped || this.#next !== epoch;
       if (await waitUntil(isChanged, { watch: this.#changes.watch, deadline: { time, epoch } }))
         continue;
       this.#next = Infinity;
       const next = await this.#sweep().catch((error: unknown) => {
-        if (!this.#isStopped) onError(error);
+        if (!this.isStopped) onError(error);
         return time.epoch() + SHARED_SECONDS;
       });
       this.expect(next);
@@ -91,7 +93,7 @@ export class Sweeper {
     const { until: epoch, left } = this.#budget;
     if (left > 0 && time.epoch() < epoch) return left;
     if (time.epoch() < epoch)
-      await waitUntil(() => this.#isStopped, {
+      await waitUntil(() => this.isStopped, {
         watch: this.#changes.watch,
         deadline: { time, epoch },
       });
@@ -99,15 +101,23 @@ export class Sweeper {
     return this.#budget.left;
   }
 
+  async #attend(id: string): Promise<void> {
+    const { time, attend, onError } = this.#options;
+    await attend(id).catch((error: unknown) => {
+      if (!this.isStopped) onError(error);
+      this.expect(time.epoch() + RETRY_SECONDS);
+    });
+  }
+
   async #sweepKind(tables: SessionTables, kind: string): Promise<number> {
-    const { time, attend } = this.#options;
+    const { time } = this.#options;
     const now = time.epoch();
-    for (let last: DueSession | undefined; !this.#isStopped;) {
+    for (let last: DueSession | undefined; !this.isStopped;) {
       const limit = Math.min(BATCH, await this.#allowance());
       const batch = await tables.due(kind, last, limit);
       const due = batch.filter((session) => session.due <= now);
       this.#budget.left -= due.length;
-      await Promise.all(due.map(({ id }) => attend(id)));
+      await Promise.all(due.map(({ id }) => this.#attend(id)));
       if (due.length < limit) return batch[due.length]?.due ?? Infinity;
       last = batch.at(-1);
     }

@@ -127,11 +127,6 @@ export function* acceptAnswer(
   return { value: snapshot, reading: requireSnapshot({ wire, entry }, where) };
 }
 
-/** As {@link acceptAnswer}, without the reading. */
-export function* answerSnapshot(...given: Parameters<typeof acceptAnswer>): Task<string> {
-  return (yield* acceptAnswer(...given)).value;
-}
-
 /** An empty message drops the answer, but `false` must not pass for consent to send it. */
 function payloadOf(event: AnyEvent, answer: unknown, where: ErrorPlace): unknown {
   if (!isEmptyEvent(event)) return answer;

@@ -178,15 +178,6 @@ export function* hasOpenRole(
   return false;
 }
 
-/** Whether the device has written the role's completion or abort. */
-export function hasEnded(
-  { device, ledger }: { readonly device: string; readonly ledger: Ledger },
-  session: string,
-  role: string,
-): boolean {
-  return recordsIn(ledger, session).endOf(role, device).hasEnded;
-}
-
 /**
  * Stands in for a lost secret. Earlier events depend on it, so a new one would make the role contradict itself and be
  * blamed.

@@ -20,7 +20,7 @@ export interface ServedOffice extends Required<Office> {
 
 export async function servedOffice(store: string, pay: Pay): Promise<ServedOffice> {
   // The service does not say which sessions are in memory.
-  const spy = mock.method(ServedSessions.prototype, "tables");
+  const spy = mock.method(ServedSessions.prototype, "lookUp");
   const service = serve(contract, {
     store,
     role: ["manager", "finance", "provider"],
@@ -33,7 +33,7 @@ export async function servedOffice(store: string, pay: Pay): Promise<ServedOffic
       },
     },
   });
-  await service.ready;
+  await service.prompts({ id: "none" });
   const sessions = spy.mock.calls[0]?.this;
   spy.mock.restore();
   assert(sessions instanceof ServedSessions);

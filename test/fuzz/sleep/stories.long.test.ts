@@ -17,7 +17,7 @@ const first = seedOfRun();
 const count = process.env["STORIES"];
 const isSample = first === 1 && count === undefined;
 const seeds = isSample ? SAMPLE : seedsFrom(first, Number(count ?? sized(SAMPLE.length, 2000)));
-const forms = process.env["FORMS"]?.split(",") ?? ["fleet killed", "fleet late"];
+const forms = process.env["FORMS"]?.split(",") ?? FORMS;
 const offsets = [...seeds.keys()].filter((index) => index % PER_TEST === 0);
 
 it.for(offsets)(

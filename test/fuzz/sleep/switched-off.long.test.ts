@@ -23,13 +23,13 @@ it.each([
     rule: "the server's lateness counts against no deadline between its roles",
     switchOff: () => vi.spyOn(Lateness.prototype, "extended").mockImplementation((end) => end),
     seed: 3,
-    forms: ["fleet late"],
+    forms: ["late", "fleet late"],
   },
   {
     rule: "overdue timers fire in the order of their times",
     switchOff: () => vi.spyOn(rules, "waitsForEarlier").mockReturnValue(false),
     seed: 219,
-    forms: ["fleet late"],
+    forms: ["late", "fleet late"],
   },
 ])("story $seed fails without the rule that $rule", async ({ switchOff, seed, forms }) => {
   expect(await failingForms(seed, forms)).toEqual([]);

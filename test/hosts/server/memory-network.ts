@@ -5,6 +5,7 @@ import net from "node:net";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { vi } from "vitest";
 import type { VirtualClock } from "../../../runtime/index.ts";
+import * as scheduling from "../../../runtime/time/wall-clock.ts";
 
 type Done = (error?: Error | null) => void;
 /** The receiver of the bytes. */
@@ -62,7 +63,9 @@ export class MemoryNetwork {
   readonly #ends: End[] = [];
   readonly #held = new Set<Side>();
   readonly #spy = vi.spyOn(net, "connect").mockImplementation(() => this.#dial());
-  #activity = 0;
+  readonly #tasks = vi.spyOn(scheduling, "soon").mockImplementation((task) => this.#later(task));
+  /** The deliveries and the package's own tasks that have yet to run. */
+  #pending = 0;
 
   constructor() {
     // The timers of `ws` must not depend on the machine's load.
@@ -110,19 +113,26 @@ export class MemoryNetwork {
     for (const end of this.#ends.splice(0)) end.destroy();
   }
 
-  /** Returns once nothing has been sent for several turns of the event loop. */
+  /** Returns once no bytes are under way, and the package has no task left. Node's own streams get a few more turns. */
   async settle(): Promise<void> {
-    for (let idle = 0; idle < 6; idle += 1) {
-      const before = this.#activity;
-      await nextTurn();
-      if (this.#activity !== before) idle = 0;
-    }
+    for (let quiet = 0; quiet < 6; quiet = this.#pending > 0 ? 0 : quiet + 1) await nextTurn();
+    // The spy would keep every session in memory.
+    this.#tasks.mockClear();
   }
 
   close(): void {
     this.drop();
     this.#spy.mockRestore();
+    this.#tasks.mockRestore();
     vi.useRealTimers();
+  }
+
+  #later(task: () => void): void {
+    this.#pending += 1;
+    setImmediate(() => {
+      this.#pending -= 1;
+      task();
+    });
   }
 
   #dial(): net.Socket {
@@ -130,7 +140,7 @@ export class MemoryNetwork {
     const [client, server] = [new End("client", schedule), new End("server", schedule)];
     this.dials += 1;
     if (!this.isReachable) {
-      setImmediate(() => client.destroy(new Error("connection refused \u001b[2J\u202e")));
+      this.#later(() => client.destroy(new Error("connection refused \u001b[2J\u202e")));
       return client;
     }
     [client.peer, server.peer] = [server, client];
@@ -141,10 +151,9 @@ export class MemoryNetwork {
 
   /** Each write is read in a callback of its own, as separate TCP segments are. */
   #schedule(): void {
-    this.#activity += 1;
     for (const end of this.#ends)
       for (let count = end.inbox.length; count > 0 && !this.#held.has(end.side); count -= 1)
-        setImmediate(() => {
+        this.#later(() => {
           if (!this.#held.has(end.side) && isWaiting(end)) end.push(end.inbox.shift());
         });
   }

@@ -200,7 +200,7 @@ it.each(["client", "server"])("the %s detects a half-open connection", async (si
   const run = connect(checkout, { ...customer, time: clientTime });
   await eventually(() => isStalled).toBe(true);
   if (side === "server") serverTime.advance(150);
-  expect(service.sessions).toBe(side === "server" ? 0 : 1);
+  await eventually(() => service.sessions).toBe(side === "server" ? 0 : 1);
   for (let second = 0; second < 21; second += 1) clientTime.advance(1);
   expect(await run.result.then(({ order }) => order, String)).toMatch(
     side === "server" ? /no longer has the session/ : /^tea to/,

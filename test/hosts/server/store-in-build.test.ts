@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, it, onTestFinished, vi } from "vitest";
-import { ServerStore } from "../../../hosts/server/store/server-store.ts";
+import { DatabaseLocation } from "../../../hosts/server/store/database-location.ts";
 
 it.each([
   [".next/standalone/sessions", [{ code: "AURA_STORE_IN_BUILD" }]],
@@ -14,6 +14,6 @@ it.each([
     warn.mockRestore();
     rmSync(folder, { recursive: true });
   });
-  expect(new ServerStore(join(folder, path), "shop", undefined).keys).toHaveLength(1);
+  expect(new DatabaseLocation(join(folder, path), "shop", undefined).keys).toHaveLength(1);
   expect(warn.mock.calls.map(([, options]) => options)).toEqual(warnings);
 });

@@ -2,13 +2,14 @@
 import { resolve } from "node:path";
 import { ProtocolError } from "../../../dsl/errors.ts";
 import { isPostgresUrl } from "../../database/connection.ts";
+import { detached } from "./detached.ts";
 import { openSessionTables } from "./open-tables.ts";
 import { folderKey, sharedKey } from "./server-keys.ts";
 import type { ServerKey } from "./server-keys.ts";
 import type { SessionTables, TablesListener } from "./session-tables.ts";
 import { kindOf } from "./session-row.ts";
 
-export class ServerStore {
+export class DatabaseLocation {
   /** The first signs new sessions. A stored key beside a given one finishes the sessions that it began. */
   readonly keys: ServerKey[];
   readonly #location: string;
@@ -38,7 +39,7 @@ export class ServerStore {
   }
 
   open(listener: TablesListener): Promise<SessionTables> {
-    return (this.#tables ??= this.#open(listener).catch((error: unknown) => {
+    return (this.#tables ??= detached(() => this.#open(listener)).catch((error: unknown) => {
       if (!this.#isClosed) this.#tables = undefined;
       throw error;
     }));

@@ -1,10 +1,10 @@
 /** When a session's head next asks for something, in seconds. `Infinity` stands for never. */
 import { RESUME_SECONDS } from "../../wire/web-frames.ts";
-import { noticeTime } from "../state/inbox.ts";
-import { isStalled } from "../state/stall.ts";
-import type { SessionContext } from "../options/context.ts";
-import { hasFinished, isGathering, isOpen } from "../state/head.ts";
-import type { Head, Seat } from "../state/head.ts";
+import { hasFinished, isGathering, isOpen } from "./head.ts";
+import type { Head, Seat } from "./head.ts";
+import { noticeTime } from "./inbox.ts";
+import { phaseOf } from "./phase.ts";
+import type { Terms } from "./terms.ts";
 
 /** How long a client may take to open its session, and to finish after the server has. */
 const [OPEN_SECONDS, FINISH_SECONDS] = [30, 3600];
@@ -12,25 +12,25 @@ const [OPEN_SECONDS, FINISH_SECONDS] = [30, 3600];
 const ALONE_SECONDS = 3;
 
 /** From when the session needs the lease's holder. */
-export function neededTime(head: Head, context: SessionContext): number {
+export function neededTime(head: Head, terms: Terms): number {
   return (
     head.stall?.retryAt ??
     Math.min(
       head.wake ?? Infinity,
-      reportTime(head, context),
-      desertedTime(head, context),
+      reportTime(head, terms),
+      desertedTime(head, terms),
       noticeTime(head),
     )
   );
 }
 
 /** When a session with a stream ends because a client that it requires is gone, or all its clients are. */
-export function desertedTime(head: Head, { seconds, opening }: SessionContext): number {
+export function desertedTime(head: Head, { seconds, store }: Terms): number {
   const { stream, seats, activeAt } = head;
   if (stream === undefined || !isOpen(head) || head.saved !== undefined) return Infinity;
   if (seats.length === 0) return Infinity;
   const patience = Math.max(stream.patience, RESUME_SECONDS);
-  const isRunning = opening !== undefined && !head.isDone;
+  const isRunning = store.isDurable && !head.isDone;
   const goneAt = ({ id, ending, isDurable, awayAt = activeAt }: Seat): number => {
     if (ending !== undefined) return Math.min(awayAt, activeAt) + RESUME_SECONDS;
     // A step that needs the client has its own deadline. Only back-pressure has none, and then nothing wakes the role.
@@ -53,11 +53,10 @@ export function desertedTime(head: Head, { seconds, opening }: SessionContext): 
  *
  * @param heardAt when a client last did so in this process
  */
-export function lapseTime(head: Head, context: SessionContext, heardAt: number): number {
+export function lapseTime(head: Head, terms: Terms, heardAt: number): number {
   const { room, isOpened, since, overAt = Infinity, ending } = head;
   if (ending !== undefined) return Infinity;
-  if (context.opening !== undefined)
-    return isOpened === true ? Infinity : reportTime(head, context);
+  if (terms.store.isDurable) return isOpened === true ? Infinity : reportTime(head, terms);
   if (head.start !== undefined) {
     // Its own deadlines bound it, with or without clients.
     if (isGathering(head) || (isOpened === true && !head.isDone) || !room) return Infinity;
@@ -68,14 +67,14 @@ export function lapseTime(head: Head, context: SessionContext, heardAt: number):
 }
 
 /** When the session stops waiting for its clients' last events, and is reported. */
-export function reportTime(head: Head, { opening, seconds }: SessionContext): number {
+export function reportTime(head: Head, { store, seconds }: Terms): number {
   const { room, activeAt, overAt } = head;
-  if (head.reportedAt !== undefined || isGathering(head) || isStalled(head)) return Infinity;
+  const phase = phaseOf(head);
+  if (phase === "gathering" || phase === "stalled" || phase === "ended") return Infinity;
   if (head.ending !== undefined) return 0;
   // In memory, a report also ends the connections.
-  if (opening === undefined && head.seats.length > 0) return Infinity;
-  if (head.isOpened !== true)
-    return activeAt + (room === undefined ? OPEN_SECONDS : RESUME_SECONDS);
+  if (!store.isDurable && head.seats.length > 0) return Infinity;
+  if (phase === "opening") return activeAt + (room === undefined ? OPEN_SECONDS : RESUME_SECONDS);
   if (!head.isDone) return Infinity;
   const awaited = head.seats.filter((seat) => !hasFinished(seat));
   if (awaited.length === 0) return 0;

@@ -1,0 +1,97 @@
+/** A ledger that follows a session's log, and adds its own new events to it. */
+import { assumeSigned } from "../../../runtime/event/envelope.ts";
+import type { SignedEvent } from "../../../runtime/event/envelope.ts";
+import { recordStep } from "../../../runtime/event/record.ts";
+import { PartyLedger } from "../../wire/ledger.ts";
+import { SERVER } from "../../wire/roles.ts";
+import { partiesOf } from "../state/gathering.ts";
+import { isOwnParty } from "../state/head.ts";
+import type { Head } from "../state/head.ts";
+import { withSaveDone } from "../state/progress.ts";
+import { withoutCrashes } from "../state/stall.ts";
+import type { SessionReplica } from "./session-replica.ts";
+
+/** Running roles, which take the events as they come. */
+interface Reader {
+  readonly mustWait: (event: SignedEvent) => boolean;
+  readonly onEvent: () => void;
+}
+
+export class LedgerFollower {
+  readonly party: PartyLedger;
+  readonly #replica: SessionReplica;
+  /** How many of the log's events the ledger has, and the version at which that log was last replaced. */
+  #position = { count: 0, replacedAt: 0 };
+
+  constructor(replica: SessionReplica, serverKey: Uint8Array) {
+    const { head } = (this.#replica = replica);
+    // A role completes only after `save` has returned.
+    const isCompletion = (event: SignedEvent): boolean =>
+      event.author === SERVER && isRecord("completed", event, replica.draft);
+    this.party = new PartyLedger(partiesOf(head, serverKey), SERVER, (added) => {
+      replica.append(added);
+      if (added.some(({ author }) => isOwnParty(head, author))) replica.update(withoutCrashes);
+      if (added.some(isCompletion)) replica.update(withSaveDone);
+    });
+    if (head.dropped !== undefined) this.party.ledger.hasGaps = true;
+    if (head.room !== undefined) this.party.expected = head.session;
+  }
+
+  /** Whether the log has events that the ledger lacks. */
+  get isBehind(): boolean {
+    return this.#replica.events.slice(this.#count).some((event) => !this.party.knows(event));
+  }
+
+  /** Takes the log's new events, up to the first that must wait. */
+  follow(reader?: Reader): PartyLedger {
+    const { party } = this;
+    const { events, hasStreams } = this.#replica;
+    if (hasStreams) party.dropPassed();
+    for (const event of events.slice(this.#count)) {
+      const isKnown = party.knows(event);
+      if (!isKnown && reader?.mustWait(event) === true) break;
+      this.#position = { count: this.#count + 1, replacedAt: this.#replacedAt };
+      if (isKnown) continue;
+      if (reader === undefined) this.#restore(event);
+      else if (party.receive([event])) reader.onEvent();
+    }
+    return party;
+  }
+
+  /** Takes the events up to the first abort that has come since `save` began. */
+  followUntilAbort(): void {
+    const { draft, events } = this.#replica;
+    const left = { ...draft.saved };
+    for (const [author, count] of Object.entries(draft.dropped?.counts ?? {}))
+      left[author] = (left[author] ?? 0) - count;
+    let isHeld = false;
+    for (const event of events) {
+      const { author } = event;
+      left[author] = (left[author] ?? 0) - 1;
+      const wasKnown = isOwnParty(draft, author) || left[author] >= 0;
+      isHeld ||= !wasKnown && isRecord("aborted", event, draft);
+      if (wasKnown || !isHeld) this.#restore(event);
+    }
+  }
+
+  /** A log that was replaced is followed from its start again. */
+  get #count(): number {
+    const { count, replacedAt } = this.#position;
+    return replacedAt === this.#replacedAt ? count : 0;
+  }
+
+  get #replacedAt(): number {
+    return this.#replica.head.dropped?.version ?? 0;
+  }
+
+  /** The log has only admitted events, under the server's own encryption, so their signatures are not verified again. */
+  #restore(event: SignedEvent): void {
+    assumeSigned(event, this.party.ledger.state.member(event.author)?.signingKey);
+    this.party.restore(event.bytes);
+  }
+}
+
+/** Whether the event is such a record of the session itself, and not of one of its calls. */
+export function isRecord(kind: string, { session, step }: SignedEvent, head: Head): boolean {
+  return session === head.session && recordStep(step)?.kind === kind;
+}

@@ -1,0 +1,169 @@
+/** Calls the application's `inputs`, `actions` and `save` for one run of a session's roles, once for all parties. */
+import { ProtocolError } from "../../../dsl/errors.ts";
+import type { SignedEvent } from "../../../runtime/event/envelope.ts";
+import { getOrMake } from "../../../runtime/get-or-make.ts";
+import { abortCauseOf } from "../../../runtime/session/finish/abort-record.ts";
+import { causeOf } from "../../../runtime/session/host/stall.ts";
+import type { Orphan } from "../../../runtime/session/journal/orphan.ts";
+import { Cancellation, cancelled } from "../../../runtime/session/run/cancel.ts";
+import { isSealed } from "../../../runtime/session/sealing/offers.ts";
+import { snapshotOf } from "../../../runtime/value/snapshot.ts";
+import type { Callbacks } from "../../../runtime/wait/callbacks.ts";
+import { secondAfter } from "../../wire/seconds.ts";
+import { isAway, isWorkflow } from "../state/head.ts";
+import { withResult } from "../state/outcome.ts";
+import { withSaveBegun } from "../state/progress.ts";
+import type { Client } from "../views.ts";
+import { Reported, ResumeFailure } from "./failures.ts";
+import type { RunScope } from "./run-scope.ts";
+
+/** The party for which a function is called. */
+export interface Caller {
+  readonly client: Client;
+  readonly cancelling: AbortController;
+  /** Fires when nobody waits for the function any more. */
+  readonly abandoned: AbortSignal;
+  readonly callbacks: Callbacks;
+  readonly onError: (error: unknown) => void;
+}
+
+/** How long `inputs` or `actions` may take for a session that is woken. None of its deadlines fires meanwhile. */
+const OPTION_SECONDS = 60;
+
+export class ApplicationCalls {
+  /** The state of `save` in this run. */
+  save: "unused" | "running" | "returned" | "failed" = "unused";
+  /** Whether no client waits for the roles to begin, so that a failure of `inputs` or `actions` can stall the session. */
+  readonly isWoken: boolean;
+  readonly #scope: RunScope;
+  readonly #made = new Map<string, Promise<unknown>>();
+
+  constructor(scope: RunScope) {
+    const { before, context } = (this.#scope = scope);
+    const { wasJoined, start, room, seats } = before;
+    const hasAbsentee =
+      room !== undefined && seats.some((seat) => isAway(seat, context.time.epoch()));
+    this.isWoken =
+      wasJoined === true || (context.store.isDurable && (start !== undefined || hasAbsentee));
+  }
+
+  /** Whether an earlier run's `save` was cut off, and none has succeeded since. */
+  get isSaveInDoubt(): boolean {
+    return this.#scope.before.saved !== undefined && this.save !== "returned";
+  }
+
+  /** Whether a stored session's `save` has begun, here or before a restart, and has not ended here. Aborts wait for it. */
+  get isSavePending(): boolean {
+    const { context, replica } = this.#scope;
+    const isOver = this.save === "returned" || this.save === "failed";
+    return context.store.isDurable && replica.draft.saved !== undefined && !isOver;
+  }
+
+  /** The value of an option that can be a function of the session. */
+  async option(name: "inputs" | "actions", caller: Caller): Promise<unknown> {
+    const option = this.#scope.context.settings[name];
+    if (typeof option !== "function") return option;
+    const call = (): Promise<unknown> =>
+      getOrMake(this.#made, name, async (): Promise<unknown> =>
+        Reflect.apply(option, undefined, [caller.client]),
+      );
+    return this.isWoken ? this.#callToResume(name, call, caller) : this.#callToBegin(call, caller);
+  }
+
+  /** @param flush resolves when the head's changes are stored */
+  async saveResult(result: unknown, caller: Caller, flush?: () => Promise<void>): Promise<void> {
+    const { context, replica, events, before } = this.#scope;
+    const { settings, protocol } = context;
+    const { client, cancelling, abandoned, callbacks } = caller;
+    // A result that follows from sealed steps would outlast their keys, so only a workflow keeps one.
+    const isKept = isWorkflow(replica.draft) || !isSealed(Object.values(protocol?.scripts ?? {}));
+    const snapshot = isKept && snapshotOf(result);
+    if (typeof snapshot === "string") replica.update(withResult(snapshot));
+    if (settings.save === undefined || before.isSaved === true) return;
+    replica.update(withSaveBegun(events.counts));
+    await flush?.();
+    const { saved, ending } = replica.draft;
+    if (saved === undefined && ending !== undefined)
+      cancelling.abort(new Cancellation(ending.reason, ending.why));
+    if (cancelling.signal.aborted) throw this.#cancellation(caller);
+    this.save = "running";
+    try {
+      // The call can outlast this method, which is all that the host follows.
+      const call = (): unknown => callbacks.follow(client.session, settings.save?.(result, client));
+      await this.#callUntil(abandoned, call, caller);
+      this.save = "returned";
+    } catch (error) {
+      this.save = "failed";
+      throw error;
+    }
+  }
+
+  #callToBegin(call: () => Promise<unknown>, caller: Caller): Promise<unknown> {
+    const { ledger } = this.#scope;
+    const { client, cancelling } = caller;
+    // The session may have ended while the other option was computed.
+    if (cancelling.signal.aborted) throw this.#cancellation(caller);
+    // No role runs yet that would notice the client's abort.
+    const onEvent = (event: SignedEvent): void => {
+      const cause = abortCauseOf(event);
+      const isFatal = ledger.state.session(client.session)?.status === "Aborted";
+      if (cause !== undefined && (isFatal || client.room === undefined))
+        cancelling.abort(new Cancellation(cause.reason, cause.detail));
+    };
+    const stop = ledger.subscribe(onEvent, { session: client.session });
+    return this.#callUntil(cancelling.signal, call, caller).finally(stop);
+  }
+
+  /**
+   * A cancelled role still needs its `undo` functions, so it waits for them until `closeTimeout`.
+   *
+   * @throws ResumeFailure
+   */
+  #callToResume(name: string, call: () => Promise<unknown>, caller: Caller): Promise<unknown> {
+    const { time } = this.#scope.lease;
+    const stops: (() => void)[] = [];
+    const on = (signal: AbortSignal, listener: () => void): void => {
+      if (signal.aborted) return listener();
+      signal.addEventListener("abort", listener);
+      stops.push(() => signal.removeEventListener("abort", listener));
+    };
+    return new Promise((resolve, reject) => {
+      const fail = (why: string, cause?: unknown): void =>
+        reject(new ResumeFailure(`the ${name} function ${why}`, { cause }));
+      const limit = (seconds: number): void =>
+        void stops.push(
+          time.at(secondAfter(time, seconds), () => fail(`did not return within ${seconds} s`)),
+        );
+      limit(OPTION_SECONDS);
+      on(caller.cancelling.signal, () => limit(this.#scope.context.seconds.close));
+      on(caller.abandoned, () => fail("was cut off"));
+      call().then(resolve, (error: unknown) => fail(`threw: ${causeOf(error)}`, error));
+    }).finally(() => stops.forEach((stop) => stop()));
+  }
+
+  /** Stops waiting for the function when the signal fires. Its error is reported even after that. */
+  #callUntil(signal: AbortSignal, call: () => unknown, caller: Caller): Promise<unknown> {
+    return new Promise((resolve, reject) => {
+      signal.addEventListener("abort", () => reject(this.#cancellation(caller)), { once: true });
+      new Promise((answer) => answer(call())).then(resolve, (error: unknown) => {
+        caller.onError(error);
+        reject(new Reported());
+      });
+    });
+  }
+
+  #cancellation({ cancelling }: Caller): ProtocolError {
+    return cancelled(cancelling.signal.reason, { protocol: this.#scope.context.served.name });
+  }
+}
+
+/** Replaces the call of `onOrphan` while `save` is in doubt, so that no handler undoes a step of a saved result. */
+export function doubtfulOrphan({ session, role, step, idempotencyKey }: Orphan): ProtocolError {
+  return new ProtocolError({
+    code: "Aborted",
+    reason: "OutcomeUnknown",
+    what: `session ${session.id} failed after a call of save that was cut off and may have succeeded, so the action with the idempotency key ${idempotencyKey} was not undone`,
+    todo: "Look for the saved result, and undo the action only if there is none",
+    where: { protocol: session.protocol, role, step },
+  });
+}

@@ -1,0 +1,21 @@
+/** The keys and secrets of the server's parties in a session. */
+import { systemEntropy as random } from "../../../runtime/crypto/system-entropy.ts";
+import type { Device } from "../../../runtime/event/device.ts";
+import { withSealingSecret } from "../../../runtime/session/parties/sealing.ts";
+import { SERVER } from "../../wire/roles.ts";
+import { memberKey } from "../store/server-keys.ts";
+import type { SessionCopy } from "./run-scope.ts";
+
+/** The name of the server's sealing key among a session's secrets. */
+export const SEALING_SECRET = "sealing";
+
+export function deviceOf(
+  { context: { key }, replica: { secrets } }: SessionCopy,
+  id: string,
+): Device {
+  const own =
+    id === SERVER
+      ? { signing: key.signing, erasable: secrets.erasable }
+      : { signing: memberKey(key, id), erasable: secrets.of(id) };
+  return withSealingSecret({ id, random, ...own }, secrets.load(SEALING_SECRET) ?? random(32));
+}

@@ -1,0 +1,286 @@
+/** Joins one of the server's parties to its session, on a `SessionHost` of its own, and reports its errors and orphans. */
+import { ProtocolError } from "../../../dsl/errors.ts";
+import { present } from "../../../dsl/present.ts";
+import type { Participants } from "../../../dsl/role.ts";
+import { SessionHost } from "../../../runtime/session/host/session-host.ts";
+import type { HostOptions } from "../../../runtime/session/host/session-host.ts";
+import { causeOf } from "../../../runtime/session/host/stall.ts";
+import type { Hosting } from "../../../runtime/session/journal/hosting.ts";
+import { reportOrphan } from "../../../runtime/session/journal/orphan.ts";
+import type { Activity } from "../../../runtime/session/observe/activity.ts";
+import type { Notice } from "../../../runtime/session/observe/notices.ts";
+import { Progress } from "../../../runtime/session/observe/progress.ts";
+import type { Invitation } from "../../../runtime/session/open/invitations.ts";
+import { declineOn, invitationsOn, joinOn } from "../../../runtime/session/open/joining.ts";
+import { Cancellation, cancelRun } from "../../../runtime/session/run/cancel.ts";
+import { waitUntil } from "../../../runtime/time/wait-until.ts";
+import { sameValue } from "../../../runtime/value/canonical.ts";
+import { loggable } from "../../../runtime/value/loggable.ts";
+import type { Backlog } from "../../../runtime/wait/backlog.ts";
+import { castOf } from "../../wire/opening.ts";
+import { SERVER } from "../../wire/roles.ts";
+import { Reporter } from "../options/reporter.ts";
+import { ownParties } from "../state/head.ts";
+import type { Ending } from "../state/head.ts";
+import { withError, withPromptNamed } from "../state/outcome.ts";
+import { withJoined } from "../state/progress.ts";
+import { isExpendable, withoutStall } from "../state/stall.ts";
+import type { Client } from "../views.ts";
+import { doubtfulOrphan } from "./application.ts";
+import type { ApplicationCalls, Caller } from "./application.ts";
+import { deviceOf } from "./devices.ts";
+import { Reported, isRoutine, reachesLead, resumeFailure, thrownBy } from "./failures.ts";
+import type { ResumeFailure } from "./failures.ts";
+import type { RunScope } from "./run-scope.ts";
+
+export interface PartyScope extends RunScope {
+  readonly application: ApplicationCalls;
+  readonly backlog: Backlog;
+  /** Fires when the run stops waiting for the application's functions. */
+  readonly abandoned: AbortSignal;
+}
+
+/** An end of which the ledger may have no record, or why the party could not resume. */
+export type PartyEnd = Ending | ResumeFailure | undefined;
+
+type Invited = Invitation<unknown, Participants, unknown, unknown>;
+
+const GIVEN_UP: Ending = { reason: "Cancelled", why: "it was stalled, and has been cancelled" };
+const NOT_STARTED: Ending = { reason: "ActionFailed", why: "it could not start its role" };
+const NOT_SAVED: Ending = { reason: "SaveFailed", why: "it could not save the result" };
+
+export class ServerParty {
+  readonly id: string;
+  readonly host: SessionHost;
+  readonly progress = new Progress();
+  readonly reporter: Reporter;
+  readonly #scope: PartyScope;
+  readonly #cancelling = new AbortController();
+  /** `returned` once its scripts have their result. */
+  #stage: "joining" | "joined" | "returned" | "stopped" = "joining";
+  /** The options with which its roles have started. */
+  #joined: object | undefined;
+  #lastError: unknown;
+
+  constructor(id: string, scope: PartyScope, hosting: Hosting) {
+    const { context, ledger, lease, backlog, client, off, onChange } = (this.#scope = scope);
+    const { observe } = context.settings;
+    this.id = id;
+    const reporter = (this.reporter = new Reporter(context.settings, (returned) =>
+      this.host.settlement.callbacks.follow(client?.session ?? "", returned),
+    ));
+    const options: HostOptions = {
+      device: deviceOf(scope, id),
+      ledger,
+      time: lease.time,
+      backlog,
+      onError: (error) => reporter.error((this.#lastError = error), client),
+      onOrphan: this.#orphanHandler(),
+      ...present({
+        off: context.store.isDurable ? off : undefined,
+        observe: observe && ((notice: Notice) => void reporter.call(() => observe(notice), client)),
+      }),
+    };
+    this.host = new SessionHost(options, hosting);
+    for (const source of [reporter.returns, this.host.settlement, this.progress])
+      source.watch(onChange);
+  }
+
+  get activity(): Activity {
+    if (this.#stage === "stopped") return "idle";
+    if (this.progress.pauses.length > 0) return this.progress.activity;
+    return this.#stage === "joining" ? "held" : "working";
+  }
+
+  /** Whether its roles have yet to reach the point at which they stopped. */
+  get isReplaying(): boolean {
+    return this.#stage === "joining" || (this.#stage === "joined" && this.progress.isReplaying);
+  }
+
+  /** Whether a `once` action, `save` or a callback is running. */
+  get isActing(): boolean {
+    return this.host.settlement.isBusy || this.reporter.isBusy;
+  }
+
+  /** Why a step is still to be undone or reported, if an attempt has failed. */
+  get unhandled(): string | undefined {
+    const { hasUnhandled, hasUndo } = this.host.settlement;
+    const error = this.#lastError;
+    if (!hasUnhandled || error === undefined) return undefined;
+    const cause = error instanceof ProtocolError ? (error.cause ?? error) : error;
+    return `${hasUndo ? "an undo" : "onOrphan"} has failed: ${causeOf(cause)}`;
+  }
+
+  /** No action starts after this. */
+  cancel({ reason, why }: Ending): void {
+    this.#cancelling.abort(new Cancellation(reason, why));
+  }
+
+  /** Runs the roles to their end, or only their `undo` functions if they have ended before. Never rejects. */
+  async play(): Promise<PartyEnd> {
+    const end = await (this.#scope.before.isDone ? this.#finishUndo() : this.#playSteps());
+    this.#stage = "stopped";
+    this.#scope.onChange();
+    return end;
+  }
+
+  /** Reports the orphans of roles that ended before a restart, and erases their secrets. Never rejects. */
+  tidy(): Promise<void> {
+    this.host.settlement.endJoining();
+    return this.#settle();
+  }
+
+  /** Resolves when no action and no callback runs. */
+  async drain(): Promise<void> {
+    await this.host.settlement.drain({ signal: this.#scope.abandoned });
+    await this.reporter.idle();
+  }
+
+  async #playSteps(): Promise<PartyEnd> {
+    const { context, replica, events, backlog, client, before, off } = this.#scope;
+    const { served, protocol = served } = context;
+    const { signal } = this.#cancelling;
+    const isResumed = before.wasJoined === true;
+    await waitUntil(() => !backlog.isUnread(), { watch: (wake) => backlog.watch(wake), signal });
+    if (off.aborted || (signal.aborted && !isResumed)) return undefined;
+    if (isResumed && events.hasEnded(this.id)) return this.#finishUndo();
+    const invitations = invitationsOn(this.host, served);
+    const invitation = isResumed ? invitations.to(client?.session ?? "") : invitations.now()[0];
+    if (invitation === undefined || client === undefined)
+      return { reason: "Declined", why: "its params are invalid, or it was cancelled" };
+    if (invitation.outdated === true && isResumed) return void declineOn(this.host, invitation);
+    const { participants, pace, digest } = invitation.session;
+    const expected = castOf(protocol, [...ownParties(before), ...before.seats]);
+    if (!sameValue({ ...participants }, expected) || pace !== undefined || digest !== before.digest)
+      return { reason: "Rejected", why: "it does not match the client's greeting" };
+    replica.update(withJoined);
+    if (before.lastTry === "report") return this.#abort(invitation, GIVEN_UP);
+    return this.#join(invitation, client).catch((error: unknown) => this.#fail(error, invitation));
+  }
+
+  /** Joins the session again if a role that has ended still has steps to undo. */
+  async #finishUndo(): Promise<ResumeFailure | undefined> {
+    const { context, client, before, off } = this.#scope;
+    await this.#settle();
+    if (client === undefined || !this.host.settlement.awaitsUndo(client.session)) return;
+    const invitation = invitationsOn(this.host, context.served).to(client.session);
+    if (invitation === undefined || invitation.outdated === true || before.lastTry === "report")
+      return;
+    try {
+      await this.#join(invitation, client);
+    } catch (error) {
+      // The session's own error has been reported before. Steps that get no `undo` here go to `onOrphan`.
+      if (this.#stage !== "joining" || off.aborted) return;
+      if (this.#mayStall()) return resumeFailure(error);
+      this.reporter.error(thrownBy(error), client);
+    }
+    return undefined;
+  }
+
+  async #settle(): Promise<void> {
+    const { client, off } = this.#scope;
+    await this.host.settlement.settleIfOver(client?.session ?? "").catch((error: unknown) => {
+      if (!off.aborted) this.reporter.error(error, client);
+    });
+  }
+
+  async #join(invitation: Invited, client: Client): Promise<undefined> {
+    const { application, abandoned, off } = this.#scope;
+    const isLead = this.id === SERVER;
+    const caller: Caller = {
+      client,
+      abandoned,
+      cancelling: this.#cancelling,
+      callbacks: this.host.settlement.callbacks,
+      onError: (error) => void (isLead && this.reporter.error(error, client)),
+    };
+    const options: object = {
+      inputs: await application.option("inputs", caller),
+      actions: await application.option("actions", caller),
+      save: async (result: unknown) => {
+        this.#stage = "returned";
+        if (isLead) await application.saveResult(result, caller, this.host.hosting.flush);
+      },
+    };
+    if (!off.aborted) await this.#run(invitation, options);
+  }
+
+  /** A role that joins with a fired signal gets no actions, and so no `undo`. So it is cancelled after joining. */
+  async #run(invitation: Invited, options: object): Promise<void> {
+    const { replica, before } = this.#scope;
+    const { signal } = this.#cancelling;
+    const run = joinOn(this.host, invitation, { ...options, progress: this.progress });
+    this.#joined = options;
+    this.#stage = "joined";
+    if (!before.isDone) replica.update(withoutStall);
+    const cancel = (): void => {
+      const cause: unknown = signal.reason;
+      if (cause instanceof Cancellation) cancelRun(run, cause.reason, cause.detail);
+    };
+    signal.addEventListener("abort", cancel, { once: true });
+    cancel();
+    await run.result;
+  }
+
+  async #fail(failure: unknown, invitation: Invited): Promise<PartyEnd> {
+    const { context, events, application, off } = this.#scope;
+    if (off.aborted) return undefined;
+    const hasRecord = events.hasEnded(this.id);
+    if (!hasRecord && (await this.#needsAnotherAttempt(invitation))) return resumeFailure(failure);
+    const hasCalledSave = this.id === SERVER && application.save !== "unused";
+    const hasSaveFailed = hasCalledSave && failure instanceof Reported;
+    // Otherwise the clients learn of the failure only through an ending.
+    const isExplained = (hasRecord && !hasSaveFailed) || this.#cancelling.signal.aborted;
+    if (!(failure instanceof Reported)) this.#report(failure, isExplained);
+    const ending = hasCalledSave ? NOT_SAVED : NOT_STARTED;
+    if (context.store.isDurable && !hasRecord) await this.#abort(invitation, ending);
+    return isExplained ? undefined : ending;
+  }
+
+  /** The lead's error becomes the session's. A member reports only what the lead does not. */
+  #report(failure: unknown, isExplained: boolean): void {
+    const { replica, client } = this.#scope;
+    const isQuiet = isExplained && isRoutine(failure);
+    if (this.id === SERVER && isExplained && failure instanceof ProtocolError) {
+      const error = withPromptNamed(failure, replica.draft);
+      replica.update(withError(error));
+      this.reporter.error(error, client, isQuiet);
+    } else if (this.id === SERVER || !(isQuiet || reachesLead(failure)))
+      this.reporter.error(thrownBy(failure), client);
+  }
+
+  /** A cancelled role needs its actions only for their `undo` functions. */
+  async #needsAnotherAttempt({ session }: Invited): Promise<boolean> {
+    if (!this.#scope.application.isWoken || this.#stage === "returned" || !this.#mayStall())
+      return false;
+    return !this.#cancelling.signal.aborted || this.host.settlement.mayUndo(session.id);
+  }
+
+  #mayStall(): boolean {
+    const { context, replica } = this.#scope;
+    return context.store.isDurable && !isExpendable(replica.draft);
+  }
+
+  /** Records the roles' end. Without a record they could resume, and so would report no orphans. */
+  async #abort(invitation: Invited, ending: Ending): Promise<undefined> {
+    this.cancel(ending);
+    const options = this.#joined ?? { signal: this.#cancelling.signal };
+    await this.#run(invitation, options).catch(() => undefined);
+  }
+
+  #orphanHandler(): HostOptions["onOrphan"] {
+    const { context, application, client } = this.#scope;
+    const { onOrphan } = context.settings;
+    const handler: HostOptions["onOrphan"] =
+      client &&
+      onOrphan &&
+      ((orphan) =>
+        this.reporter.track(() => onOrphan(loggable({ ...orphan, user: client.user }), client)));
+    if (!application.isSaveInDoubt) return handler;
+    const onError = (error: unknown): void => this.reporter.error(error, client);
+    return (orphan) => {
+      if (application.isSaveInDoubt) return void (orphan.once && onError(doubtfulOrphan(orphan)));
+      return handler === undefined ? void reportOrphan(orphan, { onError }) : handler(orphan);
+    };
+  }
+}

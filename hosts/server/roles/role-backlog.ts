@@ -1,0 +1,56 @@
+/** Keeps the server's roles from acting or timing out while they lack input that the session already has, and counts that time as lateness. */
+import { Notifier } from "../../../runtime/time/notifier.ts";
+import type { Backlog } from "../../../runtime/wait/backlog.ts";
+import type { Lateness } from "../../../runtime/wait/lateness.ts";
+
+interface RoleBacklogOptions {
+  readonly clients: Backlog;
+  readonly lateness: Lateness;
+  /** Whether the roles may do nothing now. */
+  readonly isBlocked: () => boolean;
+  /** Whether input that was stored before this deadline is still on its way to the roles. */
+  readonly precedes: (deadline: number) => boolean;
+}
+
+export class RoleBacklog implements Backlog {
+  readonly lateness: Lateness;
+  readonly #options: RoleBacklogOptions;
+  readonly #releases = new Notifier();
+  readonly #heldDeadlines = new Set<number>();
+  /** Set while a role waits because it is blocked. */
+  #endOutage: (() => void) | undefined;
+
+  constructor(options: RoleBacklogOptions) {
+    this.#options = options;
+    this.lateness = options.lateness;
+  }
+
+  isUnread(): boolean {
+    const { clients, isBlocked } = this.#options;
+    if (!isBlocked()) return clients.isUnread();
+    this.#endOutage ??= this.lateness.begin();
+    return true;
+  }
+
+  readonly holds = (deadline: number): boolean => {
+    const isHeld = this.#options.precedes(deadline);
+    if (isHeld) this.#heldDeadlines.add(deadline);
+    return isHeld;
+  };
+
+  watch(wake: () => void): () => void {
+    const stops = [this.#options.clients.watch(wake), this.#releases.watch(wake)];
+    return () => stops.forEach((stop) => stop());
+  }
+
+  /** Wakes the roles if they were held and are free now. */
+  release(): void {
+    const { isBlocked, precedes } = this.#options;
+    if (isBlocked()) return;
+    if (this.#endOutage === undefined && [...this.#heldDeadlines].every(precedes)) return;
+    this.#endOutage?.();
+    this.#endOutage = undefined;
+    this.#heldDeadlines.clear();
+    this.#releases.notify();
+  }
+}

@@ -1,0 +1,28 @@
+/** The values that the parts of one run of a session's roles share. */
+import type { Ledger } from "../../../runtime/ledger/ledger.ts";
+import type { SessionContext } from "../replica/session-context.ts";
+import type { SessionLease } from "../replica/session-lease.ts";
+import type { SessionLedger } from "../replica/session-ledger.ts";
+import type { SessionReplica } from "../replica/session-replica.ts";
+import type { Head } from "../state/head.ts";
+import type { Client } from "../views.ts";
+
+/** This process's copy of a session. */
+export interface SessionCopy {
+  readonly context: SessionContext;
+  readonly replica: SessionReplica;
+  readonly lease: SessionLease;
+  readonly events: SessionLedger;
+  /** Asks for another transition. */
+  readonly onChange: () => void;
+}
+
+export interface RunScope extends SessionCopy {
+  /** The head at the beginning of the run. */
+  readonly before: Head;
+  readonly ledger: Ledger;
+  /** The argument of the application's callbacks. Absent if the ledger lacks the session's opening. */
+  readonly client: Client | undefined;
+  /** Fires when the run stops without a record. */
+  readonly off: AbortSignal;
+}

@@ -1,0 +1,351 @@
+/**
+ * One run of a session's roles in this process. It takes the transition's commands, and reports what the roles do.
+ *
+ * The *lead* party plays the server's single roles, and decides the outcome. Each member of a family is a party of its own,
+ * which follows the lead as a client does.
+ */
+import { setMaxListeners } from "node:events";
+import { ProtocolError } from "../../../dsl/errors.ts";
+import { makeReceipt } from "../../../runtime/receipt/make.ts";
+import { lateRejection, serverEnd } from "../../../runtime/session/finish/served.ts";
+import type { Settlement } from "../../../runtime/session/host/settlement.ts";
+import { sessionOn } from "../../../runtime/session/journal/erase.ts";
+import { PRESETS } from "../../../runtime/session/journal/hosting.ts";
+import type { Hosting } from "../../../runtime/session/journal/hosting.ts";
+import { sharedRun } from "../../../runtime/session/journal/shared-run.ts";
+import type { SharedRun } from "../../../runtime/session/journal/shared-run.ts";
+import { busiest, firstTimer } from "../../../runtime/session/observe/activity.ts";
+import type { Activity } from "../../../runtime/session/observe/activity.ts";
+import { isLocal } from "../../../runtime/task.ts";
+import type { Pause } from "../../../runtime/task.ts";
+import { loggable } from "../../../runtime/value/loggable.ts";
+import type { Backlog } from "../../../runtime/wait/backlog.ts";
+import { fire } from "../../../runtime/wait/fire.ts";
+import { Lateness } from "../../../runtime/wait/lateness.ts";
+import { SERVER } from "../../wire/roles.ts";
+import { secondAfter } from "../../wire/seconds.ts";
+import type { Intake } from "../replica/session-ledger.ts";
+import { dueSince, isAway, NEVER, ownParties } from "../state/head.ts";
+import type { Departure, Ending } from "../state/head.ts";
+import { pendingAnswers } from "../state/inbox.ts";
+import type { FinishedRoles, PlayingRoles, RolesEnd, RolesReport } from "../state/report.ts";
+import { clientOf } from "../views.ts";
+import { ApplicationCalls } from "./application.ts";
+import { SEALING_SECRET } from "./devices.ts";
+import { ResumeFailure } from "./failures.ts";
+import { ServerParty } from "./party.ts";
+import type { PartyEnd } from "./party.ts";
+import { SessionPrompts } from "./prompts.ts";
+import { RoleBacklog } from "./role-backlog.ts";
+import type { RunScope, SessionCopy } from "./run-scope.ts";
+
+type RunState =
+  | { readonly stage: "playing" }
+  | { readonly stage: "cancelled" }
+  | { readonly stage: "failed"; readonly failure: ResumeFailure }
+  | {
+      readonly stage: FinishedRoles["stage"];
+      readonly ending: Ending | undefined;
+      readonly at: number;
+    };
+
+export class RoleRunner {
+  readonly #scope: RunScope;
+  readonly #application: ApplicationCalls;
+  readonly #backlog: RoleBacklog;
+  readonly #prompts: SessionPrompts;
+  readonly #shared: SharedRun;
+  readonly #lead: ServerParty;
+  readonly #parties: readonly ServerParty[];
+  readonly #off = new AbortController();
+  readonly #abandoning = new AbortController();
+  readonly #leadEnd = new AbortController();
+  /** Ends the outage that lasts from when the roles were due until they have replayed. */
+  readonly #endOutage: () => void;
+  #state: RunState = { stage: "playing" };
+  #cancelTimer: (() => void) | undefined;
+
+  /** Starts the roles. */
+  constructor(copy: SessionCopy, clients: Backlog) {
+    const { context, replica, lease, events } = copy;
+    const before = replica.draft;
+    const ledger = events.forRoles();
+    const client = clientOf(context, before, ledger);
+    const scope = (this.#scope = { ...copy, before, ledger, client, off: this.#off.signal });
+    const ids = ownParties(before).map(({ id }) => id);
+    const lateness = new Lateness(context.time, ids, before.outages);
+    this.#endOutage = lateness.begin(dueSince(before, context.time.epoch()));
+    const application = (this.#application = new ApplicationCalls(scope));
+    const backlog = (this.#backlog = new RoleBacklog({
+      clients,
+      lateness,
+      // An abort that has waited for `save` may keep other events waiting.
+      isBlocked: () => !lease.isValid || (application.save !== "unused" && events.isBehind),
+      precedes: (deadline) =>
+        this.#prompts.precedes(deadline) || this.#departures().some(({ at }) => at <= deadline),
+    }));
+    this.#prompts = new SessionPrompts(scope, () =>
+      this.#parties.flatMap(({ progress }) => progress.open),
+    );
+    this.#shared = sharedRun(lease.time);
+    const common = { ...scope, application, backlog, abandoned: this.#abandoning.signal };
+    if (ids.length > 1) setMaxListeners(0, scope.off, common.abandoned, this.#leadEnd.signal);
+    const partyOf = (id: string): ServerParty => new ServerParty(id, common, this.#hosting(id));
+    this.#lead = partyOf(SERVER);
+    this.#parties = ids.map((id) => (id === SERVER ? this.#lead : partyOf(id)));
+    void this.#play();
+  }
+
+  get report(): RolesReport {
+    const { context, replica, before } = this.#scope;
+    const state = this.#state;
+    const { isActing, hasActed } = this;
+    if (state.stage === "playing" || state.stage === "cancelled") return this.#playing(state.stage);
+    if (state.stage === "failed")
+      return { stage: "failed", isActing, hasActed, cause: state.failure.message, before };
+    const hasJournal = context.store.isDurable && !replica.secrets.isEmpty;
+    const [cause] = this.#parties.flatMap(({ unhandled }) => unhandled ?? []);
+    return {
+      stage: state.stage,
+      isActing,
+      hasActed,
+      end: replica.draft.isDone ? undefined : this.#end(state.ending),
+      debt: hasJournal ? { since: state.at, cause } : undefined,
+    };
+  }
+
+  /** Whether stopping now would cut off a cancellation, a side effect or a callback. */
+  get isActing(): boolean {
+    const { stage } = this.#state;
+    return (
+      stage === "cancelled" ||
+      stage === "concluding" ||
+      this.#parties.some((party) => party.isActing)
+    );
+  }
+
+  get hasActed(): boolean {
+    return this.#application.save !== "unused" || this.settlements.some(({ hasBegun }) => hasBegun);
+  }
+
+  get settlements(): readonly Settlement[] {
+    return this.#parties.map(({ host }) => host.settlement);
+  }
+
+  /** The application's error, if it has kept the roles from resuming. */
+  get thrown(): unknown {
+    return this.#state.stage === "failed" ? this.#state.failure.cause : undefined;
+  }
+
+  get intake(): Intake | undefined {
+    if (this.#state.stage !== "playing" && this.#state.stage !== "cancelled") return undefined;
+    if (!this.#scope.lease.isValid) return "none";
+    return this.#application.isSavePending ? "noAborts" : "all";
+  }
+
+  /** Stores the roles' prompts, and gives them the answers and departures in the head. Call it under a valid lease. */
+  exchange(): void {
+    if (this.#state.stage === "playing" && !this.#parties.some((party) => party.isReplaying)) {
+      this.#endOutage();
+      // Input that came after a timer's end waits for that timer.
+      const until = firstTimer(this.#pauses());
+      this.#prompts.update(this.#activity(), until);
+      for (const { party, why, at } of this.#departures()) {
+        // An answer that a member gave before it left still counts.
+        const answers = pendingAnswers(this.#scope.replica.draft);
+        if (at > until || answers.some((answer) => answer.party === party)) continue;
+        this.#parties.find(({ id }) => id === party)?.cancel({ reason: "Cancelled", why });
+      }
+    }
+    this.#backlog.release();
+  }
+
+  cancel(ending: Ending): void {
+    const { time, seconds } = this.#scope.context;
+    if (this.#state.stage !== "playing" || this.#application.isSavePending) return;
+    this.#state = { stage: "cancelled" };
+    // A session whose result is about to be saved should count as completed.
+    if (this.#application.save === "running")
+      this.#cancelTimer = time.at(secondAfter(time, seconds.close), () =>
+        this.abandon(`${ending.why}, and save has not returned`),
+      );
+    else for (const party of this.#parties) party.cancel(ending);
+  }
+
+  /** Stops waiting for the actions and the `save` that still run, and reports the orphans. */
+  abandon(why: string): void {
+    for (const party of this.#parties) party.cancel({ reason: "OutcomeUnknown", why });
+    for (const settlement of this.settlements) settlement.abandon();
+    fire(this.#abandoning);
+  }
+
+  /** Delivers the receipt of roles that have finished, and waits for their last callbacks. */
+  async conclude(): Promise<void> {
+    const { context, replica, off, onChange } = this.#scope;
+    const state = this.#state;
+    if (state.stage !== "finished") return;
+    this.#state = { ...state, stage: "concluding" };
+    // The receipt must not show an end that a crash could still undo.
+    if (context.settings.onReceipt !== undefined && !(await replica.flushed())) return;
+    if (off.aborted) return;
+    this.#deliverReceipt();
+    await this.#drain();
+    this.#state = { ...state, stage: "concluded" };
+    onChange();
+  }
+
+  /** Stops without a record, so that a process can resume the roles from the store. */
+  stop(): void {
+    this.#cancelTimer?.();
+    this.#prompts.release();
+    fire(this.#off);
+    fire(this.#abandoning);
+  }
+
+  async #play(): Promise<void> {
+    const { context, replica, off, onChange } = this.#scope;
+    const end = await this.#playAll();
+    if (end instanceof ResumeFailure) await this.#drain();
+    else if (context.store.isDurable) await Promise.all(this.#parties.map((party) => party.tidy()));
+    if (off.aborted) return;
+    if (end instanceof ResumeFailure) this.#state = { stage: "failed", failure: end };
+    else {
+      void replica.secrets.erasable.erase(SEALING_SECRET);
+      this.#state = { stage: "finished", ending: end, at: context.time.epoch() };
+    }
+    onChange();
+  }
+
+  /** One party's failure to resume is that of all, and so is an end of which the ledger may have no record. */
+  #playAll(): Promise<PartyEnd> {
+    if (this.#parties.length === 1) return this.#lead.play();
+    return new Promise((resolve) => {
+      const ends = this.#parties.map(async (party) => {
+        const end = await party.play();
+        if (end instanceof ResumeFailure) return void resolve(end);
+        if (end !== undefined) for (const each of this.#parties) each.cancel(end);
+        if (party === this.#lead) fire(this.#leadEnd);
+        return end;
+      });
+      void Promise.all(ends).then((all) => resolve(all.find((end) => end !== undefined)));
+    });
+  }
+
+  async #drain(): Promise<void> {
+    await Promise.all(this.#parties.map((party) => party.drain()));
+  }
+
+  #deliverReceipt(): void {
+    const { context, replica, events, client } = this.#scope;
+    const { serverRoles, wasJoined } = replica.draft;
+    const { reporter, host } = this.#lead;
+    const { onReceipt } = context.settings;
+    if (client === undefined || (serverRoles.length > 0 && wasJoined !== true)) return;
+    const rejection = lateRejection(events.ledger, client.session, host.hosting);
+    if (rejection !== undefined) reporter.error(rejection, client, true);
+    if (onReceipt === undefined) return;
+    void reporter.call(() => {
+      const receipt = makeReceipt(events.ledger, client.session);
+      return onReceipt(loggable(receipt, ["params", "events", "proof"]), client);
+    }, client);
+  }
+
+  #playing(stage: "playing" | "cancelled"): PlayingRoles {
+    const { replica, events } = this.#scope;
+    const { save, isSavePending } = this.#application;
+    const pauses = this.#pauses();
+    const hasInput = events.isBehind || this.#prompts.isBehind || this.#departures().length > 0;
+    return {
+      stage: stage === "playing" && isSavePending ? "saving" : stage,
+      isActing: this.isActing,
+      hasActed: this.hasActed,
+      activity: busiest([this.#activity(), hasInput ? "held" : "idle"]),
+      waits: pauses
+        .flatMap(({ wake }) => wake?.() ?? [])
+        .filter((condition) => !isLocal(condition))
+        .map(({ step, from, epoch }) => ({ step, from, deadline: Math.min(epoch, NEVER) })),
+      running:
+        save === "running"
+          ? [{ step: "save", attempt: 1 }]
+          : pauses.flatMap(({ attempts = [] }) => attempts),
+      outages: this.#backlog.lateness.outages,
+      hang: this.#shared.timeline.stall,
+      hasLeadCompleted: replica.draft.result !== undefined && this.#recordedEnd() === "completed",
+    };
+  }
+
+  #activity(): Activity {
+    if (this.#prompts.isHandingOver) return "advancing";
+    const activity = busiest(this.#parties.map((party) => party.activity));
+    // Parties that have all stopped are being tidied.
+    return activity === "idle" && this.#pauses().length === 0 ? "working" : activity;
+  }
+
+  #pauses(): readonly Pause[] {
+    return this.#parties.flatMap(({ progress }) => progress.pauses);
+  }
+
+  /** The departures of which the ledger has no record yet. */
+  #departures(): readonly Departure[] {
+    const { replica, events } = this.#scope;
+    return replica.draft.departures?.filter(({ party }) => !events.hasEnded(party)) ?? [];
+  }
+
+  #end(ending: Ending | undefined): RolesEnd {
+    const { events, before } = this.#scope;
+    return {
+      ending,
+      isAborted: events.isAborted,
+      recorded: this.#recordedEnd(),
+      areStepsOver: events.areStepsOver(),
+      mayHaveSaved: before.saved !== undefined,
+    };
+  }
+
+  #recordedEnd(): RolesEnd["recorded"] {
+    const { ledger, client } = this.#scope;
+    const session = client && sessionOn(ledger, client.session);
+    return session && serverEnd({ ledger, session, hosting: this.#lead.host.hosting });
+  }
+
+  #hosting(party: string): Hosting {
+    const { context, replica, before } = this.#scope;
+    const shared = this.#shared;
+    const rule: Hosting["rule"] = {
+      decider: "server",
+      server: SERVER,
+      leadEnd: party === SERVER ? undefined : this.#leadEnd.signal,
+      serverState: () => (this.#application.isSaveInDoubt ? "unknown" : undefined),
+      isOffline: (client) =>
+        replica.draft.seats.some(
+          (seat) =>
+            seat.id === client && (seat.ending !== undefined || isAway(seat, context.time.epoch())),
+        ),
+    };
+    if (!context.store.isDurable) return { rule, shared, settings: PRESETS.memory };
+    const distrustsCutOff = before.lastTry !== undefined && before.crashes !== undefined;
+    return {
+      rule,
+      shared,
+      settings: { ...PRESETS.store, distrustsCutOff },
+      flush: () => this.#flush(),
+    };
+  }
+
+  /** Resolves when all changes so far are stored under a valid lease. */
+  async #flush(): Promise<void> {
+    const { replica, lease } = this.#scope;
+    const endOutage = this.#backlog.lateness.begin();
+    do {
+      if (!lease.isValid) replica.touch();
+      if (!(await replica.flushed()))
+        throw new ProtocolError({
+          code: "Aborted",
+          reason: "Paused",
+          what: "this process has stopped running the session",
+          todo: "Another process continues it",
+        });
+    } while (!lease.isValid);
+    endOutage();
+  }
+}

@@ -1,0 +1,311 @@
+/** Runs the state machine of one session in this process: gathers a report after each change, and carries out the transition's commands. */
+import { ProtocolError } from "../../../dsl/errors.ts";
+import { stalledError } from "../../../runtime/session/host/stall.ts";
+import { Notifier } from "../../../runtime/time/notifier.ts";
+import { nowOf } from "../../../runtime/time/time-source.ts";
+import { waitUntil } from "../../../runtime/time/wait-until.ts";
+import { soon } from "../../../runtime/time/wall-clock.ts";
+import type { SessionContext } from "../replica/session-context.ts";
+import { SessionLease } from "../replica/session-lease.ts";
+import { SessionLedger } from "../replica/session-ledger.ts";
+import { SessionReplica } from "../replica/session-replica.ts";
+import { SEALING_SECRET } from "../roles/devices.ts";
+import type { SessionCopy } from "../roles/run-scope.ts";
+import { RoleRunner } from "../roles/runner.ts";
+import type { Change, Ending, Head } from "../state/head.ts";
+import { pendingAnswers } from "../state/inbox.ts";
+import { dueTime, isHolder, needingRoles, released } from "../state/lease.ts";
+import { phaseOf } from "../state/phase.ts";
+import { hasActed } from "../state/progress.ts";
+import { ended } from "../state/refusals.ts";
+import type { Refusal } from "../state/refusals.ts";
+import type { Report } from "../state/report.ts";
+import { withSeatEnded } from "../state/requests.ts";
+import { isNewCulprit, isStalled } from "../state/stall.ts";
+import { transition } from "../state/transition.ts";
+import type { Command } from "../state/transition.ts";
+import type { Revision } from "../store/session-row.ts";
+import type { SessionRecord } from "../store/session-store.ts";
+import { clientOf } from "../views.ts";
+import { InboxNotices } from "./inbox-notices.ts";
+import { SessionClients } from "./session-clients.ts";
+
+export interface DriverOptions {
+  readonly context: SessionContext;
+  readonly record: SessionRecord;
+  readonly onWritten: (version: number, head: Head) => void;
+  readonly onStoreError: (error: unknown) => void;
+  /** The session has left this process's memory. */
+  readonly onGone: () => void;
+  /** Called after `onGone`, if an answer was stored while this process released the lease. */
+  readonly onOvertaken: () => void;
+}
+
+export class SessionDriver implements SessionCopy {
+  readonly context: SessionContext;
+  readonly replica: SessionReplica;
+  readonly lease: SessionLease;
+  readonly events: SessionLedger;
+  readonly clients: SessionClients;
+  readonly notices: InboxNotices;
+  /** Set while this process runs the roles. */
+  roles: RoleRunner | undefined;
+  residency: Report["residency"] | "gone" = "resident";
+  /** The calls in progress, which keep the session in memory. */
+  calls = 0;
+  readonly #options: DriverOptions;
+  readonly #steps = new Notifier();
+  #step: "none" | "scheduled" | "running" = "none";
+  #timer: { readonly at: number; readonly cancel: () => void } | undefined;
+
+  /** @param first the head of a new session, or what the store has */
+  constructor(first: Head | Revision, options: DriverOptions) {
+    const { context, record, onStoreError } = (this.#options = options);
+    const { onChange } = this;
+    const onEnd = (seat: string, ending: Ending): void =>
+      this.request((head) => withSeatEnded(head, seat, ending, context, context.time.epoch()));
+    this.context = context;
+    const replica = (this.replica = new SessionReplica(first, {
+      context,
+      record,
+      refusal: (head) => this.#refusal(head),
+      onChange,
+      onWritten: (head, before) => this.#onWritten(head, before),
+      onRead: (head) => this.#onRead(head),
+      onGone: () => this.drop(),
+      onError: onStoreError,
+    }));
+    this.lease = new SessionLease(context, () => replica.touch());
+    this.events = new SessionLedger({
+      context,
+      replica,
+      intake: () => this.roles?.intake,
+      // A client that this process waits for may be back, elsewhere.
+      onForwarded: () => this.clients.backlog.clear(),
+      onEnd,
+    });
+    this.clients = new SessionClients({
+      context,
+      replica,
+      refusal: (ending) => this.#refusal(replica.head) ?? (ending && ended(ending, this.hasActed)),
+      onFrame: (seat, frame) => (onChange(), this.events.receive(seat, frame)),
+      onEnd,
+      onChange,
+    });
+    this.clients.backlog.watch(onChange);
+    this.notices = new InboxNotices(this);
+  }
+
+  get hasActed(): boolean {
+    return hasActed(this.replica.draft, this.roles);
+  }
+
+  /** Schedules a step in a task of its own, so that no chain of promises is half done when it writes. */
+  readonly onChange = (): void => {
+    if (this.#step !== "none" || this.residency === "gone") return;
+    this.#step = "scheduled";
+    soon(() => this.#takeStep());
+  };
+
+  /** Makes a change that may end the session. Running roles learn of that at once, so that no further action starts. */
+  request(change: Change): void {
+    this.replica.update(change);
+    if (this.residency === "resident" && this.lease.isValid) this.#perform("cancelRoles");
+  }
+
+  /** Resolves when the condition holds between two steps, the session has left memory, or the epoch has come. */
+  async until(condition: (report: Report) => boolean, epoch = Infinity): Promise<void> {
+    await waitUntil(
+      () =>
+        this.residency === "gone" ||
+        (this.#step === "none" && condition(this.#report(this.residency))),
+      { watch: this.#steps.watch, deadline: { time: this.context.time, epoch } },
+    );
+  }
+
+  /** Resolves after the next step. */
+  stepped(): Promise<void> {
+    this.onChange();
+    return new Promise(soon);
+  }
+
+  /** Leaves memory without another write. */
+  drop(): void {
+    if (this.residency === "gone") return;
+    this.residency = "gone";
+    this.replica.close();
+    this.#timer?.cancel();
+    this.roles?.stop();
+    this.notices.stop();
+    this.clients.disconnect();
+    this.#options.record.unload(dueTime(this.replica.head, this.context));
+    this.#options.onGone();
+    this.#steps.notify();
+  }
+
+  #takeStep(): void {
+    const { context, replica, residency } = this;
+    if (residency === "gone") return;
+    try {
+      this.#step = "running";
+      this.#exchange();
+      const report = this.#report(residency);
+      const now = nowOf(context.time);
+      const { draft } = replica;
+      const { head, commands, wakeAt } = transition(draft, report, context, now);
+      // After a conflict, the transition is taken again from the other writer's head.
+      replica.update((latest) =>
+        latest === draft ? head : transition(latest, report, context, now).head,
+      );
+      if (phaseOf(head) === "ended") void replica.secrets.erasable.erase(SEALING_SECRET);
+      this.#step = "none";
+      this.#wakeAt(wakeAt, now);
+      for (const command of commands) this.#perform(command);
+      this.#steps.notify();
+    } catch (error) {
+      // A fault in one session must not end the process.
+      context.reporter.error(error);
+      this.drop();
+    }
+  }
+
+  /** Gives the clients what is stored, and the roles their events, timers and answers. */
+  #exchange(): void {
+    if (this.residency === "leaving") return;
+    this.clients.update();
+    if (this.residency !== "resident") return;
+    this.events.catchUp();
+    if (!this.lease.isValid) return;
+    this.lease.runDeferred();
+    this.roles?.exchange();
+  }
+
+  #report(residency: Report["residency"]): Report {
+    return {
+      roles: residency === "leaving" ? undefined : this.roles?.report,
+      residency,
+      stored: this.replica.head,
+      replica: this.replica.status,
+      leaseEnd: this.lease.end,
+      clients: this.clients.report,
+      isInUse: this.calls > 0,
+      isNotifying: this.notices.isBusy,
+    };
+  }
+
+  #perform(command: Command): void {
+    const { context, replica, lease, events, onChange, roles } = this;
+    switch (command) {
+      case "startRoles":
+        this.roles = new RoleRunner(
+          { context, replica, lease, events, onChange },
+          this.clients.backlog,
+        );
+        return;
+      case "cancelRoles":
+        return replica.draft.ending && roles?.cancel(replica.draft.ending);
+      case "concludeRoles":
+        return void roles?.conclude();
+      case "stopRoles":
+        this.roles = undefined;
+        return roles?.stop();
+      case "reportStall":
+        return this.#reportStall(replica.draft, roles?.thrown);
+      case "notify":
+        return this.notices.update(nowOf(context.time));
+      case "commit":
+        return replica.commit();
+      case "release":
+        return this.#release();
+      case "leave":
+        return void this.#leave();
+    }
+  }
+
+  #release(): void {
+    const { context, replica } = this;
+    const { version } = replica;
+    // Another process's write that comes first may be for the roles.
+    replica.update((head) =>
+      released(
+        replica.version === version ? head : needingRoles(head, context.time.epoch()),
+        context,
+      ),
+    );
+  }
+
+  async #leave(): Promise<void> {
+    const { replica } = this;
+    this.residency = "leaving";
+    this.roles?.stop();
+    replica.commit();
+    if (await replica.flushed()) this.clients.update();
+    this.drop();
+    const hasAnswer = !isStalled(replica.head) && pendingAnswers(replica.head).length > 0;
+    if (hasAnswer && this.lease.claim === "stored") this.#options.onOvertaken();
+  }
+
+  #wakeAt(at: number, now: number): void {
+    if (at <= now) return this.onChange();
+    // An earlier timer only causes another step.
+    if (at >= (this.#timer?.at ?? Infinity)) return;
+    this.#timer?.cancel();
+    const fire = (): void => {
+      this.#timer = undefined;
+      this.onChange();
+    };
+    this.#timer = { at, cancel: this.context.time.at(at, fire) };
+  }
+
+  #onWritten(head: Head, before: Head | undefined): void {
+    this.lease.follow(head, "stored");
+    this.#options.onWritten(this.replica.version, head);
+    if (this.residency === "resident") this.clients.update();
+    if (isNewCulprit(head, before)) this.#reportStall(head);
+  }
+
+  /** A copy whose lease another process has taken is dropped. */
+  #onRead(head: Head): void {
+    const { context } = this;
+    if (this.lease.claim !== "stored" || isHolder(head, context)) return;
+    if (this.residency !== "leaving" && this.roles?.isActing === true)
+      context.reporter.error(
+        new ProtocolError({
+          code: "InvalidState",
+          reason: "LockLost",
+          what: `another process took session ${head.session ?? context.id} over while a side effect ran here, and may repeat it`,
+          todo: "Raise lease above this process's longest pause, and use the action's idempotencyKey",
+        }),
+      );
+    this.drop();
+  }
+
+  #reportStall(head: Head, cause?: unknown): void {
+    const { id, served, reporter } = this.context;
+    if (head.stall === undefined) return;
+    const error = stalledError({
+      protocol: served.name,
+      session: head.session ?? id,
+      attempts: head.stall.attempts,
+      why: head.stall.cause,
+      todo: `Correct the cause. It is tried again by itself, or at once with service.retry(${JSON.stringify(head.start?.id ?? id)}), and service.cancel ends it`,
+      cause,
+    });
+    reporter.error(error, clientOf(this.context, head, this.events.ledger));
+  }
+
+  /** What a client is told after the head's ending. */
+  #refusal({ ending }: Head): Refusal | undefined {
+    return ending && { ...ended(ending, this.hasActed), hasFailed: this.#cannotComplete() };
+  }
+
+  #cannotComplete(): boolean {
+    const { draft } = this.replica;
+    const { serverRoles, saved, isSaved, isDone, lease } = draft;
+    if (serverRoles.length === 0 || saved !== undefined || isSaved === true) return false;
+    // Only `save` makes a role in another process look for an ending before it completes.
+    const isElsewhere = !isDone && lease !== undefined && !isHolder(draft, this.context);
+    if (isElsewhere && this.context.settings.save === undefined) return false;
+    return !this.events.hasLeadCompleted;
+  }
+}

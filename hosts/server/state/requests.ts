@@ -1,0 +1,72 @@
+/** The changes that the application and the clients ask for. Any process may make them. */
+import { gathered } from "./gathering.ts";
+import { hasLeft, HOLDER_SECONDS, isOpen, isOverdue, withEnding, withSeat } from "./head.ts";
+import type { Departure, Ending, Head } from "./head.ts";
+import { EMPTY_INBOX, takesAnswers, targetOf, withAnswer, withReportsDue } from "./inbox.ts";
+import type { CheckedReply, Objection } from "./inbox.ts";
+import { needingRoles } from "./lease.ts";
+import { isSaving } from "./phase.ts";
+import { givenUp, isStalled, needsVersion, retriedBy } from "./stall.ts";
+import type { Terms } from "./terms.ts";
+
+export function endedBy(head: Head, ending: Ending, now: number): Head {
+  return head.ending === undefined ? needingRoles(withEnding(ending)(head), now) : head;
+}
+
+/** For `service.answer`. A repeat changes nothing, and an early answer wakes no role. */
+export function answered(head: Head, reply: CheckedReply): Head | Objection {
+  const { ticket, key, promptId, turn, value, reading, at } = reply;
+  const target = targetOf(head, reply, at);
+  if (typeof target === "string") return target === "repeat" ? head : target;
+  const { party, role, step } = target;
+  const call = "call" in target ? target.call : undefined;
+  const isUnbound = key !== undefined && (promptId ?? turn) === undefined;
+  const mayWait = (call !== undefined && isUnbound && isOverdue(head, at)) || undefined;
+  const answer = { party, role, step, turn, ticket, key, call, value, reading, at, mayWait };
+  const next = { ...head, inbox: withAnswer(head.inbox ?? EMPTY_INBOX, answer) };
+  return call === undefined ? next : needingRoles(next, at);
+}
+
+/** For `service.cancel`. It is too late once the session has ended or while `save` runs, unless the session is stuck. */
+export function cancelled(given: Head, why: string, terms: Terms, now: number): Head | "tooLate" {
+  const lacksVersion = terms.protocol === undefined;
+  const isStuck = given.stall !== undefined || (lacksVersion && needsVersion(given));
+  const isSaveRunning = isSaving(given) && !(isStuck && (isStalled(given) || lacksVersion));
+  if (isSaveRunning || !(isStuck || isOpen(given))) return "tooLate";
+  const head = isStuck && given.isOpened === true ? givenUp(given, now) : given;
+  return isOpen(head) ? endedBy(head, { reason: "Cancelled", why }, now) : head;
+}
+
+/** For `service.retry`. The holder of the lease gets no head start. */
+export function retried(head: Head, now: number): Head {
+  return retriedBy(now - HOLDER_SECONDS)(withReportsDue(head));
+}
+
+/** For `service.leave`. */
+export function withDepartures(head: Head, given: readonly Departure[], now: number): Head {
+  const added = given.filter(({ party }) => !hasLeft(head, party));
+  if (added.length === 0 || !takesAnswers(head)) return head;
+  return needingRoles({ ...head, departures: [...(head.departures ?? []), ...added] }, now);
+}
+
+/** A client has left, or is expelled. A room continues without it. */
+export function withSeatEnded(
+  given: Head,
+  id: string,
+  ending: Ending,
+  terms: Terms,
+  now: number,
+): Head {
+  const { room, seats, isDone, start, session } = given;
+  const { isDurable } = terms.store;
+  const seat = seats.find((each) => each.id === id);
+  if (seat === undefined || seat.ending !== undefined) return given;
+  // The client can fetch its result again.
+  if (isDurable && isDone && seat.isDone === true && ending.reason === "Disconnected") return given;
+  if (room === undefined) return endedBy(given, ending, now);
+  const head = gathered(withSeat(id, { ending })(given), terms, now);
+  const outlastsClients = isDurable || (start !== undefined && (!isDone || session === undefined));
+  return outlastsClients || head.seats.some((each) => each.ending === undefined)
+    ? head
+    : endedBy(head, ending, now);
+}

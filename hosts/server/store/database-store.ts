@@ -1,0 +1,249 @@
+/** Sessions in SQLite or PostgreSQL, encrypted under the server's keys. The store wakes them when they are due. */
+import { ProtocolError } from "../../../dsl/errors.ts";
+import { getOrMake } from "../../../runtime/get-or-make.ts";
+import { versionsOf } from "../../../runtime/session/open/versions.ts";
+import type { ServiceContext } from "../options/context.ts";
+import { isOpen } from "../state/head.ts";
+import { versionGone } from "../state/refusals.ts";
+import { stallOf } from "../state/stall.ts";
+import type { DatabaseLocation } from "./database-location.ts";
+import { detached } from "./detached.ts";
+import { indexEarlierSessions } from "./earlier-sessions.ts";
+import type { ServerKey } from "./server-keys.ts";
+import { pagesOf } from "./session-queries.ts";
+import { SessionRow, kindOf, roomHash } from "./session-row.ts";
+import type { HeadRow } from "./session-row.ts";
+import { CLOSED } from "./session-store.ts";
+import type { IndexEntry, LoadedSession, SessionRecord, SessionStore } from "./session-store.ts";
+import type { KeyRange, SessionTables, StoredHead, TablesListener } from "./session-tables.ts";
+import { Sweeper } from "./sweeper.ts";
+
+export interface StoreListener extends Required<Omit<TablesListener, "onWarning">> {
+  /** Resolves when the work of a session that is due has begun. */
+  readonly onDue: (id: string) => Promise<unknown>;
+  readonly onError: (error: unknown) => void;
+}
+
+type OpenedRow = HeadRow & Pick<StoredHead, "kind">;
+
+const OTHER_KEY = {
+  code: "Storage",
+  reason: "Failed",
+  what: "the store has a session that was encrypted under another key",
+  todo: "Pass the secretKey that it began with, or restore the folder's server.key",
+} as const;
+/** The highest version that the tables can hold. */
+const NO_ENTRIES = 2 ** 31 - 1;
+/** A session of a missing version that is this overdue has no other process either. */
+const STRANDED_SECONDS = 60;
+const NAMED_SESSIONS = 5;
+
+export class DatabaseStore implements SessionStore {
+  readonly isDurable = true;
+  readonly keys: readonly ServerKey[];
+  count = 0;
+  readonly #context: ServiceContext;
+  readonly #location: DatabaseLocation;
+  readonly #listener: StoreListener;
+  readonly #sweeper: Sweeper;
+  /** The kinds of sessions that have been reported as overdue. */
+  readonly #stranded = new Set<string>();
+  #countedAt = -Infinity;
+  #indexing: Promise<void> | undefined;
+
+  constructor(context: ServiceContext, location: DatabaseLocation, listener: StoreListener) {
+    const { time, limits } = (this.#context = context);
+    this.#location = location;
+    this.#listener = listener;
+    this.keys = location.keys;
+    this.#sweeper = new Sweeper({
+      time,
+      rate: limits.wakesPerSecond,
+      tables: () => this.open(),
+      kinds: () => this.#kinds(),
+      attend: listener.onDue,
+      onTick: (tables) => this.#reportStranded(tables, time.epoch() - STRANDED_SECONDS),
+      onError: listener.onError,
+    });
+  }
+
+  async open(): Promise<SessionTables> {
+    this.#requireRunning();
+    const { onWrite, onReconnect, watched, onError } = this.#listener;
+    const tables = await this.#location.open({
+      onWrite: (id, version) => detached(() => onWrite(id, version)),
+      onReconnect: () => detached(onReconnect),
+      watched,
+      onWarning: onError,
+    });
+    if (this.#countedAt === -Infinity) await this.#reportStranded(tables);
+    return tables;
+  }
+
+  async recount(): Promise<void> {
+    const tables = await this.open();
+    if (tables.isShared && this.#countedAt < this.#context.time.epoch()) await this.#counts(tables);
+  }
+
+  async countOf(owner: string): Promise<number> {
+    return (await this.open()).countOf(owner);
+  }
+
+  async create(id: string): Promise<SessionRecord> {
+    const tables = await this.open();
+    const [key] = this.keys;
+    if (key === undefined) throw new TypeError("an open store has no key");
+    return this.#record(new SessionRow(tables, id, key));
+  }
+
+  async load(id: string): Promise<LoadedSession | undefined> {
+    const tables = await this.open();
+    const stored = await tables.read(id, 0);
+    if (stored === undefined) return undefined;
+    const row = this.#rowOf(tables, stored);
+    return { record: this.#record(row), revision: row.revisionOf(stored) };
+  }
+
+  async head(id: string): Promise<HeadRow | undefined> {
+    const tables = await this.open();
+    const row = await tables.read(id, NO_ENTRIES);
+    return row && { ...row, head: this.#rowOf(tables, row).headOf(row) };
+  }
+
+  async find(by: "token" | "room" | "session", value: string): Promise<string | undefined> {
+    return (await this.open()).find(by, by === "room" ? roomHash(value) : value);
+  }
+
+  async indexed(range: KeyRange): Promise<readonly IndexEntry[]> {
+    const tables = await this.open();
+    const opened = new Map<string, HeadRow | undefined>();
+    return (await tables.indexed(range)).map(({ key, row }) => ({
+      key,
+      row: row && getOrMake(opened, row.id, () => this.#opened(tables, row)),
+    }));
+  }
+
+  async indexEarlier(): Promise<void> {
+    const tables = await this.open();
+    const reader = this.keys.map(({ publicKey }) => publicKey).join();
+    this.#indexing ??= indexEarlierSessions(tables, reader, (row) => this.#opened(tables, row));
+    await this.#indexing.catch((error: unknown) => {
+      this.#indexing = undefined;
+      throw error;
+    });
+  }
+
+  async active(): Promise<readonly HeadRow[]> {
+    const tables = await this.open();
+    return [...(await this.#active(tables, "list")), ...(await this.#active(tables, "unsettled"))];
+  }
+
+  /** The tables keep an ended session whole. */
+  endingOf(): undefined {
+    return undefined;
+  }
+
+  stop(): void {
+    this.#sweeper.stop();
+  }
+
+  close(): Promise<void> {
+    return this.#location.close();
+  }
+
+  #record(row: SessionRow): SessionRecord {
+    const { id, key, tables } = row;
+    return {
+      id,
+      key,
+      store: { isDurable: true, isShared: tables.isShared, opening: tables.opening },
+      users: new Map(),
+      read: async (after) => {
+        const stored = await tables.read(id, after);
+        if (stored !== undefined && stored.version > after) return row.revisionOf(stored);
+        return (stored?.version ?? 0) < after ? "lost" : "current";
+      },
+      write: async (revision, options) => {
+        if (!(await row.write(revision, options))) return false;
+        const wasOpen = options.before !== undefined && isOpen(options.before);
+        this.count = Math.max(0, this.count + Number(isOpen(revision.head)) - Number(wasOpen));
+        return true;
+      },
+      truncate: (version) => tables.truncate(id, version),
+      unload: (due) => this.#sweeper.expect(due),
+    };
+  }
+
+  #requireRunning(): void {
+    if (this.#sweeper.isStopped) throw new ProtocolError(CLOSED);
+  }
+
+  #kinds(): readonly string[] {
+    const versions = versionsOf(this.#context.served);
+    return [
+      ...new Set(this.keys.flatMap((key) => versions.map(({ digest }) => kindOf(digest, key)))),
+    ];
+  }
+
+  async #counts(tables: SessionTables): Promise<ReadonlyMap<string, number>> {
+    const counts = await tables.counts();
+    this.#countedAt = this.#context.time.epoch();
+    this.count = [...counts.values()].reduce((sum, count) => sum + count, 0);
+    return counts;
+  }
+
+  /**
+   * Counts the sessions, and reports those that this process cannot run. They stay as they are, so that a corrected
+   * deployment can finish them.
+   *
+   * @param dueBy leaves out those that are due later
+   */
+  async #reportStranded(tables: SessionTables, dueBy = Infinity): Promise<void> {
+    const { name } = this.#context.served;
+    const counts = new Map(await this.#counts(tables));
+    if (dueBy === Infinity)
+      for (const { kind } of await this.#active(tables, "unsettled"))
+        counts.set(kind, (counts.get(kind) ?? 0) + 1);
+    for (const [kind, count] of counts) {
+      if (this.#kinds().includes(kind) || this.#stranded.has(kind)) continue;
+      const first = await tables.due(kind, undefined, NAMED_SESSIONS);
+      if ((first[0]?.due ?? Infinity) > dueBy) continue;
+      if (dueBy < Infinity) this.#stranded.add(kind);
+      const { code, reason, what, todo } = this.#location.keyOf(kind)
+        ? versionGone(name)
+        : OTHER_KEY;
+      const ids =
+        first.length === 0
+          ? ""
+          : `; stalled: ${first.map(({ id }) => id).join(", ")}${count > first.length ? " and others" : ""}`;
+      const all = `${what} (${count} open, of version ${kind.split(" ")[0]}${ids})`;
+      this.#listener.onError(new ProtocolError({ code, reason, what: all, todo }));
+    }
+  }
+
+  async #active(tables: SessionTables, which: "list" | "unsettled"): Promise<readonly OpenedRow[]> {
+    const rows: OpenedRow[] = [];
+    for await (const page of pagesOf(tables[which]))
+      rows.push(...page.flatMap((row) => this.#opened(tables, row) ?? []));
+    const { served } = this.#context;
+    return rows.filter(({ head }) => isOpen(head) || stallOf(head, served) !== undefined);
+  }
+
+  /** @throws ProtocolError `Storage` for a session under another key */
+  #rowOf(tables: SessionTables, { id, kind }: StoredHead): SessionRow {
+    const key = this.#location.keyOf(kind);
+    if (key === undefined) throw new ProtocolError(OTHER_KEY);
+    return new SessionRow(tables, id, key);
+  }
+
+  /** Returns `undefined` for a session that this process cannot read. */
+  #opened(tables: SessionTables, row: StoredHead): OpenedRow | undefined {
+    if (this.#location.keyOf(row.kind) === undefined) return undefined;
+    try {
+      return { ...row, head: this.#rowOf(tables, row).headOf(row) };
+    } catch (error) {
+      this.#listener.onError(error);
+      return undefined;
+    }
+  }
+}

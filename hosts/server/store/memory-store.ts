@@ -1,0 +1,172 @@
+/**
+ * The store of a service without the option `store`. It keeps no secrets, so it resumes no roles. An ended workflow stays
+ * for its retention, and any other session only until it is unloaded.
+ */
+import type { SignedEvent } from "../../../runtime/event/envelope.ts";
+import type { ServiceContext } from "../options/context.ts";
+import { countedOwner, isOpen, isWorkflow, tokensOf } from "../state/head.ts";
+import type { Head } from "../state/head.ts";
+import { indexKeys } from "../state/lists.ts";
+import type { Refusal } from "../state/refusals.ts";
+import type { StoreTraits } from "../state/terms.ts";
+import type { ServerKey } from "./server-keys.ts";
+import type { HeadRow, Revision } from "./session-row.ts";
+import type { IndexEntry, LoadedSession, RecordWriteOptions } from "./session-store.ts";
+import type { SessionRecord, SessionStore } from "./session-store.ts";
+import type { KeyRange } from "./session-tables.ts";
+
+interface Row extends HeadRow {
+  readonly events: SignedEvent[];
+  readonly users: Map<string, unknown>;
+  readonly expires: number | undefined;
+}
+
+const TRAITS: StoreTraits = { isDurable: false, isShared: false, opening: "" };
+const MAX_ENDINGS = 1000;
+
+export class MemoryStore implements SessionStore {
+  readonly isDurable = false;
+  readonly keys: readonly [ServerKey];
+  count = 0;
+  readonly #context: ServiceContext;
+  readonly #live = new Map<string, Row>();
+  /** The workflows that have been unloaded, oldest first. */
+  readonly #ended = new Map<string, Row>();
+  readonly #ids = { room: new Map<string, string>(), token: new Map<string, string>() };
+  /** By token, for clients that were offline at the end. */
+  readonly #endings = new Map<string, Refusal>();
+
+  constructor(context: ServiceContext, key: ServerKey) {
+    this.#context = context;
+    this.keys = [key];
+  }
+
+  async countOf(owner: string): Promise<number> {
+    const isOwn = ({ head }: HeadRow): boolean =>
+      head.seats.some((seat) => countedOwner(head, seat) === owner);
+    return (await this.active()).filter(isOwn).length;
+  }
+
+  async create(id: string): Promise<SessionRecord | undefined> {
+    return this.#row(id) === undefined ? this.#record(id, new Map()) : undefined;
+  }
+
+  async load(id: string): Promise<LoadedSession | undefined> {
+    const row = this.#row(id);
+    return row && { record: this.#record(id, row.users), revision: { ...row, secrets: [] } };
+  }
+
+  async head(id: string): Promise<HeadRow | undefined> {
+    return this.#row(id);
+  }
+
+  async find(by: "token" | "room" | "session", value: string): Promise<string | undefined> {
+    if (by !== "session") return this.#ids[by].get(value);
+    return this.#all().find(({ head }) => head.session === value)?.id;
+  }
+
+  /** Only the lists of ended sessions are read in reverse. */
+  async indexed({ above, below, isReversed, limit }: KeyRange): Promise<readonly IndexEntry[]> {
+    return (isReversed ? this.#all() : [...this.#live.values()])
+      .flatMap((row) => indexKeys(row.id, row.head).map((key) => ({ key, row })))
+      .filter(({ key }) => above < key && key < below)
+      .toSorted((one, other) => (one.key < other.key === isReversed ? 1 : -1))
+      .slice(0, limit);
+  }
+
+  async active(): Promise<readonly HeadRow[]> {
+    return [...this.#live.values()].filter(({ head }) => isOpen(head));
+  }
+
+  endingOf(token: string): Refusal | undefined {
+    return this.#endings.get(token);
+  }
+
+  // Memory has no connection, no other writer and no earlier release.
+  async open(): Promise<void> {}
+  async recount(): Promise<void> {}
+  async indexEarlier(): Promise<void> {}
+  stop(): void {}
+  async close(): Promise<void> {}
+
+  #record(id: string, users: Row["users"]): SessionRecord {
+    return {
+      id,
+      key: this.keys[0],
+      store: TRAITS,
+      users,
+      read: async () => "current",
+      write: async (revision, options) => this.#write({ id, users }, revision, options),
+      truncate: async () => undefined,
+      unload: () => this.#unload(id),
+    };
+  }
+
+  #write(
+    { id, users }: Pick<Row, "id" | "users">,
+    { version, head, events: added }: Revision,
+    { before, expires, refusal }: RecordWriteOptions,
+  ): boolean {
+    if (before === undefined && head.room && this.#ids.room.has(head.room.name)) return false;
+    const rows = this.#ended.has(id) ? this.#ended : this.#live;
+    const events = head.dropped?.version === version ? [] : (rows.get(id)?.events ?? []);
+    for (const event of added) events.push(event);
+    rows.set(id, { id, version, head, events, users, expires });
+    this.#index(id, before, head);
+    // A client that has left gets the same answer as after a restart.
+    if (before?.ending === undefined && head.ending?.reason !== "Disconnected")
+      this.#keepEnding(head, refusal(head));
+    return true;
+  }
+
+  #unload(id: string): void {
+    const row = this.#live.get(id);
+    if (row === undefined) return;
+    this.#live.delete(id);
+    this.#index(id, row.head, undefined);
+    if (isWorkflow(row.head) && row.expires !== undefined) this.#unexpired().set(id, row);
+  }
+
+  /** Outside a room, a session's id is its client's token. */
+  #index(id: string, before: Head | undefined, head: Head | undefined): void {
+    this.count += Number(hasClients(head)) - Number(hasClients(before));
+    const { room: rooms, token: tokens } = this.#ids;
+    const name = (head ?? before)?.room?.name;
+    if (name === undefined) return;
+    if (head !== undefined && isOpen(head)) rooms.set(name, id);
+    else if (rooms.get(name) === id) rooms.delete(name);
+    if (head?.seats === before?.seats && hasClients(head)) return;
+    for (const { token } of before ? tokensOf(before) : []) tokens.delete(token);
+    for (const { token } of head && hasClients(head) ? tokensOf(head) : []) tokens.set(token, id);
+  }
+
+  #keepEnding({ seats }: Head, refusal: Refusal | undefined): void {
+    if (refusal === undefined) return;
+    for (const { token } of seats) this.#endings.set(token, refusal);
+    for (const oldest of this.#endings.keys()) {
+      if (this.#endings.size <= Math.min(this.#context.limits.sessions, MAX_ENDINGS)) break;
+      this.#endings.delete(oldest);
+    }
+  }
+
+  #row(id: string): Row | undefined {
+    return this.#live.get(id) ?? this.#unexpired().get(id);
+  }
+
+  #all(): readonly Row[] {
+    return [...this.#unexpired().values(), ...this.#live.values()];
+  }
+
+  #unexpired(): Map<string, Row> {
+    for (const [id, { expires = 0 }] of this.#ended) {
+      if (expires > this.#context.time.epoch()) break;
+      this.#ended.delete(id);
+    }
+    return this.#ended;
+  }
+}
+
+/** A session counts until its clients have left, because it takes memory until then. */
+function hasClients(head: Head | undefined): boolean {
+  return head !== undefined && (head.ending ?? head.reportedAt) === undefined;
+}

@@ -1,0 +1,76 @@
+/** Where a service keeps its sessions: in memory, or in the tables of SQLite or PostgreSQL. */
+import type { Head } from "../state/head.ts";
+import type { Refusal } from "../state/refusals.ts";
+import type { StoreTraits } from "../state/terms.ts";
+import type { ServerKey } from "./server-keys.ts";
+import type { HeadRow, Revision, WriteOptions } from "./session-row.ts";
+import type { KeyRange } from "./session-tables.ts";
+
+export const CLOSED = {
+  code: "InvalidState",
+  reason: "Closed",
+  what: "the service is closed",
+  todo: "Call serve again",
+} as const;
+
+export interface SessionStore {
+  readonly isDurable: boolean;
+  /** The first signs new sessions. A shared store may have none until it is open. */
+  readonly keys: readonly ServerKey[];
+  /** The sessions that count against `limits.sessions`. Those of other processes are counted every few seconds. */
+  readonly count: number;
+  open(): Promise<unknown>;
+  /** Brings `count` up to date. */
+  recount(): Promise<void>;
+  /** The number of open sessions in which this user has a seat. */
+  countOf(owner: string): Promise<number>;
+  /** The record of a new session, unless the id is known to be taken. Nothing is stored until its first write. */
+  create(id: string): Promise<SessionRecord | undefined>;
+  load(id: string): Promise<LoadedSession | undefined>;
+  head(id: string): Promise<HeadRow | undefined>;
+  /** The id of the session with this seat, of this room's open session, or of this session on the ledger. */
+  find(by: "token" | "room" | "session", value: string): Promise<string | undefined>;
+  /** The index keys in a range, in order. A session that this process cannot read has no row. */
+  indexed(range: KeyRange): Promise<readonly IndexEntry[]>;
+  /** Resolves once the index has the sessions of earlier releases too. */
+  indexEarlier(): Promise<void>;
+  /** The open and the stalled sessions. One that ends meanwhile may come twice. */
+  active(): Promise<readonly HeadRow[]>;
+  /** Why the session of this token has ended, if the store has kept only that. */
+  endingOf(token: string): Refusal | undefined;
+  /** For a shutdown: no further session is woken. */
+  stop(): void;
+  close(): Promise<void>;
+}
+
+export interface LoadedSession {
+  readonly record: SessionRecord;
+  readonly revision: Revision;
+}
+
+export interface IndexEntry {
+  readonly key: string;
+  readonly row: HeadRow | undefined;
+}
+
+/** One session in its store. */
+export interface SessionRecord {
+  readonly id: string;
+  readonly key: ServerKey;
+  readonly store: StoreTraits;
+  /** The values that `authenticate` returned, by the client's id. A durable store has snapshots in the head instead. */
+  readonly users: Map<string, unknown>;
+  /** The writes after this version. `lost` if the session was deleted or set back. */
+  read(after: number): Promise<Revision | "current" | "lost">;
+  /** Returns false, having changed nothing, if another write has taken the version, or another session the room. */
+  write(revision: Revision, options: RecordWriteOptions): Promise<boolean>;
+  /** Deletes the log's entries below this version. */
+  truncate(version: number): Promise<void>;
+  /** The session has left memory, and needs a process again at `due`. */
+  unload(due: number): void;
+}
+
+export interface RecordWriteOptions extends WriteOptions {
+  /** What a client that returns after the head's ending is told. */
+  readonly refusal: (head: Head) => Refusal | undefined;
+}
