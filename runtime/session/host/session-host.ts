@@ -28,6 +28,7 @@ import type { Hosting } from "../journal/hosting.ts";
 import type { OrphanHandlers } from "../journal/orphan.ts";
 import { sharedRun } from "../journal/shared-run.ts";
 import type { SharedRun } from "../journal/shared-run.ts";
+import { runEnds } from "../observe/notice-runs.ts";
 import type { Notice, Observer } from "../observe/notices.ts";
 import { Progress } from "../observe/progress.ts";
 import { Cancellation } from "../run/cancel.ts";
@@ -182,7 +183,9 @@ export class SessionHost {
     progress.begin(session.participants);
     const observe = (notice: Notice): void => {
       progress.tell(notice);
-      this.options.observe?.(notice);
+      if (this.options.observe === undefined) return;
+      runEnds.set(notice, stopped);
+      this.options.observe(notice);
     };
     const cancelling = new AbortController();
     const run = redacted<PromptingRun<unknown>>({
@@ -225,8 +228,8 @@ export class SessionHost {
         this.playing.delete(session.id);
         if (options.progress === undefined) progress.end();
       });
-    // Avoids an unhandled rejection if the application never reads `result`.
-    result.catch(() => undefined);
+    // This also avoids an unhandled rejection if the application never reads `result`.
+    const stopped = result.catch(() => undefined);
     return run;
   }
 

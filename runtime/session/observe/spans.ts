@@ -1,4 +1,6 @@
-/** Turns session notices into OpenTelemetry spans: one for each role in a session, with a child for each step. */
+/** Turns session notices into OpenTelemetry spans: one for each run of a role, with a child for each step. */
+import { getOrMake } from "../../get-or-make.ts";
+import { runEnds } from "./notice-runs.ts";
 import type { Notice, Observer } from "./notices.ts";
 
 /** The methods that are needed of an `@opentelemetry/api` span. */
@@ -34,8 +36,17 @@ export function spansTo<Span extends SpanLike, Context>(
   tracer: TracerLike<Span, Context>,
   api: TracingApi<Span, Context>,
 ): Observer {
-  const roles = new Map<string, RoleSpans>();
+  const runs = new Map<Promise<unknown> | undefined, Map<string, RoleSpans>>();
+  const rolesOf = (end: Promise<unknown> | undefined): Map<string, RoleSpans> =>
+    getOrMake(runs, end, () => {
+      void end?.then(() => {
+        runs.get(end)?.forEach((spans) => spans.end());
+        return runs.delete(end);
+      });
+      return new Map();
+    });
   return (notice) => {
+    const roles = rolesOf(runEnds.get(notice));
     const { session, device, role, protocol } = notice;
     const key = `${session} ${device} ${role}`;
     let spans = roles.get(key);
@@ -73,7 +84,7 @@ class RoleSpans {
     }
     if (kind === "returned" || kind === "aborted") {
       if (kind === "aborted") this.#root.setStatus({ code: ERROR, message: notice.reason });
-      for (const span of [...this.#waiting.values(), this.#next, this.#root]) span?.end();
+      this.end();
       return true;
     }
     const span = this.#spanOf(step);
@@ -96,6 +107,10 @@ class RoleSpans {
     }
     this.#next ??= this.#begin();
     return false;
+  }
+
+  end(): void {
+    for (const span of [...this.#waiting.values(), this.#next, this.#root]) span?.end();
   }
 
   #spanOf(step: string): SpanLike {
