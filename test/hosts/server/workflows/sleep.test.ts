@@ -1,0 +1,185 @@
+/** A stored session that sleeps, stalls or is woken late continues as a resident one would. */
+import { AsyncLocalStorage } from "node:async_hooks";
+import * as api from "@opentelemetry/api";
+import { BasicTracerProvider } from "@opentelemetry/sdk-trace-base";
+import { describe, expect, it, vi } from "vitest";
+import * as z from "zod";
+import { event } from "../../../../dsl/event.ts";
+import { ask } from "../../../../hosts/server/index.ts";
+import { spansTo } from "../../../../runtime/index.ts";
+import { lodging } from "../../../contracts/calendar/generated/lodging.protocol.ts";
+import { watching } from "../../../contracts/calendar/generated/watching.protocol.ts";
+import { never, pair, waits } from "../../../runtime/replay/hosts.ts";
+import { say } from "../../../runtime/scripts.ts";
+import type { StoreName } from "../cluster.ts";
+import { DAY, FINE, expenses, mia, officeOf, refused, taxi } from "./office.ts";
+import type { OfficeOptions } from "./office.ts";
+
+const broken = {
+  actions: () => {
+    throw new Error("down");
+  },
+};
+
+async function booked(Payout: unknown, options: OfficeOptions = {}, store: StoreName = "SQLite") {
+  const undo = vi.fn<() => void>();
+  const actions = { platform: { Charge: { run: () => 1, undo }, Payout } };
+  const office = await officeOf(store, lodging, { actions, ...options });
+  await office.service.start({ id: "stay" });
+  await office.cluster.pass();
+  return Object.assign(office, { undo });
+}
+
+type Booked = Awaited<ReturnType<typeof booked>>;
+
+/** Each ends with the roles just woken, a day after their timer. */
+const DELAYS = {
+  "an outage": (office: Booked) => office.restart({}, lodging, 4 * DAY),
+  "a stall": async (office: Booked) => {
+    await office.restart(broken, lodging, 3 * DAY);
+    await office.cluster.pass(600);
+    await office.restart({}, lodging, DAY);
+  },
+  "a suspended process": async ({ cluster }: Booked) => {
+    cluster.first.machine.pause();
+    await cluster.pass(4 * DAY);
+    cluster.first.machine.resume();
+  },
+};
+
+describe.each([
+  ["an outage", "SQLite"],
+  ["a stall", "SQLite"],
+  ["a suspended process", "SQLite"],
+  ["a suspended process", "memory"],
+] as const)("after %s over a timer, on %s", (delay, store) => {
+  async function woken(Payout: unknown) {
+    const office = await booked(Payout, {}, store);
+    await DELAYS[delay](office);
+    await office.cluster.pass(4);
+    return office;
+  }
+
+  it("the session completes", async () => {
+    const { service, undo } = await woken(() => 7);
+    expect([await service.result("stay"), undo.mock.calls]).toEqual([7, []]);
+  });
+
+  it("the next prompt gets its time, and keeps its deadline through a restart", async () => {
+    const office = await woken(ask);
+    const [{ deadline = 0 } = {}] = await office.service.prompts();
+    const left = deadline / 1000 - office.cluster.time.epoch();
+    expect(left).toBeGreaterThanOrEqual(6);
+    await office.restart({}, lodging, left - 1);
+    expect(await office.service.prompts()).toMatchObject([{ deadline }]);
+    await office.cluster.pass(5);
+    await refused(office.service.result("stay"), "Timeout");
+  });
+
+  it("an action that hangs still times out", async () => {
+    const { service, cluster } = await woken(never);
+    await cluster.pass(30);
+    await refused(service.result("stay"), "Timeout");
+  });
+});
+
+it("completes sessions that queue behind wakesPerSecond for longer than their deadline", async () => {
+  const { service, cluster } = await booked(() => 7, { limits: { wakesPerSecond: 1 } });
+  for (let id = 1; id < 25; id += 1) await service.start({ id: String(id) });
+  await cluster.pass(3 * DAY + 30);
+  expect(cluster.outcomes).toEqual(Array(25).fill("completed"));
+});
+
+it("completes a session whose process died in an action, however much later", async () => {
+  const { cluster } = await booked(vi.fn<() => unknown>(() => 7).mockImplementationOnce(never));
+  await cluster.pass(3 * DAY + 2);
+  cluster.first.kill();
+  await cluster.pass(DAY);
+  const { service } = await cluster.start();
+  await cluster.pass(4);
+  expect(await service.result("stay")).toBe(7);
+});
+
+describe("a webhook that comes after a race's timer goes to the next prompt", () => {
+  async function polling(work: () => unknown = () => "") {
+    const seen: string[] = [];
+    const Check = ({ Event = "timer" }) => (seen.push(Event), work());
+    const actions = { provider: { Event: ask }, app: { Check } };
+    const office = await officeOf("SQLite", watching, { actions });
+    await office.service.start({ id: "job" });
+    return Object.assign(office, { seen });
+  }
+
+  it("while the next action still runs", async () => {
+    let finish = (_: string): void => undefined;
+    const office = await polling(() => new Promise((resolve) => (finish = resolve)));
+    await office.cluster.pass(602);
+    expect(await office.steps()).toEqual([]);
+    await office.service.answer("job", "Event", "paid", { key: "k" });
+    finish("");
+    await office.cluster.pass();
+    expect([office.seen, office.cluster.orphans]).toEqual([["timer", "paid"], []]);
+  });
+
+  it.each([
+    ["has not been woken yet", {}],
+    ["is stalled", broken],
+  ])("while the session %s", async (_, options) => {
+    const office = await polling();
+    await office.restart(options, watching, 700);
+    await office.service.answer("job", "Event", "paid", { key: "k" });
+    await office.restart({}, watching, 60);
+    await office.cluster.pass(5);
+    expect([office.seen, office.cluster.orphans]).toEqual([["timer", "paid"], []]);
+  });
+});
+
+it("does not judge a stored answer again when its role wakes", async () => {
+  let isFree = true;
+  const Seat = event(
+    "Seat",
+    z.string().refine(() => isFree),
+    "device",
+  );
+  const protocol = pair([waits("Seat", "b", { event: Seat })], [say("Seat", ask, Seat)]);
+  const office = await officeOf("SQLite", protocol, {});
+  await office.service.start({ id: "flight" });
+  await office.restart({ inputs: broken.actions });
+  await office.service.answer("flight", "Seat", "4A");
+  isFree = false;
+  await office.restart({}, protocol, DAY);
+  await office.cluster.pass(5);
+  expect(await office.service.result("flight")).toBe("4A");
+});
+
+it("runs a timer's action outside the request that opened the service", async () => {
+  const tenant = new AsyncLocalStorage<number>();
+  const { service, cluster } = await tenant.run(7, () => booked(() => tenant.getStore() ?? 0));
+  await cluster.pass(3 * DAY + 2);
+  expect(await service.result("stay")).toBe(0);
+  tenant.disable();
+});
+
+it("retries a failed report of an unused answer without waiting for the lease", async () => {
+  const onOrphan = vi.fn<() => Promise<void>>().mockRejectedValueOnce(new Error("down"));
+  const { service, cluster } = await expenses("SQLite", { onOrphan, lease: "40s" });
+  await service.start(taxi);
+  await service.answer("taxi", "Settled", "tx", { key: "k" });
+  await service.cancel("taxi");
+  await cluster.pass();
+  expect(await service.retry("taxi")).toBe(true);
+  await cluster.pass();
+  expect(onOrphan).toHaveBeenCalledTimes(2);
+});
+
+it("ends its spans whenever a session leaves memory", async () => {
+  const tracer = new BasicTracerProvider().getTracer("test");
+  const { mock } = vi.spyOn(tracer, "startSpan");
+  const trace = spansTo(tracer, api);
+  const office = await expenses("SQLite", { observe: (notice) => trace(notice) });
+  await office.service.start(taxi);
+  await office.service.answer("taxi", "Approve", FINE, { user: mia });
+  expect(await office.steps()).toEqual(["Settled"]);
+  const states = mock.results.map(({ value }) => (value as api.Span).isRecording());
+  expect(new Set(states)).toEqual(new Set([false]));
+});
