@@ -2,7 +2,7 @@
  * Expense claims whose roles all run on the server: their rate against DBOS on one local PostgreSQL with its default
  * durability, and the cost of an inbox. Each engine has a process, because DBOS's async hooks slow every promise in theirs.
  *
- * `WORKLOAD` selects rows by a part of their name, such as "answers", "at rest", "inbox" or "SQLite". `CLAIMS` and
+ * `WORKLOAD` selects rows by a part of their name, such as "answers", "at rest", "inbox", "due" or "SQLite". `CLAIMS` and
  * `ROUNDS` size the rates, and `SESSIONS`, a multiple of 500, the inboxes. Node's flags, such as --cpu-prof, are passed on.
  */
 import { fork } from "node:child_process";
@@ -15,6 +15,7 @@ import { Postgres, postgresBin } from "../../hosts/relay/postgres.ts";
 import { freePort } from "../../hosts/server/http.ts";
 import { DBOS_VERSION } from "../dbos.ts";
 import { median } from "../timing.ts";
+import { benchDue } from "./due.ts";
 import type { InboxCost } from "./inbox-process.ts";
 import { AT_ONCE } from "./office.ts";
 import type { Cost, Round } from "./rate-process.ts";
@@ -49,6 +50,8 @@ export async function benchWorkflow(print: Print): Promise<void> {
       await benchInbox("inbox on PostgreSQL", await database(), print);
     }
     await benchInbox("inbox on SQLite", join(folder, "sessions"), print);
+    if (isSelected("due on SQLite"))
+      print(`due in one second: ${await benchDue(join(folder, "due"))}`);
   } finally {
     await postgres?.remove();
     rmSync(folder, { recursive: true });
