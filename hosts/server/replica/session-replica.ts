@@ -128,6 +128,8 @@ export class SessionReplica {
   /** Reads what others have written, or waits until a new session is stored. Resolves like `flushed`. */
   refresh(): Promise<boolean> {
     if (this.version === 0) return this.flushed();
+    // Memory has no other writer.
+    if (!this.#options.context.store.isDurable) return Promise.resolve(true);
     this.#reads.wanted += 1;
     // Otherwise the coming write shows whether the copy is current, so that reads cannot starve writes.
     if (this.status === "clean") void this.#run(() => this.#read());

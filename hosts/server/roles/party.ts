@@ -2,6 +2,8 @@
 import { ProtocolError } from "../../../dsl/errors.ts";
 import { present } from "../../../dsl/present.ts";
 import type { Participants } from "../../../dsl/role.ts";
+import { recordsIn } from "../../../runtime/ledger/role-records.ts";
+import { abortCauseOf } from "../../../runtime/session/finish/abort-record.ts";
 import { SessionHost } from "../../../runtime/session/host/session-host.ts";
 import type { HostOptions } from "../../../runtime/session/host/session-host.ts";
 import { causeOf } from "../../../runtime/session/host/stall.ts";
@@ -12,6 +14,7 @@ import type { Notice } from "../../../runtime/session/observe/notices.ts";
 import { Progress } from "../../../runtime/session/observe/progress.ts";
 import type { Invitation } from "../../../runtime/session/open/invitations.ts";
 import { declineOn, invitationsOn, joinOn } from "../../../runtime/session/open/joining.ts";
+import { isOptionalRole } from "../../../runtime/session/role/required-roles.ts";
 import { Cancellation, cancelRun } from "../../../runtime/session/run/cancel.ts";
 import { waitUntil } from "../../../runtime/time/wait-until.ts";
 import { sameValue } from "../../../runtime/value/canonical.ts";
@@ -148,7 +151,10 @@ export class ServerParty {
     const invitation = isResumed ? invitations.to(client?.session ?? "") : invitations.now()[0];
     if (invitation === undefined || client === undefined)
       return { reason: "Declined", why: "its params are invalid, or it was cancelled" };
-    if (invitation.outdated === true && isResumed) return void declineOn(this.host, invitation);
+    if (invitation.outdated === true && isResumed) {
+      declineOn(this.host, invitation);
+      return undefined;
+    }
     const { participants, pace, digest } = invitation.session;
     const expected = castOf(protocol, [...ownParties(before), ...before.seats]);
     if (!sameValue({ ...participants }, expected) || pace !== undefined || digest !== before.digest)
@@ -171,7 +177,7 @@ export class ServerParty {
     } catch (error) {
       // The session's own error has been reported before. Steps that get no `undo` here go to `onOrphan`.
       if (this.#stage !== "joining" || off.aborted) return;
-      if (this.#mayStall()) return resumeFailure(error);
+      if (this.#mayStall(invitation)) return resumeFailure(error);
       this.reporter.error(thrownBy(error), client);
     }
     return undefined;
@@ -232,9 +238,19 @@ export class ServerParty {
     // Otherwise the clients learn of the failure only through an ending.
     const isExplained = (hasRecord && !hasSaveFailed) || this.#cancelling.signal.aborted;
     if (!(failure instanceof Reported)) this.#report(failure, isExplained);
-    const ending = hasCalledSave ? NOT_SAVED : NOT_STARTED;
+    const ending = hasCalledSave ? NOT_SAVED : (this.#peersAbort(invitation) ?? NOT_STARTED);
     if (context.store.isDurable && !hasRecord) await this.#abort(invitation, ending);
     return isExplained ? undefined : ending;
+  }
+
+  /** A session that a client has aborted ends for that reason, also if the server could not resume it. */
+  #peersAbort({ session }: Invited): Ending | undefined {
+    const { events, ledger } = this.#scope;
+    if (this.#stage !== "joining" || !events.isAborted) return undefined;
+    const [cause] = ledger
+      .events({ session: session.id })
+      .flatMap((each) => abortCauseOf(each) ?? []);
+    return cause && { reason: cause.reason, why: cause.detail ?? "a party has aborted it" };
   }
 
   /** The lead's error becomes the session's. A member reports only what the lead does not. */
@@ -250,15 +266,29 @@ export class ServerParty {
   }
 
   /** A cancelled role needs its actions only for their `undo` functions. */
-  async #needsAnotherAttempt({ session }: Invited): Promise<boolean> {
-    if (!this.#scope.application.isWoken || this.#stage === "returned" || !this.#mayStall())
+  async #needsAnotherAttempt(invitation: Invited): Promise<boolean> {
+    if (
+      !this.#scope.application.isWoken ||
+      this.#stage === "returned" ||
+      !this.#mayStall(invitation)
+    )
       return false;
-    return !this.#cancelling.signal.aborted || this.host.settlement.mayUndo(session.id);
+    return !this.#cancelling.signal.aborted || this.host.settlement.mayUndo(invitation.session.id);
   }
 
-  #mayStall(): boolean {
-    const { context, replica } = this.#scope;
-    return context.store.isDurable && !isExpendable(replica.draft);
+  /** The roles may still complete after the abort of a role that has optional steps. */
+  #mayStall({ session }: Invited): boolean {
+    const { context, replica, ledger } = this.#scope;
+    const { draft } = replica;
+    const { scripts } = context.protocol ?? context.served;
+    const records = recordsIn(ledger, session.id);
+    const hasFatalAbort = draft.seats.some(({ id, roles }) =>
+      roles.some(
+        (role) => records.endOf(role, id).abort && !isOptionalRole({ scripts, session }, role),
+      ),
+    );
+    const isAborted = draft.isAborted === true && (draft.isDone || hasFatalAbort);
+    return context.store.isDurable && !isExpendable({ ...draft, isAborted });
   }
 
   /** Records the roles' end. Without a record they could resume, and so would report no orphans. */
@@ -266,6 +296,13 @@ export class ServerParty {
     this.cancel(ending);
     const options = this.#joined ?? { signal: this.#cancelling.signal };
     await this.#run(invitation, options).catch(() => undefined);
+  }
+
+  /** Whether the roles run and nothing has failed. Their orphans, such as a lost block's, are then in no result. */
+  #isOnCourse(): boolean {
+    const { application, events, before } = this.#scope;
+    if (this.#stage === "joining" || this.#stage === "stopped" || before.isDone) return false;
+    return application.save !== "failed" && !this.#cancelling.signal.aborted && !events.isAborted;
   }
 
   #orphanHandler(): HostOptions["onOrphan"] {
@@ -279,7 +316,8 @@ export class ServerParty {
     if (!application.isSaveInDoubt) return handler;
     const onError = (error: unknown): void => this.reporter.error(error, client);
     return (orphan) => {
-      if (application.isSaveInDoubt) return void (orphan.once && onError(doubtfulOrphan(orphan)));
+      if (application.isSaveInDoubt && (orphan.resumes || !this.#isOnCourse()))
+        return void (orphan.once && onError(doubtfulOrphan(orphan)));
       return handler === undefined ? void reportOrphan(orphan, { onError }) : handler(orphan);
     };
   }

@@ -222,9 +222,11 @@ export class RoleRunner {
     return new Promise((resolve) => {
       const ends = this.#parties.map(async (party) => {
         const end = await party.play();
-        if (end instanceof ResumeFailure) return void resolve(end);
-        if (end !== undefined) for (const each of this.#parties) each.cancel(end);
-        if (party === this.#lead) fire(this.#leadEnd);
+        if (end instanceof ResumeFailure) resolve(end);
+        else {
+          if (end !== undefined) for (const each of this.#parties) each.cancel(end);
+          if (party === this.#lead) fire(this.#leadEnd);
+        }
         return end;
       });
       void Promise.all(ends).then((all) => resolve(all.find((end) => end !== undefined)));

@@ -31,6 +31,7 @@ import type { DriverOptions } from "./session-driver.ts";
 
 /** The longest that a call waits for the roles to reach their next prompts. */
 const REST_SECONDS = 2;
+const SHUTDOWN: Ending = { reason: "ServerClosing", why: "it is shutting down" };
 
 export class ServerSession {
   readonly context: SessionContext;
@@ -120,7 +121,7 @@ export class ServerSession {
     return this.#storedAndRested();
   }
 
-  /** Stores an answer. If no process has the session, its roles run first, so that one write holds all that follows from it. */
+  /** Stores an answer. If no process has the session, its roles run first, so that the same write holds their next steps. */
   async answer(reply: CheckedReply): Promise<"stored" | Objection | undefined> {
     const { context } = this;
     const { replica, lease, clients, residency } = this.#driver;
@@ -243,7 +244,10 @@ export class ServerSession {
   close(): void {
     const driver = this.#driver;
     if (!this.context.store.isDurable) {
-      if (!driver.hasActed) this.#end({ reason: "ServerClosing", why: "it is shutting down" });
+      if (driver.hasActed) return;
+      // The client of a completed session first gets its last events.
+      if (driver.events.hasLeadCompleted) void this.attend().then(() => this.#end(SHUTDOWN));
+      else this.#end(SHUTDOWN);
     } else if (driver.residency === "resident") {
       driver.residency = "closing";
       driver.roles?.settlements.forEach((each) => each.hold());

@@ -153,7 +153,7 @@ export class SessionDriver implements SessionCopy {
       const now = nowOf(context.time);
       const { draft } = replica;
       const { head, commands, wakeAt } = transition(draft, report, context, now);
-      // After a conflict, the transition is taken again from the other writer's head.
+      // If another write comes first, the transition is taken again from its head.
       replica.update((latest) =>
         latest === draft ? head : transition(latest, report, context, now).head,
       );
@@ -224,14 +224,12 @@ export class SessionDriver implements SessionCopy {
 
   #release(): void {
     const { context, replica } = this;
-    const { version } = replica;
-    // Another process's write that comes first may be for the roles.
-    replica.update((head) =>
-      released(
-        replica.version === version ? head : needingRoles(head, context.time.epoch()),
-        context,
-      ),
-    );
+    const { version, draft } = replica;
+    replica.update((latest) => {
+      const head = released(latest, draft, context);
+      // A write that has come first may be for the roles.
+      return replica.version === version ? head : needingRoles(head, context.time.epoch());
+    });
   }
 
   async #leave(): Promise<void> {

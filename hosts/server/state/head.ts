@@ -29,7 +29,7 @@ export interface Head {
   readonly session?: string | undefined;
   readonly isOpened?: boolean | undefined;
   readonly isAborted?: boolean | undefined;
-  /** The time of the last event from a client. */
+  /** The time of the opening, or of the last event from a client. */
   readonly activeAt: number;
   /** The server's role has accepted the opening, so the session gets a receipt. */
   readonly wasJoined?: boolean | undefined;

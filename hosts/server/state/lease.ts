@@ -37,9 +37,12 @@ export function claimed(head: Head, terms: Terms, now: number): Head {
   return takenOver({ ...withLease(head, terms, now), hasActed, isBusy: false }, Math.floor(now));
 }
 
-export function released(head: Head, terms: Terms): Head {
+/** @param last the holder's last draft, whose account of the roles outlasts a conflict */
+export function released(head: Head, last: Head, terms: Terms): Head {
   if (!isHolder(head, terms)) return head;
-  return { ...head, lease: undefined, isBusy: false, isWorking: false };
+  const { wake, dueSince, outages, waits, running, hasActed, crashes } = last;
+  const roles = { wake, dueSince, outages, waits, running, hasActed, crashes };
+  return { ...head, ...roles, lease: undefined, isBusy: false, isWorking: false };
 }
 
 /**

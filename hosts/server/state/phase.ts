@@ -8,13 +8,14 @@ import { isStalled } from "./stall.ts";
  * |---|---|---|
  * | `gathering` | its room to fill | `opening`, by `gathered` |
  * | `opening` | its first event | `running`, by `withEvents` |
- * | `running` | the steps of its roles and clients | `saving`, by `withSaveBegun`; `ending`, by `withRolesEnd` or once its room's clients have finished |
- * | `saving` | the application's `save` | `running`, by `withSaveDone`; `ending`, by `withRolesEnd` |
+ * | `running` | the steps of its roles and clients | `saving`, by `withSaveBegun`; `ending`, by `withRolesEnd` |
+ * | `saving` | the application's `save` | `running` or `ending`, by `withSaveDone` or `withRolesEnd` |
  * | `ending` | its roles to stop, its clients' last events, and its callbacks | `ended`, by `withReported` |
- * | `ended` | the end of its retention | |
- * | `stalled` | the next attempt to resume its roles | the phase that it was in, by `attempted` |
+ * | `ended` | any `undo` or report that has failed, and the end of its retention | |
+ * | `stalled` | the next attempt to resume its roles | the phase of its other fields, by `attempted` |
  *
  * `withEnding` leads from any of the first three to `ending`. `withStall` leads from `running` or a later phase to `stalled`.
+ * A room stays `running` after `withRolesEnd` while its clients have steps left. If they fall silent, `withReported` ends it.
  */
 export type Phase = "gathering" | "opening" | "running" | "saving" | "ending" | "ended" | "stalled";
 

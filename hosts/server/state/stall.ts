@@ -37,9 +37,9 @@ export function stalledByFailure(head: Head, { before, cause }: FailedRoles, now
 }
 
 /** An `undo` or `onOrphan` has failed. After the last attempt at the `undo` functions, what is left goes to `onOrphan`. */
-export function stalledByDebt(head: Head, cause: string, now: number): Head {
-  const attempts = (head.stall?.attempts ?? 0) + 1;
-  return head.lastTry === "undo"
+export function stalledByDebt(head: Head, before: Head, cause: string, now: number): Head {
+  const attempts = (before.stall?.attempts ?? 0) + 1;
+  return before.lastTry === "undo"
     ? withStall({ ...head, lastTry: "report" }, { cause, attempts, retryAt: now }, now)
     : withStall(head, { cause, attempts, retryAt: debtRetryTime(head, now) }, now);
 }

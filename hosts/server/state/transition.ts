@@ -67,8 +67,8 @@ export function transition(given: Head, report: Report, terms: Terms, now: numbe
       wakeAt: Infinity,
     };
   const followed = followRoles(followTime(given, report, terms, now), report, Math.floor(now));
-  const isFree = followed.commands.length === 0 && report.residency === "resident";
-  const { head, commands } = isFree ? directRoles(followed.head, report, terms, now) : followed;
+  const { head, commands } =
+    followed.commands.length === 0 ? directRoles(followed.head, report, terms, now) : followed;
   // A command to the roles outdates their report, so the write waits for their next one.
   if (commands.length > 0) return { head, commands, wakeAt: now };
   const replica = report.replica === "clean" && head !== given ? "dirty" : report.replica;
@@ -104,7 +104,7 @@ function followTime(head: Head, { clients }: Report, terms: Terms, now: number):
 }
 
 /** Records the stage that the roles have reached. */
-function followRoles(head: Head, { roles }: Report, now: number): Step {
+function followRoles(head: Head, { roles, stored }: Report, now: number): Step {
   switch (roles?.stage) {
     case undefined:
       return step(head);
@@ -122,25 +122,35 @@ function followRoles(head: Head, { roles }: Report, now: number): Step {
     case "concluding":
     case "concluded": {
       const done = roles.end === undefined ? head : withRolesEnd(head, roles.end, now);
-      return followDebt(roles.stage === "concluded" ? withReported(done, now) : done, roles, now);
+      return followDebt(
+        roles.stage === "concluded" ? withReported(done, now) : done,
+        stored,
+        roles,
+        now,
+      );
     }
   }
 }
 
 /** A session is stalled while its `undo` or `onOrphan` fails. Its receipt does not wait for that. */
-function followDebt(head: Head, { debt, isActing }: FinishedRoles, now: number): Step {
-  const cause = debt?.cause;
-  if (cause === undefined) return step(isActing ? head : withoutStall(head));
-  if (!isActing && phaseOf(head) === "ended")
-    return step(stalledByDebt(head, cause, now), "stopRoles");
+function followDebt(head: Head, stored: Head, roles: FinishedRoles, now: number): Step {
+  const cause = roles.debt?.cause;
+  if (cause === undefined) return step(roles.isActing ? head : withoutStall(head));
+  if (!roles.isActing && phaseOf(head) === "ended")
+    return step(stalledByDebt(head, stored, cause, now), "stopRoles");
   // Slow attempts can take half an hour, so the cause is shown meanwhile.
   return step(withHang(head, cause));
 }
 
 /** Claims the lease if the session is due. Its holder starts, cancels and concludes the roles. */
 function directRoles(head: Head, report: Report, terms: Terms, now: number): Step {
+  const { roles, stored, residency } = report;
+  if (residency === "closing") {
+    // A shutdown starts nothing, but sees a cancellation through to its receipt.
+    const isCancelled = roles?.stage === "finished" && head.ending !== undefined;
+    return isCancelled && phaseOf(head) === "ending" ? step(head, "concludeRoles") : step(head);
+  }
   if (!mayRun(report, now)) return step(claimed(head, terms, now));
-  const { roles, stored } = report;
   const isDue = (wakeOf(head, roles, now) ?? Infinity) <= now;
   const isReportDue = reportTime(head, terms) <= now;
   switch (phaseOf(head)) {
@@ -184,24 +194,31 @@ function commandsToRoles(
   }
 }
 
-/** Writes the changes once the roles have done all that they can by themselves, and leaves memory if nothing is left to do. */
+/** Writes the changes once no role is advancing, and leaves memory if nothing is left to do. */
 function persist(head: Head, report: Report, terms: Terms, now: number): Step {
   const { roles, replica, clients } = report;
   const activity = roles !== undefined && "activity" in roles ? roles.activity : undefined;
   const isAdvancing =
     activity === "advancing" || (activity === "held" && clients.backlog === "polling");
-  if (isAdvancing || replica === "busy") return step(head);
+  if (isAdvancing) return step(head);
   const isWorking = hasWork(head, report, terms, now);
   const isStale = !isWorking && roles !== undefined && wakeOf(head, roles, now) !== head.wake;
-  const isDirty = replica === "dirty" || isStale;
+  const isDirty = replica !== "clean" || isStale;
   if (mayLeave(head, report, terms, now)) {
     const isFinal = phaseOf(head) === "ended" && neededTime(head, terms) === Infinity;
     // The lease of a session that never runs again is not worth a write.
     if (!isDirty && (isFinal || !isHolder(head, terms))) return step(head, "leave");
     return step(stamped(head, report, terms, now), "release", "leave");
   }
-  const mustRenew = (isWorking || isActing(report)) && renewalTime(report, terms) <= now;
-  return isDirty || mustRenew ? step(stamped(head, report, terms, now), "commit") : step(head);
+  const isRenewed = isWorking || isActing(report);
+  if (replica === "busy") {
+    // A change keeps further reads from delaying the renewal.
+    const isDue =
+      isRenewed && isHolder(head, terms) && renewalTime(head.lease?.until, terms) <= now;
+    return step(isDue ? withLease(head, terms, now) : head);
+  }
+  const mustWrite = isDirty || (isRenewed && renewalTime(report.leaseEnd, terms) <= now);
+  return mustWrite ? step(stamped(head, report, terms, now), "commit") : step(head);
 }
 
 /** Each write of the holder renews the lease, and says when the roles need a process. */
@@ -213,10 +230,11 @@ function stamped(given: Head, { roles }: Report, terms: Terms, now: number): Hea
 
 function mayLeave(head: Head, report: Report, terms: Terms, now: number): boolean {
   const { roles, replica, clients, residency, isInUse, isNotifying } = report;
+  if (residency === "closing") return !isActing(report);
+  if (replica === "busy") return false;
   if (!terms.store.isDurable)
     return phaseOf(head) === "ended" && !isInUse && !isNotifying && noticeTime(head) > now;
   if (isActing(report)) return false;
-  if (residency === "closing") return true;
   if (isInUse || clients.isConnected || hasWork(head, report, terms, now)) return false;
   if (roles?.stage === "playing" && clients.backlog !== "read") return false;
   // The write that holds a workflow's steps also releases its lease.
@@ -237,8 +255,8 @@ function isActing({ roles, isNotifying }: Report): boolean {
   return isNotifying || roles?.isActing === true;
 }
 
-function renewalTime({ leaseEnd = Infinity }: Report, { seconds }: Terms): number {
-  return leaseEnd - Math.floor((2 * seconds.lease) / 3);
+function renewalTime(leaseEnd: number | undefined, { seconds }: Terms): number {
+  return (leaseEnd ?? Infinity) - Math.floor((2 * seconds.lease) / 3);
 }
 
 function wakeTime(head: Head, report: Report, terms: Terms, now: number): number {
@@ -247,7 +265,7 @@ function wakeTime(head: Head, report: Report, terms: Terms, now: number): number
   const isRenewed = isActing(report) || hasWork(head, report, terms, now);
   const times = [
     ...(isOwn ? workTimes(head, roles, terms, now) : [dueTime(head, terms)]),
-    isRenewed ? renewalTime(report, terms) : Infinity,
+    isRenewed ? renewalTime(report.leaseEnd, terms) : Infinity,
     clients.silenceTime,
     lapseTime(head, terms, clients.heardAt),
     desertedTime(head, terms),

@@ -43,7 +43,7 @@ export function spansTo<Span extends SpanLike, Context>(
         runs.get(end)?.forEach((spans) => spans.end());
         return runs.delete(end);
       });
-      return new Map();
+      return new Map<string, RoleSpans>();
     });
   return (notice) => {
     const roles = rolesOf(runEnds.get(notice));

@@ -304,8 +304,7 @@ describe.each(STORES)("a session that ends its process on %s", (name, it) => {
       culprit?.mockImplementation(sale.crash);
       if (place === "undo") order.run.cancel();
       else sale.think.resolve(TEA);
-      // No write precedes the first call of onReceipt.
-      expect(await sale.supervise(60)).toBe(place === "onReceipt" ? 4 : 3);
+      expect(await sale.supervise(60)).toBe(3);
       expect(cluster.errors.at(-1)).toMatchObject({
         reason: "Stalled",
         what: expect.stringContaining(session),

@@ -2,7 +2,7 @@
 import { describe, expect, it } from "vitest";
 import { dueSince, withEnding } from "../../../hosts/server/state/head.ts";
 import type { Head } from "../../../hosts/server/state/head.ts";
-import { needingRoles, withLease } from "../../../hosts/server/state/lease.ts";
+import { needingRoles, released, withLease } from "../../../hosts/server/state/lease.ts";
 import { phaseOf } from "../../../hosts/server/state/phase.ts";
 import { withEvents, withSaveBegun, withSaveDone } from "../../../hosts/server/state/progress.ts";
 import type { FinishedRoles, PlayingRoles, Report } from "../../../hosts/server/state/report.ts";
@@ -173,6 +173,18 @@ describe("the commands", () => {
     ],
     ["stay for a call", held, { roles: idle, isInUse: true }, ["commit"]],
     ["stay for a side effect in a shutdown", held, { roles: acting, residency: "closing" }, []],
+    [
+      "conclude cancelled roles in a shutdown",
+      cancel(held),
+      { roles: finished, residency: "closing" },
+      ["concludeRoles"],
+    ],
+    [
+      "stop the roles in a shutdown during a slow write",
+      held,
+      { roles: idle, residency: "closing", replica: "busy" },
+      ["release", "leave"],
+    ],
     ["start nothing in a shutdown", held, { residency: "closing" }, ["release", "leave"]],
   ])("%s", (_, head, report, commands) => {
     expect(next(head, report).commands).toEqual(commands);
@@ -188,6 +200,9 @@ describe("the commands", () => {
   it("renew the lease of a running action after a third of its time", () => {
     expect(next(held, { roles: acting }).wakeAt).toBe(NOW + 3);
     expect(next(held, { roles: acting }, NOW + 3).head.lease?.until).toBe(NOW + 12);
+    expect(next(held, { roles: acting, replica: "busy" }, NOW + 3).head.lease?.until).toBe(
+      NOW + 12,
+    );
   });
 });
 
@@ -195,4 +210,16 @@ it("dates the server's lateness from the first timer or input", () => {
   const { head } = next(held, { roles: idle });
   const heads = [head, needingRoles(head, 3000), needingRoles(head, 7000)];
   expect(heads.map((each) => dueSince(each, 9000))).toEqual([5000, 3000, 5000]);
+});
+
+describe("after another process's cancellation has won the write", () => {
+  it("the release still records the roles' side effect", () => {
+    const { head: last } = next(held, { roles: { ...idle, hasActed: true } });
+    expect(released(cancel(held), last, TERMS)).toMatchObject({ hasActed: true, lease: undefined });
+  });
+
+  it("an earlier failure of undo is not its last attempt", () => {
+    const roles = { ...finished, stage: "concluded", debt: { since: NOW, cause: "503" } } as const;
+    expect(next({ ...held, lastTry: "undo" }, { roles, stored: held }).head.lastTry).toBe("undo");
+  });
 });

@@ -111,7 +111,7 @@ describe("a webhook that comes after a race's timer goes to the next prompt", ()
   }
 
   it("while the next action still runs", async () => {
-    let finish = (_: string): void => undefined;
+    let finish: (answer: string) => void = () => undefined;
     const office = await polling(() => new Promise((resolve) => (finish = resolve)));
     await office.cluster.pass(602);
     expect(await office.steps()).toEqual([]);
