@@ -65,7 +65,7 @@ export class Application {
   /** The facts of the current round. */
   facts: Fact[] = [];
   round = 0;
-  /** It grows with each fact and each new prompt. */
+  /** It grows with each new prompt, and each fact but an orphan. */
   activity = 0;
   readonly #firstCalls = new Map<string, { action: Action; round: number }>();
   readonly #latestCalls = new Map<string, Call>();
@@ -84,7 +84,7 @@ export class Application {
 
   record(fact: Fact): void {
     this.facts.push(fact);
-    this.activity += 1;
+    if (fact.kind !== "orphans") this.activity += 1;
   }
 
   /** The option `actions` for these roles. */

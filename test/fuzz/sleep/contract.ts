@@ -11,6 +11,9 @@ export const SECONDS = {
   within: 3000,
 } as const;
 
+/** A deadline that lets the server be very late while the step's prompt is open. */
+export const LONG_WITHIN = "20d";
+
 /** A step that has an action. */
 export interface Step {
   /** Inside a call, it follows the call's label and a dot. */
@@ -246,12 +249,11 @@ class ContractWriter {
     return sequence([...lead, { label, notation, code }]);
   }
 
-  /** A long `within` lets the server be very late while the step's prompt is open. */
   #mainBlock(place: Place, arbiter: string, other: string): Part {
     const chance = this.#chance;
     const [by, to] = chance.happens(0.5) ? [arbiter, other] : [other, arbiter];
     if (place.call === undefined && chance.happens(0.1)) return this.#call(place, by, to);
-    const within = chance.happens(0.6) ? ', within: "20d"' : "";
+    const within = chance.happens(0.6) ? `, within: "${LONG_WITHIN}"` : "";
     const first = this.#send(place, by, to, within);
     return chance.happens(0.6) ? first : sequence([first, this.#send(place, to, by, within)]);
   }

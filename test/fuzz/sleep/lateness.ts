@@ -16,7 +16,9 @@ export function longestOutage(play: Play, ahead: readonly Round[]): number {
   const [round] = ahead;
   if (round === undefined || !canBeLate(play, round)) return 0;
   const { stage, downtime } = play;
-  const ofClients = stage.clients.length === 0 ? Infinity : SECONDS.within / 2 - downtime;
+  const timesOut = ahead.some(({ facts }) => facts.some(({ text }) => text.endsWith(" Timeout")));
+  const spare = timesOut ? 0 : SECONDS.within / 2 - downtime;
+  const ofClients = stage.clients.length === 0 ? Infinity : spare;
   const answered = "task" in round.move ? round.move.task?.name : undefined;
   const ofPeople = play.prompts
     .filter(({ name }) => name !== answered)
@@ -34,6 +36,9 @@ export function longestOutage(play: Play, ahead: readonly Round[]): number {
 function canBeLate({ prompts, app, stage }: Play, { move, facts }: Round): boolean {
   const begun = facts.filter(({ kind }) => kind === "calls" || kind === "asks");
   const endsRace = begun.some(({ action }) => action?.place.block === undefined);
+  // The session has gone on without an optional job, and an outage would reach into later rounds.
+  if (begun.length === 0 && [...app.jobs.values()].some(({ action }) => action.isOptional === true))
+    return false;
   if (move.kind !== "wait") {
     const action = "task" in move ? move.task?.action : undefined;
     if (action === undefined || clientOf(app.story, action.by) !== undefined) return false;
@@ -43,6 +48,8 @@ function canBeLate({ prompts, app, stage }: Play, { move, facts }: Round): boole
     );
   }
   if (endsRace && stage.clients.length === 0) return true;
+  // A client's own timers would take it into later rounds.
+  if (facts.some(({ action }) => clientOf(app.story, action?.by ?? "") !== undefined)) return false;
   const mayBePausing = prompts.length === 0 && app.jobs.size === 0;
   return !facts.some(({ kind, action }) => {
     const { block, hasRivalTimer } = action?.place ?? {};

@@ -2,7 +2,7 @@
 import { reasonOf } from "./application.ts";
 import type { Application, OpenPrompt } from "./application.ts";
 import { SECONDS } from "./contract.ts";
-import { outcomeOf } from "./round.ts";
+import { isSilent, outcomeOf } from "./round.ts";
 import type { Move, Round } from "./round.ts";
 import type { Stage } from "./stages/stage.ts";
 
@@ -83,9 +83,14 @@ export class Play<On extends Stage = Stage> {
 
   #wait(expected: Round | undefined): Promise<void> {
     const { app, stage } = this;
-    const longest =
-      expected === undefined ? 8 * SECONDS.within : expected.at - expected.start + TOLERANCE;
-    return stage.pass(longest, () => app.activity > this.#activity);
+    const hasHappened = (): boolean => app.activity > this.#activity;
+    if (expected === undefined)
+      return stage.pass(8 * SECONDS.within, () => hasHappened() || app.unwanted.length > 0);
+    const seconds = expected.at - expected.start;
+    if (!isSilent(expected)) return stage.pass(seconds + TOLERANCE, hasHappened);
+    // At most a job's signal has fired, which a job that was cut off does not see.
+    const end = (this.rounds.at(-1)?.end ?? 0) + seconds + GRACE;
+    return stage.pass(Math.max(0, end - stage.now()), hasHappened);
   }
 
   /** A page that has just been opened may still be replaying. */

@@ -49,6 +49,10 @@ export function untimedOf(rounds: readonly Round[]): string {
   return untimed.map(factText).toSorted().join(", ");
 }
 
+export function isSilent({ facts }: Round): boolean {
+  return facts.every(isUntimed);
+}
+
 export function roundText(round: Round): string {
   const { move, at, notes } = round;
   const seen = [outcomeOf(round), untimedOf([round])].filter(Boolean).join(", ");

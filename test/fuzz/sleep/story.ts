@@ -2,7 +2,7 @@
 import { Chance } from "../../../runtime/simulator/world/chance.ts";
 import { FAMILY, pick } from "../hosts/contract.ts";
 import { SERVER } from "../hosts/story.ts";
-import { SECONDS, randomContract } from "./contract.ts";
+import { LONG_WITHIN, SECONDS, randomContract } from "./contract.ts";
 import type { Contract, Step } from "./contract.ts";
 
 const MEMBERS = ["guest1", "guest2"];
@@ -56,11 +56,15 @@ export function randomStory(seed: number): Story {
     if (step !== plain || chance.happens(0.4)) return randomAction(chance, step);
     return { ...step, kind: pick(chance, ["state", "slow state"]), hasUndo: false, waits: [] };
   });
+  // A role outside a race allows for all of its time, so that a later timeout would take weeks.
+  const mayTimeOut = contract.roles.length === 2 || !contract.source.includes(LONG_WITHIN);
   return {
     seed,
     contract,
     clients: hasClient ? { ann: ["buyer"] } : {},
-    actions,
+    actions: actions.map((each) =>
+      mayTimeOut || each.place.block !== undefined ? each : { ...each, waits: [] },
+    ),
     incidents: randomIncidents(chance, actions, hasClient),
     onReplay: pick(chance, ["repeats", "differs", "throws"]),
   };
