@@ -104,6 +104,14 @@ export class SessionClients {
     if (head.ending !== undefined && this.backlog.isUnread()) this.backlog.clear();
   }
 
+  /** Call before the last write. A connected client counts as away unless it reaches another process in time. */
+  handOver(): void {
+    const { context, replica } = this.#options;
+    for (const { id, awayAt } of replica.draft.seats)
+      if (awayAt === undefined && this.#links.get(id)?.isConnected === true)
+        this.#markAway(id, context.time.epoch() + RESUME_SECONDS);
+  }
+
   /** The clients may connect again, to any process. */
   disconnect(): void {
     for (const [id, link] of this.#links) if (link.isConnected) this.#disconnect(id, link);
@@ -137,12 +145,12 @@ export class SessionClients {
     this.#markAway(id);
   }
 
-  #markAway(id: string): void {
-    const { context, replica } = this.#options;
+  #markAway(id: string, awayAt = this.#options.context.time.epoch()): void {
+    const { replica } = this.#options;
     const seat = replica.draft.seats.find((each) => each.id === id);
     const isNews =
       seat !== undefined && !hasFinished(seat) && replica.draft.reportedAt === undefined;
-    if (isNews) replica.update(withSeat(id, { awayAt: context.time.epoch() }));
+    if (isNews) replica.update(withSeat(id, { awayAt }));
   }
 
   #markPresent(id: string, now: number, isRenewalDue: boolean): void {

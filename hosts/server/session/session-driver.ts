@@ -236,6 +236,7 @@ export class SessionDriver implements SessionCopy {
     const { replica } = this;
     this.residency = "leaving";
     this.roles?.stop();
+    this.clients.handOver();
     replica.commit();
     if (await replica.flushed()) this.clients.update();
     this.drop();
