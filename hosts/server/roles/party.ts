@@ -284,7 +284,9 @@ export class ServerParty {
     const records = recordsIn(ledger, session.id);
     const hasFatalAbort = draft.seats.some(({ id, roles }) =>
       roles.some(
-        (role) => records.endOf(role, id).abort && !isOptionalRole({ scripts, session }, role),
+        (role) =>
+          records.endOf(role, id).abort !== undefined &&
+          !isOptionalRole({ scripts, session }, role),
       ),
     );
     const isAborted = draft.isAborted === true && (draft.isDone || hasFatalAbort);
