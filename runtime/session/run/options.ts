@@ -60,13 +60,12 @@ export interface RoleOptions {
   readonly confirmWithin?: number | undefined;
   /** @internal */
   readonly siblings?: Siblings;
-  /** @internal */
-  readonly shared?: SharedRun;
   /** For a nested session, how its caller called it. */
   readonly call?: CallSite;
 }
 
 export interface DriverOptions extends RoleOptions {
+  readonly shared?: SharedRun;
   /** Publishes the next sealing key in the account. A web client has no account. */
   readonly renewKey?: typeof renewKey;
   /** The role has neither actions nor inputs, so it runs no `undo`. */
