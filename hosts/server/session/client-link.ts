@@ -33,8 +33,6 @@ export interface Progress {
   readonly roster: () => Frame<"roster"> | undefined;
   readonly isDone: boolean;
   readonly isOver: boolean;
-  /** A client drops the old segments of a stream only once they are acknowledged. */
-  readonly isStream: boolean;
   readonly dropped: Head["dropped"];
 }
 
@@ -99,10 +97,7 @@ export class ClientLink {
     this.#link.attach((frame) => this.#send({ ...frame, ...over() }), have);
   }
 
-  update(
-    events: readonly SignedEvent[],
-    { roster, isDone, isOver, isStream, dropped }: Progress,
-  ): void {
+  update(events: readonly SignedEvent[], { roster, isDone, isOver, dropped }: Progress): void {
     const [{ id }, link] = [this.#options, this.#link];
     const frame = this.#hasRoster || !this.isConnected ? undefined : roster();
     if (frame !== undefined) this.#send(frame);
@@ -125,7 +120,7 @@ export class ClientLink {
     this.#bytes = Math.max(this.#bytes, this.#storedBytes);
     link.offer(added.filter(({ author }) => author !== id));
     if (isDone && !link.isDone) link.finish();
-    const isAwaited = link.isPeerDone || isStream || this.#options.isStored;
+    const isAwaited = link.isPeerDone || this.#options.isStored;
     if ((own.length > 0 && isAwaited) || isOver !== this.#isOver) link.flush();
     this.#isOver = isOver;
   }

@@ -192,7 +192,6 @@ export class SessionClients {
           ? undefined
           : { type: "roster", parties: partiesOf(head, publicKey), params: fromHex(params) },
       isDone,
-      isStream: head.stream !== undefined,
       dropped: head.dropped,
       isOver: isDone && room !== undefined && seats.every(hasFinished),
     };
