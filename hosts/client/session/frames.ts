@@ -102,9 +102,9 @@ function onEvents(seat: ClientSeat, frame: Frame<"events">): void {
   if (roles?.party.session === undefined) roles?.start();
   link.receive(frame);
   link.received = (frame.from ?? link.received) + frame.events.length;
-  roles?.dropPassed();
   if (frame.events.length > 0 && roles?.party.receiveBytes(frame.events) !== true)
     throw invalidMessage("event");
+  roles?.dropPassed();
   // The end counts only once the events of its frame have proved valid.
   const isOver = frame.isOver === true && frame.hasMore !== true;
   seat.moveConnection({ type: "received", heard: isOver ? "end" : "events" });
