@@ -173,8 +173,10 @@ function endOfWait(
   const start = latest < 0 ? time.epoch() : Math.min(latest, time.epoch());
   // The peer's sleeps since its last event come first.
   const raced = allNodes<ScriptNode>(before.filter(isRaceNode));
-  const sleeps = before.slice(
-    before.findLastIndex((node) => "event" in node || raced.includes(node)) + 1,
+  // A member of a family writes its own contribution just before it waits for the others'.
+  const earlier = before.at(-1)?.label === wait.label ? before.slice(0, -1) : before;
+  const sleeps = earlier.slice(
+    earlier.findLastIndex((node) => "event" in node || raced.includes(node)) + 1,
   );
   const deadline = [...sleeps.filter((node) => "epochs" in node), wait].reduce(
     (end, node) => {
