@@ -26,7 +26,7 @@ import {
   ownParties,
 } from "./state/head.ts";
 import type { Head, Seat, Stall, StoredPrompt, Wait } from "./state/head.ts";
-import { openPrompts } from "./state/inbox.ts";
+import { labelOf, openPrompts } from "./state/inbox.ts";
 import { outcomeOf } from "./state/outcome.ts";
 import type { ServedPrompt, SessionDetails } from "./options/workflow-types.ts";
 
@@ -112,7 +112,7 @@ export function listed(id: string, head: Head, waits: readonly Wait[], known: Us
 function outerWaits(head: Head, waits: readonly Wait[]): readonly Wait[] {
   if (!isWorkflow(head)) return waits;
   const own = new Set(ownParties(head).map(({ id }) => id));
-  const asked = new Set(openPrompts(head).map(({ step }) => step.split(".").at(-1)));
+  const asked = new Set(openPrompts(head).map(labelOf));
   const outer = waits.filter(({ step, from }) =>
     from.length === 0 ? !asked.has(step) : from.some((party) => !own.has(party)),
   );

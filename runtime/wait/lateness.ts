@@ -23,6 +23,8 @@ export class Lateness {
   readonly #changes = new Notifier();
   /** Calls back when a deadline may have moved closer. */
   readonly watch: Notifier["watch"] = this.#changes.watch;
+  /** When the host's stored prompts opened, by their idempotency keys. The journals of version 0.3 do not say. */
+  readonly openings = new Map<string, number>();
   readonly #time: TimeSource;
   readonly #parties: readonly string[];
   readonly #ongoing = new Set<{ readonly from: number }>();

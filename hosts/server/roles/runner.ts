@@ -27,7 +27,8 @@ import { secondAfter } from "../../wire/seconds.ts";
 import type { Intake } from "../replica/session-ledger.ts";
 import { dueSince, isAway, NEVER, ownParties } from "../state/head.ts";
 import type { Departure, Ending } from "../state/head.ts";
-import { pendingAnswers } from "../state/inbox.ts";
+import { openPrompts, pendingAnswers } from "../state/inbox.ts";
+import { secondOf } from "../state/lists.ts";
 import type { FinishedRoles, PlayingRoles, RolesEnd, RolesReport } from "../state/report.ts";
 import { clientOf } from "../views.ts";
 import { ApplicationCalls } from "./application.ts";
@@ -74,6 +75,7 @@ export class RoleRunner {
     const scope = (this.#scope = { ...copy, before, ledger, client, off: this.#off.signal });
     const ids = ownParties(before).map(({ id }) => id);
     const lateness = new Lateness(context.time, ids, before.outages);
+    for (const { id, call } of openPrompts(before)) lateness.openings.set(call, secondOf(id));
     this.#endOutage = lateness.begin(dueSince(before, context.time.epoch()));
     const application = (this.#application = new ApplicationCalls(scope));
     const backlog = (this.#backlog = new RoleBacklog({

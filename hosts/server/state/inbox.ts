@@ -35,12 +35,19 @@ const MAX_EARLY_LENGTH = 4 * 1024 * 1024;
 /** A stream has no last answer. */
 const MAX_TICKETS = 1000;
 
-/** A prompt's deadline is only an estimate, so it closes the prompt only while a role is yet to time out. */
+/** A prompt's deadline is only an estimate, so it closes the prompt only if a wait for that prompt is overdue too. */
 export function openPrompts(head: Head, now = -Infinity): readonly StoredPrompt[] {
   const { inbox = EMPTY_INBOX } = head;
   if (!takesAnswers(head)) return [];
   if (!isOverdue(head, now)) return inbox.prompts;
-  return inbox.prompts.filter(({ deadline = Infinity }) => deadline >= now);
+  const overdue = (head.waits ?? []).filter(({ deadline }) => deadline < now);
+  const asked = new Set([...inbox.prompts, ...pendingAnswers(head)].map(labelOf));
+  // The wait for a `local` step's prompt has the label of the message after it.
+  const hasTimedOut = (prompt: StoredPrompt): boolean =>
+    overdue.some(({ step, from }) =>
+      asked.has(step) ? step === labelOf(prompt) : from.includes(prompt.party),
+    );
+  return inbox.prompts.filter((prompt) => (prompt.deadline ?? now) >= now || !hasTimedOut(prompt));
 }
 
 export function takesAnswers(head: Head): boolean {
@@ -192,6 +199,11 @@ export function holderChange(draft: Head, change: (inbox: Inbox) => Inbox): (hea
     const { inbox = EMPTY_INBOX } = head;
     return inbox.serial >= serial ? head : { ...head, inbox: { ...change(inbox), serial } };
   };
+}
+
+/** A step without the calls that it is in, as a wait names it. */
+export function labelOf({ step }: Slot): string {
+  return step.slice(step.lastIndexOf(".") + 1);
 }
 
 function fitsTurn({ turn: own = 0 }: Slot, turn = own): boolean {

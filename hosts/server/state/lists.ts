@@ -16,6 +16,11 @@ export function placeAt(order: number, name: string): string {
   return `${order.toString(16).padStart(14, "0")}-${name.slice(-12)}`;
 }
 
+/** The second in which a place was made. */
+export function secondOf(place: string): number {
+  return Math.floor(Number.parseInt(place, 16) / 1e6);
+}
+
 export function sessionPlace(id: string, { since, order = since * 1e6 }: Head): string {
   return placeAt(order, id);
 }

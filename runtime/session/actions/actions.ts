@@ -445,6 +445,7 @@ export class Actions {
       key,
       wait: () => this.#hooks.waitAt(step.label),
       watch: this.#watch({ step, call, state, isWritten }),
+      idempotencyKey: idempotencyKeyOf(env, call, false),
       context: (signal) => actionContext(env, { facts, turns, call }, signal, present({ to })),
       keep: (answer, journalled) => {
         if (once === true) {

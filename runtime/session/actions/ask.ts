@@ -54,7 +54,10 @@ function* askPerson(question: Question): Task<{ readonly value: unknown } | unde
   const closePrompt = env.backlog?.lateness?.addPrompt({
     session: env.session.id,
     labels: [question.step.label, ...nextMessages({ ...question.state, outer: [] })],
-    since: env.keepDeadline(`opened ${key}`, env.time.epoch()),
+    since: env.keepDeadline(
+      `opened ${key}`,
+      env.backlog.lateness.openings.get(question.idempotencyKey) ?? env.time.epoch(),
+    ),
   });
   let isShown = false;
   try {

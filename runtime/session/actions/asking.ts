@@ -30,6 +30,7 @@ export interface Question extends Audience {
   readonly state: InterpreterState;
   /** The journal key of the answer. */
   readonly key: string;
+  readonly idempotencyKey: string;
   readonly wait: () => SessionWait;
   /** Ends when the answer is no longer needed. */
   readonly watch: Watch<unknown, unknown>;

@@ -1,6 +1,6 @@
 /** Contracts that sleep for days, with short deadlines after their timers. */
 import { z } from "zod";
-import { choreography, one } from "../../../dsl/index.ts";
+import { choreography, many, one } from "../../../dsl/index.ts";
 
 export const lodging = choreography("lodging", {
   roles: { guest: one, platform: one },
@@ -30,4 +30,33 @@ export const watching = choreography("watching", {
       .broadcast("Check", { by: "app", schema: z.string(), once: true, commits: true })
       .again("Poll"),
   )
+  .returns("nothing");
+
+export const closing = choreography("closing", {
+  roles: { notary: one, buyer: one, seller: one },
+  session: "Offer . Accept",
+})
+  .send("Offer", { by: "buyer", to: "notary", schema: z.int(), within: "10m" })
+  .send("Accept", { by: "seller", to: "notary", schema: z.int(), within: "10m" })
+  .returns("nothing");
+
+export const reminded = choreography("reminded", {
+  roles: { host: one, guest: one },
+  session: "( Reply || Day . Remind )",
+  within: "1h",
+})
+  .parallel("Reply || Day", {
+    Reply: (b) => b.send("Reply", { by: "guest", to: "host", schema: z.int(), within: "3d" }),
+    Day: (b) =>
+      b.wait("Day", { at: "host", epochs: "1d" }).send("Remind", { by: "host", to: "guest" }),
+  })
+  .returns("nothing");
+
+export const pondered = choreography("pondered", {
+  roles: { judge: one, juror: many },
+  session: "Think . Vote{p in juror}",
+  within: "1h",
+})
+  .wait("Think", { at: "juror", epochs: "1d" })
+  .collect("Vote", { by: "juror", schema: z.int(), atLeast: "all" })
   .returns("nothing");

@@ -2,12 +2,16 @@
 import { AsyncLocalStorage } from "node:async_hooks";
 import * as api from "@opentelemetry/api";
 import { BasicTracerProvider } from "@opentelemetry/sdk-trace-base";
-import { describe, expect, it, vi } from "vitest";
+import { describe, expect, it, onTestFinished, vi } from "vitest";
 import * as z from "zod";
 import { event } from "../../../../dsl/event.ts";
 import { ask } from "../../../../hosts/server/index.ts";
 import { spansTo } from "../../../../runtime/index.ts";
+import { Journal } from "../../../../runtime/session/journal/journal.ts";
+import { closing } from "../../../contracts/calendar/generated/closing.protocol.ts";
 import { lodging } from "../../../contracts/calendar/generated/lodging.protocol.ts";
+import { pondered } from "../../../contracts/calendar/generated/pondered.protocol.ts";
+import { reminded } from "../../../contracts/calendar/generated/reminded.protocol.ts";
 import { watching } from "../../../contracts/calendar/generated/watching.protocol.ts";
 import { never, pair, waits } from "../../../runtime/replay/hosts.ts";
 import { say } from "../../../runtime/scripts.ts";
@@ -150,6 +154,48 @@ it("does not judge a stored answer again when its role wakes", async () => {
   await office.restart({}, protocol, DAY);
   await office.cluster.pass(5);
   expect(await office.service.result("flight")).toBe("4A");
+});
+
+it("takes an answer in a stall if only the wait for an earlier, answered step is overdue", async () => {
+  const actions = { buyer: { Offer: ask }, seller: { Accept: ask } };
+  const office = await officeOf("SQLite", closing, { actions });
+  await office.service.start({ id: "house" });
+  await office.restart(broken, closing, 500);
+  await office.service.answer("house", "Offer", 1);
+  await office.cluster.pass(400);
+  await office.service.answer("house", "Accept", 2);
+  await office.restart({}, closing, DAY);
+  await office.cluster.pass(5);
+  expect(office.cluster.outcomes).toEqual(["completed"]);
+});
+
+it.each(["this version", "version 0.3"])(
+  "lets the deadline of a prompt of %s run while a timer beside it is late",
+  async (version) => {
+    const record = Reflect.get(Journal.prototype, "record");
+    const spy = vi.spyOn(Journal.prototype, "record");
+    onTestFinished(() => spy.mockRestore());
+    if (version === "version 0.3")
+      spy.mockImplementation(function (this: Journal, key, entry) {
+        if (!key.includes(" opened ")) record.call(this, key, entry);
+      });
+    const office = await officeOf("SQLite", reminded, { actions: { guest: { Reply: ask } } });
+    await office.service.start({ id: "party" });
+    await office.restart({}, reminded, 2 * DAY);
+    await office.cluster.pass(DAY - 5);
+    expect(await office.steps()).toEqual(["Reply"]);
+    await office.cluster.pass(10);
+    expect(office.cluster.outcomes).toEqual(["aborted"]);
+  },
+);
+
+it("shows a family's prompt with the time that it has after the family's own wait", async () => {
+  const { service, cluster } = await officeOf("memory", pondered, {
+    actions: { juror: { Vote: ask } },
+  });
+  await service.start({ id: "case", users: { juror: [mia] } });
+  await cluster.pass(DAY);
+  expect(await service.prompts()).toMatchObject([{ deadline: (DAY + 3600) * 1000 }]);
 });
 
 it("runs a timer's action outside the request that opened the service", async () => {
