@@ -4,12 +4,12 @@ import { sampled } from "../../../seed.ts";
 import { appOn, guarded, noise, pair, recoverOn, reopen } from "./apps.ts";
 
 /** The removed document is the newest, so that deleting from the start of the log gains nothing at first. */
-async function full(size = 270_000) {
+async function full(size = 270_000, removedSize = 500_000) {
   const { world, app, url } = await guarded({ cooldown: 10 });
   world.relay.pageBytes = 64 * 1024;
   const large = await app.create({ blob: noise(size) });
   for (const one of [url, large]) await app.type(one, 1);
-  const removed = await app.create({ blob: noise(500_000, 2) });
+  const removed = await app.create({ blob: noise(removedSize, 2) });
   await world.pass(60);
   world.relay.quota = world.relay.storedBytes();
   const expectKept = async (name: string) => {
@@ -31,7 +31,8 @@ async function full(size = 270_000) {
 it.each(["phone", "recovered"])(
   "a recovery finds all, wherever the %s device stops",
   async (name) => {
-    const { world, app, removed, expectKept, onWrite } = await full();
+    // The freed space must also hold the account's messages of two recoveries, about 630 kB.
+    const { world, app, removed, expectKept, onWrite } = await full(270_000, 700_000);
     if (name !== "phone") await recoverOn(world, "phone", name);
     const { network, flush } = name === "phone" ? app : appOn(world, name);
     await world.close("bob");
