@@ -13,15 +13,19 @@ const done = compute("Done", () => "done");
 
 export const trial = trialOf({
   scripts: {
-    signer: scriptOf(
-      "signer",
-      sleep("WarmUp", 2),
-      fork({
-        Left: [hear("AskLeft", "left"), sign("SignLeft")],
-        Right: [hear("AskRight", "right"), sign("SignRight")],
-      }),
-      done,
-    ),
+    // A replay that called the actions again would restore the count.
+    signer: {
+      ...scriptOf(
+        "signer",
+        sleep("WarmUp", 2),
+        fork({
+          Left: [hear("AskLeft", "left"), sign("SignLeft")],
+          Right: [hear("AskRight", "right"), sign("SignRight")],
+        }),
+        done,
+      ),
+      rerun: false,
+    },
     left: scriptOf(
       "left",
       sleep("Think", 4),
