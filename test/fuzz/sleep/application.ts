@@ -3,6 +3,7 @@ import { ProtocolError, ask } from "../../../index.ts";
 import type { Prompt } from "../../../index.ts";
 import type { Orphan, TimeSource } from "../../../runtime/index.ts";
 import { FAMILY } from "../hosts/contract.ts";
+import { SERVER } from "../hosts/story.ts";
 import type { Action, Story } from "./story.ts";
 
 /** The duration of a slow action that leaves state on `device`. */
@@ -50,6 +51,8 @@ export interface Fact {
   readonly kind: "calls" | "retries" | "asks" | "undoes" | "orphans" | "saves" | "ends" | "replies";
   readonly text: string;
   readonly action?: Action;
+  /** The idempotency key of the call that the fact is about. */
+  readonly key?: string;
 }
 
 interface Call {
@@ -60,14 +63,18 @@ interface Call {
 export class Application {
   readonly story: Story;
   readonly jobs = new Map<string, Job>();
+  /** The names of the finished jobs whose answer no process has got yet. */
+  readonly uncollected = new Set<string>();
   /** The clients and the server that have an outcome. */
   readonly ended = new Set<string>();
+  /** The clients that have given up on the server, and can resume from their folders. */
+  readonly disconnected = new Set<string>();
   /** The facts of the current round. */
   facts: Fact[] = [];
   round = 0;
   /** It grows with each new prompt, and each fact but an orphan. */
   activity = 0;
-  readonly #firstCalls = new Map<string, { action: Action; round: number }>();
+  readonly #firstCalls = new Map<string, { action: Action; round: number; at: number }>();
   readonly #latestCalls = new Map<string, Call>();
   /** The process that got each job's answer, by idempotency key. */
   readonly #answered = new Map<string, Call>();
@@ -135,7 +142,7 @@ export class Application {
   follow(who: string, life: Life, result: Promise<unknown>): void {
     const end = (outcome: string): void => {
       if (life.isDead || this.ended.has(who)) return;
-      this.ended.add(who);
+      (outcome === "Disconnected" && who !== SERVER ? this.disconnected : this.ended).add(who);
       this.record({ kind: "ends", text: `${who} ${outcome}` });
     };
     result.then(
@@ -167,6 +174,7 @@ export class Application {
     const job = [...this.jobs.values()].find((each) => each.name === name);
     if (job === undefined) throw new Error(`${name} is not running`);
     this.jobs.delete(job.key);
+    this.uncollected.add(name);
     for (const { life, resume } of job.callers) if (!life.isDead) resume();
   }
 
@@ -183,21 +191,24 @@ export class Application {
     const id = `${fact.kind} ${key}`;
     const previous = this.#latestCalls.get(id);
     this.#latestCalls.set(id, { life, round: this.round });
-    if (previous === undefined || isStored(previous)) this.record(fact);
+    if (previous === undefined || isStored(previous)) this.record({ ...fact, key });
   }
 
   #act(action: Action, context: Context, time: TimeSource, life: Life): unknown {
     if (life.isDead) return new Promise(() => undefined);
     const task = taskOf(action, context);
     const first = this.#firstCalls.get(task.key);
-    if (first === undefined) this.#firstCalls.set(task.key, { action, round: this.round });
+    if (first === undefined)
+      this.#firstCalls.set(task.key, { action, round: this.round, at: time.epoch() });
     const text = `${task.name}(${knownIn(this.story, action, context)})`;
     if (action.kind === "job") return this.#runJob(task, context, life, first === undefined);
-    const isFirstRound = (first?.round ?? this.round) === this.round;
-    const kind = action.pause === undefined || isFirstRound ? "calls" : "retries";
+    const isFirstAttempt =
+      first === undefined ||
+      (first.round === this.round && time.epoch() < first.at + (action.pause ?? 0));
+    const kind = action.pause === undefined || isFirstAttempt ? "calls" : "retries";
     if (isOnce(action) || !this.#latestCalls.has(`${kind} ${task.key}`))
       this.#effect(life, task.key, { kind, text, action });
-    if (action.pause !== undefined && isFirstRound) throw new Error("busy");
+    if (action.pause !== undefined && isFirstAttempt) throw new Error("busy");
     const answer = (): unknown => {
       if (action.kind !== "instant")
         Object.assign(context.device ?? {}, { [action.by]: task.name });
@@ -222,11 +233,13 @@ export class Application {
         kind: "calls",
         text: `${name}(${knownIn(this.story, action, context)})`,
         action,
+        key,
       });
     if (job !== undefined) {
       job.signal = context.signal;
       await new Promise<void>((resume) => job.callers.push({ life, resume }));
     }
+    this.uncollected.delete(name);
     if (!isReplay) this.#answered.set(key, { life, round: this.round });
     // The answer of a `local` step need not be stored until a message depends on it.
     const behaviour = isReplay && action.isLocal !== true ? this.story.onReplay : "repeats";

@@ -1,4 +1,4 @@
-/** Chooses the moves of a story's resident play. The other forms repeat them. */
+/** Chooses the moves of a play from its story and from what is open. */
 import { Chance } from "../../../runtime/simulator/world/chance.ts";
 import { FAMILY, pick } from "../hosts/contract.ts";
 import { SERVER } from "../hosts/story.ts";
@@ -11,11 +11,13 @@ import type { Action, Incident } from "./story.ts";
 
 const MAX_ROUNDS = 60;
 
-export function direct(play: Play): Promise<void> {
-  return new ResidentDirector(play).run();
+type Make = (move: Move) => Promise<void>;
+
+export function direct(play: Play, make: Make = (move) => play.make(move)): Promise<void> {
+  return new Director(play).run(make);
 }
 
-class ResidentDirector {
+class Director {
   readonly #play: Play;
   readonly #chance: Chance;
   readonly #incidents: Set<Incident>;
@@ -32,13 +34,13 @@ class ResidentDirector {
     this.#incidents = new Set(play.app.story.incidents);
   }
 
-  async run(): Promise<void> {
+  async run(make: Make): Promise<void> {
     const play = this.#play;
     for (let move: Move = { kind: "begin" }; play.rounds.length < MAX_ROUNDS; move = this.#next()) {
       if ("answer" in move) this.#lastKeyed = move.answer;
       if (move.kind === "close") this.#closedPages.add(move.who);
       if (move.kind === "reopen") this.#closedPages.delete(move.who);
-      await play.make(move);
+      await make(move);
       const { facts, prompts, jobs } = await play.rest(move);
       for (const { action } of facts) if (action !== undefined) this.#begun.add(action.label);
       const isStuck = move.kind === "wait" && [facts, prompts, jobs].flat().length === 0;
@@ -48,9 +50,11 @@ class ResidentDirector {
 
   #next(): Move {
     const { app, prompts } = this.#play;
+    for (const who of app.disconnected)
+      if (app.disconnected.delete(who)) return { kind: "reload", who };
     const jobs = [...app.jobs.values()].toSorted((a, b) => a.name.localeCompare(b.name));
     const unwanted = jobs.find((job) => app.unwanted.includes(job));
-    if (unwanted !== undefined) return { kind: "finish", task: unwanted };
+    if (unwanted !== undefined) return { kind: "finish", task: unwanted, isUnwanted: true };
     for (const incident of this.#incidents) {
       const move = this.#begun.has(incident.at) ? this.#moveOf(incident) : undefined;
       if (move === undefined) continue;

@@ -3,7 +3,7 @@ import type { Chance } from "../../../runtime/simulator/world/chance.ts";
 import { pick } from "../hosts/contract.ts";
 import { ROOM } from "../hosts/stages/served.ts";
 import { SERVER } from "../hosts/story.ts";
-import { longestOutage } from "./lateness.ts";
+import { briefOutage, longestOutage } from "./lateness.ts";
 import type { Play } from "./play.ts";
 import type { Move, Round } from "./round.ts";
 import type { ServiceStage } from "./stages/served.ts";
@@ -47,7 +47,6 @@ async function closed({ play, move }: Turn<ServiceStage>): Promise<void> {
 
 /** The move reaches the new process before or after it has woken the session by itself. */
 async function killed({ play, move, chance }: Turn<Stage>): Promise<void> {
-  if (!mayKill(play)) return play.make(move);
   await play.stage.stop(SERVER);
   await play.stage.resume(SERVER);
   play.note("killed");
@@ -57,7 +56,7 @@ async function killed({ play, move, chance }: Turn<Stage>): Promise<void> {
 
 /** The process dies at a write, and so also between steps that follow each other at once. */
 async function crashed({ play, move, chance }: Turn<ServiceStage>): Promise<void> {
-  const write = mayKill(play) ? pick(chance, [1, 1, 2, 2, 3, 4]) : Infinity;
+  const write = pick(chance, [1, 1, 2, 2, 3, 4]);
   const isStored = chance.happens(0.5);
   play.stage.crashAt(write, isStored, () =>
     play.note(`crashed ${isStored ? "after" : "before"} write ${write}`),
@@ -80,39 +79,44 @@ async function moved({ play, move, chance }: Turn<ServiceStage>): Promise<void> 
   await play.make(move);
 }
 
-/** A bad deployment gets the move, and the operator retries after the fix. Cancelling a stalled session means giving it up. */
-async function stalled(turn: Turn<ServiceStage>): Promise<void> {
+/** Cancelling a stalled session means giving it up, which a resident one has no equivalent of. */
+function stalled(turn: Turn<ServiceStage>): Promise<void> {
   const { play, move } = turn;
+  if (move.kind === "cancel" && move.who === SERVER) return play.make(move);
+  return makeWhileStalled(play, move, Math.max(briefOutage(play), outageOf(turn, 3500)));
+}
+
+/** No process runs when a timer or a pause ends, or a job finishes. */
+function late(turn: Turn<Stage>): Promise<void> {
+  const { play, move } = turn;
+  const seconds = move.kind === "wait" || move.kind === "finish" ? outageOf(turn, Infinity) : 0;
+  return seconds === 0 ? play.make(move) : makeWhileDown(play, move, seconds);
+}
+
+/** A bad deployment gets the move, and the operator retries after the fix. */
+export async function makeWhileStalled(
+  play: Play<ServiceStage>,
+  move: Move,
+  seconds: number,
+): Promise<void> {
   const { stage } = play;
-  if (!mayKill(play) || (move.kind === "cancel" && move.who === SERVER)) return play.make(move);
-  const seconds = outageOf(turn, 3500);
   await stage.stop(SERVER);
   stage.isBroken = true;
   await stage.resume(SERVER);
   await play.make(move);
-  await stage.pass(Math.max(5, seconds));
+  await stage.pass(seconds);
   play.downtime += seconds;
   stage.isBroken = false;
-  play.note((await stage.service.retry(ROOM)) ? `stalled for ${Math.max(5, seconds)}s` : "killed");
+  play.note((await stage.service.retry(ROOM)) ? `stalled for ${seconds}s` : "killed");
 }
 
-/** No process runs when a timer or a pause ends, or a job finishes. */
-async function late(turn: Turn<Stage>): Promise<void> {
-  const { play, move } = turn;
-  const seconds = move.kind === "wait" || move.kind === "finish" ? outageOf(turn, Infinity) : 0;
-  if (seconds === 0 || !mayKill(play)) return play.make(move);
+export async function makeWhileDown(play: Play, move: Move, seconds: number): Promise<void> {
   await play.stage.stop(SERVER);
   await play.make(move);
   await play.stage.pass(seconds);
   await play.stage.resume(SERVER);
   play.downtime += seconds;
   play.note(`down for ${seconds}s`);
-}
-
-/** The third death during one action marks its session as the cause, which then stalls for minutes by design. */
-function mayKill({ app, rounds }: Play): boolean {
-  const disturbed = rounds.filter(({ notes }) => notes.length > 0);
-  return disturbed.filter(({ jobs }) => jobs.some(({ key }) => app.jobs.has(key))).length < 2;
 }
 
 function outageOf({ play, ahead, chance }: Turn<Stage>, latest: number): number {

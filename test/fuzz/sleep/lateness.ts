@@ -1,4 +1,4 @@
-/** How long a server can be away in a round, so that nothing but time may change. */
+/** How long a server can be away in a round, so that nothing but time may change. `overdue.ts` plays the longer outages. */
 import { SECONDS } from "./contract.ts";
 import type { Play } from "./play.ts";
 import type { Round } from "./round.ts";
@@ -6,6 +6,12 @@ import { clientOf } from "./story.ts";
 
 /** Seconds that are left of every deadline, for the restarts of later rounds. */
 const MARGIN = 300;
+
+/** Seconds that fit into any round. A client that fails waits ten for the server's decision, and a slow replay takes seven. */
+export function briefOutage({ app, stage }: Play): number {
+  const isSlow = app.story.actions.some(({ kind }) => kind === "slow state");
+  return isSlow && stage.clients.length > 0 ? 0 : 5;
+}
 
 /**
  * The longest outage, in seconds, in which no person's or client's deadline passes, and no timer overtakes an action.

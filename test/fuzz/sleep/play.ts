@@ -67,8 +67,10 @@ export class Play<On extends Stage = Stage> {
     await stage.pass(expected === undefined ? SHORT_BEAT : expected.end - expected.at);
     if (expected === undefined && app.unwanted.length === 0) await stage.pass(BEAT - SHORT_BEAT);
     let round = await this.#observe(move, at);
+    const job = move.kind === "finish" && move.isUnwanted !== true ? move.task.name : "";
     const isBehind = (): boolean =>
-      expected !== undefined && outcomeOf(round) !== outcomeOf(expected);
+      expected !== undefined &&
+      (outcomeOf(round) !== outcomeOf(expected) || app.uncollected.has(job));
     for (const end = stage.now() + GRACE; isBehind() && stage.now() < end;) {
       await stage.pass(5);
       round = await this.#observe(move, at);
@@ -113,7 +115,8 @@ export class Play<On extends Stage = Stage> {
     const { app, stage } = this;
     const prompts = (await stage.prompts()).toSorted((a, b) => a.name.localeCompare(b.name));
     for (const { key, name, context, action } of prompts) {
-      if (!this.#asked.has(key)) app.record({ kind: "asks", text: `${name}(${context})`, action });
+      if (!this.#asked.has(key))
+        app.record({ kind: "asks", text: `${name}(${context})`, action, key });
       this.#asked.add(key);
     }
     const start = this.rounds.at(-1)?.end ?? 0;

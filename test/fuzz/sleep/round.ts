@@ -6,7 +6,7 @@ import type { KeyedAnswer } from "./stages/stage.ts";
 export type Move =
   // `wait` lets time pass until something happens. `end` shows that nothing more does.
   | { readonly kind: "begin" | "wait" | "end" }
-  | { readonly kind: "answer" | "finish"; readonly task: Task }
+  | { readonly kind: "answer" | "finish"; readonly task: Task; readonly isUnwanted?: true }
   | { readonly kind: "cancel" | "leave" | "reload" | "close" | "reopen"; readonly who: string }
   | {
       readonly kind: "keyed answer" | "early answer" | "repeated answer" | "late answer";

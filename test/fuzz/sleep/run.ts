@@ -7,6 +7,7 @@ import { difference } from "./difference.ts";
 import { direct } from "./director.ts";
 import { FLEET_FORMS, SERVED_FORMS } from "./forms.ts";
 import type { Form } from "./forms.ts";
+import { playOverdue } from "./overdue.ts";
 import { Play } from "./play.ts";
 import { roundText } from "./round.ts";
 import type { Round } from "./round.ts";
@@ -17,7 +18,11 @@ import type { Stage } from "./stages/stage.ts";
 import { storyText } from "./story.ts";
 import type { Story } from "./story.ts";
 
-export const FORMS: readonly string[] = Object.keys({ ...SERVED_FORMS, ...FLEET_FORMS });
+export const FORMS: readonly string[] = [
+  ...Object.keys({ ...SERVED_FORMS, ...FLEET_FORMS }),
+  "overdue",
+  "fleet overdue",
+];
 
 const DEPLOYMENTS: Readonly<Record<string, Deployment>> = { resident: "memory", moved: "shared" };
 
@@ -35,22 +40,25 @@ export async function* verdicts(stories: readonly Story[], names = FORMS): Async
     for (const story of stories.filter(({ contract }) => contract.source === source)) {
       yield* onHost(
         story,
-        SERVED_FORMS,
+        { forms: SERVED_FORMS, overdue: "overdue" },
         names,
         (app, form) => new ServiceStage(protocol, app, DEPLOYMENTS[form] ?? "alone"),
       );
-      yield* onHost(story, FLEET_FORMS, names, (app) => new SimulatedStage(protocol, app));
+      yield* onHost(
+        story,
+        { forms: FLEET_FORMS, overdue: "fleet overdue" },
+        names,
+        (app) => new SimulatedStage(protocol, app),
+      );
     }
 }
 
 async function* onHost<On extends Stage>(
   story: Story,
-  forms: Readonly<Record<string, Form<On>>>,
+  { forms, overdue }: { forms: Readonly<Record<string, Form<On>>>; overdue: string },
   names: readonly string[],
   stageOf: (app: Application, form: string) => On,
 ): AsyncIterable<Verdict> {
-  const chosen = Object.entries(forms).filter(([name]) => names.includes(name));
-  if (chosen.length === 0) return;
   const perform = async <Result>(
     name: string,
     run: (play: Play<On>) => Promise<Result>,
@@ -67,6 +75,14 @@ async function* onHost<On extends Stage>(
       await play.stage.close();
     }
   };
+  if (names.includes(overdue)) {
+    const chance = new Chance(story.seed, "sleep", overdue);
+    const [play, found] = await perform(overdue, (each) => playOverdue(each, chance));
+    const failure = found && `${found}\n${historyOf(play)}`;
+    yield { story, form: overdue, failure, coverage: [] };
+  }
+  const chosen = Object.entries(forms).filter(([name]) => names.includes(name));
+  if (chosen.length === 0) return;
   const [resident] = await perform("resident", direct);
   if (resident.rounds.at(-1)?.move.kind !== "end") {
     yield {

@@ -38,6 +38,8 @@ export class ServiceStage implements Stage {
   readonly clients: readonly string[];
   /** While true, the server's `actions` function throws, which stalls a session that wakes. */
   isBroken = false;
+  /** Whether an operator retries a session that has stalled after three restarts in one action. Otherwise it pauses for minutes. */
+  hasOperator = true;
   readonly #protocol: Deal;
   readonly #app: Application;
   readonly #roles: readonly string[];
@@ -109,7 +111,7 @@ export class ServiceStage implements Stage {
   }
 
   async prompts(): Promise<readonly OpenPrompt[]> {
-    const stored = await this.service.prompts({ id: ROOM });
+    const stored = this.#servers.length === 0 ? [] : await this.service.prompts({ id: ROOM });
     return [...stored.map((prompt) => this.#opened(prompt)), ...this.#screens.open];
   }
 
@@ -216,6 +218,10 @@ export class ServiceStage implements Stage {
       onPrompt: (prompt: ServedPrompt) => app.notify(prompt),
       onOrphan: (orphan: Orphan) => app.orphan(life, orphan),
       onReceipt: undefined,
+      onError: (error: unknown) => {
+        if (this.hasOperator && String(error).includes("processes in a row have stopped"))
+          void this.#request(() => this.service.retry(ROOM));
+      },
     };
     life.process = await this.#cluster.start(options);
     this.#servers.push(life);

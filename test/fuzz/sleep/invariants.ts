@@ -1,0 +1,113 @@
+/** The rules that hold in every play, whichever deadlines have passed. */
+import { FAMILY } from "../hosts/contract.ts";
+import { SERVER } from "../hosts/story.ts";
+import type { Fact } from "./application.ts";
+import { SECONDS } from "./contract.ts";
+import type { Play } from "./play.ts";
+
+type Invariant = (facts: readonly Fact[], play: Play) => boolean;
+
+const INVARIANTS: Readonly<Record<string, Invariant>> = {
+  "the session ends, with no open prompt": (_, { rounds, prompts }) =>
+    rounds.at(-1)?.move.kind === "end" && prompts.length === 0,
+
+  "nothing is called or undone twice": (facts) =>
+    (["calls", "retries", "undoes"] as const).every((kind) => {
+      const keys = ofKind(facts, kind).map(({ key }) => key);
+      return new Set(keys).size === keys.length;
+    }),
+
+  "only a completed session is saved, and once": (facts) =>
+    ofKind(facts, "saves").length === Number(hasCompleted(facts, SERVER)),
+
+  "a client completes only if the server does": (facts, { app }) =>
+    hasCompleted(facts, SERVER) ||
+    !Object.keys(app.story.clients).some((client) => hasCompleted(facts, client)),
+
+  "a completed session keeps its required steps, and every value that a later step has seen": (
+    facts,
+  ) =>
+    !hasCompleted(facts, SERVER) ||
+    ofKind(facts, "undoes").every((undo) => mayBeLeftOut(undo) && !isSeen(facts, undo)),
+
+  "a session that fails without a commit undoes or reports each effect": (facts, { app }) =>
+    hasCompleted(facts, SERVER) ||
+    app.story.contract.source.includes("commits") ||
+    effects(facts).every((effect) => isCompensated(facts, effect)),
+
+  // A client learns of a timer only from its arbiter. A reminder keeps the race open after its timer.
+  "the server starts no retry that was due after its timer had won": (facts, { app: { story } }) =>
+    Object.keys(story.clients).length > 0 ||
+    story.actions.some(({ place }) => place.block === "timer") ||
+    ofKind(facts, "retries").every(({ action }) => action?.pause !== SECONDS.longPause),
+
+  "only a person, a client or a hanging job times out": (facts, play) =>
+    endOf(facts, SERVER) !== "Timeout" || play.stage.clients.length > 0 || hasExpiredTask(play),
+};
+
+export function violation(play: Play): string | undefined {
+  const facts = play.rounds.flatMap((round) => round.facts);
+  const [rule] = Object.entries(INVARIANTS).find(([, holds]) => !holds(facts, play)) ?? [];
+  return rule && `it is not true that ${rule}`;
+}
+
+function ofKind(facts: readonly Fact[], wanted: Fact["kind"]): readonly Fact[] {
+  return facts.filter(({ kind }) => kind === wanted);
+}
+
+function endOf(facts: readonly Fact[], who: string): string | undefined {
+  return ofKind(facts, "ends")
+    .findLast(({ text }) => text.startsWith(`${who} `))
+    ?.text.slice(who.length + 1);
+}
+
+function hasCompleted(facts: readonly Fact[], who: string): boolean {
+  return endOf(facts, who)?.startsWith("with ") === true;
+}
+
+function mayBeLeftOut({ action }: Fact): boolean {
+  return action?.place.block !== undefined || action?.isOptional === true;
+}
+
+/** Whether a single role had the undone value in a step outside any race. Inside a call, iterations share their values' names. */
+function isSeen(facts: readonly Fact[], undo: Fact): boolean {
+  const value = undo.text.slice(undo.text.indexOf("=") + 1);
+  const begun = [...ofKind(facts, "calls"), ...ofKind(facts, "asks")];
+  if (begun.filter(({ text }) => text.startsWith(`${value}(`)).length > 1) return false;
+  return begun
+    .filter(({ action }) => action?.place.block === undefined && action?.by !== FAMILY)
+    .some(({ text }) =>
+      text
+        .slice(text.indexOf("("))
+        .split(/[ ()+]/)
+        .includes(value),
+    );
+}
+
+/** The successful calls of actions that have an `undo`. */
+function effects(facts: readonly Fact[]): readonly Fact[] {
+  return facts.filter(
+    ({ kind, action }) =>
+      action?.hasUndo === true &&
+      action.throws !== true &&
+      kind === (action.pause === undefined ? "calls" : "retries"),
+  );
+}
+
+function isCompensated(facts: readonly Fact[], effect: Fact): boolean {
+  return facts.some(
+    ({ kind, key }) => (kind === "undoes" || kind === "orphans") && key === effect.key,
+  );
+}
+
+/** Whether a prompt's deadline has passed, or the director has waited while a job ran. */
+function hasExpiredTask({ rounds }: Play): boolean {
+  return rounds.some(({ prompts, jobs }, index) => {
+    const { move, end = 0 } = rounds[index + 1] ?? {};
+    const answered = move !== undefined && "task" in move ? move.task?.name : undefined;
+    return (
+      prompts.some(({ name, deadline }) => name !== answered && deadline <= end) ||
+      (jobs.length > 0 && move?.kind === "wait")
+    );
+  });
+}
