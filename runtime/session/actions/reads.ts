@@ -2,7 +2,8 @@
 import type { Facts } from "../../interpreter/instruction.ts";
 
 /**
- * A copy of `context` that calls `onRead` when one of `labels` is read, directly or from `last`.
+ * Makes the context of one call invoke `onRead` when one of `labels` is read, directly or from `last`, and freezes it.
+ * Only a context that is already frozen is copied, because that costs several times as much as building one.
  *
  * @param withAbsent whether finding that the context lacks a label is a read too
  */
@@ -13,22 +14,23 @@ export function watchReads(
   withAbsent = false,
 ): Facts {
   if (labels.size === 0) return context;
+  const isCopy = Object.isFrozen(context);
   // Copying descriptors leaves lazy getters such as `signal` unread.
-  const fields: PropertyDescriptorMap = Object.getOwnPropertyDescriptors(context);
+  const fields: PropertyDescriptorMap = isCopy ? Object.getOwnPropertyDescriptors(context) : {};
   for (const label of labels) {
-    const enumerable = Object.hasOwn(context, label);
-    if (!enumerable && !withAbsent) continue;
+    const field = Object.getOwnPropertyDescriptor(context, label);
+    if (field === undefined && !withAbsent) continue;
     const get = (): unknown => {
       onRead(label);
-      return context[label];
+      return field?.get === undefined ? field?.value : field.get();
     };
-    fields[label] = { enumerable, get };
+    fields[label] = { enumerable: field !== undefined, get };
   }
   const { last } = context;
   if (typeof last === "object") {
     fields["last"] = { enumerable: true, value: watchLast({ ...last }, labels, onRead) };
   }
-  return Object.freeze(Object.defineProperties({}, fields));
+  return Object.freeze(Object.defineProperties(isCopy ? {} : context, fields));
 }
 
 /** `last` omits absent values, and finding a value absent is a read too. */
