@@ -5,7 +5,7 @@ import { isAscii, writeAscii } from "../ascii.ts";
 import { isPlainObject } from "./plain.ts";
 
 const MAX_UINT64 = 2n ** 64n - 1n;
-const BUFFER_BYTES = 512;
+const BUFFER_BYTES = 2048;
 const utf8 = new TextEncoder();
 
 /** The major types (RFC 8949, section 3.1), as the high bits of an item's first byte. */
@@ -21,8 +21,11 @@ export const SIMPLE = 0xe0;
 /** The simple values 20, 21 and 22. */
 export const SIMPLE_VALUES: readonly (boolean | null)[] = [false, true, null];
 
+/** Wiped buffers for reuse, since allocating one costs more than encoding a small value. A getter can make writers nest. */
+const spareBuffers: Uint8Array[] = [];
+
 export class CborWriter {
-  #bytes = new Uint8Array(BUFFER_BYTES);
+  #bytes = spareBuffers.pop() ?? new Uint8Array(BUFFER_BYTES);
   #length = 0;
 
   /** A copy of the encoding. */
@@ -30,9 +33,10 @@ export class CborWriter {
     return this.#bytes.slice(0, this.#length);
   }
 
-  /** The value may be a secret. */
-  wipe(): void {
+  /** Gives up the buffer. It is wiped, because the value may be a secret. */
+  release(): void {
     this.#bytes.fill(0);
+    if (this.#bytes.length === BUFFER_BYTES) spareBuffers.push(this.#bytes);
   }
 
   /** @throws ProtocolError `InvalidInput` for a value outside the data model, or nested deeper than `depth` */
@@ -100,7 +104,7 @@ export class CborWriter {
     if (this.#length > this.#bytes.length) {
       const larger = new Uint8Array(2 * this.#length);
       larger.set(this.#bytes);
-      this.wipe();
+      this.release();
       this.#bytes = larger;
     }
     return start;
