@@ -48,10 +48,15 @@ export class SessionPrompts {
     this.#open = open;
   }
 
+  /** Whether the session has had a prompt or an answer. */
+  get isInUse(): boolean {
+    return this.#scope.replica.draft.inbox !== undefined || this.#open().length > 0;
+  }
+
   /** Whether the head differs from the roles' prompts, or has an answer for one. */
   get isBehind(): boolean {
     const { draft } = this.#scope.replica;
-    if (!takesAnswers(draft)) return false;
+    if (!takesAnswers(draft) || !this.isInUse) return false;
     const stored = openPrompts(draft);
     const live = this.#live();
     const isSame = stored.length === live.size && stored.every(({ call }) => live.has(call));

@@ -149,15 +149,7 @@ export class RoleRunner {
   exchange(): void {
     if (this.#state.stage === "playing" && !this.#parties.some((party) => party.isReplaying)) {
       this.#endOutage();
-      // Input that came after a timer's end waits for that timer.
-      const until = firstTimer(this.#pauses());
-      this.#prompts.update(this.#activity(), until);
-      for (const { party, why, at } of this.#departures()) {
-        // An answer that a member gave before it left still counts.
-        const answers = pendingAnswers(this.#scope.replica.draft);
-        if (at > until || answers.some((answer) => answer.party === party)) continue;
-        this.#parties.find(({ id }) => id === party)?.cancel({ reason: "Cancelled", why });
-      }
+      if (this.#prompts.isInUse || this.#departures().length > 0) this.#handOverInput();
     }
     this.#backlog.release();
   }
@@ -202,6 +194,18 @@ export class RoleRunner {
     this.#prompts.release();
     fire(this.#off);
     fire(this.#abandoning);
+  }
+
+  /** Input that came after a timer's end waits for that timer. */
+  #handOverInput(): void {
+    const until = firstTimer(this.#pauses());
+    this.#prompts.update(this.#activity(), until);
+    for (const { party, why, at } of this.#departures()) {
+      // An answer that a member gave before it left still counts.
+      const answers = pendingAnswers(this.#scope.replica.draft);
+      if (at > until || answers.some((answer) => answer.party === party)) continue;
+      this.#parties.find(({ id }) => id === party)?.cancel({ reason: "Cancelled", why });
+    }
   }
 
   async #play(): Promise<void> {

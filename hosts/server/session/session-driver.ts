@@ -104,7 +104,9 @@ export class SessionDriver implements SessionCopy {
   readonly onChange = (): void => {
     if (this.#step !== "none" || this.residency === "gone") return;
     this.#step = "scheduled";
-    soon(() => this.#takeStep());
+    const take = (): void => this.#takeStep();
+    // The roles do not act on a client's message until the sockets have been polled.
+    soon(() => (this.clients.backlog.status === "polling" ? soon(take) : take()));
   };
 
   /** Makes a change that may end the session. Running roles learn of that at once, so that no further action starts. */
@@ -126,7 +128,10 @@ export class SessionDriver implements SessionCopy {
   /** Resolves after the next step. */
   stepped(): Promise<void> {
     this.onChange();
-    return new Promise(soon);
+    return new Promise((resolve) => {
+      if (this.residency === "gone") return resolve();
+      const stop = this.#steps.watch(() => (stop(), resolve()));
+    });
   }
 
   /** Leaves memory without another write. */

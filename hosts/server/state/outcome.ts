@@ -1,4 +1,4 @@
-/** How a session has ended, as any process can tell from its head. */
+/** Stores a session's result or error in its head, from which any process can read it. */
 import { ProtocolError } from "../../../dsl/errors.ts";
 import { present } from "../../../dsl/present.ts";
 import { concealed } from "../../../runtime/session/actions/own-error.ts";

@@ -208,7 +208,7 @@ function persist(head: Head, report: Report, terms: Terms, now: number): Step {
     const isFinal = phaseOf(head) === "ended" && neededTime(head, terms) === Infinity;
     // The lease of a session that never runs again is not worth a write.
     if (!isDirty && (isFinal || !isHolder(head, terms))) return step(head, "leave");
-    return step(stamped(head, report, terms, now), "release", "leave");
+    return step(forWrite(head, report, terms, now), "release", "leave");
   }
   const isRenewed = isWorking || isActing(report);
   if (replica === "busy") {
@@ -218,11 +218,11 @@ function persist(head: Head, report: Report, terms: Terms, now: number): Step {
     return step(isDue ? withLease(head, terms, now) : head);
   }
   const mustWrite = isDirty || (isRenewed && renewalTime(report.leaseEnd, terms) <= now);
-  return mustWrite ? step(stamped(head, report, terms, now), "commit") : step(head);
+  return mustWrite ? step(forWrite(head, report, terms, now), "commit") : step(head);
 }
 
 /** Each write of the holder renews the lease, and says when the roles need a process. */
-function stamped(given: Head, { roles }: Report, terms: Terms, now: number): Head {
+function forWrite(given: Head, { roles }: Report, terms: Terms, now: number): Head {
   const head = isOpen(given) ? given : withOver(given, Math.floor(now));
   if (!isHolder(head, terms)) return head;
   return withLease(roles === undefined ? head : withActivity(head, roles, now), terms, now);

@@ -26,7 +26,7 @@ export function endsWithSteps({ hosting }: Pick<RoleEnv, "hosting">): boolean {
   return hosting.rule.decider === "server";
 }
 
-/** The roles of the session's server. If it has any, their end decides. */
+/** The roles that the server plays. If there are any, the session's outcome is theirs. */
 export function serverRoles({ session: { participants }, hosting }: Served): readonly string[] {
   return Object.keys(participants).filter((role) => participants[role] === hosting.rule.server);
 }
