@@ -1,7 +1,7 @@
 /** Ed25519 by Node's OpenSSL, without the checks that `signature.ts` adds. */
-import { sha256 } from "@noble/hashes/sha2.js";
-import { bytesToHex, hexToBytes, utf8ToBytes } from "@noble/hashes/utils.js";
+import { hexToBytes } from "@noble/hashes/utils.js";
 import { boundedCache } from "../../bounded-cache.ts";
+import { labelled } from "../../crypto/hash.ts";
 import { nodeModule } from "../node-module.ts";
 
 interface Ed25519 {
@@ -15,7 +15,7 @@ const PKCS8_PREFIX = hexToBytes("302e020100300506032b657004220420");
 
 /** Importing a key costs as much as verifying with it. */
 const CACHED_KEYS = 1024;
-const CACHE_LABEL = utf8ToBytes("aura/signature/cache/v1");
+const CACHE_LABEL = "aura/signature/cache/v1";
 
 /** `undefined` where the host has no Node cryptography. Its `verify` throws for a key that is not a point of the curve. */
 export function opensslEd25519(): Ed25519 | undefined {
@@ -26,13 +26,13 @@ export function opensslEd25519(): Ed25519 | undefined {
   const privateKeys = boundedCache<KeyObject>(CACHED_KEYS);
 
   const publicKeyOf = (bytes: Uint8Array): KeyObject =>
-    publicKeys.getOrMake(bytesToHex(bytes), () =>
+    publicKeys.getOrMake(base64url(bytes), () =>
       crypto.createPublicKey({ key: publicJwk(bytes), format: "jwk" }),
     );
   const imported = (seed: Uint8Array): KeyObject => {
     try {
       // Node 20 reads a JWK ten times as fast as DER, and works out the public key `x` itself.
-      const key = { kty: "OKP", crv: "Ed25519", d: Buffer.from(seed).toString("base64url"), x: "" };
+      const key = { kty: "OKP", crv: "Ed25519", d: base64url(seed), x: "" };
       return crypto.createPrivateKey({ key, format: "jwk" });
     } catch {
       // Node 26 insists on `x`, and reads DER fast.
@@ -45,10 +45,7 @@ export function opensslEd25519(): Ed25519 | undefined {
   };
   // Named by a hash: a map key that is a string could not be wiped.
   const privateKeyOf = (seed: Uint8Array): KeyObject =>
-    privateKeys.getOrMake(
-      bytesToHex(sha256.create().update(CACHE_LABEL).update(seed).digest()),
-      () => imported(seed),
-    );
+    privateKeys.getOrMake(base64url(labelled(CACHE_LABEL, seed)), () => imported(seed));
 
   return {
     keyPair: (seed) => {
@@ -68,9 +65,13 @@ export function opensslEd25519(): Ed25519 | undefined {
 
 /** OpenSSL reads a public key far faster in this form than as DER. */
 function publicJwk(publicKey: Uint8Array): { kty: string; crv: string; x: string } {
-  return { kty: "OKP", crv: "Ed25519", x: Buffer.from(publicKey).toString("base64url") };
+  return { kty: "OKP", crv: "Ed25519", x: base64url(publicKey) };
 }
 
 function der(prefix: Uint8Array, key: Uint8Array): Buffer {
   return Buffer.concat([prefix, key]);
+}
+
+function base64url(bytes: Uint8Array): string {
+  return Buffer.from(bytes).toString("base64url");
 }
