@@ -132,11 +132,11 @@ async function play(seat: ClientSeat): Promise<unknown> {
 function shownConnection(seat: ClientSeat): RunConnection {
   const link = seat.link;
   // In a room that is still filling, the seat is all that there is to store.
-  const hasNothingToSend =
+  const hasNothingToSend = (): boolean =>
     seat.roles === undefined ? seat.hasHeard : link.isDone || seat.options.progress.isIdle;
   const hasStore = seat.wasAdmitted && seat.welcome?.isDurable === true;
   return {
-    isStored: hasStore && hasNothingToSend && link.isDelivered,
+    isStored: hasStore && link.isDelivered && hasNothingToSend(),
     isReconnecting: seat.wasAdmitted && seat.connection.phase === "redialling" && !seat.isEnded,
   };
 }

@@ -198,8 +198,9 @@ export class RoleRunner {
 
   /** Input that came after a timer's end waits for that timer. */
   #handOverInput(): void {
-    const until = firstTimer(this.#pauses());
-    this.#prompts.update(this.#activity(), until);
+    const pauses = this.#pauses();
+    const until = firstTimer(pauses);
+    this.#prompts.update(this.#activity(pauses), until);
     for (const { party, why, at } of this.#departures()) {
       // An answer that a member gave before it left still counts.
       const answers = pendingAnswers(this.#scope.replica.draft);
@@ -267,7 +268,7 @@ export class RoleRunner {
       stage: stage === "playing" && isSavePending ? "saving" : stage,
       isActing: this.isActing,
       hasActed: this.hasActed,
-      activity: busiest([this.#activity(), hasInput ? "held" : "idle"]),
+      activity: busiest([this.#activity(pauses), hasInput ? "held" : "idle"]),
       waits: pauses
         .flatMap(({ wake }) => wake?.() ?? [])
         .filter((condition) => !isLocal(condition))
@@ -282,11 +283,11 @@ export class RoleRunner {
     };
   }
 
-  #activity(): Activity {
+  #activity(pauses: readonly Pause[]): Activity {
     if (this.#prompts.isHandingOver) return "advancing";
     const activity = busiest(this.#parties.map((party) => party.activity));
     // Parties that have all stopped are being tidied.
-    return activity === "idle" && this.#pauses().length === 0 ? "working" : activity;
+    return activity === "idle" && pauses.length === 0 ? "working" : activity;
   }
 
   #pauses(): readonly Pause[] {
