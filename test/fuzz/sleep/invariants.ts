@@ -48,7 +48,7 @@ const INVARIANTS: Readonly<Record<string, Invariant>> = {
 export function violation(play: Play): string | undefined {
   const facts = play.rounds.flatMap((round) => round.facts);
   const [rule] = Object.entries(INVARIANTS).find(([, holds]) => !holds(facts, play)) ?? [];
-  return rule && `it is not true that ${rule}`;
+  return rule === undefined ? undefined : `it is not true that ${rule}`;
 }
 
 function ofKind(facts: readonly Fact[], wanted: Fact["kind"]): readonly Fact[] {

@@ -78,7 +78,7 @@ async function* onHost<On extends Stage>(
   if (names.includes(overdue)) {
     const chance = new Chance(story.seed, "sleep", overdue);
     const [play, found] = await perform(overdue, (each) => playOverdue(each, chance));
-    const failure = found && `${found}\n${historyOf(play)}`;
+    const failure = found === undefined ? undefined : `${found}\n${historyOf(play)}`;
     yield { story, form: overdue, failure, coverage: [] };
   }
   const chosen = Object.entries(forms).filter(([name]) => names.includes(name));
