@@ -16,22 +16,26 @@ export interface Awaited {
 }
 
 /** The epochs by which a timer may be late in a process that is only busy. */
-const JITTER = 1;
+export const JITTER = 1;
+/** The share of a wait's remaining time that a suspension can take before a probe notices it. */
+const PROBE_SHARE = 1 / 8;
 
 /** One for all of the server's roles in a session. The host stores `outages`, and reports those that no timer shows. */
 export class Lateness {
   readonly #changes = new Notifier();
   /** Calls back when a deadline may have moved closer. */
   readonly watch: Notifier["watch"] = this.#changes.watch;
-  /** When the host's stored prompts opened, by their idempotency keys. The journals of version 0.3 do not say. */
-  readonly openings = new Map<string, number>();
+  /** Set by a host that stores prompts: the epoch at which it stored this one, or `Infinity` until it has. */
+  openingOf: ((idempotencyKey: string) => number) | undefined;
   readonly #time: TimeSource;
   readonly #parties: readonly string[];
   readonly #ongoing = new Set<{ readonly from: number }>();
   /** Each with the epoch at which it expired, or `Infinity` while it is open. */
   readonly #prompts = new Map<Awaited, number>();
-  readonly #timers = new Set<() => number>();
+  /** The ends of the waits, each with whether lateness extends it. */
+  readonly #timers = new Map<() => number, boolean>();
   #past: readonly Outage[];
+  #probe: { readonly at: number; readonly cancel: () => void } | undefined;
 
   /** @param parties the ids of the server's parties */
   constructor(time: TimeSource, parties: readonly string[], earlier: readonly Outage[] = []) {
@@ -77,21 +81,51 @@ export class Lateness {
     this.#prompts.set(prompt, Infinity);
     if (spansOutage()) this.#changes.notify();
     return (end) => {
-      if (end === "expired" && spansOutage()) this.#prompts.set(prompt, this.#time.epoch());
-      else if (this.#prompts.get(prompt) === Infinity) this.#prompts.delete(prompt);
+      this.#prompts.delete(prompt);
+      // The copy keeps the opening after the host has removed the prompt.
+      if (end === "expired" && spansOutage()) this.#prompts.set({ ...prompt }, this.#time.epoch());
     };
   }
 
   /** Registers a wait that ends at the given epoch, and returns how to remove it. */
-  addTimer(end: () => number): () => void {
-    this.#timers.add(end);
+  addTimer(end: () => number, isExtensible: boolean): () => void {
+    this.#timers.set(end, isExtensible);
     return () => void this.#timers.delete(end);
   }
 
   /** Call before a wait ends by time. An overdue timer shows that the process was suspended or lacked its lease. */
   checkTimers(): void {
-    const first = Math.floor(Math.min(...Array.from(this.#timers, (end) => end())));
-    if (first + JITTER < this.#time.epoch()) this.#add(first);
+    const ends = Array.from(this.#timers.keys(), (end) => end());
+    this.#addIfOverdue(Math.min(this.#probe?.at ?? Infinity, ...ends));
+  }
+
+  /**
+   * Call while a role works. Its work stops when the process is suspended, which may be long before a wait ends. So an
+   * earlier timer is kept, whose delay shows when that was.
+   */
+  probe(): void {
+    const now = this.#time.epoch();
+    const ends = Array.from(this.#timers, ([end, isExtensible]) =>
+      isExtensible ? end() : Infinity,
+    );
+    const left = Math.min(...ends.filter((end) => end > now)) - now;
+    const at = now + Math.max(1, Math.floor(left * PROBE_SHARE));
+    if (at >= (this.#probe?.at ?? Infinity)) return;
+    this.stopProbing();
+    const cancel = this.#time.at(at, () => (this.stopProbing(), this.probe()));
+    this.#probe = { at, cancel };
+  }
+
+  stopProbing(): void {
+    if (this.#probe === undefined) return;
+    this.#probe.cancel();
+    this.#addIfOverdue(this.#probe.at);
+    this.#probe = undefined;
+  }
+
+  #addIfOverdue(due: number): void {
+    const from = Math.floor(due);
+    if (from + JITTER < this.#time.epoch()) this.#add(from);
   }
 
   #add(from: number): void {

@@ -3,13 +3,14 @@ import { ProtocolError } from "../../../dsl/errors.ts";
 import type { Prompt } from "../../../dsl/prompt.ts";
 import { getOrMake } from "../../../runtime/get-or-make.ts";
 import { hasRace } from "../../../runtime/monitor/local-types.ts";
-import { questionOf } from "../../../runtime/session/actions/ask.ts";
+import { deadlineOf, questionOf } from "../../../runtime/session/actions/ask.ts";
 import { AcceptedAnswer } from "../../../runtime/session/actions/check-answer.ts";
 import { fieldOf } from "../../../runtime/session/host/passed-actions.ts";
 import { isSending } from "../../../runtime/session/observe/activity.ts";
 import type { Activity } from "../../../runtime/session/observe/activity.ts";
 import { nowOf } from "../../../runtime/time/time-source.ts";
 import { snapshotOf } from "../../../runtime/value/snapshot.ts";
+import type { Lateness } from "../../../runtime/wait/lateness.ts";
 import type { Inbox, StoredAnswer } from "../state/head.ts";
 import {
   holderChange,
@@ -21,7 +22,7 @@ import {
   withUnused,
   withoutAnswer,
 } from "../state/inbox.ts";
-import { placeAt } from "../state/lists.ts";
+import { placeAt, secondOf } from "../state/lists.ts";
 import { askedSteps } from "../options/asked-steps.ts";
 import type { RunScope } from "./run-scope.ts";
 
@@ -34,6 +35,7 @@ export class SessionPrompts {
   /** Whether an answer has just been handed over, and its role has not run since. */
   isHandingOver = false;
   readonly #scope: RunScope;
+  readonly #lateness: Lateness;
   readonly #open: () => readonly Prompt[];
   readonly #calls = new WeakMap<Prompt, string>();
   /** The tickets of the answers that a role is taking. */
@@ -43,9 +45,14 @@ export class SessionPrompts {
   #lastStep: string | undefined;
 
   /** @param open the prompts of the running roles */
-  constructor(scope: RunScope, open: () => readonly Prompt[]) {
+  constructor(scope: RunScope, lateness: Lateness, open: () => readonly Prompt[]) {
     this.#scope = scope;
+    this.#lateness = lateness;
     this.#open = open;
+    lateness.openingOf = (call) => {
+      const stored = scope.replica.head.inbox?.prompts.find((each) => each.call === call);
+      return stored === undefined ? Infinity : secondOf(stored.id);
+    };
   }
 
   /** Whether the session has had a prompt or an answer. */
@@ -138,10 +145,13 @@ export class SessionPrompts {
 
   #store(call: string, prompt: Prompt): void {
     const { protocol, settings, nextOrder } = this.#scope.context;
-    const { role, step, deadline } = prompt;
+    const { role, step } = prompt;
+    const question = questionOf(prompt);
+    const mayBeLate = question !== undefined && this.#lateness.outages.length > 0;
+    const deadline = mayBeLate ? deadlineOf(question) : prompt.deadline;
     const script = protocol?.scripts[role];
     const forms = (script && askedSteps(script).get(step)) ?? [];
-    const event = questionOf(prompt)?.step.writes?.event;
+    const event = question?.step.writes?.event;
     const turn = fieldOf(prompt.context, "turn");
     const stored = {
       id: placeAt(nextOrder(), call),
@@ -156,6 +166,8 @@ export class SessionPrompts {
     };
     const fields = this.#fieldsOf(prompt);
     this.#change((inbox) => withPrompt(inbox, stored, fields));
+    // Nobody can answer before the write.
+    void this.#scope.replica.flushed().then(this.#lateness.begin());
   }
 
   #fieldsOf({ context, role, step }: Prompt): readonly (readonly [string, string])[] {

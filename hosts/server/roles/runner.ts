@@ -27,8 +27,7 @@ import { secondAfter } from "../../wire/seconds.ts";
 import type { Intake } from "../replica/session-ledger.ts";
 import { dueSince, isAway, NEVER, ownParties } from "../state/head.ts";
 import type { Departure, Ending } from "../state/head.ts";
-import { openPrompts, pendingAnswers } from "../state/inbox.ts";
-import { secondOf } from "../state/lists.ts";
+import { pendingAnswers } from "../state/inbox.ts";
 import type { FinishedRoles, PlayingRoles, RolesEnd, RolesReport } from "../state/report.ts";
 import { clientOf } from "../views.ts";
 import { ApplicationCalls } from "./application.ts";
@@ -75,7 +74,6 @@ export class RoleRunner {
     const scope = (this.#scope = { ...copy, before, ledger, client, off: this.#off.signal });
     const ids = ownParties(before).map(({ id }) => id);
     const lateness = new Lateness(context.time, ids, before.outages);
-    for (const { id, call } of openPrompts(before)) lateness.openings.set(call, secondOf(id));
     this.#endOutage = lateness.begin(dueSince(before, context.time.epoch()));
     const application = (this.#application = new ApplicationCalls(scope));
     const backlog = (this.#backlog = new RoleBacklog({
@@ -86,7 +84,7 @@ export class RoleRunner {
       precedes: (deadline) =>
         this.#prompts.precedes(deadline) || this.#departures().some(({ at }) => at <= deadline),
     }));
-    this.#prompts = new SessionPrompts(scope, () =>
+    this.#prompts = new SessionPrompts(scope, lateness, () =>
       this.#parties.flatMap(({ progress }) => progress.open),
     );
     this.#shared = sharedRun(lease.time);
@@ -152,6 +150,9 @@ export class RoleRunner {
       if (this.#prompts.isInUse || this.#departures().length > 0) this.#handOverInput();
     }
     this.#backlog.release();
+    const { lateness } = this.#backlog;
+    if (this.#parties.every(({ activity }) => activity === "idle")) lateness.stopProbing();
+    else lateness.probe();
   }
 
   cancel(ending: Ending): void {
@@ -192,6 +193,7 @@ export class RoleRunner {
   stop(): void {
     this.#cancelTimer?.();
     this.#prompts.release();
+    this.#backlog.lateness.stopProbing();
     fire(this.#off);
     fire(this.#abandoning);
   }

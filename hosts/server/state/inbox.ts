@@ -152,6 +152,16 @@ export function withPrompt(
   };
 }
 
+/** Takes back prompts that nobody has seen, so that they can open again. */
+export function withoutUnseen(inbox: Inbox, unseen: readonly StoredPrompt[]): Inbox {
+  const asked = inbox.asked.flatMap((slot) => {
+    const prompt = unseen.find(isAt(slot));
+    if (prompt === undefined) return slot;
+    return prompt.isRepeated === true ? { ...slot, turn: undefined } : [];
+  });
+  return { ...withoutPrompts(inbox, (prompt) => unseen.includes(prompt)), asked };
+}
+
 /** The values that only these prompts have go with them. */
 function withoutPrompts(inbox: Inbox, isClosed: (prompt: StoredPrompt) => boolean): Inbox {
   const kept = inbox.prompts.filter((prompt) => !isClosed(prompt));

@@ -2,12 +2,14 @@
  * The state machine of a served session. From the head, a process's report and the time, it gives the next head, the
  * commands for that process, and when to ask again. It is pure. `phase.ts` lists the phases.
  */
+import { JITTER } from "../../../runtime/wait/lateness.ts";
 import { desertedTime, lapseTime, neededTime, reportTime } from "./due-times.ts";
 import { gathered } from "./gathering.ts";
-import { isGathering, isOpen, isWorkflow, withEnding } from "./head.ts";
+import { isGathering, isOpen, isWorkflow, madeDue, withEnding } from "./head.ts";
 import type { Ending, Head } from "./head.ts";
-import { noticeTime, pendingAnswers, takesAnswers } from "./inbox.ts";
+import { noticeTime, pendingAnswers, takesAnswers, withoutUnseen } from "./inbox.ts";
 import { claimed, dueTime, isHolder, withLease } from "./lease.ts";
+import { secondOf } from "./lists.ts";
 import { withOutcome } from "./outcome.ts";
 import { phaseOf } from "./phase.ts";
 import { nextStepTime, wakeOf, withActivity } from "./progress.ts";
@@ -60,6 +62,8 @@ const DESERTED: Ending = {
 };
 
 export function transition(given: Head, report: Report, terms: Terms, now: number): Transition {
+  const current = withoutDelayedPrompts(given, report, Math.floor(now));
+  if (current !== given) return { head: current, commands: [], wakeAt: now };
   if (report.residency === "leaving")
     return {
       head: given,
@@ -94,6 +98,17 @@ export function isAtRest({ stored: head, roles, replica }: Report, now: number):
 /** Whether this process may run the application's code for the session. */
 function mayRun({ residency, leaseEnd = 0 }: Report, now: number): boolean {
   return residency === "resident" && now < leaseEnd;
+}
+
+/** A prompt whose write has been delayed would show too early a deadline. The roles open it again, with its full time. */
+function withoutDelayedPrompts(head: Head, { stored, replica }: Report, now: number): Head {
+  const { inbox } = head;
+  if (replica !== "dirty" || inbox === undefined) return head;
+  const seen = new Set(stored.inbox?.prompts.map(({ id }) => id));
+  const delayed = inbox.prompts.filter(({ id }) => !seen.has(id) && secondOf(id) + JITTER < now);
+  const [first] = delayed;
+  if (first === undefined) return head;
+  return { ...madeDue(head, secondOf(first.id)), inbox: withoutUnseen(inbox, delayed) };
 }
 
 /** Ends a session whose clients are gone, and begins or ends one whose room is due. */

@@ -7,6 +7,7 @@ import type { Task } from "../../task.ts";
 import { nowOf } from "../../time/time-source.ts";
 import { mutableCopy } from "../../value/plain.ts";
 import { fire } from "../../wait/fire.ts";
+import type { Awaited } from "../../wait/lateness.ts";
 import { endOf, isDue, waitFor } from "../../wait/watch.ts";
 import { SKIPPED } from "../journal/answers.ts";
 import type { Progress } from "../observe/progress.ts";
@@ -51,14 +52,7 @@ function* askPerson(question: Question): Task<{ readonly value: unknown } | unde
   const skipped = SKIPPED + key;
   if (journal.recovered(skipped) !== undefined) return undefined;
   const open = new OpenPrompt(question);
-  const closePrompt = env.backlog?.lateness?.addPrompt({
-    session: env.session.id,
-    labels: [question.step.label, ...nextMessages({ ...question.state, outer: [] })],
-    since: env.keepDeadline(
-      `opened ${key}`,
-      env.backlog.lateness.openings.get(question.idempotencyKey) ?? env.time.epoch(),
-    ),
-  });
+  const closePrompt = env.backlog?.lateness?.addPrompt(messagesAfter(question));
   let isShown = false;
   try {
     // A prompt whose time is over must not show while its deadline waits for earlier ones.
@@ -98,6 +92,28 @@ function* askPerson(question: Question): Task<{ readonly value: unknown } | unde
   }
 }
 
+function messagesAfter({ env, key, idempotencyKey, step, state }: Question): Awaited {
+  const { openingOf } = env.backlog?.lateness ?? {};
+  const session = env.session.id;
+  const labels = [step.label, ...nextMessages({ ...state, outer: [] })];
+  if (openingOf === undefined)
+    return { session, labels, since: env.keepDeadline(`opened ${key}`, env.time.epoch()) };
+  return {
+    session,
+    labels,
+    get since() {
+      return openingOf(idempotencyKey);
+    },
+  };
+}
+
+/** The `deadline` of a prompt that opens now. */
+export function deadlineOf(question: Question): Prompt["deadline"] {
+  const { env, epochMs = 1000 } = question;
+  const epoch = Math.min(peersDeadline(question), env.session.expires ?? Infinity);
+  return epoch === Infinity ? undefined : Math.floor(epoch * epochMs);
+}
+
 function overOf(over: unknown): { readonly over: unknown } | undefined {
   return over === undefined ? undefined : { over };
 }
@@ -120,16 +136,15 @@ class OpenPrompt {
   }
 
   prompt(progress: Progress): Prompt {
-    const { env, step, context, epochMs = 1000 } = this.#question;
+    const { env, step, context } = this.#question;
     const { path: [role = env.script.role, ...calls] = [], params } = step.action;
     const { signal } = this.#closing;
     const given = context(() => signal);
-    const epoch = Math.min(peersDeadline(this.#question), env.session.expires ?? Infinity);
     const prompt = Object.freeze({
       step: [...calls, step.label].join("."),
       role,
       context: Object.freeze(params === undefined ? given : Object.assign(given, { params })),
-      deadline: epoch === Infinity ? undefined : Math.floor(epoch * epochMs),
+      deadline: deadlineOf(this.#question),
       signal,
       answer: (value: unknown) => progress.answering(() => this.#answer(value)),
     });

@@ -60,3 +60,12 @@ export const pondered = choreography("pondered", {
   .wait("Think", { at: "juror", epochs: "1d" })
   .collect("Vote", { by: "juror", schema: z.int(), atLeast: "all" })
   .returns("nothing");
+
+export const quoted = choreography("quoted", {
+  roles: { guest: one, platform: one },
+  session: "Quote . Confirm",
+  within: "20s",
+})
+  .send("Quote", { by: "platform", to: "guest", schema: z.int() })
+  .send("Confirm", { by: "guest", to: "platform", schema: z.int() })
+  .returns("Confirm");

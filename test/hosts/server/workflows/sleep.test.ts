@@ -2,15 +2,15 @@
 import { AsyncLocalStorage } from "node:async_hooks";
 import * as api from "@opentelemetry/api";
 import { BasicTracerProvider } from "@opentelemetry/sdk-trace-base";
-import { describe, expect, it, onTestFinished, vi } from "vitest";
+import { describe, expect, it, vi } from "vitest";
 import * as z from "zod";
 import { event } from "../../../../dsl/event.ts";
 import { ask } from "../../../../hosts/server/index.ts";
 import { spansTo } from "../../../../runtime/index.ts";
-import { Journal } from "../../../../runtime/session/journal/journal.ts";
 import { closing } from "../../../contracts/calendar/generated/closing.protocol.ts";
 import { lodging } from "../../../contracts/calendar/generated/lodging.protocol.ts";
 import { pondered } from "../../../contracts/calendar/generated/pondered.protocol.ts";
+import { quoted } from "../../../contracts/calendar/generated/quoted.protocol.ts";
 import { reminded } from "../../../contracts/calendar/generated/reminded.protocol.ts";
 import { watching } from "../../../contracts/calendar/generated/watching.protocol.ts";
 import { never, pair, waits } from "../../../runtime/replay/hosts.ts";
@@ -104,6 +104,82 @@ it("completes a session whose process died in an action, however much later", as
   expect(await service.result("stay")).toBe(7);
 });
 
+describe.each([
+  ["SQLite", 8],
+  ["SQLite", 15],
+  ["SQLite", DAY],
+  ["memory", DAY],
+] as const)("an action on %s whose process is suspended for %i s", (store, seconds) => {
+  async function suspended() {
+    let finish: (answer: number) => void = () => undefined;
+    const office = await booked(() => new Promise((resolve) => (finish = resolve)), {}, store);
+    const { cluster } = office;
+    await cluster.pass(3 * DAY + 2);
+    cluster.first.machine.pause();
+    await cluster.pass(seconds);
+    cluster.first.machine.resume();
+    await cluster.pass(5);
+    return Object.assign(office, { finish });
+  }
+
+  it("gets the rest of its time", async () => {
+    const { service, finish, undo } = await suspended();
+    finish(7);
+    expect([await service.result("stay"), undo.mock.calls]).toEqual([7, []]);
+  });
+
+  it("still times out if it hangs", async () => {
+    const { service, cluster } = await suspended();
+    await cluster.pass(30);
+    await refused(service.result("stay"), "Timeout");
+  });
+});
+
+describe.each([
+  [15, "with"],
+  [15, "without"],
+  [25, "with"],
+  [100, "with"],
+  [100, "without"],
+])("a prompt that is reached while the database is down for %i s, %s onPrompt", (seconds, hook) => {
+  async function opened() {
+    let finish: (answer: number) => void = () => undefined;
+    const Quote = vi
+      .fn<() => unknown>(() => 1)
+      .mockReturnValueOnce(new Promise((resolve) => (finish = resolve)));
+    const onPrompt = vi.fn<() => void>();
+    const { service, cluster } = await officeOf("SQLite", quoted, {
+      actions: { platform: { Quote }, guest: { Confirm: ask } },
+      ...(hook === "with" && { onPrompt }),
+    });
+    await service.start({ id: "room" });
+    cluster.first.machine.database = "down";
+    finish(1);
+    await cluster.pass(seconds);
+    cluster.first.machine.database = "up";
+    await cluster.pass(4);
+    const [{ deadline = 0 } = {}] = await service.prompts();
+    expect(onPrompt.mock.calls.map((call) => call.at(0))).toMatchObject(
+      hook === "with" ? [{ deadline }] : [],
+    );
+    return { service, cluster, left: deadline / 1000 - cluster.time.epoch() };
+  }
+
+  it("gets its full time", async () => {
+    const { service, cluster, left } = await opened();
+    expect(left).toBeGreaterThanOrEqual(16);
+    await cluster.pass(left - 1);
+    await service.answer("room", "Confirm", 2);
+    expect(await service.result("room")).toBe(2);
+  });
+
+  it("expires at the deadline that it shows", async () => {
+    const { service, cluster, left } = await opened();
+    await cluster.pass(left + 3);
+    await refused(service.result("room"), "Timeout");
+  });
+});
+
 describe("a webhook that comes after a race's timer goes to the next prompt", () => {
   async function polling(work: () => unknown = () => "") {
     const seen: string[] = [];
@@ -169,25 +245,15 @@ it("takes an answer in a stall if only the wait for an earlier, answered step is
   expect(office.cluster.outcomes).toEqual(["completed"]);
 });
 
-it.each(["this version", "version 0.3"])(
-  "lets the deadline of a prompt of %s run while a timer beside it is late",
-  async (version) => {
-    const record = Reflect.get(Journal.prototype, "record");
-    const spy = vi.spyOn(Journal.prototype, "record");
-    onTestFinished(() => spy.mockRestore());
-    if (version === "version 0.3")
-      spy.mockImplementation(function (this: Journal, key, entry) {
-        if (!key.includes(" opened ")) record.call(this, key, entry);
-      });
-    const office = await officeOf("SQLite", reminded, { actions: { guest: { Reply: ask } } });
-    await office.service.start({ id: "party" });
-    await office.restart({}, reminded, 2 * DAY);
-    await office.cluster.pass(DAY - 5);
-    expect(await office.steps()).toEqual(["Reply"]);
-    await office.cluster.pass(10);
-    expect(office.cluster.outcomes).toEqual(["aborted"]);
-  },
-);
+it("lets the deadline of a prompt run while a timer beside it is late", async () => {
+  const office = await officeOf("SQLite", reminded, { actions: { guest: { Reply: ask } } });
+  await office.service.start({ id: "party" });
+  await office.restart({}, reminded, 2 * DAY);
+  await office.cluster.pass(DAY - 5);
+  expect(await office.steps()).toEqual(["Reply"]);
+  await office.cluster.pass(10);
+  expect(office.cluster.outcomes).toEqual(["aborted"]);
+});
 
 it("shows a family's prompt with the time that it has after the family's own wait", async () => {
   const { service, cluster } = await officeOf("memory", pondered, {
