@@ -1,7 +1,7 @@
 /** Ed25519 by Node's OpenSSL, without the checks that `signature.ts` adds. */
-import { hexToBytes } from "@noble/hashes/utils.js";
+import { sha256 } from "@noble/hashes/sha2.js";
+import { hexToBytes, utf8ToBytes } from "@noble/hashes/utils.js";
 import { boundedCache } from "../../bounded-cache.ts";
-import { labelled } from "../../crypto/hash.ts";
 import { nodeModule } from "../node-module.ts";
 
 interface Ed25519 {
@@ -15,7 +15,7 @@ const PKCS8_PREFIX = hexToBytes("302e020100300506032b657004220420");
 
 /** Importing a key costs as much as verifying with it. */
 const CACHED_KEYS = 1024;
-const CACHE_LABEL = "aura/signature/cache/v1";
+const CACHE_LABEL = utf8ToBytes("aura/signature/cache/v1");
 
 /** `undefined` where the host has no Node cryptography. Its `verify` throws for a key that is not a point of the curve. */
 export function opensslEd25519(): Ed25519 | undefined {
@@ -45,7 +45,10 @@ export function opensslEd25519(): Ed25519 | undefined {
   };
   // Named by a hash: a map key that is a string could not be wiped.
   const privateKeyOf = (seed: Uint8Array): KeyObject =>
-    privateKeys.getOrMake(base64url(labelled(CACHE_LABEL, seed)), () => imported(seed));
+    privateKeys.getOrMake(
+      base64url(sha256.create().update(CACHE_LABEL).update(seed).digest()),
+      () => imported(seed),
+    );
 
   return {
     keyPair: (seed) => {
