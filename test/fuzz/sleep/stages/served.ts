@@ -107,6 +107,8 @@ export class ServiceStage implements Stage {
     await this.stop(SERVER);
     await this.#serve();
     for (const repeat of this.#requests) repeat();
+    // The process may have died between storing a stall and reporting it.
+    for (const { stalled } of await this.service.list()) this.#alertOperator(stalled?.cause ?? "");
     await this.pass(end - this.now(), until);
   }
 
@@ -218,15 +220,17 @@ export class ServiceStage implements Stage {
       onPrompt: (prompt: ServedPrompt) => app.notify(prompt),
       onOrphan: (orphan: Orphan) => app.orphan(life, orphan),
       onReceipt: undefined,
-      onError: (error: unknown) => {
-        if (this.hasOperator && String(error).includes("processes in a row have stopped"))
-          void this.#request(() => this.service.retry(ROOM));
-      },
+      onError: (error: unknown) => this.#alertOperator(String(error)),
     };
     life.process = await this.#cluster.start(options);
     this.#servers.push(life);
     this.#cluster.network.isReachable = true;
     if (this.#hasBegun) this.#awaitResult(life);
+  }
+
+  #alertOperator(cause: string): void {
+    if (this.hasOperator && cause.includes("processes in a row have stopped"))
+      void this.#request(() => this.service.retry(ROOM));
   }
 
   #awaitResult({ process, request }: ServerLife): void {
