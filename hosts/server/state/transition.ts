@@ -21,6 +21,7 @@ import {
   stalledByDebt,
   stalledByFailure,
   withHang,
+  withoutCrashes,
   withoutStall,
 } from "./stall.ts";
 import type { Terms } from "./terms.ts";
@@ -240,7 +241,9 @@ function persist(head: Head, report: Report, terms: Terms, now: number): Step {
 function forWrite(given: Head, { roles }: Report, terms: Terms, now: number): Head {
   const head = isOpen(given) ? given : withOver(given, Math.floor(now));
   if (!isHolder(head, terms)) return head;
-  return withLease(roles === undefined ? head : withActivity(head, roles, now), terms, now);
+  if (roles !== undefined) return withLease(withActivity(head, roles, now), terms, now);
+  const hasDoneAll = !isStalled(head) && neededTime(head, terms) > now;
+  return withLease(hasDoneAll ? withoutCrashes(head) : head, terms, now);
 }
 
 function mayLeave(head: Head, report: Report, terms: Terms, now: number): boolean {

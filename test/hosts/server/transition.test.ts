@@ -223,3 +223,9 @@ describe("after another process's cancellation has won the write", () => {
     expect(next({ ...held, lastTry: "undo" }, { roles, stored: held }).head.lastTry).toBe("undo");
   });
 });
+
+it("forgets a crash once the session rests, also if its roles did not have to run", () => {
+  const crashed = { ...held, crashes: 1 };
+  expect(next({ ...crashed, wake: 5000 }).head.crashes).toBeUndefined();
+  expect(next(crashed, { residency: "closing" }).head.crashes).toBe(1);
+});
