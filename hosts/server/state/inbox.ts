@@ -157,7 +157,7 @@ export function withoutUnseen(inbox: Inbox, unseen: readonly StoredPrompt[]): In
   const asked = inbox.asked.flatMap((slot) => {
     const prompt = unseen.find(isAt(slot));
     if (prompt === undefined) return slot;
-    return prompt.isRepeated === true ? { ...slot, turn: undefined } : [];
+    return prompt.isRepeated ? { ...slot, turn: undefined } : [];
   });
   return { ...withoutPrompts(inbox, (prompt) => unseen.includes(prompt)), asked };
 }
