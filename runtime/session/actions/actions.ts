@@ -265,14 +265,17 @@ export class Actions {
     return { value: new EncodedPayload(wire) };
   }
 
-  /** A side effect whose step has ended without it does not begin again in a replay, although the ledger may not show that end. */
+  /** An action whose step has ended without it does not begin again in a replay, although the ledger may not show that end. */
   *#unlessSkipped(
-    { once, open }: Compute,
+    step: Compute,
     key: string,
     calling: Task<Answer | undefined>,
   ): Task<Answer | undefined> {
     const { journal } = this.#env.secret;
-    if (once !== true || open === undefined) return yield* calling;
+    const { once, open, action } = step;
+    if (open === undefined) return yield* calling;
+    if (once !== true && (isForEmptyMessage(action) || !this.#isSkippable(step)))
+      return yield* calling;
     if (journal.recovered(SKIPPED + key) !== undefined) {
       this.#hooks.waits.hurry(open);
       return undefined;
