@@ -95,9 +95,17 @@ export class ServerParty {
     return this.#stage === "joining" ? "held" : "working";
   }
 
+  get isJoining(): boolean {
+    return this.#stage === "joining";
+  }
+
+  get isCancelled(): boolean {
+    return this.#cancelling.signal.aborted;
+  }
+
   /** Whether its roles have yet to reach the point at which they stopped. */
   get isReplaying(): boolean {
-    return this.#stage === "joining" || (this.#stage === "joined" && this.progress.isReplaying);
+    return this.isJoining || (this.#stage === "joined" && this.progress.isReplaying);
   }
 
   /** Whether a `once` action, `save` or a callback is running. */

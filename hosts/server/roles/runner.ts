@@ -9,6 +9,7 @@ import { ProtocolError } from "../../../dsl/errors.ts";
 import { makeReceipt } from "../../../runtime/receipt/make.ts";
 import { lateRejection, serverEnd } from "../../../runtime/session/finish/served.ts";
 import type { Settlement } from "../../../runtime/session/host/settlement.ts";
+import { CULPRIT } from "../../../runtime/session/host/stall.ts";
 import { sessionOn } from "../../../runtime/session/journal/erase.ts";
 import { PRESETS } from "../../../runtime/session/journal/hosting.ts";
 import type { Hosting } from "../../../runtime/session/journal/hosting.ts";
@@ -80,7 +81,10 @@ export class RoleRunner {
       clients,
       lateness,
       // An abort that has waited for `save` may keep other events waiting.
-      isBlocked: () => !lease.isValid || (application.save !== "unused" && events.isBehind),
+      isBlocked: () =>
+        !lease.isValid ||
+        (application.save !== "unused" && events.isBehind) ||
+        this.#dueDepartures().length > 0,
       precedes: (deadline) =>
         this.#prompts.precedes(deadline) || this.#departures().some(({ at }) => at <= deadline),
     }));
@@ -147,8 +151,14 @@ export class RoleRunner {
   exchange(): void {
     if (this.#state.stage === "playing" && !this.#parties.some((party) => party.isReplaying)) {
       this.#endOutage();
-      if (this.#prompts.isInUse || this.#departures().length > 0) this.#handOverInput();
+      if (this.#prompts.isInUse) {
+        const pauses = this.#pauses();
+        // An answer that came after a timer's end waits for that timer.
+        this.#prompts.update(this.#activity(pauses), firstTimer(pauses));
+      }
     }
+    for (const { party, why } of this.#dueDepartures())
+      this.#parties.find(({ id }) => id === party)?.cancel({ reason: "Cancelled", why });
     this.#backlog.release();
     const { lateness } = this.#backlog;
     if (this.#parties.every(({ activity }) => activity === "idle")) lateness.stopProbing();
@@ -196,19 +206,6 @@ export class RoleRunner {
     this.#backlog.lateness.stopProbing();
     fire(this.#off);
     fire(this.#abandoning);
-  }
-
-  /** Input that came after a timer's end waits for that timer. */
-  #handOverInput(): void {
-    const pauses = this.#pauses();
-    const until = firstTimer(pauses);
-    this.#prompts.update(this.#activity(pauses), until);
-    for (const { party, why, at } of this.#departures()) {
-      // An answer that a member gave before it left still counts.
-      const answers = pendingAnswers(this.#scope.replica.draft);
-      if (at > until || answers.some((answer) => answer.party === party)) continue;
-      this.#parties.find(({ id }) => id === party)?.cancel({ reason: "Cancelled", why });
-    }
   }
 
   async #play(): Promise<void> {
@@ -302,6 +299,22 @@ export class RoleRunner {
     return replica.draft.departures?.filter(({ party }) => !events.hasEnded(party)) ?? [];
   }
 
+  /** The departures that take effect before any further action: after the replay, and after all earlier timers and answers. */
+  #dueDepartures(): readonly Departure[] {
+    const departures = this.#departures();
+    if (departures.length === 0 || this.#state.stage !== "playing") return [];
+    if (this.#shared.timeline.isReplaying || this.#parties.some((each) => each.isJoining))
+      return [];
+    const until = firstTimer(this.#pauses());
+    const answers = pendingAnswers(this.#scope.replica.draft);
+    return departures.filter(
+      ({ party, at }) =>
+        at <= until &&
+        !answers.some((answer) => answer.party === party || answer.at < at) &&
+        this.#parties.some(({ id, isCancelled }) => id === party && !isCancelled),
+    );
+  }
+
   #end(ending: Ending | undefined): RolesEnd {
     const { events, before } = this.#scope;
     return {
@@ -334,7 +347,7 @@ export class RoleRunner {
         ),
     };
     if (!context.store.isDurable) return { rule, shared, settings: PRESETS.memory };
-    const distrustsCutOff = before.lastTry !== undefined && before.crashes !== undefined;
+    const distrustsCutOff = before.lastTry !== undefined && (before.crashes ?? 0) >= CULPRIT;
     return {
       rule,
       shared,

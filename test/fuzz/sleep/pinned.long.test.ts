@@ -27,6 +27,9 @@ it.each([
   [2013, "stalled", "a cancellation at an optional step does not fail a stalled session"],
   [2061, "crashed", "a lost block's orphan is reported although a crash cut save off"],
   [224, "closed", "a client that aborts while it reconnects undoes its steps"],
+  [30_341, "evicted", "a member's action that came too late for the quorum is not called again"],
+  [30_843, "crashed", "a cancellation just after a second crash still undoes the cut-off job"],
+  [30_942, "moved", "a member's departure comes before the repeat of its cut-off job"],
 ])("story %i, %s: %s", async (seed, form) => {
   expect((await playAll([randomStory(seed)], [form])).failed).toEqual([]);
 });
