@@ -66,6 +66,9 @@ export class Play<On extends Stage = Stage> {
     const at = stage.now();
     await stage.pass(expected === undefined ? SHORT_BEAT : expected.end - expected.at);
     if (expected === undefined && app.unwanted.length === 0) await stage.pass(BEAT - SHORT_BEAT);
+    // The crash may have lost a job's answer, which the next process must get before the next move.
+    if (move.kind === "finish" && this.#notes.some((note) => note.startsWith("crashed before")))
+      await stage.pass(Math.max(0, at + BEAT - stage.now()));
     let round = await this.#observe(move, at);
     const job = move.kind === "finish" && move.isUnwanted !== true ? move.task.name : "";
     const isBehind = (): boolean =>
