@@ -235,7 +235,8 @@ export class Actions {
     if (isAsk(action) && at !== undefined) {
       // A person may have read anything, and is asked only once.
       this.#env.computed.derived.add(label);
-      return earlier ?? (yield* this.#ask({ ...step, action }, call, at, state === "written"));
+      const asking = this.#ask({ ...step, action }, call, at, state === "written");
+      return earlier ?? (yield* this.#unlessSkipped(step, key, asking));
     }
     // An action that is not called again may have read anything.
     if (earlier !== undefined && once === true) this.#env.computed.derived.add(label);
@@ -265,19 +266,20 @@ export class Actions {
     return { value: new EncodedPayload(wire) };
   }
 
-  /** An action whose step has ended without it does not begin again in a replay, although the ledger may not show that end. */
+  /** An action or prompt whose step has ended without it does not begin again in a replay, although the ledger may not show that end. */
   *#unlessSkipped(
     step: Compute,
     key: string,
     calling: Task<Answer | undefined>,
   ): Task<Answer | undefined> {
     const { journal } = this.#env.secret;
-    const { once, open, action } = step;
-    if (open === undefined) return yield* calling;
-    if (once !== true && (isForEmptyMessage(action) || !this.#isSkippable(step)))
-      return yield* calling;
+    const { once, action } = step;
+    const maySkip =
+      once === true || isAsk(action) || (!isForEmptyMessage(action) && this.#isSkippable(step));
+    if (!maySkip) return yield* calling;
     if (journal.recovered(SKIPPED + key) !== undefined) {
-      this.#hooks.waits.hurry(open);
+      const error = this.#skip(step);
+      if (error !== undefined) throw error;
       return undefined;
     }
     const answer = yield* calling;

@@ -9,7 +9,6 @@ import { mutableCopy } from "../../value/plain.ts";
 import { fire } from "../../wait/fire.ts";
 import type { Awaited } from "../../wait/lateness.ts";
 import { endOf, isDue, waitFor } from "../../wait/watch.ts";
-import { SKIPPED } from "../journal/answers.ts";
 import type { Progress } from "../observe/progress.ts";
 import { placeOf } from "../role/role-env.ts";
 import type { Question } from "./asking.ts";
@@ -39,7 +38,7 @@ export function questionOf(prompt: Prompt): Question | undefined {
 }
 
 function* askPerson(question: Question): Task<{ readonly value: unknown } | undefined> {
-  const { env, key, watch, progress, keep } = question;
+  const { env, watch, progress, keep } = question;
   if (progress === undefined) {
     throw new ProtocolError({
       code: "InvalidInput",
@@ -48,9 +47,6 @@ function* askPerson(question: Question): Task<{ readonly value: unknown } | unde
       where: placeOf(env, question.step.label),
     });
   }
-  const { journal } = env.secret;
-  const skipped = SKIPPED + key;
-  if (journal.recovered(skipped) !== undefined) return undefined;
   const open = new OpenPrompt(question);
   const closePrompt = env.backlog?.lateness?.addPrompt(messagesAfter(question));
   let isShown = false;
@@ -75,9 +71,6 @@ function* askPerson(question: Question): Task<{ readonly value: unknown } | unde
     if ("over" in end) {
       if (end.over instanceof ProtocolError) throw end.over;
       closePrompt?.("expired");
-      open.close();
-      journal.record(skipped, "");
-      yield* journal.flush();
       return undefined;
     }
     // Overdue timers come first. A server holds back those that ended after it had stored the answer.
