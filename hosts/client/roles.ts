@@ -210,7 +210,9 @@ export class ClientRoles {
 
   #observe(notice: Notice): void {
     const wait = `${notice.session} ${notice.role} ${notice.step}`;
-    if (notice.kind === "waiting") this.#deadlines.set(wait, notice.deadline);
+    // The end of a pause between attempts is no deadline.
+    if (notice.kind === "waiting" && notice.attempt === undefined)
+      this.#deadlines.set(wait, notice.deadline);
     else if (notice.kind === "received" || notice.kind === "slept") this.#deadlines.delete(wait);
     this.#options.observe(notice);
   }
