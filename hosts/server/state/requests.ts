@@ -6,7 +6,7 @@ import { EMPTY_INBOX, takesAnswers, targetOf, withAnswer, withReportsDue } from 
 import type { CheckedReply, Objection } from "./inbox.ts";
 import { needingRoles } from "./lease.ts";
 import { isSaving } from "./phase.ts";
-import { givenUp, isStalled, needsVersion, retriedBy } from "./stall.ts";
+import { givenUp, isSpreadOut, isStalled, needsVersion, retriedBy } from "./stall.ts";
 import type { Terms } from "./terms.ts";
 
 export function endedBy(head: Head, ending: Ending, now: number): Head {
@@ -30,6 +30,9 @@ export function answered(head: Head, reply: CheckedReply): Head | Objection {
 /** For `service.cancel`. It is too late once the session has ended or while `save` runs, unless the session is stuck. */
 export function cancelled(given: Head, why: string, terms: Terms, now: number): Head | "tooLate" {
   const lacksVersion = terms.protocol === undefined;
+  // Nothing is known to be wrong with this session, so its `undo` functions keep all of their attempts.
+  if (isSpreadOut(given) && isOpen(given) && !isSaving(given) && !lacksVersion)
+    return endedBy(retriedBy(now)(given), { reason: "Cancelled", why }, now);
   const isStuck = given.stall !== undefined || (lacksVersion && needsVersion(given));
   const isSaveRunning = isSaving(given) && !(isStuck && (isStalled(given) || lacksVersion));
   if (isSaveRunning || !(isStuck || isOpen(given))) return "tooLate";

@@ -90,6 +90,13 @@ export function takenOver(head: Head, now: number): Head {
   return withStall({ ...head, crashes }, { cause, attempts: crashes, retryAt: now + pause }, now);
 }
 
+/** Whether the stall is only the few seconds by which the sessions spread out after a second crash. */
+export function isSpreadOut({ stall, crashes, isDone }: Head): boolean {
+  return (
+    crashes === SUSPECT && stall?.attempts === SUSPECT && stall.earliest === undefined && !isDone
+  );
+}
+
 /** Whether this write has stalled a session that seems to end its processes. */
 export function isNewCulprit(head: Head, before: Head | undefined): boolean {
   return isStalled(head) && (head.crashes ?? 0) >= CULPRIT && head.crashes !== before?.crashes;
