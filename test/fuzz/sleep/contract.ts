@@ -9,10 +9,9 @@ export const SECONDS = {
   longTimer: 1800,
   longPause: 2200,
   within: 3000,
+  /** It lets the server be very late while the step's prompt is open. */
+  longWithin: 20 * 24 * 3600,
 } as const;
-
-/** A deadline that lets the server be very late while the step's prompt is open. */
-export const LONG_WITHIN = "20d";
 
 /** A step that has an action. */
 export interface Step {
@@ -253,7 +252,7 @@ class ContractWriter {
     const chance = this.#chance;
     const [by, to] = chance.happens(0.5) ? [arbiter, other] : [other, arbiter];
     if (place.call === undefined && chance.happens(0.1)) return this.#call(place, by, to);
-    const within = chance.happens(0.6) ? `, within: "${LONG_WITHIN}"` : "";
+    const within = chance.happens(0.6) ? `, within: ${SECONDS.longWithin}` : "";
     const first = this.#send(place, by, to, within);
     return chance.happens(0.6) ? first : sequence([first, this.#send(place, to, by, within)]);
   }

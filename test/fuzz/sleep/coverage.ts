@@ -68,7 +68,20 @@ const SITUATIONS: Readonly<Record<string, Situation>> = {
     round.at - round.start > SECONDS.timer &&
     begins(before, (action) => isRacing(action) && action.pause === SECONDS.shortPause),
   "a prompt that opens after a long outage": (round) =>
-    isVeryLate(round) && round.facts.some(({ kind }) => kind === "asks"),
+    isLate(round, 2 * SECONDS.within) && round.facts.some(({ kind }) => kind === "asks"),
+  "a long outage at a cancellation": (round) => isLate(round) && round.move.kind === "cancel",
+  "a long outage at a departure": (round) => isLate(round) && round.move.kind === "leave",
+  "a long outage at an early answer": (round) =>
+    isLate(round) && round.move.kind === "early answer",
+  "a long outage at a client's answer": (round, { prompts }) =>
+    isLate(round) &&
+    round.move.kind === "answer" &&
+    prompts.every(({ user }) => user === undefined),
+  "a long outage at an abandoned job": (round) =>
+    isLate(round) && round.move.kind === "finish" && round.move.isUnwanted === true,
+  "a long outage in a race that stays open": (round, before) =>
+    isLate(round) &&
+    [before, round].every(({ prompts }) => prompts.some(({ action }) => isRacing(action))),
 };
 
 export const COVERAGE: readonly string[] = [
@@ -111,6 +124,6 @@ function timerWins(round: Round): boolean {
   return round.move.kind === "wait" && begins(round, ({ place }) => place.block === undefined);
 }
 
-function isVeryLate({ at, start, notes }: Round): boolean {
-  return at - start > 2 * SECONDS.within && notes.some((note) => /^(?:down|stalled)/.test(note));
+function isLate({ at, start, notes }: Round, seconds: number = SECONDS.shortPause): boolean {
+  return at - start > seconds && notes.some((note) => /^(?:down|stalled)/.test(note));
 }

@@ -1,11 +1,13 @@
 /** Compares the latest round of a disturbed play with the resident play. */
+import type { OpenPrompt } from "./application.ts";
 import { SECONDS } from "./contract.ts";
 import { TOLERANCE } from "./play.ts";
 import type { Play } from "./play.ts";
 import { untimedOf, outcomeOf } from "./round.ts";
 import type { Round } from "./round.ts";
 
-export function difference(play: Play, resident: readonly Round[]): string | undefined {
+export function difference(play: Play): string | undefined {
+  const resident = play.script;
   const round = play.rounds.at(-1);
   const expected = resident[play.rounds.length - 1];
   if (round === undefined || expected === undefined) throw new RangeError("no such round");
@@ -24,17 +26,25 @@ function wrongDeadline(play: Play, round: Round, expected: Round): string | unde
     if (before !== undefined && Math.abs(deadline - before.deadline) > TOLERANCE)
       return `the deadline of ${name} moves from ${before.deadline}s to ${deadline}s`;
     const full = Math.min(within, (expected.prompts[index]?.deadline ?? 0) - expected.at);
-    if (before === undefined && deadline - round.at < full - lost - TOLERANCE)
+    const least = Math.min(round.at + full - lost, sharedDeadline(play, expected.prompts[index]));
+    if (before === undefined && deadline < least - TOLERANCE)
       return `${name} gets ${deadline - round.at}s instead of ${full}s`;
   }
   return undefined;
+}
+
+/** Consecutive prompts that lead to one message, such as a choice and its branch, share the deadline of the first. */
+function sharedDeadline({ script, rounds }: Play, expected: OpenPrompt | undefined): number {
+  const index = rounds.length - 2;
+  const first = script[index]?.prompts.find(({ deadline }) => deadline === expected?.deadline);
+  return rounds[index]?.prompts.find(({ name }) => name === first?.name)?.deadline ?? Infinity;
 }
 
 /** No timer or deadline ends earlier than in the resident play. A prompt that was left until its deadline stays open as long. */
 function wrongWait(play: Play, round: Round, expected: Round): string | undefined {
   if (round.move.kind !== "wait") return undefined;
   const deadlines = play.rounds.at(-2)?.prompts.map(({ deadline }) => deadline) ?? [];
-  const due = Math.min(round.start + expected.at - expected.start, ...deadlines);
+  const due = Math.min(play.dueAt(expected, play.rounds.length - 1), ...deadlines);
   const lost = play.stage.clients.length === 0 ? 0 : play.downtime;
   return round.at < due - lost - TOLERANCE ? `the wait ends ${due - round.at}s early` : undefined;
 }

@@ -10,6 +10,8 @@ import { castOf, clientOf } from "./story.ts";
 import type { Action, Incident } from "./story.ts";
 
 const MAX_ROUNDS = 60;
+/** Seconds after which a closed page is reopened. The resident server has no store, and so keeps a seat for only 150. */
+const ABSENCE = 100;
 
 type Make = (move: Move) => Promise<void>;
 
@@ -21,7 +23,8 @@ class Director {
   readonly #play: Play;
   readonly #chance: Chance;
   readonly #incidents: Set<Incident>;
-  readonly #closedPages = new Set<string>();
+  /** Each with the time at which it was closed, not counting outages. */
+  readonly #closedPages = new Map<string, number>();
   /** The labels of the steps that have begun. */
   readonly #begun = new Set<string>();
   /** By idempotency key, how many waits each task has seen. */
@@ -38,7 +41,7 @@ class Director {
     const play = this.#play;
     for (let move: Move = { kind: "begin" }; play.rounds.length < MAX_ROUNDS; move = this.#next()) {
       if ("answer" in move) this.#lastKeyed = move.answer;
-      if (move.kind === "close") this.#closedPages.add(move.who);
+      if (move.kind === "close") this.#closedPages.set(move.who, play.stage.now() - play.downtime);
       if (move.kind === "reopen") this.#closedPages.delete(move.who);
       await make(move);
       const { facts, prompts, jobs } = await play.rest(move);
@@ -49,12 +52,15 @@ class Director {
   }
 
   #next(): Move {
-    const { app, prompts } = this.#play;
+    const { app, stage, prompts } = this.#play;
     for (const who of app.disconnected)
       if (app.disconnected.delete(who)) return { kind: "reload", who };
     const jobs = [...app.jobs.values()].toSorted((a, b) => a.name.localeCompare(b.name));
     const unwanted = jobs.find((job) => app.unwanted.includes(job));
     if (unwanted !== undefined) return { kind: "finish", task: unwanted, isUnwanted: true };
+    const awake = stage.now() - this.#play.downtime;
+    for (const [who, since] of this.#closedPages)
+      if (awake - since >= ABSENCE) return { kind: "reopen", who };
     for (const incident of this.#incidents) {
       const move = this.#begun.has(incident.at) ? this.#moveOf(incident) : undefined;
       if (move === undefined) continue;
@@ -65,7 +71,7 @@ class Director {
     if (job !== undefined) return { kind: "finish", task: job };
     const due = prompts.filter((each) => this.#isDue(each));
     if (due.length > 0) return this.#answer(pick(this.#chance, due));
-    const [who] = this.#closedPages;
+    const [who] = this.#closedPages.keys();
     if (who !== undefined) return { kind: "reopen", who };
     const parties = Object.values(castOf(app.story)).filter((each) => typeof each === "string");
     if (jobs.length === 0 && parties.every((each) => app.ended.has(each))) return { kind: "end" };

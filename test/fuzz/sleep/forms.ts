@@ -3,17 +3,16 @@ import type { Chance } from "../../../runtime/simulator/world/chance.ts";
 import { pick } from "../hosts/contract.ts";
 import { ROOM } from "../hosts/stages/served.ts";
 import { SERVER } from "../hosts/story.ts";
-import { briefOutage, longestOutage } from "./lateness.ts";
+import { longestOutage } from "./lateness.ts";
+import type { Arrival } from "./lateness.ts";
 import type { Play } from "./play.ts";
-import type { Move, Round } from "./round.ts";
+import type { Move } from "./round.ts";
 import type { ServiceStage } from "./stages/served.ts";
 import type { Stage } from "./stages/stage.ts";
 
 interface Turn<On extends Stage> {
   readonly play: Play<On>;
   readonly move: Move;
-  /** The resident play, from this round on. */
-  readonly ahead: readonly Round[];
   readonly chance: Chance;
 }
 
@@ -79,18 +78,30 @@ async function moved({ play, move, chance }: Turn<ServiceStage>): Promise<void> 
   await play.make(move);
 }
 
-/** Cancelling a stalled session means giving it up, which a resident one has no equivalent of. */
-function stalled(turn: Turn<ServiceStage>): Promise<void> {
+/** To cancel a stalled session is to give it up, so that request follows the operator's retry. */
+async function stalled(turn: Turn<ServiceStage>): Promise<void> {
   const { play, move } = turn;
-  if (move.kind === "cancel" && move.who === SERVER) return play.make(move);
-  return makeWhileStalled(play, move, Math.max(briefOutage(play), outageOf(turn, 3500)));
+  if (move.kind !== "cancel" || move.who !== SERVER)
+    return makeWhileStalled(play, move, outageOf(turn, "during", 3500));
+  await makeWhileStalled(play, { kind: "wait" }, outageOf(turn, "after", 3500));
+  await play.stage.pass(0);
+  await play.make(move);
 }
 
-/** No process runs when a timer or a pause ends, or a job finishes. */
-function late(turn: Turn<Stage>): Promise<void> {
+/** No process runs at the time of the move. A request or a new page reaches the next process as soon as it has started. */
+async function late(turn: Turn<Stage>): Promise<void> {
   const { play, move } = turn;
-  const seconds = move.kind === "wait" || move.kind === "finish" ? outageOf(turn, Infinity) : 0;
-  return seconds === 0 ? play.make(move) : makeWhileDown(play, move, seconds);
+  const opensPage = move.kind === "reload" || move.kind === "reopen";
+  if (!opensPage && !needsServer(play, move))
+    return makeWhileDown(play, move, outageOf(turn, "during"));
+  await makeWhileDown(play, { kind: "wait" }, outageOf(turn, "after"));
+  await play.make(move);
+}
+
+export function needsServer(play: Play, move: Move): boolean {
+  if ("who" in move) return !play.stage.clients.includes(move.who);
+  if (move.kind !== "answer") return "answer" in move;
+  return !play.isOnClient(move.task.action);
 }
 
 /** A bad deployment gets the move, and the operator retries after the fix. */
@@ -119,10 +130,10 @@ export async function makeWhileDown(play: Play, move: Move, seconds: number): Pr
   play.note(`down for ${seconds}s`);
 }
 
-function outageOf({ play, ahead, chance }: Turn<Stage>, latest: number): number {
-  const { at = 0, start = 0 } = ahead[0] ?? {};
+function outageOf({ play, chance }: Turn<Stage>, arrival: Arrival, latest = Infinity): number {
+  const { at = 0, start = 0 } = play.ahead[0] ?? {};
   return Math.min(
     at - start + Math.min(pick(chance, LATENESS), latest),
-    longestOutage(play, ahead),
+    longestOutage(play, arrival),
   );
 }

@@ -4,6 +4,7 @@ import { SERVER } from "../hosts/story.ts";
 import type { Fact } from "./application.ts";
 import { SECONDS } from "./contract.ts";
 import type { Play } from "./play.ts";
+import { endOf } from "./round.ts";
 
 type Invariant = (facts: readonly Fact[], play: Play) => boolean;
 
@@ -53,12 +54,6 @@ export function violation(play: Play): string | undefined {
 
 function ofKind(facts: readonly Fact[], wanted: Fact["kind"]): readonly Fact[] {
   return facts.filter(({ kind }) => kind === wanted);
-}
-
-function endOf(facts: readonly Fact[], who: string): string | undefined {
-  return ofKind(facts, "ends")
-    .findLast(({ text }) => text.startsWith(`${who} `))
-    ?.text.slice(who.length + 1);
 }
 
 function hasCompleted(facts: readonly Fact[], who: string): boolean {

@@ -1,65 +1,93 @@
-/** How long a server can be away in a round, so that nothing but time may change. `overdue.ts` plays the longer outages. */
+/**
+ * How long a server can be away at a move. Only a deadline limits that: a person's, a client's, or a timer that someone
+ * still has to beat. `overdue.ts` plays the outages in which these pass.
+ */
 import { SECONDS } from "./contract.ts";
 import type { Play } from "./play.ts";
+import { begunIn, endOf } from "./round.ts";
 import type { Round } from "./round.ts";
-import { clientOf } from "./story.ts";
+import { timersOf } from "./timers.ts";
 
 /** Seconds that are left of every deadline, for the restarts of later rounds. */
 const MARGIN = 300;
+/** A client that has no step left tries to reach the server for 150 seconds. */
+const RECONNECTING = 100;
+
+/** Whether the move is made in the outage, or has to wait for a running server. */
+export type Arrival = "during" | "after";
+
+/** In seconds, for the play's next round. */
+export function longestOutage(play: Play, arrival: Arrival): number {
+  const [round] = play.ahead;
+  if (round === undefined) throw new RangeError("no such round");
+  const limits = [
+    ofClients(play, round),
+    ...ofPeople(play, round, arrival),
+    ...ofTimers(play, round, arrival),
+  ];
+  return Math.max(briefOutage(play), Math.min(...limits));
+}
 
 /** Seconds that fit into any round. A client that fails waits ten for the server's decision, and a slow replay takes seven. */
-export function briefOutage({ app, stage }: Play): number {
+function briefOutage({ app, stage }: Play): number {
   const isSlow = app.story.actions.some(({ kind }) => kind === "slow state");
   return isSlow && stage.clients.length > 0 ? 0 : 5;
 }
 
-/**
- * The longest outage, in seconds, in which no person's or client's deadline passes, and no timer overtakes an action.
- *
- * @param ahead the resident play, from this round on
- */
-export function longestOutage(play: Play, ahead: readonly Round[]): number {
-  const [round] = ahead;
-  if (round === undefined || !canBeLate(play, round)) return 0;
-  const { stage, downtime } = play;
+function ofClients(play: Play, round: Round): number {
+  const { stage, ahead, downtime } = play;
+  if (stage.clients.length === 0) return Infinity;
   const timesOut = ahead.some(({ facts }) => facts.some(({ text }) => text.endsWith(" Timeout")));
-  const spare = timesOut ? 0 : SECONDS.within / 2 - downtime;
-  const ofClients = stage.clients.length === 0 ? Infinity : spare;
-  const answered = "task" in round.move ? round.move.task?.name : undefined;
-  const ofPeople = play.prompts
-    .filter(({ name }) => name !== answered)
-    .map(({ name, deadline }) => {
-      const closing = ahead.find(({ prompts }) => !prompts.some((each) => each.name === name));
-      return deadline - stage.now() - ((closing?.at ?? Infinity) - round.start) - MARGIN;
-    });
-  return Math.max(0, Math.min(ofClients, ...ofPeople));
+  if (timesOut || failsOnClient(play, round)) return 0;
+  const mayReturn =
+    stage.clients.some((client) => endOf(round.facts, client) !== undefined) &&
+    hasClientStep(play, round);
+  return Math.min(mayReturn ? RECONNECTING : Infinity, SECONDS.within / 2 - downtime);
+}
+
+function failsOnClient(play: Play, round: Round): boolean {
+  const { move, facts } = round;
+  const { clients } = play.stage;
+  if (move.kind === "cancel") return clients.includes(move.who);
+  const fails = clients.some((client) => endOf(facts, client)?.startsWith("with ") === false);
+  return fails && hasClientStep(play, round);
+}
+
+function hasClientStep(play: Play, round: Round): boolean {
+  const task = "task" in round.move ? round.move.task : undefined;
+  const [first] = task === undefined ? begunIn(round) : [task];
+  return first !== undefined && play.isOnClient(first.action);
+}
+
+function ofPeople({ prompts, ahead, stage }: Play, round: Round, arrival: Arrival): number[] {
+  const { move, at } = round;
+  return prompts.map(({ name, deadline }) => {
+    const closing = ahead.find((later) => !later.prompts.some((each) => each.name === name));
+    if (closing === round && move.kind !== "wait" && arrival === "during") return Infinity;
+    return deadline - stage.now() - ((closing?.at ?? Infinity) - at) - MARGIN;
+  });
 }
 
 /**
- * Timers keep running in an outage. So a race can rightly have another winner if the outage cuts off the job that would
- * win it, or delays a step after which the race stays open. A client that fails waits only seconds for the server.
+ * Timers keep running in an outage. One may end in it, unless the resident play does something first that the outage
+ * would put off: a further move, a client's step, a new prompt, or the repeat of a job that the outage cuts off.
  */
-function canBeLate({ prompts, app, stage }: Play, { move, facts }: Round): boolean {
-  const begun = facts.filter(({ kind }) => kind === "calls" || kind === "asks");
-  const endsRace = begun.some(({ action }) => action?.place.block === undefined);
-  // The session has gone on without an optional job, and an outage would reach into later rounds.
-  if (begun.length === 0 && [...app.jobs.values()].some(({ action }) => action.isOptional === true))
-    return false;
-  if (move.kind !== "wait") {
-    const action = "task" in move ? move.task?.action : undefined;
-    if (action === undefined || clientOf(app.story, action.by) !== undefined) return false;
-    return (
-      action.place.block === undefined ||
-      (endsRace && move.kind !== "finish" && stage.clients.length === 0)
+function ofTimers({ script, rounds, stage }: Play, round: Round, arrival: Arrival): number[] {
+  const timers = timersOf(script);
+  const index = rounds.length;
+  const { move } = round;
+  return (timers[index - 1] ?? []).map((timer) => {
+    const last = script.findLast(
+      ({ end }, each) => timers[each - 1]?.includes(timer) === true && end < timer.end,
     );
-  }
-  if (endsRace && stage.clients.length === 0) return true;
-  // A client's own timers would take it into later rounds.
-  if (facts.some(({ action }) => clientOf(app.story, action?.by ?? "") !== undefined)) return false;
-  const mayBePausing = prompts.length === 0 && app.jobs.size === 0;
-  return !facts.some(({ kind, action }) => {
-    const { block, hasRivalTimer } = action?.place ?? {};
-    if (block === "main") return kind === "retries";
-    return block === "timer" && kind === "calls" && (hasRivalTimer === true || mayBePausing);
+    if (last === undefined || last.end < round.end) return Infinity;
+    const isPutOff =
+      last !== round ||
+      arrival === "after" ||
+      (move.kind === "finish" && move.isUnwanted !== true) ||
+      (stage.clients.length > 0 && move.kind !== "wait") ||
+      (timers[index]?.includes(timer) === true && begunIn(round).length > 0);
+    const end = (rounds[timer.since]?.at ?? 0) + timer.seconds;
+    return isPutOff ? end - stage.now() - (last.at - round.at) - MARGIN : Infinity;
   });
 }

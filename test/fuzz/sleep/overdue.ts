@@ -3,14 +3,12 @@
  * the outcome, so these plays choose their own moves, and are checked against `invariants.ts`.
  */
 import type { Chance } from "../../../runtime/simulator/world/chance.ts";
-import { FAMILY, pick } from "../hosts/contract.ts";
+import { pick } from "../hosts/contract.ts";
 import { direct } from "./director.ts";
-import { makeWhileDown, makeWhileStalled } from "./forms.ts";
+import { makeWhileDown, makeWhileStalled, needsServer } from "./forms.ts";
 import { violation } from "./invariants.ts";
 import type { Play } from "./play.ts";
-import type { Move } from "./round.ts";
 import { ServiceStage } from "./stages/served.ts";
-import { clientOf } from "./story.ts";
 
 /** Seconds that end before, between and after the timers, pauses and deadlines of a contract. */
 const LENGTHS = [10, 400, 900, 1500, 2000, 2500, 3500, 7000];
@@ -31,11 +29,4 @@ export async function playOverdue(play: Play, chance: Chance): Promise<string | 
 
 function isServed(play: Play): play is Play<ServiceStage> {
   return play.stage instanceof ServiceStage;
-}
-
-function needsServer(play: Play, move: Move): boolean {
-  if ("who" in move) return !play.stage.clients.includes(move.who);
-  if (move.kind !== "answer") return "answer" in move;
-  const { by } = move.task.action;
-  return by === FAMILY ? isServed(play) : clientOf(play.app.story, by) === undefined;
 }

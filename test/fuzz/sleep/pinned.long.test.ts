@@ -30,6 +30,9 @@ it.each([
   [30_341, "evicted", "a member's action that came too late for the quorum is not called again"],
   [30_843, "crashed", "a cancellation just after a second crash still undoes the cut-off job"],
   [30_942, "moved", "a member's departure comes before the repeat of its cut-off job"],
+  [40_041, "killed", "a replay does not end at a prompt whose step was over when its turn came"],
+  [247, "late", "a client whose retry falls due in an outage keeps waiting for the server"],
+  [345, "stalled", "a cancellation just after a second crash does not give the session up"],
 ])("story %i, %s: %s", async (seed, form) => {
   expect((await playAll([randomStory(seed)], [form])).failed).toEqual([]);
 });

@@ -2,9 +2,12 @@
 import { reasonOf } from "./application.ts";
 import type { Application, OpenPrompt } from "./application.ts";
 import { SECONDS } from "./contract.ts";
-import { isSilent, outcomeOf } from "./round.ts";
+import { isSilent, merged, outcomeOf } from "./round.ts";
 import type { Move, Round } from "./round.ts";
 import type { Stage } from "./stages/stage.ts";
+import { castOf } from "./story.ts";
+import type { Action } from "./story.ts";
+import { timersOf } from "./timers.ts";
 
 /** The seconds of a round after its move. They outlast a lease. */
 const BEAT = 40;
@@ -19,19 +22,45 @@ export class Play<On extends Stage = Stage> {
   readonly app: Application;
   readonly stage: On;
   readonly rounds: Round[] = [];
+  /** The resident play's rounds, if this play repeats them. Those that an outage has spanned are merged. */
+  readonly script: Round[];
   /** The seconds of all outages and stalls so far. */
   downtime = 0;
   readonly #asked = new Set<string>();
   #notes: string[] = [];
   #activity = 0;
 
-  constructor(app: Application, stage: On) {
+  constructor(app: Application, stage: On, resident: readonly Round[] = []) {
+    this.script = [...resident];
     this.app = app;
     this.stage = stage;
   }
 
   get prompts(): readonly OpenPrompt[] {
     return this.rounds.at(-1)?.prompts ?? [];
+  }
+
+  /** The rounds of the script that are still to be played. */
+  get ahead(): readonly Round[] {
+    return this.script.slice(this.rounds.length);
+  }
+
+  /**
+   * When a wait of the script ends in this play, at the earliest. A running timer counts from the round in which it began.
+   *
+   * @param played the number of rounds before the wait
+   */
+  dueAt({ at }: Round, played: number = this.rounds.length): number {
+    const { script, rounds } = this;
+    const lag = (index: number, time: "at" | "end"): number =>
+      (rounds[index]?.[time] ?? 0) - (script[index]?.[time] ?? 0);
+    const timers = timersOf(script)[played - 1] ?? [];
+    return at + Math.min(lag(played - 1, "end"), ...timers.map(({ since }) => lag(since, "at")));
+  }
+
+  isOnClient({ by }: Action): boolean {
+    const users = [castOf(this.app.story)[by] ?? []].flat();
+    return users.some((user) => this.stage.clients.includes(user));
   }
 
   note(disturbance: string): void {
@@ -55,13 +84,10 @@ export class Play<On extends Stage = Stage> {
     }
   }
 
-  /**
-   * Lets the session come to rest after a move.
-   *
-   * @param expected the same round of the resident play
-   */
-  async rest(move: Move, expected?: Round): Promise<Round> {
+  /** Lets the session come to rest after a move. */
+  async rest(move: Move): Promise<Round> {
     const { app, stage } = this;
+    const [expected] = this.ahead;
     if (move.kind === "wait") await this.#wait(expected);
     const at = stage.now();
     await stage.pass(expected === undefined ? SHORT_BEAT : expected.end - expected.at);
@@ -72,8 +98,7 @@ export class Play<On extends Stage = Stage> {
     let round = await this.#observe(move, at);
     const job = move.kind === "finish" && move.isUnwanted !== true ? move.task.name : "";
     const isBehind = (): boolean =>
-      expected !== undefined &&
-      (outcomeOf(round) !== outcomeOf(expected) || app.uncollected.has(job));
+      expected !== undefined && (!this.#align(round) || app.uncollected.has(job));
     for (const end = stage.now() + GRACE; isBehind() && stage.now() < end;) {
       await stage.pass(5);
       round = await this.#observe(move, at);
@@ -86,15 +111,34 @@ export class Play<On extends Stage = Stage> {
     return round;
   }
 
+  /** Whether the round equals the script's, alone or with the waits after it that have fallen due. These are then merged. */
+  #align(round: Round): boolean {
+    const index = this.rounds.length;
+    let expected: Round | undefined;
+    for (const [offset, next] of this.ahead.entries()) {
+      if (expected && (next.move.kind !== "wait" || this.dueAt(next) > round.end)) break;
+      expected = expected === undefined ? next : merged(expected, next);
+      if (outcomeOf(round) !== outcomeOf(expected)) continue;
+      this.script.splice(index, offset + 1, expected);
+      return true;
+    }
+    return false;
+  }
+
   #wait(expected: Round | undefined): Promise<void> {
     const { app, stage } = this;
     const hasHappened = (): boolean => app.activity > this.#activity;
+    // A client may have ended without reaching the server, which then waits for its longest deadline.
+    const isDeserted = stage.clients.some((client) => app.ended.has(client));
     if (expected === undefined)
-      return stage.pass(8 * SECONDS.within, () => hasHappened() || app.unwanted.length > 0);
+      return stage.pass(
+        8 * SECONDS.within + (isDeserted ? 3 * SECONDS.longWithin : 0),
+        () => hasHappened() || app.unwanted.length > 0,
+      );
     const seconds = expected.at - expected.start;
     if (!isSilent(expected)) return stage.pass(seconds + TOLERANCE, hasHappened);
     // At most a job's signal has fired, which a job that was cut off does not see.
-    const end = (this.rounds.at(-1)?.end ?? 0) + seconds + GRACE;
+    const end = this.dueAt(expected) + GRACE;
     return stage.pass(Math.max(0, end - stage.now()), hasHappened);
   }
 
@@ -132,6 +176,7 @@ export class Play<On extends Stage = Stage> {
       facts: app.facts,
       prompts,
       jobs,
+      unwanted: app.unwanted,
       notes: this.#notes,
     };
   }

@@ -2,6 +2,7 @@
 import { FAMILY } from "../hosts/contract.ts";
 import type { Fact, OpenPrompt, Task } from "./application.ts";
 import type { KeyedAnswer } from "./stages/stage.ts";
+import type { Action } from "./story.ts";
 
 export type Move =
   // `wait` lets time pass until something happens. `end` shows that nothing more does.
@@ -24,6 +25,8 @@ export interface Round {
   readonly facts: readonly Fact[];
   readonly prompts: readonly OpenPrompt[];
   readonly jobs: readonly Task[];
+  /** The jobs whose signal has fired. */
+  readonly unwanted: readonly Task[];
   /** The disturbances of the round. */
   readonly notes: readonly string[];
 }
@@ -42,6 +45,25 @@ export function outcomeOf({ facts, prompts }: Round): string {
       .map(factText),
     ...prompts.map(({ name }) => `${name} is open`),
   ].join(", ");
+}
+
+/** Consecutive rounds as one, which is how the application sees them after an outage over all of them. */
+export function merged(first: Round, next: Round): Round {
+  return { ...next, move: first.move, start: first.start, facts: [...first.facts, ...next.facts] };
+}
+
+/** The attempts and prompts that began in the round, in order. */
+export function begunIn({ facts }: Round): readonly (Fact & { action: Action })[] {
+  return facts.filter((fact): fact is Fact & { action: Action } =>
+    ["calls", "retries", "asks"].includes(fact.kind),
+  );
+}
+
+/** The outcome of a client or of the server, if it is among these facts. */
+export function endOf(facts: readonly Fact[], who: string): string | undefined {
+  return facts
+    .findLast(({ kind, text }) => kind === "ends" && text.startsWith(`${who} `))
+    ?.text.slice(who.length + 1);
 }
 
 export function untimedOf(rounds: readonly Round[]): string {

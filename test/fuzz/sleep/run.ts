@@ -62,9 +62,10 @@ async function* onHost<On extends Stage>(
   const perform = async <Result>(
     name: string,
     run: (play: Play<On>) => Promise<Result>,
+    script?: readonly Round[],
   ): Promise<[Play, Result]> => {
     const app = new Application(story);
-    const play = new Play(app, stageOf(app, name));
+    const play = new Play(app, stageOf(app, name), script);
     try {
       return [play, await run(play)];
     } catch (cause) {
@@ -95,8 +96,10 @@ async function* onHost<On extends Stage>(
   }
   for (const [name, form] of chosen) {
     const chance = new Chance(story.seed, "sleep", name);
-    const [play, failure] = await perform(name, (each) =>
-      repeat(each, resident.rounds, form, chance),
+    const [play, failure] = await perform(
+      name,
+      (each) => repeat(each, form, chance),
+      resident.rounds,
     );
     yield { story, form: name, failure, coverage: coverageOf(name, play) };
   }
@@ -105,16 +108,15 @@ async function* onHost<On extends Stage>(
 /** Repeats the resident play's moves, up to the first difference. */
 async function repeat<On extends Stage>(
   play: Play<On>,
-  resident: readonly Round[],
   form: Form<On>,
   chance: Chance,
 ): Promise<string | undefined> {
-  for (const [index, expected] of resident.entries()) {
+  for (let [expected] = play.ahead; expected !== undefined; [expected] = play.ahead) {
     const { move } = expected;
     if (move.kind === "begin") await play.make(move);
-    else await form({ play, move, ahead: resident.slice(index), chance });
-    await play.rest(move, expected);
-    const found = difference(play, resident);
+    else await form({ play, move, chance });
+    await play.rest(move);
+    const found = difference(play);
     if (found !== undefined)
       return `${found}\n${historyOf(play)}\n  resident: ${roundText(expected)}`;
   }

@@ -12,7 +12,7 @@ import { randomStory } from "./story.ts";
 /** A test holds on to its servers until it ends. */
 const PER_TEST = 100;
 /** CI plays these. The last ones reach the rare situations in `coverage.ts`. */
-const SAMPLE = [...seedsFrom(1, 20), 23, 28, 31, 35, 46, 69, 219, 267];
+const SAMPLE = [...seedsFrom(1, 20), 23, 28, 31, 35, 46, 69, 182, 219, 267];
 const first = seedOfRun();
 const count = process.env["STORIES"];
 const isSample = first === 1 && count === undefined;

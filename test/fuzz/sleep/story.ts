@@ -2,7 +2,7 @@
 import { Chance } from "../../../runtime/simulator/world/chance.ts";
 import { FAMILY, pick } from "../hosts/contract.ts";
 import { SERVER } from "../hosts/story.ts";
-import { LONG_WITHIN, SECONDS, randomContract } from "./contract.ts";
+import { SECONDS, randomContract } from "./contract.ts";
 import type { Contract, Step } from "./contract.ts";
 
 const MEMBERS = ["guest1", "guest2"];
@@ -57,7 +57,8 @@ export function randomStory(seed: number): Story {
     return { ...step, kind: pick(chance, ["state", "slow state"]), hasUndo: false, waits: [] };
   });
   // A role outside a race allows for all of its time, so that a later timeout would take weeks.
-  const mayTimeOut = contract.roles.length === 2 || !contract.source.includes(LONG_WITHIN);
+  const mayTimeOut =
+    contract.roles.length === 2 || !contract.source.includes(`${SECONDS.longWithin}`);
   return {
     seed,
     contract,
