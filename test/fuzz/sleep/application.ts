@@ -6,9 +6,6 @@ import { FAMILY } from "../hosts/contract.ts";
 import { SERVER } from "../hosts/story.ts";
 import type { Action, Story } from "./story.ts";
 
-/** The duration of a slow action that leaves state on `device`. */
-const SLOW_SECONDS = 7;
-
 interface Context {
   readonly self: string;
   readonly idempotencyKey: string;
@@ -215,9 +212,8 @@ export class Application {
       return this.answerTo(task);
     };
     if (action.kind !== "slow state") return answer();
-    return new Promise<void>((resolve) => time.at(time.epoch() + SLOW_SECONDS, resolve)).then(
-      answer,
-    );
+    const end = time.epoch() + slowSeconds(this.story, action);
+    return new Promise<void>((resolve) => time.at(end, resolve)).then(answer);
   }
 
   /** The outside service deduplicates by key, so the successor of a dead caller waits for the same job. */
@@ -251,6 +247,11 @@ export class Application {
 
 export function reasonOf(error: unknown): string {
   return error instanceof ProtocolError ? (error.reason ?? error.code) : String(error);
+}
+
+/** A replay repeats a slow action for each iteration. All of them fit into the ten seconds that a failing client waits. */
+function slowSeconds({ clients }: Story, { place }: Action): number {
+  return place.isInLoop === true && Object.keys(clients).length > 0 ? 3 : 7;
 }
 
 function isStored({ life, round }: Call): boolean {

@@ -20,7 +20,7 @@ export function difference(play: Play): string | undefined {
 /** A prompt gets its full time from when it opens, and keeps its deadline. Only a client's deadline runs in an outage. */
 function wrongDeadline(play: Play, round: Round, expected: Round): string | undefined {
   const { within } = SECONDS;
-  const lost = play.stage.clients.length === 0 ? 0 : play.downtime;
+  const lost = play.clientsLead;
   for (const [index, { name, key, deadline }] of round.prompts.entries()) {
     const before = play.rounds.at(-2)?.prompts.find((each) => each.key === key);
     if (before !== undefined && Math.abs(deadline - before.deadline) > TOLERANCE)
@@ -45,6 +45,6 @@ function wrongWait(play: Play, round: Round, expected: Round): string | undefine
   if (round.move.kind !== "wait") return undefined;
   const deadlines = play.rounds.at(-2)?.prompts.map(({ deadline }) => deadline) ?? [];
   const due = Math.min(play.dueAt(expected, play.rounds.length - 1), ...deadlines);
-  const lost = play.stage.clients.length === 0 ? 0 : play.downtime;
+  const lost = play.clientsLead;
   return round.at < due - lost - TOLERANCE ? `the wait ends ${due - round.at}s early` : undefined;
 }

@@ -7,6 +7,7 @@ import type { Play } from "./play.ts";
 import { begunIn, endOf } from "./round.ts";
 import type { Round } from "./round.ts";
 import { timersOf } from "./timers.ts";
+import type { Timer } from "./timers.ts";
 
 /** Seconds that are left of every deadline, for the restarts of later rounds. */
 const MARGIN = 300;
@@ -35,22 +36,47 @@ function briefOutage({ app, stage }: Play): number {
 }
 
 function ofClients(play: Play, round: Round): number {
-  const { stage, ahead, downtime } = play;
+  const { stage, ahead } = play;
   if (stage.clients.length === 0) return Infinity;
   const timesOut = ahead.some(({ facts }) => facts.some(({ text }) => text.endsWith(" Timeout")));
-  if (timesOut || failsOnClient(play, round)) return 0;
-  const mayReturn =
-    stage.clients.some((client) => endOf(round.facts, client) !== undefined) &&
-    hasClientStep(play, round);
-  return Math.min(mayReturn ? RECONNECTING : Infinity, SECONDS.within / 2 - downtime);
+  const cancels = round.move.kind === "cancel" && stage.clients.includes(round.move.who);
+  return timesOut || cancels
+    ? 0
+    : Math.min(SECONDS.within / 2 - lostByClients(play), ofClientsSteps(play));
 }
 
-function failsOnClient(play: Play, round: Round): boolean {
-  const { move, facts } = round;
-  const { clients } = play.stage;
-  if (move.kind === "cancel") return clients.includes(move.who);
-  const fails = clients.some((client) => endOf(facts, client)?.startsWith("with ") === false);
-  return fails && hasClientStep(play, round);
+/** A client takes its own steps without the server, up to its end or a timer that someone has to beat. */
+function ofClientsSteps(play: Play): number {
+  const { stage, ahead, script, rounds } = play;
+  const count = ahead.findIndex(
+    (each, offset) => offset > 0 && !(each.move.kind === "wait" && hasClientStep(play, each)),
+  );
+  const timers = timersOf(script).slice(rounds.length);
+  const limits = ahead.slice(0, count).flatMap((round, offset) => {
+    if (!hasClientStep(play, round)) return [];
+    const due =
+      round.move.kind === "wait" ? play.dueAt(round) - lostByClients(play) - stage.now() : 0;
+    const ends = stage.clients.flatMap((client) => endOf(round.facts, client) ?? []);
+    const toBeat =
+      timers[offset]?.filter(({ kind }) => kind === "race" || offset === count - 1) ?? [];
+    return [
+      ...ends.map((end) => Math.max(due - MARGIN, end.startsWith("with ") ? RECONNECTING : 0)),
+      ...toBeat.map(({ seconds }) => due + seconds - MARGIN),
+    ];
+  });
+  return Math.min(...limits);
+}
+
+/** The seconds of outage that count against the clients' current waits. A wait begins after the client's own last step. */
+function lostByClients(play: Play): number {
+  const { stage, rounds, downtime } = play;
+  if (stage.clients.length > 1) return downtime;
+  const since = rounds.findLastIndex((round) =>
+    begunIn(round).some(
+      ({ action }) => play.isOnClient(action) && action.place.block === undefined,
+    ),
+  );
+  return downtime - (rounds[since - 1]?.downtime ?? 0);
 }
 
 function hasClientStep(play: Play, round: Round): boolean {
@@ -72,7 +98,8 @@ function ofPeople({ prompts, ahead, stage }: Play, round: Round, arrival: Arriva
  * Timers keep running in an outage. One may end in it, unless the resident play does something first that the outage
  * would put off: a further move, a client's step, a new prompt, or the repeat of a job that the outage cuts off.
  */
-function ofTimers({ script, rounds, stage }: Play, round: Round, arrival: Arrival): number[] {
+function ofTimers(play: Play, round: Round, arrival: Arrival): number[] {
+  const { script, rounds, stage } = play;
   const timers = timersOf(script);
   const index = rounds.length;
   const { move } = round;
@@ -85,9 +112,17 @@ function ofTimers({ script, rounds, stage }: Play, round: Round, arrival: Arriva
       last !== round ||
       arrival === "after" ||
       (move.kind === "finish" && move.isUnwanted !== true) ||
-      (stage.clients.length > 0 && move.kind !== "wait") ||
+      stage.clients.length > 0 ||
       (timers[index]?.includes(timer) === true && begunIn(round).length > 0);
-    const end = (rounds[timer.since]?.at ?? 0) + timer.seconds;
+    const end = beginningOf(play, timer) + timer.seconds;
     return isPutOff ? end - stage.now() - (last.at - round.at) - MARGIN : Infinity;
   });
+}
+
+/** A timer after a client's step may have begun in an outage. */
+function beginningOf(play: Play, { since }: Timer): number {
+  const [played, resident] = [play.rounds[since], play.script[since]];
+  if (played === undefined || resident === undefined) throw new RangeError("no such round");
+  if (!hasClientStep(play, resident)) return played.at;
+  return resident.move.kind === "wait" ? play.dueAt(resident, since) : played.start;
 }

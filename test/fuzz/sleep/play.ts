@@ -58,6 +58,11 @@ export class Play<On extends Stage = Stage> {
     return at + Math.min(lag(played - 1, "end"), ...timers.map(({ since }) => lag(since, "at")));
   }
 
+  /** The seconds by which the clients may be ahead of the server, since their timers and deadlines also begin in outages. */
+  get clientsLead(): number {
+    return this.stage.clients.length === 0 ? 0 : this.downtime;
+  }
+
   isOnClient({ by }: Action): boolean {
     const users = [castOf(this.app.story)[by] ?? []].flat();
     return users.some((user) => this.stage.clients.includes(user));
@@ -116,7 +121,11 @@ export class Play<On extends Stage = Stage> {
     const index = this.rounds.length;
     let expected: Round | undefined;
     for (const [offset, next] of this.ahead.entries()) {
-      if (expected && (next.move.kind !== "wait" || this.dueAt(next) > round.end)) break;
+      if (
+        expected &&
+        (next.move.kind !== "wait" || this.dueAt(next) - this.clientsLead > round.end)
+      )
+        break;
       expected = expected === undefined ? next : merged(expected, next);
       if (outcomeOf(round) !== outcomeOf(expected)) continue;
       this.script.splice(index, offset + 1, expected);
@@ -173,6 +182,7 @@ export class Play<On extends Stage = Stage> {
       start,
       at,
       end: stage.now(),
+      downtime: this.downtime,
       facts: app.facts,
       prompts,
       jobs,

@@ -22,6 +22,8 @@ export interface Round {
   readonly start: number;
   readonly at: number;
   readonly end: number;
+  /** The seconds of all outages and stalls up to its end. */
+  readonly downtime: number;
   readonly facts: readonly Fact[];
   readonly prompts: readonly OpenPrompt[];
   readonly jobs: readonly Task[];
