@@ -47,6 +47,7 @@ import { isForEmptyMessage } from "./empty-message.ts";
 import { rethrowOwn } from "./own-error.ts";
 import { watchReads } from "./reads.ts";
 import { rerunAction } from "./rerun.ts";
+import type { Needs } from "./rerun.ts";
 import { callOver, isCallOver, isStepOver, needsTallies } from "./step-over.ts";
 
 type Compute = Extract<Instruction, { readonly kind: "Compute" }>;
@@ -150,7 +151,7 @@ export class Actions {
   /** Calls a function again whose answer the caller has from the journal. */
   *repeat(step: Compute, replay: Replay): Task<InstructionResult> {
     try {
-      const answer = yield* this.#rerun(step, this.#nameCall(step), replay, false);
+      const answer = yield* this.#rerun(step, this.#nameCall(step), replay, "answer");
       return { kind: "Computed", value: answer?.value };
     } catch (error) {
       if (error instanceof ProtocolError) return { kind: "Failed", error };
@@ -158,12 +159,7 @@ export class Actions {
     }
   }
 
-  *#rerun(
-    step: Compute,
-    call: string,
-    replay: Replay,
-    isWritten: boolean,
-  ): Task<Answer | undefined> {
+  *#rerun(step: Compute, call: string, replay: Replay, needs: Needs): Task<Answer | undefined> {
     const env = this.#env;
     const { label } = step;
     // The wait for the backlog must not pass for the end of the replay.
@@ -179,7 +175,7 @@ export class Actions {
       { env, replay, label, use },
       run,
       this.#hooks.waitAt(label),
-      isWritten,
+      needs,
     );
     if (answer === undefined) env.computed.derived.add(label);
     return answer;
@@ -228,33 +224,40 @@ export class Actions {
     const { secret } = this.#env;
     const { label, open, once, writes, purpose, isCommon, action, retry } = step;
     const state = open === undefined ? "open" : contributionState(this.#env, open);
-    if (state === "passed") return undefined;
     const key = this.#keyOf(call);
+    if (state === "passed") {
+      this.#env.effects.skipped(key);
+      return undefined;
+    }
     const entry = secret.journal.recovered(key);
     const earlier = this.#earlier(step, entry);
     if (isAsk(action) && at !== undefined) {
       // A person may have read anything, and is asked only once.
       this.#env.computed.derived.add(label);
       const asking = this.#ask({ ...step, action }, call, at, state === "written");
-      return earlier ?? (yield* this.#unlessSkipped(step, key, asking));
+      return earlier ?? (yield* this.#unlessSkipped(step, call, asking));
     }
     // An action that is not called again may have read anything.
     if (earlier !== undefined && once === true) this.#env.computed.derived.add(label);
     if (earlier !== undefined && (once === true || purpose === "branch")) return earlier;
     const replay = earlier && replayOf(secret);
     if (replay !== undefined) {
-      yield* this.#rerun(step, call, replay, state === "written");
+      yield* this.#rerun(step, call, replay, state === "written" ? "state" : "answer");
       return earlier;
     }
     const wanted = { step, call, state: earlier ? undefined : at, isWritten: state === "written" };
+    if (earlier !== undefined) {
+      yield* this.#attempt(wanted);
+      return earlier;
+    }
     const answer = yield* this.#unlessSkipped(
       step,
-      key,
-      retry === undefined || earlier !== undefined
+      call,
+      retry === undefined
         ? this.#attempt(wanted)
         : this.#retried(wanted, new Attempts(this.#env, { key, label, retry })),
     );
-    if (earlier !== undefined || answer === undefined) return earlier;
+    if (answer === undefined) return undefined;
     const value = isForEmptyMessage(action) ? {} : answer.value;
     if (!isJournalled(step)) return { value };
     if (writes === undefined)
@@ -266,26 +269,29 @@ export class Actions {
     return { value: new EncodedPayload(wire) };
   }
 
-  /** An action or prompt whose step has ended without it does not begin again in a replay, although the ledger may not show that end. */
+  /**
+   * A step that has ended without its action or prompt stays so in a replay, although the ledger may not show that end.
+   * Inline code is still called, for its state on `device`.
+   */
   *#unlessSkipped(
     step: Compute,
-    key: string,
+    call: string,
     calling: Task<Answer | undefined>,
   ): Task<Answer | undefined> {
-    const { journal } = this.#env.secret;
-    const { once, action } = step;
-    const maySkip =
-      once === true || isAsk(action) || (!isForEmptyMessage(action) && this.#isSkippable(step));
-    if (!maySkip) return yield* calling;
-    if (journal.recovered(SKIPPED + key) !== undefined) {
+    const { secret, effects } = this.#env;
+    const key = this.#keyOf(call);
+    if (secret.journal.recovered(SKIPPED + key) === undefined) {
+      const answer = yield* calling;
+      if (answer !== undefined) return answer;
+      secret.journal.record(SKIPPED + key, "");
+      yield* secret.journal.flush();
+    } else {
+      const replay = step.once === true || this.#isSkippable(step) ? undefined : replayOf(secret);
+      if (replay !== undefined) yield* this.#rerun(step, call, replay, "nothing");
       const error = this.#skip(step);
       if (error !== undefined) throw error;
-      return undefined;
     }
-    const answer = yield* calling;
-    if (answer !== undefined) return answer;
-    journal.record(SKIPPED + key, "");
-    yield* journal.flush();
+    effects.skipped(key);
     return undefined;
   }
 

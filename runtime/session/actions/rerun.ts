@@ -26,11 +26,16 @@ interface Rerun {
   readonly use: DeviceUse;
 }
 
+/**
+ * What the role waits for. Once an optional message has been sent, only `state` on `device` is worth a wait. If its step
+ * ended without the first call, `nothing` is.
+ */
+export type Needs = "answer" | "state" | "nothing";
+
 /** The first limit of a call that the role must wait for. It doubles with each attempt, so that a slow one succeeds. */
 const STALL_SECONDS = 60;
 
 /**
- * @param isWritten whether the action's optional message has been sent. Only state on `device` is then worth a wait
  * @returns the new answer, if there is one in time
  * @throws ProtocolError if the session ends meanwhile
  */
@@ -38,7 +43,7 @@ export function* rerunAction(
   rerun: Rerun,
   run: (signal: () => AbortSignal) => unknown,
   wait: SessionWait,
-  isWritten: boolean,
+  needs: Needs,
 ): Task<{ readonly value: unknown } | undefined> {
   const { env, use } = rerun;
   if (env.script.rerun === false) return undefined;
@@ -50,7 +55,10 @@ export function* rerunAction(
         ...aborted,
         // The wait is not for events, so it does not last until they are read.
         backlog: undefined,
-        check: () => (isWritten && !use.mayLeaveState ? "written" : aborted.check()),
+        check: () =>
+          needs === "nothing" || (needs === "state" && !use.mayLeaveState)
+            ? "unneeded"
+            : aborted.check(),
         // It is read after the call, which shows whether the action uses `device`.
         get deadline() {
           return deadlineOf(rerun, attempt);

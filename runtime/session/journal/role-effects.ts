@@ -291,6 +291,13 @@ export class RoleEffects implements TrackedRole {
     this.#isReviewing = false;
   }
 
+  /** The step has ended without its action. If a restart cut that off, no late answer will come to settle it. */
+  skipped(key: string): void {
+    const { call, end } = this.#effects.get(key) ?? {};
+    if (call === undefined || end === undefined || end.status === "threw") return;
+    if (this.options.journal.recovered(key) === undefined) this.release(call, end);
+  }
+
   /** Undoes or reports a step while the role continues. */
   release(call: ActionCall, end: ActionEnd): void {
     this.#effects.delete(call.key);

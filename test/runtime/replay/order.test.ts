@@ -2,6 +2,7 @@
 import { describe, expect, it, onTestFinished, vi } from "vitest";
 import { accepted } from "../../../dsl/action.ts";
 import type { ScriptNode } from "../../../dsl/projection/script.ts";
+import { forEmptyMessage } from "../../../runtime/session/actions/empty-message.ts";
 import * as rules from "../../../runtime/session/journal/resume-rules.ts";
 import { fleet } from "../../../runtime/simulator/testing.ts";
 import { officeOf } from "../../hosts/server/workflows/office.ts";
@@ -14,7 +15,7 @@ const optional = { within: 600, onTimeout: "absent" } as const;
 const hang = ({ signal }: { signal: AbortSignal }) => new Promise(() => signal);
 
 describe("a client that cancels at a last optional message, while its server is down,", () => {
-  async function outcomeAfter(step: ScriptNode): Promise<unknown> {
+  function outcomeAfter(step: ScriptNode): Promise<unknown> {
     const protocol = pair(
       [say("Order", "tea"), waits("Ship", "b"), having(say("Review", hang), optional)],
       [
@@ -24,6 +25,10 @@ describe("a client that cancels at a last optional message, while its server is 
         waits("Review", "a", optional),
       ],
     );
+    return outcomeOf(protocol);
+  }
+
+  async function outcomeOf(protocol: ReturnType<typeof pair>): Promise<unknown> {
     const devices = fleet("a", "b");
     const participants = { a: "a", b: "b" };
     const { runs } = await devices.start(protocol, { participants, server: "b", actionTimeout: 0 });
@@ -43,6 +48,18 @@ describe("a client that cancels at a last optional message, while its server is 
     ["a sleep", sleep("Nap", 2)],
   ])("does not stop the replay at %s", async (_, step) => {
     expect(await outcomeAfter(step)).toBe("completed");
+  });
+
+  it.each([
+    ["inline code", hang],
+    ["the action of a message without a schema", forEmptyMessage((each: never) => hang(each))],
+  ])("does not stop the replay at an optional step that timed out in %s", async (_, action) => {
+    const brief = { ...optional, within: 2 };
+    const protocol = pair(
+      [waits("Offer", "b", brief), say("Order", "tea"), having(say("Review", hang), optional)],
+      [having(say("Offer", action), brief), waits("Order", "a"), waits("Review", "a", optional)],
+    );
+    expect(await outcomeOf(protocol)).toBe("completed");
   });
 
   it("stops it with the rule switched off", async () => {
