@@ -30,13 +30,13 @@ export function answered(head: Head, reply: CheckedReply): Head | Objection {
 /** For `service.cancel`. It is too late once the session has ended or while `save` runs, unless the session is stuck. */
 export function cancelled(given: Head, why: string, terms: Terms, now: number): Head | "tooLate" {
   const lacksVersion = terms.protocol === undefined;
-  // Nothing is known to be wrong with this session, so its `undo` functions keep all of their attempts.
-  if (isSpreadOut(given) && isOpen(given) && !isSaving(given) && !lacksVersion)
-    return endedBy(retriedBy(now)(given), { reason: "Cancelled", why }, now);
   const isStuck = given.stall !== undefined || (lacksVersion && needsVersion(given));
   const isSaveRunning = isSaving(given) && !(isStuck && (isStalled(given) || lacksVersion));
   if (isSaveRunning || !(isStuck || isOpen(given))) return "tooLate";
-  const head = isStuck && given.isOpened === true ? givenUp(given, now) : given;
+  // Nothing is known to be wrong with such a session, so its `undo` functions keep all of their attempts.
+  const isSound = isSpreadOut(given) && !isSaving(given) && !lacksVersion;
+  const givesUp = isStuck && !isSound && given.isOpened === true;
+  const head = givesUp ? givenUp(given, now) : retriedBy(now)(given);
   return isOpen(head) ? endedBy(head, { reason: "Cancelled", why }, now) : head;
 }
 
