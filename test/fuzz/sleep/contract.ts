@@ -29,6 +29,8 @@ export interface Step {
 interface Place {
   readonly call?: string;
   readonly isInLoop?: boolean;
+  /** Tells the races of a contract apart. */
+  readonly race?: number;
   /** In a race: the block that begins with an action, or one that begins with a timer. */
   readonly block?: "main" | "timer";
   /** Another block of the race has a timer. */
@@ -235,10 +237,13 @@ class ContractWriter {
     const arbiter = this.#aware.includes("shop") && chance.happens(0.7) ? "shop" : this.#author();
     const other = this.#other(arbiter);
     const hasRivalTimer = chance.happens(0.35);
+    const race = this.#labels;
     const blocks = [
-      this.#mainBlock({ ...outer, block: "main", hasRivalTimer: true }, arbiter, other),
+      this.#mainBlock({ ...outer, race, block: "main", hasRivalTimer: true }, arbiter, other),
     ];
-    const timers = [this.#timerBlock({ ...outer, block: "timer", hasRivalTimer }, arbiter, other)];
+    const timers = [
+      this.#timerBlock({ ...outer, race, block: "timer", hasRivalTimer }, arbiter, other),
+    ];
     if (hasRivalTimer) timers.push(this.#wait(arbiter, SECONDS.longTimer));
     for (const timer of timers) blocks.splice(chance.between(0, blocks.length), 0, timer);
     this.#aware = [arbiter];

@@ -108,6 +108,15 @@ class Director {
         kind,
         (each) => this.#begun.has(each.label) && !prompts.some(({ action }) => action === each),
       );
+    // Without a store, a cancelled session is gone at once, and cannot tell a returning client whether it had committed.
+    const mayHaveCommitted = app.story.contract.source.includes("commits");
+    if (
+      kind === "cancel" &&
+      mayHaveCommitted &&
+      this.#closedPages.size > 0 &&
+      this.#play.downtime === 0
+    )
+      return undefined;
     return app.ended.has(who) || this.#closedPages.has(who) ? undefined : { kind, who };
   }
 

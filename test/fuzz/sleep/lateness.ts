@@ -105,7 +105,9 @@ function ofTimers(play: Play, round: Round, arrival: Arrival): number[] {
   const { move } = round;
   return (timers[index - 1] ?? []).map((timer) => {
     const last = script.findLast(
-      ({ end }, each) => timers[each - 1]?.includes(timer) === true && end < timer.end,
+      (later, each) =>
+        timers[each - 1]?.includes(timer) === true &&
+        (later.move.kind !== "wait" || later.end < timer.end),
     );
     if (last === undefined || last.end < round.end) return Infinity;
     const isPutOff =

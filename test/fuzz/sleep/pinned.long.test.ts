@@ -33,6 +33,7 @@ it.each([
   [40_041, "killed", "a replay does not end at a prompt whose step was over when its turn came"],
   [247, "late", "a client whose retry falls due in an outage keeps waiting for the server"],
   [345, "stalled", "a cancellation just after a second crash does not give the session up"],
+  [43_509, "killed", "a cut-off job whose optional step has timed out is undone at once"],
 ])("story %i, %s: %s", async (seed, form) => {
   expect((await playAll([randomStory(seed)], [form])).failed).toEqual([]);
 });

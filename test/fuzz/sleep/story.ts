@@ -78,7 +78,8 @@ function randomAction(chance: Chance, step: Step): Action {
   const wait = (): number => {
     if (block === "main") return pick(chance, [0, 1, 2]);
     if (block === "timer") return 0;
-    return Number(chance.happens(kind === "job" ? 0.01 : isContested ? 0.3 : 0.04));
+    if (kind === "job") return Number(chance.happens(isContested ? 0.2 : 0.01));
+    return Number(chance.happens(isContested ? 0.3 : 0.04));
   };
   const hasUndo = step.once && chance.happens(0.65);
   const action = { ...step, kind, hasUndo, waits: [wait(), wait()] };

@@ -15,7 +15,7 @@ export interface Timer {
 /** For each round, the timers that may be running at its end. A timer is the same object in all of its rounds. */
 export function timersOf(rounds: readonly Round[]): readonly (readonly Timer[])[] {
   let running: readonly Timer[] = [];
-  let isRacing = false;
+  let openRace: number | undefined;
   const last = rounds.findIndex(({ facts }) => endOf(facts, SERVER) !== undefined);
   return rounds.map((round, since) => {
     if (last >= 0 && since >= last) return [];
@@ -23,16 +23,16 @@ export function timersOf(rounds: readonly Round[]): readonly (readonly Timer[])[
       running = [...running, { kind, since, seconds, end: round.at + seconds }];
     };
     for (const { kind, action } of begunIn(round)) {
-      const { block, hasRivalTimer } = action.place;
-      if (block === undefined) running = [];
-      else if (!isRacing) {
+      const { race, block, hasRivalTimer } = action.place;
+      if (race === undefined || race !== openRace) running = [];
+      if (race !== undefined && race !== openRace) {
         begin("race", SECONDS.timer);
         begin("race", SECONDS.longTimer);
       } else if (block === "timer") {
         if (hasRivalTimer !== true) running = running.filter((each) => each.kind !== "race");
         begin("race", SECONDS.timer);
       }
-      isRacing = block !== undefined;
+      openRace = race;
       if (kind === "calls" && action.pause !== undefined) begin("pause", action.pause);
     }
     running = running.filter(({ end }) => end > round.end);
