@@ -86,6 +86,13 @@ export class Application {
     return [...this.jobs.values()].filter(({ signal }) => signal?.aborted === true);
   }
 
+  /** Whether a process that still lives has fired the signal of a running job. */
+  get hasSignalledJob(): boolean {
+    return [...this.jobs.values()].some(
+      ({ signal, callers }) => signal?.aborted === true && callers.at(-1)?.life.isDead === false,
+    );
+  }
+
   record(fact: Fact): void {
     this.facts.push(fact);
     if (fact.kind !== "orphans") this.activity += 1;

@@ -146,7 +146,10 @@ export class Play<On extends Stage = Stage> {
       );
     const seconds = expected.at - expected.start;
     if (!isSilent(expected)) return stage.pass(seconds + TOLERANCE, hasHappened);
-    // At most a job's signal has fired, which a job that was cut off does not see.
+    // An outage extends an optional job's time, which ends with its signal.
+    if (expected.unwanted.some(({ action }) => action.isOptional === true))
+      return stage.pass(seconds + TOLERANCE, () => hasHappened() || app.hasSignalledJob);
+    // At most a job has lost its race, which a job that was cut off does not see.
     const end = this.dueAt(expected) + GRACE;
     return stage.pass(Math.max(0, end - stage.now()), hasHappened);
   }
