@@ -53,9 +53,9 @@ export class EndRecords {
     const authorsOf = (some: readonly SignedEvent[]) => some.map(({ author }) => author);
     const by = [...new Set([...authorsOf(events), ...(outer.decided ? outer.by : [])])].sort();
     const ofRole = events.filter(({ step }) => step === abortedStep(from));
+    const spared = isOptional ? ofRole.filter((event) => !this.#isServersEnd(event)) : [];
     const deciding = events.find(
-      (event) =>
-        this.#isOwn(event) || (this.#isDecisive(event) && !(isOptional && ofRole.includes(event))),
+      (event) => this.#isOwn(event) || (this.#isDecisive(event) && !spared.includes(event)),
     );
     const ending = deciding ?? (outer.decided ? undefined : (ofRole[0] ?? events[0]));
     const last = ending === undefined ? outer.cause : abortCauseOf(ending);
@@ -130,6 +130,14 @@ export class EndRecords {
   #isOwn({ author, step }: SignedEvent): boolean {
     const { device, script } = this.#env;
     return author === device.id && step === abortedStep(script.role);
+  }
+
+  /** No other party can complete after its server has aborted, so none goes on without the server's optional message. */
+  #isServersEnd({ author }: SignedEvent): boolean {
+    const { device, hosting, session } = this.#env;
+    return (
+      author === hosting.rule.server && author !== device.id && session.origin.kind === "opened"
+    );
   }
 
   /** Whether the abort is of a single-device role. */
