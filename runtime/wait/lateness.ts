@@ -32,8 +32,8 @@ export class Lateness {
   readonly #ongoing = new Set<{ readonly from: number }>();
   /** Each with the epoch at which it expired, or `Infinity` while it is open. */
   readonly #prompts = new Map<Awaited, number>();
-  /** The ends of the waits, each with whether lateness extends it. */
-  readonly #timers = new Map<() => number, boolean>();
+  /** The ends of the waits, each with its messages if lateness extends it. */
+  readonly #timers = new Map<() => number, Awaited | undefined>();
   #past: readonly Outage[];
   #probe: { readonly at: number; readonly cancel: () => void } | undefined;
 
@@ -88,9 +88,17 @@ export class Lateness {
   }
 
   /** Registers a wait that ends at the given epoch, and returns how to remove it. */
-  addTimer(end: () => number, isExtensible: boolean): () => void {
-    this.#timers.set(end, isExtensible);
+  addTimer(end: () => number, awaited: Awaited | undefined): () => void {
+    this.#timers.set(end, awaited);
     return () => void this.#timers.delete(end);
+  }
+
+  /** When the first of the server's running waits for this message ends, if it has one. */
+  endOfWait(session: string, label: string): number | undefined {
+    const ends = [...this.#timers].flatMap(([end, awaited]) =>
+      awaited?.session === session && awaited.labels.includes(label) ? end() : [],
+    );
+    return ends.length === 0 ? undefined : Math.min(...ends);
   }
 
   /** Call before a wait ends by time. An overdue timer shows that the process was suspended or lacked its lease. */
@@ -105,9 +113,7 @@ export class Lateness {
    */
   probe(): void {
     const now = this.#time.epoch();
-    const ends = Array.from(this.#timers, ([end, isExtensible]) =>
-      isExtensible ? end() : Infinity,
-    );
+    const ends = Array.from(this.#timers, ([end, awaited]) => (awaited ? end() : Infinity));
     const left = Math.min(...ends.filter((end) => end > now)) - now;
     const at = now + Math.max(1, Math.floor(left * PROBE_SHARE));
     if (at >= (this.#probe?.at ?? Infinity)) return;

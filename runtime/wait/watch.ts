@@ -77,8 +77,7 @@ export function* waitFor<Answer, Late>(watch: Watch<Answer, Late>): Task<Answer 
       resume();
     };
     const isTimed = deadline !== Infinity && !isHeld;
-    if (isTimed)
-      removeTimer ??= lateness?.addTimer(() => endOf(watch), watch.awaited !== undefined);
+    if (isTimed) removeTimer ??= lateness?.addTimer(() => endOf(watch), watch.awaited);
     const cancel = isTimed ? time.at(endOf(watch), wakeUp, order ?? "deadline") : () => undefined;
     disarm = () => {
       wakeUp = () => undefined;

@@ -3,10 +3,11 @@
  * wrote or received, so the deadline follows from the scripts and the ledger. It is thus the same for a choice and the
  * message that follows it, and after a restart. A peer that was busy or offline began later, and waits longer.
  */
-import { allNodes, bodiesIn, isEventWait } from "../../../dsl/projection/script.ts";
+import { allNodes, bodiesIn, isEventWait, isEventWrite } from "../../../dsl/projection/script.ts";
 import type { ScriptBody, ScriptNode } from "../../../dsl/projection/script.ts";
 import { isRaceNode } from "../../../dsl/projection/race-node.ts";
 import { labelOf } from "../../event/addressed.ts";
+import type { SignedEvent } from "../../event/envelope.ts";
 import { wonStep, messageLabel } from "../../event/race.ts";
 import { openedStep } from "../../event/record.ts";
 import { amountsOf } from "../../interpreter/amount.ts";
@@ -20,6 +21,7 @@ import { calledScripts, nodesWithin } from "../../monitor/local-types.ts";
 import { nowOf } from "../../time/time-source.ts";
 import { endOf } from "../../wait/watch.ts";
 import { awaitedOnServer } from "../role/awaited.ts";
+import { nodesOf } from "../role/computed.ts";
 import type { RoleEnv } from "../role/role-env.ts";
 import type { Question } from "./asking.ts";
 
@@ -166,25 +168,79 @@ function endOfWait(
     const label = messageLabel(step);
     return passed.has(label) && !isAwaited(label, iteration);
   });
-  const hasCalled = before.some(({ instruction }) => instruction === "RunSubProtocol");
-  const called = hasCalled ? callees().flatMap((id) => ledger.events({ session: id })) : [];
+  const calls = before.filter(({ instruction }) => instruction === "RunSubProtocol");
+  const called = calls.length > 0 ? callees().flatMap((id) => ledger.events({ session: id })) : [];
   const latest = [...own, ...called].reduce((last, { epoch }) => Math.max(last, epoch), -1);
   // An author's clock may be ahead of this one.
-  const start = latest < 0 ? time.epoch() : Math.min(latest, time.epoch());
-  // The peer's sleeps since its last event come first.
-  const raced = allNodes<ScriptNode>(before.filter(isRaceNode));
+  const heard = latest < 0 ? time.epoch() : Math.min(latest, time.epoch());
+  const dated = [
+    ...allNodes<ScriptNode>(before.filter(isRaceNode)),
+    ...(called.length > 0 ? calls : []),
+  ];
   // A member of a family writes its own contribution just before it waits for the others'.
   const earlier = before.at(-1)?.label === wait.label ? before.slice(0, -1) : before;
-  const sleeps = earlier.slice(
-    earlier.findLastIndex((node) => "event" in node || raced.includes(node)) + 1,
+  const sent = own.flatMap(({ step, epoch }) => (epoch === latest ? messageLabel(step) : []));
+  const { start, sleeps } = lastStep(
+    { env, turn, peer, heard, sent, dated },
+    withoutOtherBranches(earlier, own),
   );
-  const deadline = [...sleeps.filter((node) => "epochs" in node), wait].reduce(
-    (end, node) => {
-      const amounts = amountsOf(node, session, turn);
-      return "what" in amounts ? end : end + amounts.within + amounts.epochs;
-    },
-    start + (call?.delayAt?.(wait.label ?? "") ?? 0),
-  );
+  const delay = call?.delayAt?.(wait.label ?? "") ?? 0;
+  const deadline = start + delay + spanOf([...sleeps, wait], env, turn);
   const awaited = awaitedOnServer(env, [peer], start, [wait.label ?? ""]);
-  return endOf({ deadline, awaited, backlog: env.backlog });
+  // The ledger does not show which outages have counted against an omitted message.
+  const lateness = start > heard && awaited ? env.backlog?.lateness : undefined;
+  const running = lateness?.endOfWait(session.id, wait.label ?? "");
+  return running ?? endOf({ deadline, awaited, backlog: env.backlog });
+}
+
+/** Leaves out the branches of which no message is among these events. */
+function withoutOtherBranches(nodes: ScriptBody, events: readonly SignedEvent[]): ScriptBody {
+  const labels = new Set(events.map(({ step }) => messageLabel(step)));
+  const others = nodes
+    .flatMap((node) => (node.instruction === "Branch" ? bodiesIn<ScriptNode>(node) : []))
+    .map((body) => allNodes<ScriptNode>(body))
+    .filter((body) => body.some((node) => "event" in node))
+    .filter((body) => !body.some(({ label = "" }) => labels.has(label)));
+  return nodes.filter((node) => !others.some((body) => body.includes(node)));
+}
+
+interface PeersPast extends Pick<Position, "env" | "turn"> {
+  readonly peer: string;
+  /** The epoch of its latest events, and their labels. */
+  readonly heard: number;
+  readonly sent: readonly string[];
+  /** The nodes without an event of their own whose end the ledger shows. */
+  readonly dated: ScriptBody;
+}
+
+/**
+ * When the peer was done with the last message among these nodes, and its sleeps since. No event shows that it has given
+ * up an optional message to this role.
+ */
+function lastStep(past: PeersPast, nodes: ScriptBody): { start: number; sleeps: ScriptBody } {
+  const { env, turn, peer, heard, sent, dated } = past;
+  const index = nodes.findLastIndex((node) => "event" in node || dated.includes(node));
+  const sleeps = nodes.slice(index + 1).filter((node) => "epochs" in node);
+  const node = nodes[index];
+  const mayBeOmitted =
+    node !== undefined &&
+    isEventWrite(node) &&
+    node.onTimeout !== undefined &&
+    !sent.includes(node.label) &&
+    nodesOf(env.script, node.label).some(isEventWait);
+  if (!mayBeOmitted) return { start: heard, sleeps };
+  const before = lastStep(past, nodes.slice(0, index));
+  const since = before.start + spanOf(before.sleeps, env, turn);
+  const deadline = since + spanOf([node], env, turn);
+  const now = env.time.epoch();
+  if (deadline > now) return { start: heard, sleeps };
+  const awaited = awaitedOnServer(env, [peer], since, [node.label]);
+  return { start: Math.min(now, endOf({ deadline, awaited, backlog: env.backlog })), sleeps };
+}
+
+function spanOf(nodes: ScriptBody, { session }: RoleEnv, turn: number): number {
+  return nodes.reduce((span, node) => {
+    const amounts = amountsOf(node, session, turn);
+    return "what" in amounts ? span : span + amounts.within + amounts.epochs;
+  }, 0);
 }

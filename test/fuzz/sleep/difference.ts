@@ -25,6 +25,7 @@ function wrongDeadline(play: Play, round: Round, expected: Round): string | unde
     const before = play.rounds.at(-2)?.prompts.find((each) => each.key === key);
     if (before !== undefined && Math.abs(deadline - before.deadline) > TOLERANCE)
       return `the deadline of ${name} moves from ${before.deadline}s to ${deadline}s`;
+    if (before === undefined && deadline <= round.at) return `${name} opens after its deadline`;
     const full = Math.min(within, (expected.prompts[index]?.deadline ?? 0) - expected.at);
     const least = Math.min(round.at + full - lost, sharedDeadline(play, expected.prompts[index]));
     if (before === undefined && deadline < least - TOLERANCE)

@@ -36,13 +36,24 @@ function briefOutage({ app, stage }: Play): number {
 }
 
 function ofClients(play: Play, round: Round): number {
-  const { stage, ahead } = play;
+  const { stage, ahead, script, rounds } = play;
   if (stage.clients.length === 0) return Infinity;
-  const timesOut = ahead.some(({ facts }) => facts.some(({ text }) => text.endsWith(" Timeout")));
+  const timesOut = ahead.some((each, offset) =>
+    isTimeout(each, script[rounds.length + offset - 1]),
+  );
   const cancels = round.move.kind === "cancel" && stage.clients.includes(round.move.who);
   return timesOut || cancels
     ? 0
     : Math.min(SECONDS.within / 2 - lostByClients(play), ofClientsSteps(play));
+}
+
+/** Whether a step's deadline passes. After an outage, it would pass for a client before it does for the server. */
+function isTimeout({ move, facts }: Round, before: Round | undefined): boolean {
+  const { prompts = [], jobs = [] } = before ?? {};
+  const isOptional = [...prompts, ...jobs].some(({ action }) => action.isOptional === true);
+  return (
+    (move.kind === "wait" && isOptional) || facts.some(({ text }) => text.endsWith(" Timeout"))
+  );
 }
 
 /** A client takes its own steps without the server, up to its end or a timer that someone has to beat. */

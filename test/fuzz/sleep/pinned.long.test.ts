@@ -34,6 +34,9 @@ it.each([
   [247, "late", "a client whose retry falls due in an outage keeps waiting for the server"],
   [345, "stalled", "a cancellation just after a second crash does not give the session up"],
   [43_509, "killed", "a cut-off job whose optional step has timed out is undone at once"],
+  [50_057, "closed", "a client does not take its server's abort for an absent message"],
+  [50_085, "late", "a prompt after an omitted message shows the deadline that its peer keeps"],
+  [50_845, "late", "a prompt's deadline does not count a sleep before an earlier call"],
 ])("story %i, %s: %s", async (seed, form) => {
   expect((await playAll([randomStory(seed)], [form])).failed).toEqual([]);
 });
