@@ -206,9 +206,11 @@ export class Application {
       this.#firstCalls.set(task.key, { action, round: this.round, at: time.epoch() });
     const text = `${task.name}(${knownIn(this.story, action, context)})`;
     if (action.kind === "job") return this.#runJob(task, context, life, first === undefined);
+    // A crash may have lost the first attempt's failure.
+    const latest = this.#latestCalls.get(`calls ${task.key}`);
+    const mayRepeat = first?.round === this.round || (latest !== undefined && !isStored(latest));
     const isFirstAttempt =
-      first === undefined ||
-      (first.round === this.round && time.epoch() < first.at + (action.pause ?? 0));
+      first === undefined || (mayRepeat && time.epoch() < first.at + (action.pause ?? 0));
     const kind = action.pause === undefined || isFirstAttempt ? "calls" : "retries";
     if (isOnce(action) || !this.#latestCalls.has(`${kind} ${task.key}`))
       this.#effect(life, task.key, { kind, text, action });
