@@ -164,7 +164,11 @@ function endOfWait(
     openedStep,
     ...before.map((node) => (isRaceNode(node) ? wonStep(node.label) : node.label)),
   ]);
-  const own = ledger.events({ session: session.id }).filter(({ step, iteration }) => {
+  const delay = call?.delayAt?.(wait.label ?? "", peer) ?? 0;
+  const openings = ledger.events({ session: session.id, step: openedStep });
+  const own = ledger.events({ session: session.id }).filter(({ step, iteration, epoch }) => {
+    // A peer that allows for a delay may have been the first to enter the call.
+    if (step === openedStep && delay > 0) return openings.every((each) => each.epoch >= epoch);
     const label = messageLabel(step);
     return passed.has(label) && !isAwaited(label, iteration);
   });
@@ -184,7 +188,6 @@ function endOfWait(
     { env, turn, peer, heard, sent, dated },
     withoutOtherBranches(earlier, own),
   );
-  const delay = call?.delayAt?.(wait.label ?? "") ?? 0;
   const deadline = start + delay + spanOf([...sleeps, wait], env, turn);
   const awaited = awaitedOnServer(env, [peer], start, [wait.label ?? ""]);
   // The ledger does not show which outages have counted against an omitted message.

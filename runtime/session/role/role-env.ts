@@ -65,8 +65,8 @@ export interface CallSite {
   readonly block?: RaceBlock | undefined;
   /** The caller continues if it fails. */
   readonly isOptional?: boolean;
-  /** Epochs that the callers add to the wait for a step, because the roles enter the call at different times. */
-  readonly delayAt?: (path: string) => number;
+  /** Epochs that the callers add to this role's or a peer's wait for a step, because the roles enter the call at different times. */
+  readonly delayAt?: (path: string, peer?: string) => number;
 }
 
 /** The location of an error in this step. */

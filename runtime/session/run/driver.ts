@@ -9,6 +9,7 @@ import type {
   InterpreterState,
   Step,
 } from "../../interpreter/instruction.ts";
+import { turnIn } from "../../interpreter/turns.ts";
 import { nodeOf } from "../../interpreter/frames.ts";
 import { isEnding, learnt, proceed, start } from "../../interpreter/interpreter.ts";
 import { ownEnd } from "../../ledger/role-records.ts";
@@ -37,6 +38,7 @@ import { announceCall } from "../send/write.ts";
 import { Thread } from "../undo/commit-thread.ts";
 import { nameSteps } from "../undo/steps.ts";
 import { withUndo } from "../undo/undoing.ts";
+import { callDelays } from "./call-delays.ts";
 import { runWithOptions } from "./call-options.ts";
 import { sharesSync, syncAtPause, syncBefore } from "./deferred-sync.ts";
 import { clockMismatch } from "./epoch-length.ts";
@@ -295,7 +297,7 @@ function* runCall(
   const run = function* (plan: CallPlan): Task<InstructionResult> {
     // An optional call precedes the next step only if it succeeds.
     const own = plan.onAbort ? before?.fork(plan.member?.id ?? "") : thread;
-    const result = yield* runCallee(stages, plan, own);
+    const result = yield* runCallee(stages, plan, turnIn(state), own);
     if (own !== undefined && result !== ABSENT) thread?.join(own.past);
     return result;
   };
@@ -307,7 +309,12 @@ function* runCall(
 const ABSENT = { kind: "SubProtocol", result: undefined, isAbsent: true } as const;
 
 /** Runs a nested choreography in a session of its own. */
-function* runCallee(stages: Stages, call: CallPlan, thread?: Thread): Task<InstructionResult> {
+function* runCallee(
+  stages: Stages,
+  call: CallPlan,
+  turn: number,
+  thread?: Thread,
+): Task<InstructionResult> {
   const { env, calls } = stages;
   const { script, onAbort, member, inputs } = call;
   const { journal } = env.secret;
@@ -322,14 +329,12 @@ function* runCallee(stages: Stages, call: CallPlan, thread?: Thread): Task<Instr
     requireRunnable([script, ...Object.values(scripts)], session);
     if (mayVary(script.params)) yield* journal.flush();
     announceCall({ ...env, session });
-    const delayAt = (path: string): number =>
-      (call.delays?.get(path) ?? 0) + (env.call?.delayAt?.(`${call.label} ${path}`) ?? 0);
     const options = {
       ...stages.options,
       session,
       call: {
         ...callee.call,
-        delayAt,
+        delayAt: callDelays(env, call, turn),
         isOptional: onAbort !== undefined,
         block: blockAt(env, call.label),
       },

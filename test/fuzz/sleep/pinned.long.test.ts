@@ -37,6 +37,11 @@ it.each([
   [50_057, "closed", "a client does not take its server's abort for an absent message"],
   [50_085, "late", "a prompt after an omitted message shows the deadline that its peer keeps"],
   [50_845, "late", "a prompt's deadline does not count a sleep before an earlier call"],
+  [
+    51_002,
+    "fleet late",
+    "a prompt's deadline counts the time that its peer allows for entering a call",
+  ],
 ])("story %i, %s: %s", async (seed, form) => {
   expect((await playAll([randomStory(seed)], [form])).failed).toEqual([]);
 });
