@@ -70,7 +70,12 @@ function ofClientsSteps(play: Play): number {
     const ends = stage.clients.flatMap((client) => endOf(round.facts, client) ?? []);
     const toBeat =
       timers[offset]?.filter(({ kind }) => kind === "race" || offset === count - 1) ?? [];
+    // A race may also begin and end within the round. An early answer leaves no call or prompt.
+    const mayRace = round.facts.some(
+      ({ action, text }) => action?.place.block === "main" || /:(?:early|late) answer/.test(text),
+    );
     return [
+      mayRace ? due + SECONDS.timer - MARGIN : Infinity,
       ...ends.map((end) => Math.max(due - MARGIN, end.startsWith("with ") ? RECONNECTING : 0)),
       ...toBeat.map(({ seconds }) => due + seconds - MARGIN),
     ];
