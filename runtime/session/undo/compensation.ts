@@ -52,8 +52,8 @@ export class Compensation implements Undoer {
   readonly #queue = new Map<string, Undoable>();
   /** The queue's steps, oldest first. It is sorted again after the queue has grown. */
   #sorted: Undoable[] | undefined;
-  /** The steps of a client that failed without a connection. Only the server's record can decide them. */
-  readonly #failedOffline = new Set<string>();
+  /** Steps that only the server's record can decide: a client has no connection, or a member's lead repeats its `save`. */
+  readonly #leftToServer = new Set<string>();
   readonly #changes = new Notifier();
   readonly #conditions: Conditions;
   readonly #verdicts: Verdicts;
@@ -84,6 +84,12 @@ export class Compensation implements Undoer {
     return this.#role.env.hosting.rule.decider === "server";
   }
 
+  /** For a member on the server whose lead has not ended: the signal of that end. */
+  get #playingLead(): AbortSignal | undefined {
+    const { rule } = this.#role.env.hosting;
+    return rule.decider === "server" && rule.leadEnd?.aborted === false ? rule.leadEnd : undefined;
+  }
+
   intend(key: string, site: Site): void {
     this.#sites.add(key, site);
     this.#conditions.add(key, site);
@@ -102,8 +108,8 @@ export class Compensation implements Undoer {
     const { key, undo } = undoable.call;
     const server =
       undoable.isUnused || this.#verdicts.isDecided ? undefined : serverState(this.#role.env);
-    if (server === "unknown") return false;
-    if (server === "reconnecting") this.#failedOffline.add(key);
+    if (server === "unknown" && this.#playingLead === undefined) return false;
+    if (server === "unknown" || server === "reconnecting") this.#leftToServer.add(key);
     if (!this.#steps.has(String(undo)) || !this.#sites.has(key) || this.#isAbandoned) return false;
     if (this.#isStopped) return (this.isUnfinished = true);
     // A peer may have used a step of an optional call that failed here.
@@ -203,7 +209,8 @@ export class Compensation implements Undoer {
     // Nothing is undone for an end that a crash could still take back.
     yield* secret.journal.flush();
     yield* stored(effects.device.stored());
-    if (decision === "undo") {
+    if (decision === "undo" && this.#mayBeSaved(key)) this.#pass(key);
+    else if (decision === "undo") {
       if (!(yield* this.#undo(undoable))) return !this.#giveUp(key);
     } else if (!effects.hasResult && !effects.isCommitted(key))
       this.#tell((this.remark = completedElsewhere(orphan, session)));
@@ -212,6 +219,14 @@ export class Compensation implements Undoer {
     this.#queue.delete(key);
     if (!effects.all.has(key)) this.#conditions.forget(key);
     return true;
+  }
+
+  /** Whether a member's step may be in the result of a `save` that was cut off, although its repeat has failed. */
+  #mayBeSaved(key: string): boolean {
+    const { env } = this.#role;
+    const isMember =
+      env.hosting.rule.decider === "server" && env.hosting.rule.leadEnd !== undefined;
+    return isMember && this.#leftToServer.has(key) && serverState(env) === "unknown";
   }
 
   #latestDecided(): Undoable | undefined {
@@ -230,13 +245,12 @@ export class Compensation implements Undoer {
   /** A host does not keep a session for long after its end, so steps that are still undecided then are reported. */
   *#awaitOnWeb(): Task<boolean> {
     const isOver = (): boolean => !this.isPending || this.#latestDecided() !== undefined;
-    const { rule } = this.#role.env.hosting;
-    if (rule.decider === "server" && rule.leadEnd?.aborted === false) {
-      yield* this.#awaitLead(rule.leadEnd, isOver);
+    if (this.#playingLead !== undefined) {
+      yield* this.#awaitLead(this.#playingLead, isOver);
       return true;
     }
     if (yield* this.#wait(isOver, this.#after(SERVER_WITHIN))) return true;
-    for (const key of this.#failedOffline) this.#pass(key);
+    for (const key of this.#leftToServer) this.#pass(key);
     if (!this.isPending || this.#verdicts.decideWithoutServer()) return true;
     for (const [key, step] of this.#queue) {
       const { orphan } = step;
