@@ -17,6 +17,7 @@ import { hasOnceStep } from "../../monitor/local-types.ts";
 import { takesActions } from "../actions/empty-message.ts";
 import { abortRecord } from "./abort-record.ts";
 import type { EndRecords } from "./end-records.ts";
+import { isServer, serverState } from "./served.ts";
 
 interface AbortHooks {
   readonly records: EndRecords;
@@ -84,10 +85,7 @@ export class RoleAbort {
     const { role, abort: event } = this.env.script;
     const step = error.where.step ?? abortedStep(role);
     notices.tellBlame(step);
-    const shown =
-      isBetweenParties(this.env.ledger) || mayQuoteSealed(error, this.env)
-        ? concealed(error)
-        : error;
+    const shown = this.#forPeers(error);
     try {
       const record = abortRecord(shown, notices.blamed(), this.#asksForEnds(error));
       this.#hooks.beforeRecord();
@@ -98,6 +96,21 @@ export class RoleAbort {
     }
     notices.tell(step, { kind: "aborted", reason: error.message });
     return error;
+  }
+
+  /** Peers undo their steps after a server's failure, unless its record says that a cut-off `save` may have succeeded. */
+  #forPeers(error: ProtocolError): ProtocolError {
+    const { env, caller } = this;
+    if (caller === undefined && isServer(env) && serverState(env) === "unknown") {
+      return new ProtocolError({
+        code: "Aborted",
+        reason: "OutcomeUnknown",
+        what: "it failed after a call of save that was cut off and may have succeeded",
+        todo: "Look for the saved result",
+        where: error.where,
+      });
+    }
+    return isBetweenParties(env.ledger) || mayQuoteSealed(error, env) ? concealed(error) : error;
   }
 
   /** Wakes the role's waits without writing a record, so that the role can resume after a restart. */

@@ -209,8 +209,7 @@ export class Compensation implements Undoer {
     // Nothing is undone for an end that a crash could still take back.
     yield* secret.journal.flush();
     yield* stored(effects.device.stored());
-    if (decision === "undo" && this.#mayBeSaved(key)) this.#pass(key);
-    else if (decision === "undo") {
+    if (decision === "undo") {
       if (!(yield* this.#undo(undoable))) return !this.#giveUp(key);
     } else if (!effects.hasResult && !effects.isCommitted(key))
       this.#tell((this.remark = completedElsewhere(orphan, session)));
@@ -219,14 +218,6 @@ export class Compensation implements Undoer {
     this.#queue.delete(key);
     if (!effects.all.has(key)) this.#conditions.forget(key);
     return true;
-  }
-
-  /** Whether a member's step may be in the result of a `save` that was cut off, although its repeat has failed. */
-  #mayBeSaved(key: string): boolean {
-    const { env } = this.#role;
-    const isMember =
-      env.hosting.rule.decider === "server" && env.hosting.rule.leadEnd !== undefined;
-    return isMember && this.#leftToServer.has(key) && serverState(env) === "unknown";
   }
 
   #latestDecided(): Undoable | undefined {

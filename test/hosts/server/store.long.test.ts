@@ -528,6 +528,29 @@ describe.each(STORES)("a process that is killed on %s", (name, it) => {
     ]);
   });
 
+  it.each(["save", "actions"])(
+    "in save has no client's step undone if %s then throws",
+    async (option) => {
+      const [undo, onOrphan] = [vi.fn<() => void>(), vi.fn<() => void>()];
+      const protocol = shopProtocol([ORDER], [charges("Order", passedAction)]);
+      const save = () => (cluster.first.kill(), stalled().run());
+      const cluster = await Cluster.of(name, protocol, { save });
+      const order = cluster.connect({
+        actions: { customer: { Order: { run: () => PAID, undo } } },
+        onOrphan,
+      });
+      await cluster.pass();
+      const { service } = await cluster.start({
+        [option]: () => Promise.reject(new Error("duplicate key")),
+      });
+      await cluster.pass(30);
+      for (const { id } of await service.list()) await service.cancel(id);
+      await cluster.pass(60);
+      expect([undo.mock.calls, onOrphan.mock.calls]).toMatchObject([[], [[{ step: "Order" }]]]);
+      expectFailure(order, { reason: option === "save" ? "OutcomeUnknown" : "Cancelled" });
+    },
+  );
+
   it("in an ordinary action does not repeat the once action before it", async () => {
     const [charge, next] = [vi.fn<() => object>(() => PAID), vi.fn<() => object>(() => PAID)];
     const protocol = shopProtocol([ORDER, charges("Paid", charge), compute("Note", next)]);

@@ -138,3 +138,36 @@ describe.each(STORES)("a veto on %s", (store, test) => {
     expect([machine.isDead, [...new Set(calls)]]).toEqual([true, ["undo"]]);
   });
 });
+
+describe.each(STORES)("the counted step of a member who leaves or stays, on %s", (store, test) => {
+  test.each([
+    { repeat: "succeeds", save: () => undefined, doubts: 0 },
+    { repeat: "fails", save: () => Promise.reject(new Error("duplicate key")), doubts: 2 },
+  ])("is not undone if a cut-off save is repeated and $repeat", async ({ save, doubts }) => {
+    const undone: string[] = [];
+    const Book = {
+      run: ({ self }: { self: string }) => self,
+      undo: (id: string) => undone.push(id),
+    };
+    const actions = {
+      lead: { Veto: () => "", Offer: () => "hired" },
+      reviewer: { Book, Score: ask },
+    };
+    const { service, cluster } = await officeOf(store, hiring, {
+      actions,
+      save: () => new Promise(() => undefined),
+    });
+    await service.start({ id: "s", users: { reviewer: ["ann", "ben"] } });
+    await service.answer("s", "Score", 5, { user: "ann" });
+    await service.leave("s", { user: "ann" });
+    watched(service.answer("s", "Score", 5, { user: "ben" }));
+    await cluster.pass(1);
+    cluster.first.kill();
+    const next = await cluster.start({ save });
+    await cluster.pass(600);
+    const isDoubt = (error: unknown) => String(error).includes("may have succeeded, so");
+    expect(cluster.errors.filter(isDoubt)).toHaveLength(doubts);
+    expect(await next.service.list()).toEqual([]);
+    expect([undone, cluster.orphans]).toEqual([[], []]);
+  });
+});
