@@ -2,6 +2,7 @@
 import { ProtocolError } from "../../../dsl/errors.ts";
 import type { Prompt } from "../../../dsl/prompt.ts";
 import { acrossCopies } from "../../../dsl/across-copies.ts";
+import { turnIn } from "../../interpreter/turns.ts";
 import { drive } from "../../task.ts";
 import type { Task } from "../../task.ts";
 import { nowOf } from "../../time/time-source.ts";
@@ -14,6 +15,7 @@ import { placeOf } from "../role/role-env.ts";
 import type { Question } from "./asking.ts";
 import { checkAnswer } from "./check-answer.ts";
 import type { ValidAnswer } from "./check-answer.ts";
+import { laterDeadlines } from "./later-deadlines.ts";
 import { nextMessages, peersDeadline } from "./peers-deadline.ts";
 
 /**
@@ -102,8 +104,9 @@ function messagesAfter({ env, key, idempotencyKey, step, state }: Question): Awa
 
 /** The `deadline` of a prompt that opens now. */
 export function deadlineOf(question: Question): Prompt["deadline"] {
-  const { env, epochMs = 1000 } = question;
-  const epoch = Math.min(peersDeadline(question), env.session.expires ?? Infinity);
+  const { env, state, epochMs = 1000 } = question;
+  const later = laterDeadlines(env, turnIn(state), nextMessages(state));
+  const epoch = Math.min(peersDeadline(question), ...later, env.session.expires ?? Infinity);
   return epoch === Infinity ? undefined : Math.floor(epoch * epochMs);
 }
 

@@ -4,7 +4,7 @@
  * message that follows it, and after a restart. A peer that was busy or offline began later, and waits longer.
  */
 import { allNodes, bodiesIn, isEventWait, isEventWrite } from "../../../dsl/projection/script.ts";
-import type { ScriptBody, ScriptNode } from "../../../dsl/projection/script.ts";
+import type { CallingNode, ScriptBody, ScriptNode } from "../../../dsl/projection/script.ts";
 import { isRaceNode } from "../../../dsl/projection/race-node.ts";
 import { labelOf } from "../../event/addressed.ts";
 import type { SignedEvent } from "../../event/envelope.ts";
@@ -29,7 +29,9 @@ import type { Question } from "./asking.ts";
 type Path = readonly [wait: ScriptNode, before: ScriptBody];
 
 /** Where the role stands. */
-interface Position extends Pick<Question, "env" | "callees"> {
+interface Position extends Pick<Question, "env"> {
+  /** The events that show when the peer was done with these calls. */
+  readonly eventsIn: (calls: readonly CallingNode[]) => readonly SignedEvent[];
   readonly turn: number;
   /** Whether the peer still waits for the events of this slot. */
   readonly isAwaited: (label: string, iteration: number) => boolean;
@@ -44,9 +46,9 @@ export function nextDeadline(env: RoleEnv): number {
   const sent = new Set(own.map(({ step }) => labelOf(step)));
   const left = writes.filter((node) => !sent.has(node.label) || looped.includes(node));
   const labels = left.map(({ label }) => label);
-  const position = { env, callees: () => [], turn: 0, isAwaited: () => false };
+  const position = { env, eventsIn: () => [], turn: 0, isAwaited: () => false };
   const ends = Object.values(scripts).flatMap(({ role, steps }) =>
-    pathsTo(labels, steps, []).map((path) => endOfWait(position, path, role)),
+    pathsTo(isWaitFor(labels), steps).map((path) => endOfWait(position, path, role)),
   );
   // A peer may be waiting inside a call, whose session is not known yet.
   const called = nodes.flatMap(({ label = "" }) => Object.values(calledScripts(scripts, label)));
@@ -65,13 +67,13 @@ export function peersDeadline(question: Question): number {
   const labels = nextMessages(state);
   const position: Position = {
     env,
-    callees: question.callees,
+    eventsIn: () => question.callees().flatMap((id) => env.ledger.events({ session: id })),
     turn: turnIn(state),
     isAwaited: (label, iteration) =>
       labels.includes(label) && iteration >= iterationOf(state.performed, "write", label),
   };
   const byRole = Object.values(env.scripts).map(({ role, steps }) =>
-    pathsTo(labels, steps, []).map((path) => endOfWait(position, path, role)),
+    pathsTo(isWaitFor(labels), steps).map((path) => endOfWait(position, path, role)),
   );
   // At a choice, a peer waits as long as the slowest branch allows.
   const ends = byRole.flatMap((each) => (each.length === 0 ? [] : Math.max(...each)));
@@ -117,26 +119,34 @@ function firstWrites(body: ScriptBody): readonly string[] {
   });
 }
 
-/** The waits of a peer for any of these labels. `earlier` has the nodes that can come before `body`. */
-function pathsTo(labels: readonly string[], body: ScriptBody, earlier: ScriptBody): Path[] {
+function isWaitFor(labels: readonly string[]): (node: ScriptNode) => boolean {
+  return (node) =>
+    labels.includes(node.label ?? "") && "within" in node && node.instruction !== "WriteToLedger";
+}
+
+/** The paths to the wanted nodes of a peer. `earlier` has the nodes that can come before `body`. */
+export function pathsTo(
+  isWanted: (node: ScriptNode) => boolean,
+  body: ScriptBody,
+  earlier: ScriptBody = [],
+): Path[] {
   const none = (): Path[] => [];
-  const wait = (node: ScriptNode, passed: ScriptBody): Path[] => [[node, [...earlier, ...passed]]];
   const inside = (node: ScriptNode, before: ScriptBody): Path[] =>
-    bodiesIn<ScriptNode>(node).flatMap((inner) => pathsTo(labels, inner, before));
+    bodiesIn<ScriptNode>(node).flatMap((inner) => pathsTo(isWanted, inner, before));
   // An earlier iteration of a loop comes before a wait; a parallel block does not.
   const parallel = (node: ScriptNode, passed: ScriptBody): Path[] => {
     const blocks = allNodes([node]);
     return inside(node, [...earlier.filter((each) => !blocks.includes(each)), ...passed]);
   };
   const cases: Cases<ScriptBody, Path[]> = {
-    AwaitEvent: wait,
-    AwaitThreshold: wait,
-    AwaitAbort: wait,
-    RunSubProtocol: (node, passed) => ("within" in node ? wait(node, passed) : []),
     Branch: (node, passed) => inside(node, [...earlier, ...passed]),
     Loop: (node, passed) => inside(node, [...earlier, ...allNodes<ScriptNode>([node]), ...passed]),
     Fork: parallel,
     Race: parallel,
+    AwaitEvent: none,
+    AwaitThreshold: none,
+    AwaitAbort: none,
+    RunSubProtocol: none,
     WriteToLedger: none,
     Compute: none,
     GetLedgerState: none,
@@ -147,17 +157,19 @@ function pathsTo(labels: readonly string[], body: ScriptBody, earlier: ScriptBod
     Abort: none,
     Return: none,
   };
-  return body.flatMap((node, index) =>
-    allNodes([node]).some(({ label = "" }) => labels.includes(label))
-      ? visit(node, allNodes(body.slice(0, index)), cases)
-      : [],
-  );
+  return body.flatMap((node, index): Path[] => {
+    if (!allNodes([node]).some(isWanted)) return [];
+    const passed = allNodes(body.slice(0, index));
+    return isWanted(node) ? [[node, [...earlier, ...passed]]] : visit(node, passed, cases);
+  });
 }
 
-function endOfWait(
-  { env, callees, turn, isAwaited }: Position,
+/** @param span the length of the wait, if its node alone does not give it */
+export function endOfWait(
+  { env, eventsIn, turn, isAwaited }: Position,
   [wait, before]: Path,
   peer: string,
+  span?: number,
 ): number {
   const { ledger, session, time, call } = env;
   const passed = new Set([
@@ -172,8 +184,8 @@ function endOfWait(
     const label = messageLabel(step);
     return passed.has(label) && !isAwaited(label, iteration);
   });
-  const calls = before.filter(({ instruction }) => instruction === "RunSubProtocol");
-  const called = calls.length > 0 ? callees().flatMap((id) => ledger.events({ session: id })) : [];
+  const calls = before.filter((node) => node.instruction === "RunSubProtocol");
+  const called = calls.length > 0 ? eventsIn(calls) : [];
   const latest = [...own, ...called].reduce((last, { epoch }) => Math.max(last, epoch), -1);
   // An author's clock may be ahead of this one.
   const heard = latest < 0 ? time.epoch() : Math.min(latest, time.epoch());
@@ -188,8 +200,9 @@ function endOfWait(
     { env, turn, peer, heard, sent, dated },
     withoutOtherBranches(earlier, own),
   );
-  const deadline = start + delay + spanOf([...sleeps, wait], env, turn);
-  const awaited = awaitedOnServer(env, [peer], start, [wait.label ?? ""]);
+  const deadline = start + spanOf(sleeps, env, turn) + (span ?? delay + spanOf([wait], env, turn));
+  const author = "from" in wait ? (wait.from ?? peer) : peer;
+  const awaited = awaitedOnServer(env, [peer, author], start, [wait.label ?? ""]);
   // The ledger does not show which outages have counted against an omitted message.
   const lateness = start > heard && awaited ? env.backlog?.lateness : undefined;
   const running = lateness?.endOfWait(session.id, wait.label ?? "");
@@ -241,7 +254,7 @@ function lastStep(past: PeersPast, nodes: ScriptBody): { start: number; sleeps: 
   return { start: Math.min(now, endOf({ deadline, awaited, backlog: env.backlog })), sleeps };
 }
 
-function spanOf(nodes: ScriptBody, { session }: RoleEnv, turn: number): number {
+export function spanOf(nodes: ScriptBody, { session }: RoleEnv, turn: number): number {
   return nodes.reduce((span, node) => {
     const amounts = amountsOf(node, session, turn);
     return "what" in amounts ? span : span + amounts.within + amounts.epochs;

@@ -61,6 +61,8 @@ export interface CallSite {
   /** Role of the callee → role of the caller. */
   readonly roles: Readonly<Record<string, string>>;
   readonly hasSealedParams: boolean;
+  /** The calling role, the call's label, and the iteration of the loop around it. */
+  readonly from?: { readonly env: RoleEnv; readonly label: string; readonly turn: number };
   /** The block of a race that the call is in. */
   readonly block?: RaceBlock | undefined;
   /** The caller continues if it fails. */

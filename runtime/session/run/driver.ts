@@ -334,6 +334,7 @@ function* runCallee(
       session,
       call: {
         ...callee.call,
+        from: { env, label: call.label, turn },
         delayAt: callDelays(env, call, turn),
         isOptional: onAbort !== undefined,
         block: blockAt(env, call.label),

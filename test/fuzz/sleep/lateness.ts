@@ -101,20 +101,12 @@ function hasClientStep(play: Play, round: Round): boolean {
   return first !== undefined && play.isOnClient(first.action);
 }
 
-/** A person has the step's `within`. The receiver may wait longer, but a third role that waits for a later step need not. */
-function ofPeople(
-  { prompts, rounds, ahead, stage }: Play,
-  round: Round,
-  arrival: Arrival,
-): number[] {
+function ofPeople({ prompts, ahead, stage }: Play, round: Round, arrival: Arrival): number[] {
   const { move, at } = round;
-  return prompts.map(({ name, key, action, deadline }) => {
+  return prompts.map(({ name, deadline }) => {
     const closing = ahead.find((later) => !later.prompts.some((each) => each.name === name));
     if (closing === round && move.kind !== "wait" && arrival === "during") return Infinity;
-    const opened = rounds.find((earlier) => earlier.prompts.some((each) => each.key === key));
-    const within = action.place.block === "main" ? SECONDS.longWithin : SECONDS.within;
-    const end = Math.min(deadline, (opened?.at ?? 0) + within);
-    return end - stage.now() - ((closing?.at ?? Infinity) - at) - MARGIN;
+    return deadline - stage.now() - ((closing?.at ?? Infinity) - at) - MARGIN;
   });
 }
 
