@@ -133,7 +133,12 @@ function ofTimers(play: Play, round: Round, arrival: Arrival): number[] {
       stage.clients.length > 0 ||
       (timers[index]?.includes(timer) === true && begunIn(round).length > 0);
     const end = beginningOf(play, timer) + timer.seconds;
-    return isPutOff ? end - stage.now() - (last.at - round.at) - MARGIN : Infinity;
+    // A block can win by a sleep of its own, which no round shows if another sleep follows the race.
+    const winning = timers[script.indexOf(last)]?.find(
+      (each) => each.kind === "race" && each.since > timer.since && each.end < timer.end,
+    );
+    const needed = (winning?.end ?? last.at) - round.at;
+    return isPutOff ? end - stage.now() - needed - MARGIN : Infinity;
   });
 }
 
