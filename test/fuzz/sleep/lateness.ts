@@ -101,11 +101,14 @@ function hasClientStep(play: Play, round: Round): boolean {
   return first !== undefined && play.isOnClient(first.action);
 }
 
-function ofPeople({ prompts, ahead, stage }: Play, round: Round, arrival: Arrival): number[] {
+function ofPeople(play: Play, round: Round, arrival: Arrival): number[] {
+  const { prompts, ahead, stage } = play;
   const { move, at } = round;
-  return prompts.map(({ name, deadline }) => {
+  return prompts.map(({ name, action, deadline }) => {
     const closing = ahead.find((later) => !later.prompts.some((each) => each.name === name));
-    if (closing === round && move.kind !== "wait" && arrival === "during") return Infinity;
+    // The server keeps waiting for a client that has closed its page.
+    const isLeftOpen = move.kind === "wait" || (move.kind === "close" && play.isOnClient(action));
+    if (closing === round && !isLeftOpen && arrival === "during") return Infinity;
     return deadline - stage.now() - ((closing?.at ?? Infinity) - at) - MARGIN;
   });
 }
