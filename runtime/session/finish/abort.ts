@@ -98,9 +98,10 @@ export class RoleAbort {
     return error;
   }
 
-  /** Peers undo their steps after a server's failure, unless its record says that a cut-off `save` may have succeeded. */
+  /** The error as the abort record states it, without private text. */
   #forPeers(error: ProtocolError): ProtocolError {
     const { env, caller } = this;
+    // With any other reason, clients and members would undo steps that may be in a saved result.
     if (caller === undefined && isServer(env) && serverState(env) === "unknown") {
       return new ProtocolError({
         code: "Aborted",

@@ -132,12 +132,10 @@ export class EndRecords {
     return author === device.id && step === abortedStep(script.role);
   }
 
-  /** No other party can complete after its server has aborted, so none goes on without the server's optional message. */
+  /** No role can complete after one of the server's has aborted, so none goes on without the server's optional message. */
   #isServersEnd({ author }: SignedEvent): boolean {
-    const { device, hosting, session } = this.#env;
-    return (
-      author === hosting.rule.server && author !== device.id && session.origin.kind === "opened"
-    );
+    const { hosting, session } = this.#env;
+    return author === hosting.rule.server && session.origin.kind === "opened";
   }
 
   /** Whether the abort is of a single-device role. */

@@ -38,6 +38,7 @@ it.each([
   [50_085, "late", "a prompt after an omitted message shows the deadline that its peer keeps"],
   [50_845, "late", "a prompt's deadline does not count a sleep before an earlier call"],
   [51_384, "stalled", "a prompt's deadline is that of a third role that times out first"],
+  [53_092, "evicted", "a server's role does not take another's abort for an absent message"],
   [51_590, "crashed", "the counted step of a member who has left outlasts a crash in save"],
   [
     51_002,
