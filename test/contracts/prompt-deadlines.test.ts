@@ -75,6 +75,22 @@ const thirdRoles = [
     code: order + call("bank"),
   },
   {
+    waits: "has a prompt of its own first",
+    session: "Order . Rate . Bill",
+    code: `${order}.send("Rate", { by: "bank", to: "shop", schema: note })${bill("Bill")}`,
+  },
+  {
+    waits: "sleeps in a later call",
+    part: declare(
+      "part",
+      ["shop", "bank"],
+      "Nap . Bill",
+      `.wait("Nap", { at: "bank", epochs: 400 })${bill("Bill")}.returns("Bill")`,
+    ),
+    session: "Order . Part",
+    code: order + call("bank"),
+  },
+  {
     waits: "waits outside the prompt's call",
     part: declare("part", ["shop", "buyer"], "Order", `${order}.returns("Order")`),
     session: "Part . Bill",
@@ -120,6 +136,6 @@ it.each(thirdRoles)("is right if a third role $waits", (each) => {
   return expectTimeoutAtDeadline(withBank(each), {
     shop: actionsOf({ Tip: note, Bill: note, ...choosesTip }),
     buyer: actionsOf({ Order: ask }),
-    bank: { Paid: note },
+    bank: { ...actionsOf({ Rate: ask }), Paid: note },
   });
 });

@@ -14,7 +14,7 @@ export interface Place {
   readonly calls: readonly CallingNode[];
 }
 
-/** The first required step that a role cannot pass. It has several at a choice and in parallel blocks. */
+/** The first required step that a role cannot pass. A role has several stops at a choice and in parallel blocks. */
 export interface Stop extends Place {
   /** The outermost choice around it. */
   readonly choice?: ScriptNode;
@@ -26,8 +26,9 @@ interface Walk {
   readonly unsent: readonly string[];
   /** The paths of all steps that cannot happen. */
   readonly missing: Set<string>;
-  /** The loops whose next iteration the role cannot begin: as known before this walk, and as found by it. */
+  /** The loops whose next iteration is known to be blocked. */
   readonly blockedLoops: ReadonlySet<ScriptNode>;
+  /** Those, and the loops whose `Again` a blocked role has reached since. */
   readonly foundLoops: Set<ScriptNode>;
   readonly omitted: Place[];
   readonly stops: Stop[];
@@ -102,6 +103,7 @@ function isBlockedAfter(
     Again: ({ label }, isBlocked) => {
       const loop = around.loops.findLast((each) => each.label === label);
       if (isBlocked && loop !== undefined) walk.foundLoops.add(loop);
+      // This path does not lead to the steps after the loop.
       return false;
     },
     RunSubProtocol: (node, isBlocked) => {

@@ -1,19 +1,20 @@
 /** A role that waits for a step after a prompt can time out before the prompt's receivers do, and so end the session. */
 import { isRaceNode } from "../../../dsl/projection/race-node.ts";
-import type { CallingNode } from "../../../dsl/projection/script.ts";
+import { allNodes } from "../../../dsl/projection/script.ts";
+import type { CallingNode, ScriptBody, ScriptNode } from "../../../dsl/projection/script.ts";
 import type { SignedEvent } from "../../event/envelope.ts";
-import { messageLabel } from "../../event/race.ts";
-import { delaysOf } from "../../interpreter/amount.ts";
+import { messageLabel, wonStep } from "../../event/race.ts";
+import { delaysOf, usesParams } from "../../interpreter/amount.ts";
 import { scriptFacts } from "../../interpreter/script-facts.ts";
 import { nowOf } from "../../time/time-source.ts";
 import { courseOf } from "../finish/course.ts";
 import type { RoleEnv } from "../role/role-env.ts";
 import { pathOf, stopsWithout } from "./blocked-roles.ts";
 import type { Place, Stop } from "./blocked-roles.ts";
-import { endOfWait, pathsTo, spanOf } from "./peers-deadline.ts";
+import { endOfWait, pathsTo, spanOf, withoutOtherBranches } from "./peers-deadline.ts";
 
 /**
- * The deadlines of those roles in epochs, in this session and in its callers.
+ * The epochs at which the roles time out that wait for a later step, in this session and in its callers.
  *
  * @param unsent the paths of the messages that the prompt leads to
  */
@@ -37,7 +38,7 @@ export function laterDeadlines(
     }
     return [...latest.values()];
   });
-  // A role whose estimate has passed began to wait later.
+  // An estimate that has passed is ignored: its role was offline, and began to wait later.
   const ahead = ends.filter((end) => end > nowOf(time));
   if (call?.from === undefined) return ahead;
   const { from } = call;
@@ -47,15 +48,42 @@ export function laterDeadlines(
 
 function endOfStop(env: RoleEnv, turn: number, stop: Stop, role: string): number {
   const { node, calls, omitted } = stop;
-  // The session also continues after an optional call has timed out.
+  // The session can continue after an optional call or one member's call has timed out.
   if (calls.some(({ onAbort, each }) => (onAbort ?? each) !== undefined)) return Infinity;
+  // Only the roles of a call know its params.
+  if (calls.some(({ script }) => usesParams(script))) return Infinity;
   const [path] = pathsTo((each) => each === (calls[0] ?? node), env.scripts[role]?.steps ?? []);
   if (path === undefined) return Infinity;
   const before = path[1].filter((each) => !omitted.some((wait) => wait.node === each));
+  if (!hasReached(env, stop, before)) return Infinity;
   const span = [...omitted, stop].reduce((sum, each) => sum + lengthOf(env, turn, each, role), 0);
   const eventsIn = (passed: readonly CallingNode[]): readonly SignedEvent[] =>
     passed.flatMap((each) => messagesIn(env, each));
   return endOfWait({ env, turn, eventsIn, isAwaited: () => false }, [path[0], before], role, span);
+}
+
+/** Whether the ledger shows that the role has only sleeps left before its stop. Otherwise the start of its wait is unknown. */
+function hasReached(env: RoleEnv, { node, calls, choice }: Stop, before: ScriptBody): boolean {
+  const raced = new Set(
+    before.filter(isRaceNode).flatMap((race) => allNodes<ScriptNode>([race]).slice(1)),
+  );
+  const passed = [...before.filter((each) => !raced.has(each)), ...calls];
+  const events = [
+    ...env.ledger.events({ session: env.session.id }),
+    ...passed.flatMap((each) => ("script" in each ? messagesIn(env, each) : [])),
+  ];
+  const labels = new Set(events.map(({ step }) => messageLabel(step)));
+  const steps = passed.flatMap((each) => ("script" in each ? allNodes(each.script.steps) : each));
+  const taken = withoutOtherBranches(steps, events);
+  const last = taken.findLastIndex((each) =>
+    isRaceNode(each) ? labels.has(wonStep(each.label)) : "event" in each && labels.has(each.label),
+  );
+  const takesTime = (each: ScriptNode): boolean =>
+    "epochs" in each
+      ? !before.includes(each)
+      : "event" in each || isRaceNode(each) || ["Compute", "Branch"].includes(each.instruction);
+  const next = taken.slice(last + 1).find(takesTime);
+  return next === undefined || next === node || (next === choice && "from" in next);
 }
 
 /** How long the role waits at a stop, with the delays that the calls around it add. */

@@ -210,7 +210,10 @@ export function endOfWait(
 }
 
 /** Leaves out the branches of which no message is among these events. */
-function withoutOtherBranches(nodes: ScriptBody, events: readonly SignedEvent[]): ScriptBody {
+export function withoutOtherBranches(
+  nodes: ScriptBody,
+  events: readonly SignedEvent[],
+): ScriptBody {
   const labels = new Set(events.map(({ step }) => messageLabel(step)));
   const others = nodes
     .flatMap((node) => (node.instruction === "Branch" ? bodiesIn<ScriptNode>(node) : []))
