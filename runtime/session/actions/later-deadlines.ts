@@ -7,7 +7,7 @@ import { messageLabel, wonStep } from "../../event/race.ts";
 import { delaysOf, usesParams } from "../../interpreter/amount.ts";
 import { scriptFacts } from "../../interpreter/script-facts.ts";
 import { nowOf } from "../../time/time-source.ts";
-import { courseOf } from "../finish/course.ts";
+import { calleesOf } from "../role/callees.ts";
 import type { RoleEnv } from "../role/role-env.ts";
 import { pathOf, stopsWithout } from "./blocked-roles.ts";
 import type { Place, Stop } from "./blocked-roles.ts";
@@ -108,8 +108,7 @@ function lengthOf(env: RoleEnv, turn: number, { node, calls }: Place, role: stri
 /** The messages that a role has sent or received in a call. */
 function messagesIn(env: RoleEnv, { label, script }: CallingNode): readonly SignedEvent[] {
   const labels = new Set(scriptFacts(script).nodes.map((node) => node.label));
-  return [...(courseOf(env).callees(label)?.values() ?? [])]
-    .flat()
-    .flatMap((callee) => env.ledger.events({ session: callee.env.session.id }))
+  return ("state" in env.ledger ? calleesOf(env.ledger, env.session.id, label) : [])
+    .flatMap((callee) => env.ledger.events({ session: callee.session.id }))
     .filter(({ step }) => labels.has(messageLabel(step)));
 }

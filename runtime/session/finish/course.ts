@@ -3,28 +3,17 @@ import type { Script, ScriptBody } from "../../../dsl/projection/script.ts";
 import { allNodes } from "../../../dsl/projection/script.ts";
 import type { SignedEvent } from "../../event/envelope.ts";
 import { messageLabel } from "../../event/race.ts";
-import { openedStep } from "../../event/record.ts";
-import { callSiteOf, membersOf } from "../../event/session.ts";
-import type { Session } from "../../event/session.ts";
+import { membersOf } from "../../event/session.ts";
 import { getOrMake } from "../../get-or-make.ts";
 import { scriptFacts } from "../../interpreter/script-facts.ts";
-import type { Ledger } from "../../ledger/ledger.ts";
-import { recentSessions } from "../../ledger/live.ts";
 import { causalRecords } from "../../ledger/role-records.ts";
 import type { RoleRecords } from "../../ledger/role-records.ts";
 import { calledScripts } from "../../monitor/local-types.ts";
-import { sessionOn } from "../journal/erase.ts";
+import { calleesOf } from "../role/callees.ts";
 import type { SharedChoices } from "../role/choices.ts";
 import type { RoleEnv } from "../role/role-env.ts";
 
 export type Reader = Pick<RoleEnv, "ledger" | "session" | "scripts" | "past" | "choices">;
-
-interface Callee {
-  readonly session: Session;
-  readonly parent: string;
-  readonly label: string;
-  readonly iteration: number;
-}
 
 /** @param returned a role whose script has returned, although no record may show that yet */
 export function courseOf(env: Reader, returned?: string): Course {
@@ -133,20 +122,4 @@ export class Course {
       unique.some((write) => allNodes(body).includes(write));
     return Object.entries(node.branches).flatMap(([name, body]) => (isShown(body) ? name : []));
   }
-}
-
-/** By opening record, because each look at a session reads all of them. */
-const calls = new WeakMap<SignedEvent, readonly Callee[]>();
-
-function calleesOf(ledger: Ledger, parent: string, label: string): readonly Callee[] {
-  const all = recentSessions(ledger).flatMap(({ id }) => {
-    const [opening] = ledger.events({ session: id, step: openedStep });
-    if (opening === undefined) return [];
-    return getOrMake(calls, opening, () => {
-      const session = sessionOn(ledger, id);
-      const site = session && callSiteOf(session.origin);
-      return session && site ? [{ ...site, session, iteration: site.iteration ?? 0 }] : [];
-    });
-  });
-  return all.filter((callee) => callee.parent === parent && callee.label === label);
 }
