@@ -150,5 +150,9 @@ function beginningOf(play: Play, { since }: Timer): number {
   const [played, resident] = [play.rounds[since], play.script[since]];
   if (played === undefined || resident === undefined) throw new RangeError("no such round");
   if (!hasClientStep(play, resident)) return played.at;
-  return resident.move.kind === "wait" ? play.dueAt(resident, since) : played.start;
+  if (resident.move.kind !== "wait") return played.start;
+  // The timer before it may itself have begun in an outage.
+  const ended = timersOf(play.script)[since - 1]?.filter(({ end }) => end <= resident.end) ?? [];
+  const ends = ended.map((timer) => beginningOf(play, timer) + timer.seconds);
+  return Math.min(play.dueAt(resident, since), ends.length > 0 ? Math.max(...ends) : Infinity);
 }
