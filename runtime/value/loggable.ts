@@ -1,7 +1,7 @@
 /** Makes the arguments of callbacks safe to log. */
 import { isPlainObject } from "./plain.ts";
 
-const INSPECT = Symbol.for("nodejs.util.inspect.custom");
+export const INSPECT = Symbol.for("nodejs.util.inspect.custom");
 
 /** A session's `origin` and an invitation's `earlier` hold the params too, and a run's `~progress` its values. */
 const PRIVATE: readonly string[] = [

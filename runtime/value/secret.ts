@@ -6,7 +6,7 @@ import { acrossCopies } from "../../dsl/across-copies.ts";
 /** Registered, so that another copy of this package recognises the box. Decoded data has no symbol keys. */
 const MARK = Symbol.for("aura-choreography.secret");
 
-const REDACTED = "[secret]";
+export const REDACTED = "[secret]";
 
 /** Not a private field, which browsers' consoles show. */
 const contents = new WeakMap<object, unknown>();

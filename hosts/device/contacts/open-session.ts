@@ -5,7 +5,7 @@ import { CONTINUED } from "../../../runtime/event/continued.ts";
 import { rolesPlayedBy } from "../../../runtime/event/session.ts";
 import { recordsIn } from "../../../runtime/ledger/role-records.ts";
 import { DeviceAgent } from "../../../runtime/session/open/agent.ts";
-import { loggable } from "../../../runtime/value/loggable.ts";
+import { loggableOrphan } from "../../../runtime/session/journal/orphan.ts";
 import { relayOf } from "../../wire/inbox-address.ts";
 import type { Card } from "./card.ts";
 import { PATIENCE_SECONDS } from "./context.ts";
@@ -42,7 +42,7 @@ export class OpenSession {
       ledger,
       time,
       backlog,
-      onOrphan: (orphan) => onOrphan(loggable({ ...orphan, ...stored.parties })),
+      onOrphan: (orphan) => onOrphan(loggableOrphan(orphan, stored.parties)),
       onError,
       off: this.signal,
       ...present({ observe }),

@@ -17,6 +17,7 @@ import { fieldOf } from "../../../runtime/session/host/passed-actions.ts";
 import type { PromptingRun } from "../../../runtime/session/host/run.ts";
 import { refusePrompts } from "../../../runtime/session/open/joining.ts";
 import { anySignal } from "../../../runtime/time/signals.ts";
+import { loggableOrphan } from "../../../runtime/session/journal/orphan.ts";
 import { loggable } from "../../../runtime/value/loggable.ts";
 import { askWhileWanted } from "../account/asking.ts";
 import type { OpenDevice } from "./lifecycle.ts";
@@ -203,7 +204,7 @@ function withContact<Inputs, Result, Actions>(
   const { onOrphan } = joining;
   if (onOrphan === undefined) return joining;
   const about = present({ contact, contacts });
-  return { ...joining, onOrphan: (orphan: Orphan) => onOrphan(loggable({ ...orphan, ...about })) };
+  return { ...joining, onOrphan: (orphan: Orphan) => onOrphan(loggableOrphan(orphan, about)) };
 }
 
 function identify(id: string, { device, ledger }: DeviceAgent, { contacts }: FromContact): Player {

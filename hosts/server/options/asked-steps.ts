@@ -7,6 +7,9 @@ import { scriptFacts } from "../../../runtime/interpreter/script-facts.ts";
 import { isAsk } from "../../../runtime/session/actions/asking.ts";
 import type { Expected } from "../../../runtime/session/actions/check-answer.ts";
 import { takesOptionalAction } from "../../../runtime/session/actions/empty-message.ts";
+import { versionsOf } from "../../../runtime/session/open/versions.ts";
+import { secretFields } from "../../../runtime/value/secret-fields.ts";
+import type { SecretFields } from "../../../runtime/value/secret-fields.ts";
 
 /** By the prompt's `step`. A label can stand in several branches, with a schema in each. */
 type AskedSteps = ReadonlyMap<string, readonly Expected[]>;
@@ -21,6 +24,14 @@ export function askedSteps(script: Script): AskedSteps {
       getOrMake(steps, step, () => []).push(expected);
     return steps;
   });
+}
+
+/** The fields of an answer to this step that are secret in any version of the protocol. */
+export function askedSecrets(served: Parameters<typeof versionsOf>[0], step: string): SecretFields {
+  return versionsOf(served)
+    .flatMap(({ scripts }) => Object.values(scripts))
+    .flatMap((script) => askedSteps(script).get(step) ?? [])
+    .flatMap(({ writes }) => secretFields(writes?.event.schema));
 }
 
 const boundCache = new WeakMap<Script, readonly string[]>();

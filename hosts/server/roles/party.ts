@@ -8,7 +8,7 @@ import { SessionHost } from "../../../runtime/session/host/session-host.ts";
 import type { HostOptions } from "../../../runtime/session/host/session-host.ts";
 import { causeOf } from "../../../runtime/session/host/stall.ts";
 import type { Hosting } from "../../../runtime/session/journal/hosting.ts";
-import { reportOrphan } from "../../../runtime/session/journal/orphan.ts";
+import { loggableOrphan, reportOrphan } from "../../../runtime/session/journal/orphan.ts";
 import type { Activity } from "../../../runtime/session/observe/activity.ts";
 import type { Notice } from "../../../runtime/session/observe/notices.ts";
 import { Progress } from "../../../runtime/session/observe/progress.ts";
@@ -18,7 +18,6 @@ import { isOptionalRole } from "../../../runtime/session/role/required-roles.ts"
 import { Cancellation, cancelRun } from "../../../runtime/session/run/cancel.ts";
 import { waitUntil } from "../../../runtime/time/wait-until.ts";
 import { sameValue } from "../../../runtime/value/canonical.ts";
-import { loggable } from "../../../runtime/value/loggable.ts";
 import type { Backlog } from "../../../runtime/wait/backlog.ts";
 import { castOf } from "../../wire/opening.ts";
 import { SERVER } from "../../wire/roles.ts";
@@ -322,7 +321,7 @@ export class ServerParty {
       client &&
       onOrphan &&
       ((orphan) =>
-        this.reporter.track(() => onOrphan(loggable({ ...orphan, user: client.user }), client)));
+        this.reporter.track(() => onOrphan(loggableOrphan(orphan, { user: client.user }), client)));
     if (!application.isSaveInDoubt) return handler;
     const onError = (error: unknown): void => this.reporter.error(error, client);
     return (orphan) => {

@@ -2,10 +2,12 @@
 import { ProtocolError } from "../../../dsl/errors.ts";
 import { stallPause } from "../../../runtime/session/host/stall.ts";
 import { sessionOn } from "../../../runtime/session/journal/erase.ts";
+import { loggableOrphan, withSecrets } from "../../../runtime/session/journal/orphan.ts";
 import { loggable } from "../../../runtime/value/loggable.ts";
 import { restore } from "../../../runtime/value/snapshot.ts";
 import { Callbacks } from "../../../runtime/wait/callbacks.ts";
 import { secondAfter } from "../../wire/seconds.ts";
+import { askedSecrets } from "../options/asked-steps.ts";
 import { assigneeAt } from "../state/head.ts";
 import type { Inbox, Notice, StoredAnswer, StoredPrompt } from "../state/head.ts";
 import { holderChange, openPrompts, withoutAnswer } from "../state/inbox.ts";
@@ -92,9 +94,12 @@ export class InboxNotices {
       once: false,
       resumes: false,
     } as const;
-    const orphan = { role, step, idempotencyKey, user, ...end };
+    const orphan = withSecrets(
+      { role, step, idempotencyKey, user, ...end },
+      askedSecrets(context.served, step),
+    );
     if (onOrphan !== undefined && client !== undefined && session !== undefined)
-      return onOrphan(loggable({ ...orphan, session }), client);
+      return onOrphan(loggableOrphan(orphan, { session }), client);
     const error = new ProtocolError({
       code: "Aborted",
       reason: "Orphaned",
@@ -102,7 +107,7 @@ export class InboxNotices {
       todo: "Settle it with its sender. This error's field orphan has the answer, and onOrphan gets those of sessions that have begun",
       where: { protocol: context.served.name, role, step },
     });
-    Object.defineProperty(error, "orphan", { value: loggable({ ...orphan, session }) });
+    Object.defineProperty(error, "orphan", { value: loggableOrphan(orphan, { session }) });
     return context.reporter.error(error, client);
   }
 

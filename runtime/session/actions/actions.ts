@@ -20,6 +20,7 @@ import { hasPassedSteps } from "../../monitor/local-types.ts";
 import { attempting, stored } from "../../task.ts";
 import type { Task } from "../../task.ts";
 import { canonicalText } from "../../value/canonical.ts";
+import { secretFields } from "../../value/secret-fields.ts";
 import { restore, snapshotOf } from "../../value/snapshot.ts";
 import { mayVary } from "../../value/varying.ts";
 import type { SessionWait } from "../../wait/aborts.ts";
@@ -195,13 +196,14 @@ export class Actions {
     return `action ${this.#env.session.id} ${call}`;
   }
 
-  #effectOf({ label, isCommon, action }: Compute, call: string): ActionCall {
+  #effectOf({ label, isCommon, action, writes }: Compute, call: string): ActionCall {
     const idempotencyKey = idempotencyKeyOf(this.#env, call, isCommon === true);
     return {
       key: this.#keyOf(call),
       step: label,
       idempotencyKey,
       undo: Reflect.get(action, "undo"),
+      secrets: writes?.isSealed === true ? secretFields(writes.event.schema) : undefined,
       blocks: blockAt(this.#env, label)?.ids,
     };
   }

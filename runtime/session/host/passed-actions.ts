@@ -14,6 +14,7 @@ import type { ScriptsByRole } from "../../monitor/local-types.ts";
 import { andThen } from "../../task.ts";
 import { isAsk } from "../actions/asking.ts";
 import { forEmptyMessage, takesOptionalAction } from "../actions/empty-message.ts";
+import { returnedAnswer } from "../journal/orphan.ts";
 import type { Orphan } from "../journal/orphan.ts";
 import type { Versions } from "../../../dsl/protocol.ts";
 import { retryFault } from "../../../dsl/retry.ts";
@@ -166,8 +167,7 @@ function bind(script: Script, entries: unknown, keys: readonly string[]): Script
 
 function withUndo(node: ScriptNode, compensate?: (...given: unknown[]) => unknown): ScriptNode {
   if (compensate === undefined) return node;
-  const undo = (_: unknown, orphan: Orphan & { readonly answer: unknown }): unknown =>
-    compensate(orphan.answer, orphan);
+  const undo = (_: unknown, orphan: Orphan): unknown => compensate(returnedAnswer(orphan), orphan);
   return changed(node, { undo, once: true, ...(!("once" in node) && { isPrivatelyOnce: true }) });
 }
 

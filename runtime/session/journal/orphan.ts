@@ -3,7 +3,10 @@ import type { Awaitable } from "../../../dsl/action.ts";
 import { ProtocolError } from "../../../dsl/errors.ts";
 import type { Session } from "../../event/session.ts";
 import { isPromise } from "../../task.ts";
-import { loggable } from "../../value/loggable.ts";
+import { INSPECT, loggable } from "../../value/loggable.ts";
+import { isPlainObject } from "../../value/plain.ts";
+import { withoutSecrets } from "../../value/secret-fields.ts";
+import type { SecretFields } from "../../value/secret-fields.ts";
 
 /** How an action ended. It is `"unknown"` if the device stopped while the action was running. */
 export type ActionEnd =
@@ -36,6 +39,49 @@ export interface OrphanHandlers {
   readonly onError?: ((error: ProtocolError) => void) | undefined;
 }
 
+const SECRETS = Symbol("secret fields");
+const RETURNED = Symbol("returned answer");
+
+interface Marked {
+  readonly step: string;
+  readonly answer?: unknown;
+  readonly [SECRETS]?: SecretFields;
+  readonly [RETURNED]?: () => unknown;
+}
+
+/** Notes which fields of the orphan's answer are secret, for `loggableOrphan`. Spread copies keep the note. */
+export function withSecrets<Value extends Marked>(orphan: Value, fields: SecretFields = []): Value {
+  return fields.length === 0 ? orphan : { ...orphan, [SECRETS]: fields };
+}
+
+/**
+ * The copy of an orphan that the application gets. The secret fields of its answer can be read, but print and
+ * serialise as `[secret]`. An answer that cannot be given a `toJSON`, such as a string, is not enumerable instead.
+ *
+ * @param more the fields that a host adds
+ */
+export function loggableOrphan<Value extends Marked, More extends object = object>(
+  orphan: Value,
+  more?: More,
+): Value & More {
+  const copy = Object.assign(loggable(orphan), more);
+  const { answer, [SECRETS]: fields } = orphan;
+  if (fields === undefined) return copy;
+  Object.defineProperty(copy, SECRETS, { value: fields, enumerable: false });
+  if (answer === undefined) return copy;
+  Object.defineProperty(copy, RETURNED, { value: () => returnedAnswer(orphan) });
+  const mask = { value: () => withoutSecrets(answer, fields) };
+  const own = Array.isArray(answer) ? answer.slice() : isPlainObject(answer) && { ...answer };
+  const value =
+    own === false ? answer : Object.defineProperties(own, { toJSON: mask, [INSPECT]: mask });
+  return Object.defineProperty(copy, "answer", { value, enumerable: own !== false });
+}
+
+/** The answer as the action returned it, whose JSON is complete. */
+export function returnedAnswer(orphan: Marked): unknown {
+  return orphan[RETURNED]?.() ?? orphan.answer;
+}
+
 /** Never throws or rejects. Returns false if `onOrphan` did. */
 export function reportOrphan(orphan: Orphan, handlers: OrphanHandlers): Awaitable<boolean> {
   const { onOrphan } = handlers;
@@ -45,7 +91,7 @@ export function reportOrphan(orphan: Orphan, handlers: OrphanHandlers): Awaitabl
   };
   if (onOrphan === undefined) return !orphan.once || warn();
   try {
-    const handled = onOrphan(loggable(orphan));
+    const handled = onOrphan(loggableOrphan(orphan));
     return isPromise(handled) ? handled.then(() => true, warn) : true;
   } catch (cause) {
     return warn(cause);
@@ -75,7 +121,7 @@ function orphanError(orphan: Orphan, hasHandler: boolean, cause: unknown): Proto
     where: { protocol: session.protocol, role, step },
     cause,
   });
-  return Object.defineProperty(error, "orphan", { value: loggable(orphan) });
+  return Object.defineProperty(error, "orphan", { value: loggableOrphan(orphan) });
 }
 
 interface Host {

@@ -14,7 +14,7 @@ import type { Finality } from "./finality.ts";
 import type { Journal } from "./journal.ts";
 import { lostKey } from "./lost-blocks.ts";
 import type { BlockId } from "./lost-blocks.ts";
-import { reportOrphan } from "./orphan.ts";
+import { reportOrphan, withSecrets } from "./orphan.ts";
 import type { ActionEnd, Orphan, OrphanHandlers } from "./orphan.ts";
 import { UNSETTLED } from "./undo.ts";
 import type { ActionCall, Site, Undoer } from "./undo.ts";
@@ -54,6 +54,7 @@ const entryShape = v.object({
   step: v.string(),
   idempotencyKey: v.string(),
   undo: v.optional(v.string()),
+  secrets: v.optional(v.array(v.array(v.string()))),
   blocks: v.optional(
     v.array(
       v.object({
@@ -510,7 +511,10 @@ export class RoleEffects implements TrackedRole {
     const resumes =
       (isRunning && call.undo !== undefined && this.device.keepsJournals) ||
       this.#resumesAfter(this.#end ?? (isRunning ? "interrupted" : undefined));
-    const orphan = { session, role, step, idempotencyKey, once, resumes, ...end };
+    const orphan = withSecrets(
+      { session, role, step, idempotencyKey, once, resumes, ...end },
+      call.secrets,
+    );
     const isUnused = state === "unused";
     // A `save` that was cut off may still succeed, and a role that resumes may still use its answer.
     const isUndone = !(this.#wasSaveCutOff || resumes || isRunning || end.status === "threw");

@@ -1,6 +1,7 @@
 /** What a role's effects need of its compensation, which `../undo/` implements. */
 import type { Session } from "../../event/session.ts";
 import type { Knowledge } from "../../interpreter/instruction.ts";
+import type { SecretFields } from "../../value/secret-fields.ts";
 import type { BlockId } from "./lost-blocks.ts";
 import type { Orphan } from "./orphan.ts";
 
@@ -20,6 +21,8 @@ export interface ActionCall {
   readonly idempotencyKey: string;
   /** The name of the step's `undo`, if it has one. */
   readonly undo?: unknown;
+  /** The fields of its answer that the step's schema marks as secret. */
+  readonly secrets?: SecretFields | undefined;
   /** The blocks of races that it is in. */
   readonly blocks?: readonly BlockId[] | undefined;
 }

@@ -6,7 +6,6 @@ import type { Task } from "../../task.ts";
 import { backoff } from "../../time/backoff.ts";
 import { epochsIn } from "../../time/durations.ts";
 import { Notifier } from "../../time/notifier.ts";
-import { loggable } from "../../value/loggable.ts";
 import { abortWatch } from "../../wait/aborts.ts";
 import { answerOf } from "../../wait/user-function.ts";
 import { waitFor } from "../../wait/watch.ts";
@@ -17,6 +16,7 @@ import { keepAnswer } from "../journal/answers.ts";
 import type { Doubt } from "../journal/doubt.ts";
 import { ACTION_WITHIN } from "../journal/effects.ts";
 import { tellError } from "../journal/orphan.ts";
+import { loggableOrphan, withSecrets } from "../journal/orphan.ts";
 import type { Orphan } from "../journal/orphan.ts";
 import { actionOf } from "../journal/undo.ts";
 import type { Site, Undoable, Undoer } from "../journal/undo.ts";
@@ -181,7 +181,10 @@ export class Compensation implements Undoer {
       this.#conditions.settle(key, decision);
       if (decision === "undo") effects.release(call, end);
       else {
-        const about = { session, role: script.role, step, idempotencyKey };
+        const about = withSecrets(
+          { session, role: script.role, step, idempotencyKey },
+          call.secrets,
+        );
         this.#tellKept(key, { ...about, once: true, resumes: false, ...end });
       }
     }
@@ -312,7 +315,7 @@ export class Compensation implements Undoer {
     for (let attempt = 1; this.#queue.has(key); attempt += 1) {
       const run = (signal: () => AbortSignal): unknown => {
         const context = this.#sites.contextAt(key, signal, { [orphan.step]: orphan.answer });
-        return effects.follow(callAuthor(step.undo, context, loggable(orphan)));
+        return effects.follow(callAuthor(step.undo, context, loggableOrphan(orphan)));
       };
       const end = yield* answerOf<unknown, Error>(run, {
         ...this.#watch(orphan.step),

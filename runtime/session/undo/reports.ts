@@ -3,6 +3,7 @@ import { ProtocolError } from "../../../dsl/errors.ts";
 import type { Session } from "../../event/session.ts";
 import { loggable } from "../../value/loggable.ts";
 import type { Doubt } from "../journal/doubt.ts";
+import { loggableOrphan } from "../journal/orphan.ts";
 import type { Orphan } from "../journal/orphan.ts";
 
 /** Seconds before a report: for peers to answer an abort, and for the decision to reach a web client. */
@@ -29,7 +30,7 @@ export function inDoubt(doubt: Doubt, subject: "session" | "commit" | "count"): 
   });
   // Its steps hold answers, which loggers must not print.
   return Object.defineProperty(error, "doubt", {
-    value: loggable({ ...doubt, settle, steps: steps.map((step) => loggable(step)) }),
+    value: loggable({ ...doubt, settle, steps: steps.map((step) => loggableOrphan(step)) }),
   });
 }
 
@@ -76,7 +77,7 @@ function about(orphan: Orphan, { reason, ...wording }: Wording): ProtocolError {
   const { session, role, step } = orphan;
   const where = { protocol: session.protocol, role, step };
   const error = new ProtocolError({ code: "Aborted", reason, ...wording, where });
-  return Object.defineProperty(error, "orphan", { value: loggable(orphan) });
+  return Object.defineProperty(error, "orphan", { value: loggableOrphan(orphan) });
 }
 
 function labelsOf(steps: readonly Orphan[]): string {
