@@ -37,6 +37,7 @@ export const REASONS = [
   "Unverified",
   "Stalled",
   "UnknownSession",
+  "TooLate",
   "Failed",
 ] as const;
 

@@ -56,7 +56,7 @@ function againOf(
 
 /** The role's latest step once it has gone back to the start of `loop`. */
 export function latestAfterAgain(
-  { script, latest }: InterpreterState,
+  { script, latest }: Pick<InterpreterState, "script" | "latest">,
   loop: string,
 ): InterpreterState["latest"] {
   const step = againOf(script.recursions?.find(({ label }) => label === loop));

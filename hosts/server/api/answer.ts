@@ -24,7 +24,13 @@ import type { ServerSession } from "../session/server-session.ts";
 import type { ServedSessions } from "../registry/served-sessions.ts";
 import { assigneeAt, ownParties } from "../state/head.ts";
 import type { Slot, StoredPrompt } from "../state/head.ts";
-import { MAX_EARLY_ANSWERS, openPrompts, takesAnswers, targetOf } from "../state/inbox.ts";
+import {
+  MAX_EARLY_ANSWERS,
+  isRefused,
+  openPrompts,
+  takesAnswers,
+  targetOf,
+} from "../state/inbox.ts";
 import type { Objection, Reply } from "../state/inbox.ts";
 import { ownershipOf } from "../state/owner.ts";
 
@@ -35,7 +41,7 @@ interface Request extends Omit<Reply, "slots"> {
   readonly owner: string | undefined;
 }
 
-/** False if the session has left memory first. */
+/** False if the answer must be offered again, as when the session has left memory first. */
 interface Attempt {
   readonly stored: Promise<boolean>;
 }
@@ -51,13 +57,18 @@ const OBJECTIONS = {
     what: "the prompt is not open: it is answered, over, or still to come",
     todo: `${SHOW_PROMPTS}. Only for a webhook that may come early, pass key without promptId, and turn in a loop: it then answers the next such prompt`,
   },
+  late: {
+    reason: "TooLate",
+    what: "the answer comes too late: its prompt is answered or over, or the session has ended",
+    todo: "Do not send it again. If its step is once, the answer goes to the step's undo or to onOrphan",
+  },
   unnamed: {
     what: "the step is asked more than once, so this answer may be meant for another prompt",
     todo: "Put the prompt's promptId into the form or the request, and pass it with the answer",
   },
   full: {
     reason: "LimitExceeded",
-    what: `${MAX_EARLY_ANSWERS} answers, or 4 MiB of them, already wait for the session's prompts`,
+    what: `${MAX_EARLY_ANSWERS} answers, or 4 MiB of them, already wait for the session's prompts, undo or onOrphan`,
     todo: "Send this one again later",
   },
 } as const satisfies Record<Objection, unknown>;
@@ -93,32 +104,49 @@ export async function answerPrompt(
 
 /** It returns before the write, so that the session can leave memory with that write. */
 async function offer(session: ServerSession, request: Request): Promise<Attempt | undefined> {
-  const { protocol, served, time } = session.context;
-  const { ticket } = request;
-  const isTaken = (): boolean => session.head.inbox?.tickets.includes(ticket) === true;
-  if (isTaken()) return { stored: Promise.resolve(true) };
+  const { served, time } = session.context;
   const where = { protocol: served.name, step: request.step };
-  if (protocol === undefined)
-    throw takesAnswers(session.head)
-      ? new ProtocolError(versionGone(served.name))
-      : objection("ended", { protocol: served.name });
+  const isStored = (): boolean => {
+    if (isRefused(session.head, request.ticket)) throw objection("late", where);
+    return session.head.inbox?.tickets.includes(request.ticket) === true;
+  };
+  if (isStored()) return { stored: Promise.resolve(true) };
+  const protocol = versionFor(session, request);
   const reply = { ...request, slots: slotsFor(session, protocol, request) };
   const at = time.epoch();
+  const guess = targetOf(session.head, reply, at);
   // The prompt may be about to follow from the previous answer, or to close with a timer that has ended.
-  if (session.isOverdue || targetOf(session.head, reply, at) === "closed") await session.rested();
+  if (session.isOverdue || guess === "closed" || guess === "late") await session.rested();
   if (!session.isResident) return undefined;
-  const target = targetOf(session.head, reply, at);
-  if (target === "repeat") return { stored: Promise.resolve(true) };
+  const found = targetOf(session.head, reply, at);
+  if (found === "repeat") return { stored: Promise.resolve(isStored()) };
+  const [slot] = reply.slots;
+  const isEffect = found === "late" && slot !== undefined && (await session.mayBeOnce(slot));
+  const target = isEffect ? slot : found;
   if (typeof target === "string") throw objection(target, where);
-  const accepted = await checked(protocol, target, request.value);
-  const judged = session.answer({ ...reply, ...accepted, at }).then((outcome) => {
-    if (outcome !== undefined && outcome !== "stored") throw objection(outcome, where);
+  const accepted = { ...reply, ...(await checked(protocol, target, request.value)), at };
+  const storing = isEffect ? session.answerLate(slot, accepted) : session.answer(accepted);
+  const judged = storing.then((outcome) => {
+    // An answer that has become late meanwhile is offered again, as such.
+    if (outcome === undefined || outcome === "late") return false;
+    if (outcome !== "stored") throw objection(outcome, where);
     // The call that this one repeats may have been refused after all.
-    return outcome === "stored" && isTaken();
+    return isStored();
   });
   // The caller attaches its handler a moment later.
   judged.catch(() => undefined);
   return { stored: judged };
+}
+
+/** The version that checks the answer. A payment can arrive after its ended session's version has been dropped. */
+function versionFor({ head, context }: ServerSession, { step, key }: Request): AnyProtocol {
+  const { protocol, served, askedOf } = context;
+  if (protocol !== undefined) return protocol;
+  if (takesAnswers(head)) throw new ProtocolError(versionGone(served.name));
+  const roles = ownParties(head).flatMap((party) => party.roles);
+  if (key !== undefined && roles.some((role) => askedOf(served, role).includes(step)))
+    return served;
+  throw objection("ended", { protocol: served.name });
 }
 
 /** Where this user may answer the step. */

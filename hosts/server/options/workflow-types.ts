@@ -90,8 +90,8 @@ interface AnswerOptions {
   readonly user?: unknown;
   /**
    * Names this answer, as a webhook's event id does. A repeat does nothing, and an early answer is kept for the step's
-   * next prompt. An early answer causes no `onPrompt`. If no prompt takes it, it is an orphan with this
-   * `idempotencyKey`, or goes to `onError` if the session never began.
+   * next prompt. An early answer causes no `onPrompt`. Once no prompt can take it, it goes to the step's `undo` or to
+   * `onOrphan`, with this `idempotencyKey`. A further answer to a step that has one is never undone.
    */
   readonly key?: string | number | undefined;
   /** In a loop, the only iteration that this answer is for: the `turn` of the action that has asked for it. */
@@ -161,7 +161,7 @@ export interface Workflows<Given, Who, Result, Asked, User> {
    * Answers a prompt, and resolves once the answer is stored. `step` can be any `string`, and `value` can be `unknown`.
    *
    * @throws ProtocolError `NotAdmitted` for another user than the role's; `InvalidInput` with `issues` for an invalid
-   *   value; `InvalidState` if the step is not open
+   *   value; `InvalidState` if the step is not open, with the reason `TooLate` if the prompt of a keyed answer is over
    */
   answer<Step extends string, Value>(
     id: string,

@@ -14,16 +14,18 @@ import type { Lateness } from "../../../runtime/wait/lateness.ts";
 import type { Inbox, StoredAnswer } from "../state/head.ts";
 import {
   holderChange,
+  isEarly,
   openPrompts,
   pendingAnswers,
   takesAnswers,
   withClosedCalls,
   withPrompt,
+  withTaken,
   withUnused,
-  withoutAnswer,
 } from "../state/inbox.ts";
 import { placeAt, secondOf } from "../state/lists.ts";
 import { askedSteps } from "../options/asked-steps.ts";
+import { RolePositions } from "./positions.ts";
 import type { RunScope } from "./run-scope.ts";
 
 /** The fields of a context that are not stored. The inputs in `device` are those of all the server's roles. */
@@ -34,6 +36,7 @@ const HOLD_SECONDS = 30;
 export class SessionPrompts {
   /** Whether an answer has just been handed over, and its role has not run since. */
   isHandingOver = false;
+  readonly positions: RolePositions;
   readonly #scope: RunScope;
   readonly #lateness: Lateness;
   readonly #open: () => readonly Prompt[];
@@ -46,6 +49,7 @@ export class SessionPrompts {
 
   /** @param open the prompts of the running roles */
   constructor(scope: RunScope, lateness: Lateness, open: () => readonly Prompt[]) {
+    this.positions = new RolePositions(scope);
     this.#scope = scope;
     this.#lateness = lateness;
     this.#open = open;
@@ -60,14 +64,14 @@ export class SessionPrompts {
     return this.#scope.replica.draft.inbox !== undefined || this.#open().length > 0;
   }
 
-  /** Whether the head differs from the roles' prompts, or has an answer for one. */
+  /** Whether the head differs from the roles' prompts, or has an answer for one or for a step that is over. */
   get isBehind(): boolean {
     const { draft } = this.#scope.replica;
     if (!takesAnswers(draft) || !this.isInUse) return false;
     const stored = openPrompts(draft);
     const live = this.#live();
     const isSame = stored.length === live.size && stored.every(({ call }) => live.has(call));
-    return !isSame || pendingAnswers(draft).length > 0;
+    return !isSame || pendingAnswers(draft).length > 0 || this.#stranded().length > 0;
   }
 
   /** An answer that was stored before a deadline counts, however late its role runs. So that deadline waits for it. */
@@ -93,6 +97,9 @@ export class SessionPrompts {
     const closed = this.#storedCalls().filter((call) => !live.has(call));
     if (closed.length > 0) this.#change((inbox) => withClosedCalls(inbox, closed));
     for (const [call, prompt] of this.#unstored()) this.#store(call, prompt);
+    const stranded = this.#stranded();
+    if (stranded.length > 0)
+      this.#change((inbox) => withUnused(inbox, ({ ticket }) => stranded.includes(ticket)));
     if (activity === "idle") this.release();
     const pending = pendingAnswers(replica.draft).filter(({ at }) => at <= until);
     // In a race the earlier answer must win, so they are delivered one at a time.
@@ -118,6 +125,14 @@ export class SessionPrompts {
     if (off.aborted) return;
     const cancel = context.time.at(to + HOLD_SECONDS, () => (this.release(), onChange()));
     this.#held = { from, to, cancel };
+  }
+
+  /** The tickets of the early answers whose steps can no longer be asked. */
+  #stranded(): readonly string[] {
+    const { answers = [] } = this.#scope.replica.draft.inbox ?? {};
+    return answers
+      .filter((answer) => isEarly(answer) && !this.positions.mayBeAsked(answer))
+      .map(({ ticket }) => ticket);
   }
 
   /** The calls that have an open prompt or a pending answer in the head. */
@@ -152,14 +167,14 @@ export class SessionPrompts {
     const script = protocol?.scripts[role];
     const forms = (script && askedSteps(script).get(step)) ?? [];
     const event = question?.step.writes?.event;
-    const turn = fieldOf(prompt.context, "turn");
     const stored = {
       id: placeAt(nextOrder(), call),
       call,
       party: String(fieldOf(prompt.context, "self")),
       role,
       step,
-      turn: typeof turn === "number" ? turn : undefined,
+      turn: turnOf(prompt),
+      once: question?.step.once === true,
       form: forms.findIndex(({ writes }) => writes?.event === event),
       deadline: deadline === undefined ? undefined : deadline / 1000,
       notice: settings.onPrompt && { at: 0, failures: 0 },
@@ -189,10 +204,8 @@ export class SessionPrompts {
   }
 
   /** The answer leaves the head with the write that adds it to the journal. */
-  #deliver(
-    { ticket, call = "", step, value, reading, at }: StoredAnswer,
-    live: ReadonlyMap<string, Prompt>,
-  ): void {
+  #deliver(answer: StoredAnswer, live: ReadonlyMap<string, Prompt>): void {
+    const { ticket, call = "", step, value, reading, at } = answer;
     const { replica, onChange } = this.#scope;
     // Until it is stored, another process may store a rival.
     const isCertain =
@@ -210,8 +223,13 @@ export class SessionPrompts {
     this.isHandingOver = true;
     void Promise.resolve().then(() => ((this.isHandingOver = false), onChange()));
     prompt.answer(new AcceptedAnswer({ value, reading })).then(
-      () => end((inbox) => withoutAnswer(inbox, ticket)),
-      () => end((inbox) => withUnused(inbox, (answer) => answer.ticket === ticket)),
+      () => end((inbox) => withTaken(inbox, answer, turnOf(prompt))),
+      () => end((inbox) => withUnused(inbox, (each) => each.ticket === ticket)),
     );
   }
+}
+
+function turnOf({ context }: Prompt): number | undefined {
+  const turn = fieldOf(context, "turn");
+  return typeof turn === "number" ? turn : undefined;
 }

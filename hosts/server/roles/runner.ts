@@ -91,7 +91,7 @@ export class RoleRunner {
     this.#prompts = new SessionPrompts(scope, lateness, () =>
       this.#parties.flatMap(({ progress }) => progress.open),
     );
-    this.#shared = sharedRun(lease.time);
+    this.#shared = { ...sharedRun(lease.time), positionOf: this.#prompts.positions.of };
     const common = { ...scope, application, backlog, abandoned: this.#abandoning.signal };
     if (ids.length > 1) setMaxListeners(0, scope.off, common.abandoned, this.#leadEnd.signal);
     const partyOf = (id: string): ServerParty => new ServerParty(id, common, this.#hosting(id));

@@ -1,38 +1,38 @@
-/** For the lease's holder: calls `onPrompt` for each open prompt, and reports each unused answer, until that has succeeded. */
+/** For the lease's holder: calls `onPrompt` for each open prompt, and settles each unused answer, until that has succeeded. */
 import { ProtocolError } from "../../../dsl/errors.ts";
-import { stallPause } from "../../../runtime/session/host/stall.ts";
-import { sessionOn } from "../../../runtime/session/journal/erase.ts";
-import { loggableOrphan, withSecrets } from "../../../runtime/session/journal/orphan.ts";
+import { causeOf, stallPause } from "../../../runtime/session/host/stall.ts";
+import { PRESETS } from "../../../runtime/session/journal/hosting.ts";
 import { loggable } from "../../../runtime/value/loggable.ts";
-import { restore } from "../../../runtime/value/snapshot.ts";
 import { Callbacks } from "../../../runtime/wait/callbacks.ts";
 import { secondAfter } from "../../wire/seconds.ts";
-import { askedSecrets } from "../options/asked-steps.ts";
-import { assigneeAt } from "../state/head.ts";
-import type { Inbox, Notice, StoredAnswer, StoredPrompt } from "../state/head.ts";
-import { holderChange, openPrompts, withoutAnswer } from "../state/inbox.ts";
+import type { Inbox, Notice, Slot, StoredAnswer, StoredPrompt } from "../state/head.ts";
+import { abandoned, holderChange, openPrompts, withoutAnswer } from "../state/inbox.ts";
 import type { SessionCopy } from "../roles/run-scope.ts";
-import { clientOf, shownPrompt } from "../views.ts";
-import type { Client } from "../views.ts";
+import { shownPrompt } from "../views.ts";
+import { UnusedAnswers } from "./unused-answers.ts";
+import type { Call, CallbackName } from "./unused-answers.ts";
 
 type Item = StoredPrompt | StoredAnswer;
 
-const CALLBACK_SECONDS = 60;
+const [CALLBACK_SECONDS, UNDO_SECONDS] = [60, 600];
 
 export class InboxNotices {
   readonly callbacks = new Callbacks();
   readonly #copy: SessionCopy;
+  readonly #unused: UnusedAnswers;
   /** The attempts that have begun, and that the stored head still shows as due. */
   #begun: ReadonlySet<string> = new Set();
-  /** For each running callback, how to cancel its timer. */
-  readonly #running = new Set<() => void>();
+  #attempts = 0;
+  /** For each running callback, how to cancel its timer. Absent once the session has left memory. */
+  #timers: Set<() => void> | undefined = new Set();
 
   constructor(copy: SessionCopy) {
     this.#copy = copy;
+    this.#unused = new UnusedAnswers(copy);
   }
 
   get isBusy(): boolean {
-    return this.#running.size > 0;
+    return this.#attempts > 0;
   }
 
   /** Tells only of what is stored. */
@@ -49,30 +49,65 @@ export class InboxNotices {
     }
   }
 
+  /** Whether an answer at this slot may stand for a side effect. It needs no lease. */
+  mayBeOnce(slot: Slot): Promise<boolean> {
+    return this.#unused.mayBeOnce(slot, (...given) => this.#call(slot, ...given));
+  }
+
   stop(): void {
-    for (const cancel of this.#running) cancel();
+    for (const cancel of this.#timers ?? []) cancel();
+    this.#timers = undefined;
   }
 
   async #attempt(item: Item, { failures }: Notice): Promise<void> {
     const { replica, context, onChange } = this.#copy;
-    const { time, reporter } = context;
-    let cancel = (): void => undefined;
-    const late = new Promise((_, reject) => {
-      cancel = time.at(secondAfter(time, CALLBACK_SECONDS), () => reject(this.#tooSlow(item)));
-    });
+    const { time, reporter, store } = context;
+    let last: CallbackName = "actions";
+    // A copy that has left memory starts nothing, because another takes over.
+    const call: Call = async (name, callback) =>
+      this.#timers && this.#call(item, (last = name), callback);
     let next: Notice | undefined;
-    this.#running.add(cancel);
+    this.#attempts += 1;
     try {
-      const returned = "ticket" in item ? this.#tellUnused(item) : this.#tellOpen(item);
-      await Promise.race([late, this.callbacks.follow(context.id, returned)]);
+      if ("ticket" in item) await this.#unused.settle(item, call);
+      else await call("onPrompt", () => this.#tellOpen(item));
     } catch (error) {
-      reporter.error(error, this.#client());
-      next = { at: secondAfter(time, stallPause(nameOf(item), failures)), failures: failures + 1 };
+      reporter.error(error, this.#unused.client);
+      const at = secondAfter(time, stallPause(nameOf(item), failures));
+      const cause = `${last} has failed for an answer that no prompt took, at '${item.step}': ${causeOf(error)}`;
+      next = { at, failures: failures + 1, ...("ticket" in item && { cause }) };
     }
-    cancel();
-    this.#running.delete(cancel);
-    replica.update(holderChange(replica.draft, (inbox) => withNotice(inbox, item, next)));
+    this.#attempts -= 1;
+    const givesUp = !store.isDurable && failures + 1 >= PRESETS.memory.undoAttempts;
+    replica.update(holderChange(replica.draft, (inbox) => withNotice(inbox, item, next, givesUp)));
     onChange();
+  }
+
+  async #call({ role, step }: Slot, ...[name, callback]: Parameters<Call>): Promise<unknown> {
+    const { id, time, served } = this.#copy.context;
+    const seconds = name === "undo" ? UNDO_SECONDS : CALLBACK_SECONDS;
+    const timeout = new AbortController();
+    const { signal } = timeout;
+    const late = new Promise((_, reject) =>
+      signal.addEventListener("abort", () => reject(signal.reason)),
+    );
+    const cancel = time.at(secondAfter(time, seconds), () =>
+      timeout.abort(
+        new ProtocolError({
+          code: "Timeout",
+          what: `${name} did not return within ${seconds} s, and is called again`,
+          todo: "Give its requests a timeout, and do not wait for the session in it",
+          where: { protocol: served.name, role, step },
+        }),
+      ),
+    );
+    this.#timers?.add(cancel);
+    try {
+      return await Promise.race([late, this.callbacks.follow(id, callback(signal))]);
+    } finally {
+      cancel();
+      this.#timers?.delete(cancel);
+    }
   }
 
   #tellOpen(prompt: StoredPrompt): unknown {
@@ -80,62 +115,21 @@ export class InboxNotices {
     const shown = shownPrompt(context, context.id, replica.head, prompt);
     return context.settings.onPrompt?.(loggable(shown, ["user", "context"]));
   }
-
-  #tellUnused(answer: StoredAnswer): unknown {
-    const { replica, context, events } = this.#copy;
-    const { role, step, ticket, key: idempotencyKey = ticket, value } = answer;
-    const [{ onOrphan }, client] = [context.settings, this.#client()];
-    const session = client && sessionOn(events.ledger, client.session);
-    const assignee = assigneeAt(replica.head, answer);
-    const user = assignee === undefined ? client?.user : restore(assignee.user);
-    const end = {
-      status: "answered",
-      answer: restore(value),
-      once: false,
-      resumes: false,
-    } as const;
-    const orphan = withSecrets(
-      { role, step, idempotencyKey, user, ...end },
-      askedSecrets(context.served, step),
-    );
-    if (onOrphan !== undefined && client !== undefined && session !== undefined)
-      return onOrphan(loggableOrphan(orphan, { session }), client);
-    const error = new ProtocolError({
-      code: "Aborted",
-      reason: "Orphaned",
-      what: `session ${JSON.stringify(replica.head.start?.id ?? context.id)} has stored an answer that no prompt took`,
-      todo: "Settle it with its sender. This error's field orphan has the answer, and onOrphan gets those of sessions that have begun",
-      where: { protocol: context.served.name, role, step },
-    });
-    Object.defineProperty(error, "orphan", { value: loggableOrphan(orphan, { session }) });
-    return context.reporter.error(error, client);
-  }
-
-  #client(): Client | undefined {
-    const { replica, context, events } = this.#copy;
-    return replica.head.isOpened === true
-      ? clientOf(context, replica.head, events.ledger)
-      : undefined;
-  }
-
-  #tooSlow(item: Item): ProtocolError {
-    return new ProtocolError({
-      code: "Timeout",
-      what: `${"ticket" in item ? "onOrphan" : "onPrompt"} did not return within ${CALLBACK_SECONDS} s, and is called again`,
-      todo: "Give its requests a timeout, and do not wait for the session in it",
-      where: { protocol: this.#copy.context.served.name, role: item.role, step: item.step },
-    });
-  }
 }
 
 function nameOf(item: Item): string {
   return "ticket" in item ? item.ticket : item.id;
 }
 
-/** An answer that has been reported is dropped. */
-function withNotice(inbox: Inbox, item: Item, notice: Notice | undefined): Inbox {
-  if ("ticket" in item && notice === undefined) return withoutAnswer(inbox, item.ticket);
-  const noted = <Each extends Item>(each: Each): Each =>
-    nameOf(each) === nameOf(item) ? { ...each, notice } : each;
-  return { ...inbox, prompts: inbox.prompts.map(noted), answers: inbox.answers.map(noted) };
+/** An answer that has been undone or reported is dropped. */
+function withNotice(inbox: Inbox, item: Item, notice: Notice | undefined, givesUp: boolean): Inbox {
+  if (!("ticket" in item)) {
+    const prompts = inbox.prompts.map((each) => (each.id === item.id ? { ...each, notice } : each));
+    return { ...inbox, prompts };
+  }
+  if (notice === undefined) return withoutAnswer(inbox, item.ticket);
+  const failed = (answer: StoredAnswer): StoredAnswer =>
+    givesUp ? abandoned({ ...answer, notice }) : { ...answer, notice };
+  const answers = inbox.answers.map((each) => (each.ticket === item.ticket ? failed(each) : each));
+  return { ...inbox, answers };
 }

@@ -17,12 +17,19 @@ import { SEALING_SECRET, deviceOf } from "../roles/devices.ts";
 import { entered, gathered, reclaimed } from "../state/gathering.ts";
 import type { Entrant } from "../state/gathering.ts";
 import { hasLeft, isOverdue, withSeat } from "../state/head.ts";
-import type { Ending, Head, Seat } from "../state/head.ts";
-import { failedReport } from "../state/inbox.ts";
+import type { Ending, Head, Seat, Slot } from "../state/head.ts";
+import { failedReport, labelOf, wasCompletedBy03 } from "../state/inbox.ts";
 import type { CheckedReply, Objection } from "../state/inbox.ts";
 import { claimed, dueTime, isHolder, withLease } from "../state/lease.ts";
 import type { Refusal } from "../state/refusals.ts";
-import { answered, cancelled, endedBy, retried, withDepartures } from "../state/requests.ts";
+import {
+  answered,
+  answeredLate,
+  cancelled,
+  endedBy,
+  retried,
+  withDepartures,
+} from "../state/requests.ts";
 import { retriedBy } from "../state/stall.ts";
 import { isAtRest } from "../state/transition.ts";
 import type { Revision } from "../store/session-row.ts";
@@ -134,6 +141,25 @@ export class ServerSession {
       if (lease.claim === "assumed") replica.speculate();
     }
     return (await this.#storedAndRested()) ? (objection() ?? "stored") : undefined;
+  }
+
+  /** Whether an answer at this slot may stand for a side effect. */
+  mayBeOnce(slot: Slot): Promise<boolean> {
+    return this.#driver.notices.mayBeOnce(slot);
+  }
+
+  /** Stores an answer whose prompt is over, so that it is undone or reported. */
+  async answerLate(slot: Slot, reply: CheckedReply): Promise<"stored" | Objection | undefined> {
+    if (!this.isResident) return undefined;
+    const isSent = this.#replica.events.some(
+      ({ author, step }) => author === slot.party && step === labelOf(slot),
+    );
+    // A session that version 0.3 has completed refuses a further answer as it did then, without an orphan.
+    if (wasCompletedBy03(this.head) && isSent && (reply.turn ?? 0) === 0) return "ended";
+    const objection = this.#attempt<Objection>((head) =>
+      answeredLate(head, slot, reply, this.context),
+    );
+    return (await this.#replica.flushed()) ? (objection() ?? "stored") : undefined;
   }
 
   /** Waits until the roles have reached their next prompts, waits or actions, here or in another process. */

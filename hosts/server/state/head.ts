@@ -1,9 +1,11 @@
 /** The state of a served session beside its events. It changes only through pure functions, which a store can apply again after a conflict. */
 import type { ProtocolError } from "../../../dsl/errors.ts";
+import type { UnusedAnswer } from "../../../runtime/session/undo/unused-answer.ts";
 import type { Attempt } from "../../../runtime/task.ts";
 import type { Outage } from "../../../runtime/wait/outages.ts";
 import { SERVER } from "../../wire/roles.ts";
 import type { Ending } from "./refusals.ts";
+import type { TurnSet } from "./turn-set.ts";
 
 export type { Ending };
 
@@ -117,7 +119,18 @@ export interface Inbox {
   /** Of the latest answers, also of those that are taken. */
   readonly tickets: readonly string[];
   /** Where there has been a prompt, with the latest turn. */
-  readonly asked: readonly Slot[];
+  readonly asked: readonly AskedSlot[];
+  /** The `tickets` whose calls were refused as too late. */
+  readonly refused?: readonly string[] | undefined;
+  /** The ids of the latest prompts that have closed without an answer. */
+  readonly missed?: readonly string[] | undefined;
+}
+
+export interface AskedSlot extends Slot {
+  /** The iterations in which the step has taken an answer. Outside a loop there is only 0. */
+  readonly taken: TurnSet;
+  /** Whether the step was `once` at its latest prompt. Version 0.3 did not store this. */
+  readonly once?: boolean | undefined;
 }
 
 export interface Slot {
@@ -143,10 +156,9 @@ export interface StoredPrompt extends Slot {
   readonly notice?: Notice | undefined;
 }
 
-export interface StoredAnswer extends Slot {
+export interface StoredAnswer extends Slot, UnusedAnswer {
   /** A hash of its user, step and key. Without a key it is random, and tells a call whether its own write took effect. */
   readonly ticket: string;
-  readonly key?: string | undefined;
   /** The `call` of the prompt that it answers. Absent while the answer is early. */
   readonly call?: string | undefined;
   /** A snapshot. */
@@ -156,7 +168,7 @@ export interface StoredAnswer extends Slot {
   readonly at: number;
   /** The answer came while a timer was overdue. If that timer closes its prompt, the answer is early for the next one. */
   readonly mayWait?: boolean | undefined;
-  /** Set once no role can take it, until it is reported. */
+  /** Set once no role can take it, until it is undone or reported. */
   readonly notice?: Notice | undefined;
 }
 
@@ -164,6 +176,8 @@ export interface StoredAnswer extends Slot {
 export interface Notice {
   readonly at: number;
   readonly failures: number;
+  /** Of the last failure to settle an answer. */
+  readonly cause?: string | undefined;
 }
 
 export interface StoredError

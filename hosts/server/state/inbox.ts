@@ -2,8 +2,10 @@
  * A session's open prompts, and the answers that its roles have not taken yet. Any process can add an answer. Only the
  * lease's holder opens and closes prompts.
  */
+import { fateOfUnused } from "../../../runtime/session/undo/unused-answer.ts";
 import { hasLeft, isOpen, isOverdue } from "./head.ts";
-import type { Head, Inbox, Slot, Stall, StoredAnswer, StoredPrompt } from "./head.ts";
+import type { AskedSlot, Head, Inbox, Slot, Stall, StoredAnswer, StoredPrompt } from "./head.ts";
+import { hasTurn, withTurn, withoutTurn } from "./turn-set.ts";
 
 /** A call of `service.answer`, by a user who may answer at these slots. */
 export interface Reply {
@@ -17,8 +19,8 @@ export interface Reply {
 /** A reply whose value fits its step. */
 export type CheckedReply = Reply & Pick<StoredAnswer, "value" | "reading" | "at">;
 
-/** Why a reply is not taken. An `unnamed` one could be meant for another prompt of its step. */
-export type Objection = "ended" | "left" | "closed" | "unnamed" | "full";
+/** Why a reply is not taken. An `unnamed` one could be meant for another prompt of its step. A `late` one has a key, and its prompt is over. */
+export type Objection = "ended" | "left" | "closed" | "late" | "unnamed" | "full";
 
 export const EMPTY_INBOX: Inbox = {
   serial: 0,
@@ -34,6 +36,7 @@ export const MAX_EARLY_ANSWERS = 100;
 const MAX_EARLY_LENGTH = 4 * 1024 * 1024;
 /** A stream has no last answer. */
 const MAX_TICKETS = 1000;
+const MAX_MISSED = 32;
 
 /** A prompt's deadline is only an estimate, so it closes the prompt only if a wait for that prompt is overdue too. */
 export function openPrompts(head: Head, now = -Infinity): readonly StoredPrompt[] {
@@ -56,19 +59,36 @@ export function takesAnswers(head: Head): boolean {
 
 /** The answers that are on their way from a prompt to its role. */
 export function pendingAnswers({ inbox = EMPTY_INBOX }: Head): readonly StoredAnswer[] {
-  return inbox.answers.filter(({ call, notice }) => call !== undefined && notice === undefined);
+  return inbox.answers.filter(isPending);
 }
 
-/** When `onPrompt` or the report of an unused answer is next due. */
+export function isPending({ call, notice }: StoredAnswer): boolean {
+  return call !== undefined && notice === undefined;
+}
+
+/** Whether the answer waits for a prompt. */
+export function isEarly({ call, notice }: StoredAnswer): boolean {
+  return (call ?? notice) === undefined;
+}
+
+export function isRefused({ inbox }: Head, ticket: string): boolean {
+  return inbox?.refused?.includes(ticket) === true;
+}
+
+export function askedAt({ inbox }: Pick<Head, "inbox">, slot: Slot): AskedSlot | undefined {
+  return inbox?.asked.find(isAt(slot));
+}
+
+/** When `onPrompt` or the settlement of an unused answer is next due. */
 export function noticeTime(head: Head): number {
   const items = [...openPrompts(head), ...(head.inbox?.answers ?? [])];
   return Math.min(...items.map(({ notice }) => notice?.at ?? Infinity));
 }
 
-/** How `service.list` shows an unused answer whose report keeps failing. */
+/** How `service.list` shows an unused answer whose `undo` or report keeps failing. */
 export function failedReport({ inbox = EMPTY_INBOX }: Head): Stall | undefined {
   const { notice } = inbox.answers.find((answer) => (answer.notice?.failures ?? 0) > 0) ?? {};
-  const cause = "onOrphan has failed for an answer that no prompt took";
+  const cause = notice?.cause ?? "onOrphan has failed for an answer that no prompt took";
   return notice && { cause, attempts: notice.failures, retryAt: notice.at };
 }
 
@@ -81,30 +101,57 @@ export function withReportsDue(head: Head): Head {
   return { ...head, inbox: { ...head.inbox, answers } };
 }
 
+/** Later versions store `missed` when a session ends. */
+export function wasCompletedBy03({ isCompleted, isDone, inbox }: Head): boolean {
+  return isCompleted === true && isDone && inbox !== undefined && inbox.missed === undefined;
+}
+
+/** Whether a late answer has yet to be undone. */
+export function owesUndo({ inbox = EMPTY_INBOX }: Head): boolean {
+  return inbox.answers.some((answer) => fateOfUnused(answer) === "undo");
+}
+
+/** A late answer whose `undo` has failed is reported instead. */
+export function abandoned(answer: StoredAnswer): StoredAnswer {
+  const { notice } = answer;
+  if (fateOfUnused(answer) !== "undo" || notice === undefined || notice.failures === 0)
+    return answer;
+  return { ...answer, unused: "abandoned", notice: { ...notice, at: 0 } };
+}
+
 /** The prompt that a reply answers, or the slot at which it waits for one. */
 export function targetOf(
   head: Head,
   { slots, ticket, key, promptId, turn }: Reply,
   now: number,
 ): StoredPrompt | Slot | Objection | "repeat" {
-  const { tickets, answers, asked } = head.inbox ?? EMPTY_INBOX;
-  if (tickets.includes(ticket)) return "repeat";
-  if (!takesAnswers(head)) return "ended";
-  if (slots.every(({ party }) => hasLeft(head, party))) return "left";
+  const { inbox = EMPTY_INBOX } = head;
+  const over = (objection: Objection): Objection => (key === undefined ? objection : "late");
+  if (inbox.tickets.includes(ticket)) return "repeat";
+  if (!takesAnswers(head)) return over("ended");
+  if (slots.every(({ party }) => hasLeft(head, party))) return over("left");
   const open = openPrompts(head, now).filter(
     (prompt) => slots.some(isAt(prompt)) && fitsTurn(prompt, turn),
   );
   const [first] = open;
-  if (promptId !== undefined) return open.find(({ id }) => id === promptId) ?? "closed";
+  const asked = inbox.asked.filter((last) => slots.some(isAt(last)));
+  if (promptId !== undefined) {
+    const isWrong =
+      asked.length === 0 ||
+      first?.isRepeated === false ||
+      openPrompts(head, now).some(({ id }) => id === promptId);
+    return open.find(({ id }) => id === promptId) ?? (isWrong ? "closed" : over("closed"));
+  }
   if (open.length > 1) return "unnamed";
-  const isPast = asked.some(
-    (last) => slots.some(isAt(last)) && (last.turn ?? 0) >= (turn ?? Infinity),
-  );
-  if (first === undefined && isPast) return "closed";
-  const length = answers.reduce((sum, { value }) => sum + value.length, 0);
-  const hasRoom = answers.length < MAX_EARLY_ANSWERS && length < MAX_EARLY_LENGTH;
-  if (key !== undefined) return first ?? (hasRoom ? (slots[0] ?? "closed") : "full");
+  const isPast = asked.some((last) => (last.turn ?? 0) >= (turn ?? Infinity));
+  if (first === undefined && isPast) return over("closed");
+  if (key !== undefined) return first ?? (hasRoom(inbox) ? (slots[0] ?? "closed") : "full");
   return first?.isRepeated === true && turn === undefined ? "unnamed" : (first ?? "closed");
+}
+
+export function hasRoom({ answers }: Inbox): boolean {
+  const length = answers.reduce((sum, { value }) => sum + value.length, 0);
+  return answers.length < MAX_EARLY_ANSWERS && length < MAX_EARLY_LENGTH;
 }
 
 export function withAnswer(inbox: Inbox, answer: StoredAnswer): Inbox {
@@ -113,6 +160,30 @@ export function withAnswer(inbox: Inbox, answer: StoredAnswer): Inbox {
     answers: [...inbox.answers, answer],
     tickets: [...inbox.tickets, answer.ticket].slice(-MAX_TICKETS),
   };
+}
+
+/** Keeps the answer of a call that is refused as too late, until it is undone or reported. */
+export function withRefused(
+  inbox: Inbox,
+  answer: StoredAnswer,
+  promptId: string | undefined,
+): Inbox {
+  const isFurther =
+    promptId !== undefined && answer.turn === undefined
+      ? mayHaveAnswer(inbox, answer, promptId)
+      : hasAnswer(inbox, answer);
+  const next = withAnswer(inbox, asUnused(answer, isFurther));
+  const tickets = new Set(next.tickets);
+  const refused = [...(inbox.refused ?? []), answer.ticket].filter((each) => tickets.has(each));
+  return { ...next, refused };
+}
+
+/** A role has taken the answer, in this iteration. */
+export function withTaken(inbox: Inbox, answer: StoredAnswer, turn = 0): Inbox {
+  const asked = inbox.asked.map((slot) =>
+    isAt(answer)(slot) ? { ...slot, taken: withTurn(slot.taken, turn) } : slot,
+  );
+  return { ...withoutAnswer(inbox, answer.ticket), asked };
 }
 
 export function withoutAnswer(inbox: Inbox, ticket: string): Inbox {
@@ -126,17 +197,19 @@ export function withoutAnswer(inbox: Inbox, ticket: string): Inbox {
  */
 export function withPrompt(
   inbox: Inbox,
-  prompt: Omit<StoredPrompt, "context" | "isRepeated">,
+  { once, ...prompt }: Omit<StoredPrompt, "context" | "isRepeated"> & Pick<AskedSlot, "once">,
   fields: readonly (readonly [name: string, snapshot: string])[],
 ): Inbox {
   const { party, role, step, turn, call } = prompt;
   const isRepeated = inbox.asked.some(isAt(prompt));
-  const asked = [...inbox.asked.filter((slot) => !isAt(prompt)(slot)), { party, role, step, turn }];
+  // An inner loop counts from 0 again.
+  const taken = withoutTurn(askedAt({ inbox }, prompt)?.taken ?? [], turn ?? 0);
+  const asked = [
+    ...inbox.asked.filter((slot) => !isAt(prompt)(slot)),
+    { party, role, step, turn, taken, once },
+  ];
   const early = inbox.answers.find(
-    (answer) =>
-      (answer.call ?? answer.notice) === undefined &&
-      isAt(prompt)(answer) &&
-      fitsTurn(prompt, answer.turn),
+    (answer) => isEarly(answer) && isAt(prompt)(answer) && fitsTurn(prompt, answer.turn),
   );
   if (early !== undefined) {
     const answers = inbox.answers.map((each) => (each === early ? { ...each, call } : each));
@@ -176,15 +249,43 @@ function withoutPrompts(inbox: Inbox, isClosed: (prompt: StoredPrompt) => boolea
   };
 }
 
-/** These answers are to be reported, because no role will take them. */
+function withMissed(inbox: Inbox, isClosed: (prompt: StoredPrompt) => boolean): Inbox {
+  const ids = inbox.prompts.filter(isClosed).map(({ id }) => id);
+  const missed = [...(inbox.missed ?? []), ...ids].slice(-MAX_MISSED);
+  return { ...withoutPrompts(inbox, isClosed), missed };
+}
+
+/** These answers are to be undone or reported, because no role will take them. */
 export function withUnused(inbox: Inbox, isUnused: (answer: StoredAnswer) => boolean): Inbox {
+  const others = { ...inbox, answers: inbox.answers.filter((answer) => !isUnused(answer)) };
   const answers = inbox.answers.map((answer) =>
-    isUnused(answer) ? { ...answer, notice: answer.notice ?? { at: 0, failures: 0 } } : answer,
+    isUnused(answer) && answer.notice === undefined
+      ? asUnused(answer, isEarly(answer) && hasAnswer(others, answer))
+      : answer,
   );
   return { ...inbox, answers };
 }
 
-/** Closes the prompts of these calls. Their answers are reported, unless they may wait for the next prompt. */
+function asUnused(answer: StoredAnswer, isFurther: boolean): StoredAnswer {
+  return { ...answer, unused: isFurther ? "further" : "late", notice: { at: 0, failures: 0 } };
+}
+
+/** Whether the step has an answer in the slot's iteration, or else at its latest prompt. */
+function hasAnswer(inbox: Inbox, slot: Slot): boolean {
+  const { turn: latest, taken = [] } = askedAt({ inbox }, slot) ?? {};
+  const turn = latest === undefined ? 0 : (slot.turn ?? latest);
+  const isTaking = turn === (latest ?? 0) && inbox.answers.filter(isPending).some(isAt(slot));
+  return isTaking || hasTurn(taken, turn);
+}
+
+/** The same for a prompt's id. One that is forgotten may be that of any iteration. */
+function mayHaveAnswer(inbox: Inbox, slot: Slot, promptId: string): boolean {
+  const { missed = [], prompts } = inbox;
+  if (missed.includes(promptId) || prompts.some(({ id }) => id === promptId)) return false;
+  return hasAnswer(inbox, slot) || (askedAt({ inbox }, slot)?.taken.length ?? 0) > 0;
+}
+
+/** Closes the prompts of these calls. Their answers are unused, unless they may wait for the next prompt. */
 export function withClosedCalls(inbox: Inbox, calls: readonly string[]): Inbox {
   const isClosed = ({ call = "" }: Pick<StoredAnswer, "call">): boolean => calls.includes(call);
   const answers = inbox.answers.map((answer) =>
@@ -192,14 +293,20 @@ export function withClosedCalls(inbox: Inbox, calls: readonly string[]): Inbox {
       ? { ...answer, call: undefined, mayWait: undefined }
       : answer,
   );
-  return withUnused(withoutPrompts({ ...inbox, answers }, isClosed), isClosed);
+  return withUnused(withMissed({ ...inbox, answers }, isClosed), isClosed);
 }
 
 /** For a session whose roles have ended, or will never begin. */
 export function withClosedInbox(head: Head): Head {
   const { inbox } = head;
   if (inbox === undefined) return head;
-  return { ...head, inbox: { ...withUnused(inbox, () => true), prompts: [], values: [] } };
+  return {
+    ...head,
+    inbox: withUnused(
+      withMissed(inbox, () => true),
+      () => true,
+    ),
+  };
 }
 
 /** A change by the lease's holder, on top of `draft`. It is not repeated after a write that only seemed to fail. */
@@ -220,6 +327,6 @@ function fitsTurn({ turn: own = 0 }: Slot, turn = own): boolean {
   return own === turn;
 }
 
-function isAt({ party, role, step }: Slot): (slot: Slot) => boolean {
+export function isAt({ party, role, step }: Slot): (slot: Slot) => boolean {
   return (slot) => slot.party === party && slot.role === role && slot.step === step;
 }

@@ -6,6 +6,7 @@ import { neededTime } from "./due-times.ts";
 import { gatheringTime } from "./gathering.ts";
 import { HOLDER_SECONDS, isGathering, madeDue } from "./head.ts";
 import type { Head } from "./head.ts";
+import { phaseOf } from "./phase.ts";
 import { needsVersion, takenOver } from "./stall.ts";
 import type { Terms } from "./terms.ts";
 
@@ -35,6 +36,17 @@ export function claimed(head: Head, terms: Terms, now: number): Head {
   if (terms.protocol === undefined && needsVersion(head)) return head;
   const hasActed = head.hasActed === true || (head.isBusy === true && terms.mayHaveEffects);
   return takenOver({ ...withLease(head, terms, now), hasActed, isBusy: false }, Math.floor(now));
+}
+
+/** Whether the session has ended, and has nothing left to undo or report. */
+export function isSettled(head: Head, terms: Terms): boolean {
+  return phaseOf(head) === "ended" && neededTime(head, terms) === Infinity;
+}
+
+/** The last holder of a settled session leaves without releasing its lease, for which a late answer must not wait. */
+export function withoutSpentLease(head: Head, terms: Terms): Head {
+  const isSpent = isSettled(head, terms) && !isHolder(head, terms);
+  return isSpent ? { ...head, lease: undefined, isWorking: false } : head;
 }
 
 /** @param last the holder's last draft, whose account of the roles outlasts a conflict */

@@ -1,10 +1,19 @@
 /** The changes that the application and the clients ask for. Any process may make them. */
 import { gathered } from "./gathering.ts";
 import { hasLeft, HOLDER_SECONDS, isOpen, isOverdue, withEnding, withSeat } from "./head.ts";
-import type { Departure, Ending, Head } from "./head.ts";
-import { EMPTY_INBOX, takesAnswers, targetOf, withAnswer, withReportsDue } from "./inbox.ts";
+import type { Departure, Ending, Head, Slot } from "./head.ts";
+import {
+  EMPTY_INBOX,
+  abandoned,
+  hasRoom,
+  takesAnswers,
+  targetOf,
+  withAnswer,
+  withRefused,
+  withReportsDue,
+} from "./inbox.ts";
 import type { CheckedReply, Objection } from "./inbox.ts";
-import { needingRoles } from "./lease.ts";
+import { needingRoles, withoutSpentLease } from "./lease.ts";
 import { isSaving } from "./phase.ts";
 import { givenUp, isSpreadOut, isStalled, needsVersion, retriedBy } from "./stall.ts";
 import type { Terms } from "./terms.ts";
@@ -13,7 +22,7 @@ export function endedBy(head: Head, ending: Ending, now: number): Head {
   return head.ending === undefined ? needingRoles(withEnding(ending)(head), now) : head;
 }
 
-/** For `service.answer`. A repeat changes nothing, and an early answer wakes no role. */
+/** For `service.answer`. A repeat changes nothing, and an early answer wakes the roles, which know whether its step is over. */
 export function answered(head: Head, reply: CheckedReply): Head | Objection {
   const { ticket, key, promptId, turn, value, reading, at } = reply;
   const target = targetOf(head, reply, at);
@@ -24,11 +33,41 @@ export function answered(head: Head, reply: CheckedReply): Head | Objection {
   const mayWait = (call !== undefined && isUnbound && isOverdue(head, at)) || undefined;
   const answer = { party, role, step, turn, ticket, key, call, value, reading, at, mayWait };
   const next = { ...head, inbox: withAnswer(head.inbox ?? EMPTY_INBOX, answer) };
-  return call === undefined ? next : needingRoles(next, at);
+  return needingRoles(next, at);
+}
+
+/** For a `late` reply to a `once` step. */
+export function answeredLate(
+  head: Head,
+  slot: Slot,
+  reply: CheckedReply,
+  terms: Terms,
+): Head | Objection {
+  const { ticket, key, promptId, turn, value, at } = reply;
+  const { inbox = EMPTY_INBOX } = head;
+  if (targetOf(head, reply, at) !== "late") return answered(head, reply);
+  if (!hasRoom(inbox)) return "full";
+  const answer = { ...slot, turn, ticket, key, value, at };
+  const next = { ...withoutSpentLease(head, terms), inbox: withRefused(inbox, answer, promptId) };
+  // A stalled session makes no callback between its attempts, which can be a day apart.
+  return head.crashes === undefined ? retriedBy(head.stall?.earliest ?? at)(next) : next;
 }
 
 /** For `service.cancel`. It is too late once the session has ended or while `save` runs, unless the session is stuck. */
-export function cancelled(given: Head, why: string, terms: Terms, now: number): Head | "tooLate" {
+export function cancelled(head: Head, why: string, terms: Terms, now: number): Head | "tooLate" {
+  const given = isOpen(head) ? head : withUndosAbandoned(head);
+  const next = withRolesCancelled(given, why, terms, now);
+  return next === "tooLate" && given !== head ? given : next;
+}
+
+function withUndosAbandoned(head: Head): Head {
+  const { inbox = EMPTY_INBOX } = head;
+  const answers = inbox.answers.map(abandoned);
+  const isSame = answers.every((answer, at) => answer === inbox.answers[at]);
+  return isSame ? head : { ...head, inbox: { ...inbox, answers } };
+}
+
+function withRolesCancelled(given: Head, why: string, terms: Terms, now: number): Head | "tooLate" {
   const lacksVersion = terms.protocol === undefined;
   const isStuck = given.stall !== undefined || (lacksVersion && needsVersion(given));
   const isSaveRunning = isSaving(given) && !(isStuck && (isStalled(given) || lacksVersion));

@@ -7,8 +7,8 @@ import { desertedTime, lapseTime, neededTime, reportTime } from "./due-times.ts"
 import { gathered } from "./gathering.ts";
 import { isGathering, isOpen, isWorkflow, madeDue, withEnding } from "./head.ts";
 import type { Ending, Head } from "./head.ts";
-import { noticeTime, pendingAnswers, takesAnswers, withoutUnseen } from "./inbox.ts";
-import { claimed, dueTime, isHolder, withLease } from "./lease.ts";
+import { noticeTime, owesUndo, pendingAnswers, takesAnswers, withoutUnseen } from "./inbox.ts";
+import { claimed, dueTime, isHolder, isSettled, withLease } from "./lease.ts";
 import { secondOf } from "./lists.ts";
 import { withOutcome } from "./outcome.ts";
 import { phaseOf } from "./phase.ts";
@@ -36,7 +36,7 @@ export type Command =
   /** Drop the roles without a record, so that a later attempt resumes them. */
   | "stopRoles"
   | "reportStall"
-  /** Call `onPrompt`, and report unused answers. */
+  /** Call `onPrompt`, and undo or report unused answers. */
   | "notify"
   /** Write the head, with the new events and secrets. */
   | "commit"
@@ -221,9 +221,8 @@ function persist(head: Head, report: Report, terms: Terms, now: number): Step {
   const isStale = !isWorking && roles !== undefined && wakeOf(head, roles, now) !== head.wake;
   const isDirty = replica !== "clean" || isStale;
   if (mayLeave(head, report, terms, now)) {
-    const isFinal = phaseOf(head) === "ended" && neededTime(head, terms) === Infinity;
     // The lease of a session that never runs again is not worth a write.
-    if (!isDirty && (isFinal || !isHolder(head, terms))) return step(head, "leave");
+    if (!isDirty && (isSettled(head, terms) || !isHolder(head, terms))) return step(head, "leave");
     return step(forWrite(head, report, terms, now), "release", "leave");
   }
   const isRenewed = isWorking || isActing(report);
@@ -251,7 +250,13 @@ function mayLeave(head: Head, report: Report, terms: Terms, now: number): boolea
   if (residency === "closing") return !isActing(report);
   if (replica === "busy") return false;
   if (!terms.store.isDurable)
-    return phaseOf(head) === "ended" && !isInUse && !isNotifying && noticeTime(head) > now;
+    return (
+      phaseOf(head) === "ended" &&
+      !isInUse &&
+      !isNotifying &&
+      noticeTime(head) > now &&
+      !owesUndo(head)
+    );
   if (isActing(report)) return false;
   if (isInUse || clients.isConnected || hasWork(head, report, terms, now)) return false;
   if (roles?.stage === "playing" && clients.backlog !== "read") return false;

@@ -6,6 +6,7 @@ import type { SignedEvent } from "../../../runtime/event/envelope.ts";
 import type { ServiceContext } from "../options/context.ts";
 import { countedOwner, isOpen, isWorkflow, tokensOf } from "../state/head.ts";
 import type { Head } from "../state/head.ts";
+import { failedReport } from "../state/inbox.ts";
 import { indexKeys } from "../state/lists.ts";
 import type { Refusal } from "../state/refusals.ts";
 import type { StoreTraits } from "../state/terms.ts";
@@ -43,7 +44,7 @@ export class MemoryStore implements SessionStore {
 
   async countOf(owner: string): Promise<number> {
     const isOwn = ({ head }: HeadRow): boolean =>
-      head.seats.some((seat) => countedOwner(head, seat) === owner);
+      isOpen(head) && head.seats.some((seat) => countedOwner(head, seat) === owner);
     return (await this.active()).filter(isOwn).length;
   }
 
@@ -75,7 +76,9 @@ export class MemoryStore implements SessionStore {
   }
 
   async active(): Promise<readonly HeadRow[]> {
-    return [...this.#live.values()].filter(({ head }) => isOpen(head));
+    return [...this.#live.values()].filter(
+      ({ head }) => isOpen(head) || failedReport(head) !== undefined,
+    );
   }
 
   endingOf(token: string): Refusal | undefined {
@@ -108,6 +111,11 @@ export class MemoryStore implements SessionStore {
     { before, expires, refusal }: RecordWriteOptions,
   ): boolean {
     if (before === undefined && head.room && this.#ids.room.has(head.room.name)) return false;
+    const ended = this.#ended.get(id);
+    if (ended !== undefined && failedReport(head) !== undefined) {
+      this.#ended.delete(id);
+      this.#live.set(id, ended);
+    }
     const rows = this.#ended.has(id) ? this.#ended : this.#live;
     const events = head.dropped?.version === version ? [] : (rows.get(id)?.events ?? []);
     for (const event of added) events.push(event);

@@ -6,7 +6,8 @@ import { utf8ToBytes } from "../../../runtime/crypto/hash.ts";
 import { refuseNewer } from "../../../runtime/format.ts";
 import { restore } from "../../../runtime/value/snapshot.ts";
 import { isWorkflow } from "../state/head.ts";
-import type { Head, Seat } from "../state/head.ts";
+import type { AskedSlot, Head, Inbox, Seat } from "../state/head.ts";
+import { isAt, isPending } from "../state/inbox.ts";
 import { ownershipOf } from "../state/owner.ts";
 import { REFUSAL_CODES } from "../../wire/web-frames.ts";
 
@@ -75,7 +76,7 @@ const slot = {
   step: v.string(),
   turn: v.optional(v.number()),
 };
-const notice = v.optional(v.object({ at: v.number(), failures: v.number() }));
+const notice = v.optional(v.object({ at: v.number(), failures: v.number(), cause: text }));
 const inbox = v.object({
   serial: v.number(),
   prompts: v.array(
@@ -101,11 +102,20 @@ const inbox = v.object({
       at: v.number(),
       reading: text,
       mayWait: flag,
+      unused: v.optional(v.picklist(["late", "further", "abandoned"])),
       notice,
     }),
   ),
   tickets: names,
-  asked: v.array(v.object(slot)),
+  asked: v.array(
+    v.object({
+      ...slot,
+      taken: v.optional(v.array(v.tuple([v.number(), v.number()]))),
+      once: flag,
+    }),
+  ),
+  refused: v.optional(names),
+  missed: v.optional(names),
 });
 const error = v.object({
   code: v.custom<ProtocolErrorCode>((code) => typeof code === "string"),
@@ -176,8 +186,24 @@ export function encodeHead(value: Head): Uint8Array {
 export function decodeHead(bytes: Uint8Array): Head {
   const value: unknown = JSON.parse(new TextDecoder().decode(bytes));
   refuseNewer("a session in the server's store", value, VERSION);
-  const read = v.parse(head, value);
-  return { ...read, seats: read.seats.map(withCurrentOwner) };
+  const { inbox: stored, ...read } = v.parse(head, value);
+  return {
+    ...read,
+    ...(stored && { inbox: withTakenTurns(stored) }),
+    seats: read.seats.map(withCurrentOwner),
+  };
+}
+
+/** Version 0.3 did not record which prompts took an answer. In doubt one did, so that a further answer is not undone. */
+function withTakenTurns(stored: v.InferOutput<typeof inbox>): Inbox {
+  const { prompts, answers, tickets } = stored;
+  const unanswered = [...prompts, ...answers.filter(isPending)];
+  const asked = stored.asked.map((each): AskedSlot => {
+    const last = (each.turn ?? 0) - Number(unanswered.some(isAt(each)));
+    const mayHaveTaken = last >= 0 && tickets.length > answers.length;
+    return { ...each, taken: each.taken ?? (mayHaveTaken ? [[0, last]] : []) };
+  });
+  return { ...stored, asked };
 }
 
 /** Version 0.2 knew fewer kinds of ids. */

@@ -11,7 +11,7 @@ import { fire } from "../../wait/fire.ts";
 import type { Awaited } from "../../wait/lateness.ts";
 import { endOf, isDue, waitFor } from "../../wait/watch.ts";
 import type { Progress } from "../observe/progress.ts";
-import { placeOf } from "../role/role-env.ts";
+import { blockAt, placeOf } from "../role/role-env.ts";
 import type { Question } from "./asking.ts";
 import { checkAnswer } from "./check-answer.ts";
 import type { ValidAnswer } from "./check-answer.ts";
@@ -51,7 +51,9 @@ function* askPerson(question: Question): Task<{ readonly value: unknown } | unde
   }
   const open = new OpenPrompt(question);
   const closePrompt = env.backlog?.lateness?.addPrompt(messagesAfter(question));
+  const block = blockAt(env, question.step.label);
   let isShown = false;
+  let effect: ValidAnswer | undefined;
   try {
     // A prompt whose time is over must not show while its deadline waits for earlier ones.
     if (nowOf(env.time) >= endOf(watch) && !isDue(watch))
@@ -78,12 +80,14 @@ function* askPerson(question: Question): Task<{ readonly value: unknown } | unde
     // Overdue timers come first. A server holds back those that ended after it had stored the answer.
     env.timeline.findOverdue();
     yield* env.timeline.awaitTurn("step", Infinity, question.wait);
+    if (question.step.once === true) effect = end;
     yield* keep(end.answer, end.stored);
     open.close(end);
     return end;
   } finally {
     closePrompt?.("withdrawn");
-    open.close();
+    // The role undoes or reports an effect whose block loses while it is journalled, so its sender must not do so too.
+    open.close(block?.isLost === true ? effect : undefined);
   }
 }
 

@@ -1,4 +1,5 @@
 /** The state that the roles of one host share while they run a session. */
+import type { Position } from "../../interpreter/position.ts";
 import type { TimeSource } from "../../time/time-source.ts";
 import { Timeline } from "./timeline.ts";
 
@@ -6,6 +7,8 @@ export interface SharedRun {
   readonly timeline: Timeline;
   /** What the schemas made of stored answers when the host accepted them, by the keys of `Readings`. */
   readonly accepted: Map<string, string>;
+  /** Set by a host that follows where its roles stand. */
+  readonly positionOf?: (device: string, role: string) => Position;
 }
 
 export function sharedRun(time: TimeSource): SharedRun {

@@ -155,15 +155,18 @@ export function openRole<Result>(
   const isUndoable = caller === undefined && isDeclined !== true && hasUndoSteps(script);
   const named = isUndoable ? nameSteps(script) : undefined;
   const stages = openStages(named ? { ...options, script: named.script } : options, secret, caller);
+  const position = caller
+    ? undefined
+    : options.shared?.positionOf?.(options.device.id, script.role);
   const task = (breakpoint?: Breakpoint): Task<unknown> =>
     named === undefined
-      ? play(stages, undefined, { breakpoint })
-      : withUndo(stages, named, off, (error) => play(stages, error, { breakpoint }));
+      ? play(stages, undefined, { breakpoint, position })
+      : withUndo(stages, named, off, (error) => play(stages, error, { breakpoint, position }));
   // The interpreter is untyped: the script's type says what it has learnt.
   return { stages, play: (breakpoint) => task(breakpoint) as Task<Result> };
 }
 
-interface Playing extends Pick<Track, "thread"> {
+interface Playing extends Pick<Track, "thread" | "position"> {
   readonly breakpoint?: Breakpoint | undefined;
 }
 
@@ -171,12 +174,12 @@ interface Playing extends Pick<Track, "thread"> {
 function* play(
   stages: Stages,
   error: ProtocolError | undefined,
-  { breakpoint, thread = stages.commits && new Thread(stages.commits, stages.env) }: Playing,
+  { thread = stages.commits && new Thread(stages.commits, stages.env), ...playing }: Playing,
 ): Task<Outcome> {
   try {
     if (error !== undefined) throw stages.abort.abort(error);
     yield* prepare(stages);
-    return yield* runToEnd(stages, { thread, breakpoint });
+    return yield* runToEnd(stages, { ...playing, thread });
   } finally {
     if (stages.env.call?.block?.isLost === true)
       stages.abort.abort(callOver(placeOf(stages.env, stages.step)));
@@ -199,11 +202,11 @@ function* prepare({ options, env, abort, caller, stops }: Stages): Task<void> {
   if (options.renewKey !== undefined) yield* options.renewKey(options, session);
 }
 
-function* runToEnd(stages: Stages, { thread, breakpoint }: Playing): Task<Outcome> {
+function* runToEnd(stages: Stages, { breakpoint, ...track }: Playing): Task<Outcome> {
   const { script, session, device } = stages.env;
   const first = start(script, { ...session, self: device.id });
   if (breakpoint !== undefined) yield* breakpoint();
-  const { state, instruction } = yield* runSteps(stages, first, { thread }, breakpoint);
+  const { state, instruction } = yield* runSteps(stages, first, track, breakpoint);
   if (instruction.kind === "Abort") throw stages.abort.abort(instruction.error);
   if (instruction.kind === "EndOfBlock") throw new TypeError("a script ended with EndOfBlock");
   yield* performReturn(stages, instruction.result, instruction.label);
@@ -225,6 +228,7 @@ function* runSteps(
     if (journal.isUnsynced && (stream || !sharesSync(next))) next = yield* syncBefore(base, next);
     const step = stream === undefined ? next : yield* stream.prepare(next);
     const { state, instruction } = step;
+    track.position?.moveTo(state);
     const stages = stream?.stages ?? base;
     if (instruction.kind === "Abort" && block !== undefined) yield* block.awaitTurn("abort");
     if (isEnding(instruction)) return { state, instruction };
@@ -255,12 +259,12 @@ function runRequest(
   state: InterpreterState,
   track: Track,
 ): Task<InstructionResult> {
-  if (request.kind === "RunSubProtocol") return runCall(stages, request, state, track.thread);
+  if (request.kind === "RunSubProtocol") return runCall(stages, request, state, track);
   if (request.kind !== "Fork") return perform(stages, request, state, track);
   const { race, blocks } = request;
   if (race === undefined) return runBlocks(stages, blocks, track);
   return new Race(stages, race, state, track).run(blocks, (first, own) =>
-    runSteps(stages, first, own),
+    runSteps(stages, first, { ...own, position: track.position?.enter(own.block) }),
   );
 }
 
@@ -268,12 +272,17 @@ function runRequest(
 function* runBlocks(
   stages: Stages,
   blocks: readonly Step[],
-  { thread, block }: Track,
+  { thread, block, position }: Track,
 ): Task<InstructionResult> {
   let failure: ProtocolError | undefined;
   const threads = thread ? blocks.map((_, at) => thread.fork(`block ${at}`)) : [];
+  const tracks = blocks.map((_, at) => ({
+    thread: threads[at],
+    block,
+    position: position?.enter(),
+  }));
   const runBlock = function* (first: Step, at: number): Task<InterpreterState> {
-    const { state, instruction } = yield* runSteps(stages, first, { thread: threads[at], block });
+    const { state, instruction } = yield* runSteps(stages, first, tracks[at] ?? {});
     if (instruction.kind === "Abort") {
       failure ??= instruction.error;
       stages.abort.abort(instruction.error);
@@ -290,14 +299,17 @@ function* runCall(
   stages: Stages,
   call: CallPlan,
   state: InterpreterState,
-  thread?: Thread,
+  { thread, position }: Track,
 ): Task<InstructionResult> {
   const node = nodeOf(state.frames);
   const before = thread?.fork(call.label);
   const run = function* (plan: CallPlan): Task<InstructionResult> {
     // An optional call precedes the next step only if it succeeds.
     const own = plan.onAbort ? before?.fork(plan.member?.id ?? "") : thread;
-    const result = yield* runCallee(stages, plan, turnIn(state), own);
+    // A collector's sessions with the members begin at different times, so it has no position inside the call.
+    const isCollector = plan.member !== undefined && plan.member.family !== state.script.role;
+    const playing = { thread: own, position: isCollector ? undefined : position?.enter() };
+    const result = yield* runCallee(stages, plan, turnIn(state), playing);
     if (own !== undefined && result !== ABSENT) thread?.join(own.past);
     return result;
   };
@@ -313,7 +325,7 @@ function* runCallee(
   stages: Stages,
   call: CallPlan,
   turn: number,
-  thread?: Thread,
+  playing: Playing,
 ): Task<InstructionResult> {
   const { env, calls } = stages;
   const { script, onAbort, member, inputs } = call;
@@ -351,7 +363,7 @@ function* runCallee(
     id = session.id;
     stages.onCall?.(own, call);
     call.onOpen?.(own.abort);
-    const { result } = yield* play(own, own.abort.failure, { thread });
+    const { result } = yield* play(own, own.abort.failure, playing);
     env.blocks.get(call.label)?.onLoss(() => forgetCallee(stages, own));
     calls.locks.record(session, result);
     return { kind: "SubProtocol", result };

@@ -8,6 +8,7 @@ import type {
   InterpreterState,
 } from "../../interpreter/instruction.ts";
 import type { EventsWait } from "../../interpreter/wait-rule.ts";
+import type { Position } from "../../interpreter/position.ts";
 import type { Task } from "../../task.ts";
 import { complete, finalAbort } from "../finish/complete.ts";
 import type { Contributions } from "../receive/quorum.ts";
@@ -31,6 +32,8 @@ export interface Track {
   readonly thread?: Thread | undefined;
   /** The innermost block of a race that the steps are in. */
   readonly block?: RaceBlock | undefined;
+  /** Set if the host follows where its roles stand. */
+  readonly position?: Position | undefined;
 }
 
 /** Never throws: an error becomes the result `Failed`. */

@@ -284,7 +284,8 @@ it("bounds the size of early answers, also of the fields that their schema drops
   const { service } = await expenses("memory");
   await service.start(taxi);
   const body = { ...FINE, padding: "x".repeat(1_000_000) };
-  const send = (key: number) => service.answer("taxi", "Approve", body, { user: mia, key });
-  for (let key = 0; key < 6; key += 1) await send(key);
-  await refused(send(6), "InvalidState", { reason: "LimitExceeded" });
+  const send = (key: number) =>
+    service.answer("taxi", "Approve", body, { user: mia, key, turn: 1 });
+  for (let key = 0; key < 5; key += 1) await send(key);
+  await refused(send(5), "InvalidState", { reason: "LimitExceeded" });
 });

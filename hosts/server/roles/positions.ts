@@ -1,0 +1,29 @@
+/** Where each of the server's roles stands, in one run of a session. */
+import { getOrMake } from "../../../runtime/get-or-make.ts";
+import { Position } from "../../../runtime/interpreter/position.ts";
+import { mayBeAsked } from "../../../runtime/interpreter/reach.ts";
+import { recordsIn } from "../../../runtime/ledger/role-records.ts";
+import { SERVER } from "../../wire/roles.ts";
+import type { Slot } from "../state/head.ts";
+import type { RunScope } from "./run-scope.ts";
+
+export class RolePositions {
+  readonly #scope: RunScope;
+  readonly #positions = new Map<string, Position>();
+
+  constructor(scope: RunScope) {
+    this.#scope = scope;
+  }
+
+  readonly of = (party: string, role: string): Position =>
+    getOrMake(this.#positions, `${party} ${role}`, () => new Position());
+
+  mayBeAsked({ party, role, step, turn }: Slot): boolean {
+    const { ledger, before, client } = this.#scope;
+    if (recordsIn(ledger, before.session ?? "").endOf(role, party).hasEnded) return false;
+    const peers = before.serverRoles
+      .filter((each) => typeof client?.participants[each] === "string")
+      .map((each) => this.of(SERVER, each));
+    return mayBeAsked(this.of(party, role), peers, { path: step.split("."), turn });
+  }
+}

@@ -1,0 +1,167 @@
+/** Passes an answer that no prompt takes to its step's `undo`, or to `onOrphan`. The roles need not run for that. */
+import { ProtocolError } from "../../../dsl/errors.ts";
+import { present } from "../../../dsl/present.ts";
+import { callAuthor } from "../../../runtime/interpreter/instruction.ts";
+import type { Facts } from "../../../runtime/interpreter/instruction.ts";
+import { bindRoles, ownActions } from "../../../runtime/session/host/passed-actions.ts";
+import { sessionOn } from "../../../runtime/session/journal/erase.ts";
+import { loggableOrphan, withSecrets } from "../../../runtime/session/journal/orphan.ts";
+import type { Orphan } from "../../../runtime/session/journal/orphan.ts";
+import {
+  MissingValue,
+  answeredStep,
+  fateOfUnused,
+  lateContext,
+} from "../../../runtime/session/undo/unused-answer.ts";
+import type { AnsweredStep } from "../../../runtime/session/undo/unused-answer.ts";
+import { restore } from "../../../runtime/value/snapshot.ts";
+import { askedSecrets } from "../options/asked-steps.ts";
+import type { SessionCopy } from "../roles/run-scope.ts";
+import { assigneeAt } from "../state/head.ts";
+import type { Slot, StoredAnswer } from "../state/head.ts";
+import { askedAt, isRefused, labelOf } from "../state/inbox.ts";
+import { clientOf } from "../views.ts";
+import type { Client } from "../views.ts";
+
+export type CallbackName = "actions" | "inputs" | "undo" | "onOrphan" | "onPrompt";
+
+/** Calls one of the application's functions, with a time limit. */
+export type Call = (
+  name: CallbackName,
+  callback: (signal: AbortSignal) => unknown,
+) => Promise<unknown>;
+
+export class UnusedAnswers {
+  readonly #copy: SessionCopy;
+
+  constructor(copy: SessionCopy) {
+    this.#copy = copy;
+  }
+
+  get client(): Client | undefined {
+    const { replica, context, events } = this.#copy;
+    return replica.head.isOpened === true
+      ? clientOf(context, replica.head, events.ledger)
+      : undefined;
+  }
+
+  /** Whether the step is `once`, or that cannot be ruled out. */
+  async mayBeOnce(slot: Slot, call: Call): Promise<boolean> {
+    if (this.#isKnownOnce(slot)) return true;
+    const step = await this.#stepAt(slot, call).catch(() => undefined);
+    return step?.once ?? true;
+  }
+
+  /** Rejects if it must be called again. */
+  async settle(answer: StoredAnswer, call: Call): Promise<void> {
+    const { context, replica } = this.#copy;
+    // Without the session's version, only a refused answer has been checked against the current one.
+    const fits = context.protocol !== undefined || isRefused(replica.head, answer.ticket);
+    const isToUndo = fits && fateOfUnused(answer) === "undo";
+    const step = await this.#stepAt(answer, call).catch((error: unknown) =>
+      isToUndo ? Promise.reject(error) : undefined,
+    );
+    if (isToUndo && step !== undefined && (await this.#undo(answer, step, call))) return;
+    await call("onOrphan", () => this.#report(answer, step?.once ?? this.#isKnownOnce(answer)));
+  }
+
+  /** Whether the contract or the step's last prompt shows it to be `once`. */
+  #isKnownOnce(slot: Slot): boolean {
+    const { context, replica } = this.#copy;
+    const script = (context.protocol ?? context.served).scripts[slot.role];
+    if (askedAt(replica.head, slot)?.once === true) return true;
+    return script !== undefined && answeredStep(script, script, slot.step.split(".")).once;
+  }
+
+  /** `undefined` if the actions are made for each session, and this one has never begun. */
+  async #stepAt(slot: Slot, call: Call): Promise<AnsweredStep | undefined> {
+    const { context, replica } = this.#copy;
+    const { served, settings, protocol: { scripts } = served } = context;
+    if (typeof settings.actions === "function" && this.client === undefined) return undefined;
+    try {
+      const actions = ownActions({ ...served, scripts }, await this.#option("actions", call));
+      const [script, [bound]] = [scripts[slot.role], bindRoles(scripts, [slot.role], actions)];
+      return script && bound && answeredStep(script, bound, slot.step.split("."));
+    } catch (error) {
+      // An application without side effects may be unable to make the actions of a session that has ended.
+      if (askedAt(replica.head, slot)?.once === false) return { once: false };
+      throw error;
+    }
+  }
+
+  async #option(name: "actions" | "inputs", call: Call): Promise<unknown> {
+    const option: unknown = this.#copy.context.settings[name];
+    if (typeof option !== "function") return option;
+    return call(name, () => Reflect.apply(option, undefined, [this.client]));
+  }
+
+  /** Resolves with false if the step has no `undo` that can take the answer. */
+  async #undo(
+    answer: StoredAnswer,
+    { undo, isInline }: AnsweredStep,
+    call: Call,
+  ): Promise<boolean> {
+    const [{ context, events }, { client }] = [this.#copy, this];
+    if (undo === undefined || (isInline === true && client === undefined)) return false;
+    const session = (client && sessionOn(events.ledger, client.session)) ?? { id: context.id };
+    const undone = loggableOrphan(this.#orphan(answer, true), { session, step: labelOf(answer) });
+    const known = isInline === true ? await this.#inlineFields(answer, call) : {};
+    try {
+      await call("undo", (signal) => callAuthor(undo, lateContext({ ...known, signal }), undone));
+      return true;
+    } catch (error) {
+      if (!(error instanceof MissingValue)) throw error;
+      context.reporter.error(error, client);
+      return false;
+    }
+  }
+
+  async #inlineFields(answer: StoredAnswer, call: Call): Promise<Facts> {
+    const { party: self, step, key: idempotencyKey, turn, value } = answer;
+    const { session, params, participants } = this.client ?? {};
+    return {
+      // A called choreography has params and participants of its own.
+      ...(step === labelOf(answer) && { params, participants, cast: participants }),
+      ...present({ session, self, idempotencyKey, turn }),
+      device: await this.#option("inputs", call),
+      epoch: this.#copy.context.time.epoch(),
+      [labelOf(answer)]: restore(value),
+    };
+  }
+
+  #report(answer: StoredAnswer, once: boolean): unknown {
+    const [{ replica, context, events }, { client }] = [this.#copy, this];
+    const { onOrphan } = context.settings;
+    const session = client && sessionOn(events.ledger, client.session);
+    const assignee = assigneeAt(replica.head, answer);
+    const user = assignee === undefined ? client?.user : restore(assignee.user);
+    const orphan = this.#orphan(answer, once);
+    if (onOrphan !== undefined && client !== undefined && session !== undefined)
+      return onOrphan(loggableOrphan(orphan, { user, session }), client);
+    const error = new ProtocolError({
+      code: "Aborted",
+      reason: "Orphaned",
+      what: `session ${JSON.stringify(replica.head.start?.id ?? context.id)} has stored an answer that no prompt took`,
+      todo: "Settle it with its sender. This error's field orphan has the answer, and onOrphan gets those of sessions that have begun",
+      where: { protocol: context.served.name, role: answer.role, step: answer.step },
+    });
+    Object.defineProperty(error, "orphan", { value: loggableOrphan(orphan, { user, session }) });
+    return context.reporter.error(error, client);
+  }
+
+  #orphan(answer: StoredAnswer, once: boolean): Omit<Orphan & { status: "answered" }, "session"> {
+    const { role, step, ticket, key: idempotencyKey = ticket, value } = answer;
+    return withSecrets(
+      {
+        role,
+        step,
+        idempotencyKey,
+        status: "answered",
+        answer: restore(value),
+        once,
+        resumes: false,
+      },
+      askedSecrets(this.#copy.context.served, step),
+    );
+  }
+}

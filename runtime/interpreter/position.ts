@@ -1,0 +1,27 @@
+/** Where a running role stands in its script, with its parallel blocks and calls. */
+import type { InterpreterState } from "./instruction.ts";
+
+export class Position {
+  /** Absent until the first instruction. */
+  state: InterpreterState | undefined;
+  /** The positions in the blocks of the current fork, or in the current call. */
+  inner: readonly Position[] = [];
+  /** The block of a race that this position is in. */
+  readonly block: { readonly isLost: boolean } | undefined;
+
+  constructor(block?: Position["block"]) {
+    this.block = block;
+  }
+
+  moveTo(state: InterpreterState): void {
+    this.state = state;
+    this.inner = [];
+  }
+
+  /** Adds a position inside the current node. */
+  enter(block?: Position["block"]): Position {
+    const position = new Position(block);
+    this.inner = [...this.inner, position];
+    return position;
+  }
+}

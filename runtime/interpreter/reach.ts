@@ -1,0 +1,136 @@
+/** Decides whether a step can still happen. In doubt it can: every branch counts as possible, and no loop as exhausted. */
+import type { Script, ScriptBody, ScriptNode } from "../../dsl/projection/script.ts";
+import { isStep } from "../../dsl/projection/turns.ts";
+import { getOrMake } from "../get-or-make.ts";
+import { visit } from "./fold.ts";
+import type { Cases, NodeOf } from "./fold.ts";
+import { advance, backTo, enter, frameOf, leave, nodeOf } from "./frames.ts";
+import type { InterpreterState } from "./instruction.ts";
+import type { Position } from "./position.ts";
+import { scriptFacts } from "./script-facts.ts";
+import { arrivalAt, latestAfterAgain, turnIn } from "./turns.ts";
+
+export interface Target {
+  /** The labels of the calls around the step, and then its own. */
+  readonly path: readonly string[];
+  /** The last iteration of the step's loop that counts. */
+  readonly turn?: number | undefined;
+}
+
+type Place = Pick<InterpreterState, "script" | "frames" | "facts" | "turns" | "latest">;
+
+/**
+ * Whether a role can still be asked for this step. It may not know yet that another branch was taken, so a message is also
+ * over once a role that cannot do without it has left it behind.
+ *
+ * @param peers the positions of single roles on the same host
+ */
+export function mayBeAsked(own: Position, peers: readonly Position[], target: Target): boolean {
+  const { path } = target;
+  const hasPassed = (peer: Position): boolean => {
+    const nodes = peer.state === undefined ? [] : nodesAt(peer.state.script, path);
+    return nodes.length > 0 && nodes.every(isRequiredWait) && !mayReach(peer, { path });
+  };
+  return mayReach(own, target) && !peers.some(hasPassed);
+}
+
+/** The nodes of a step. Several branches can have its label. */
+export function nodesAt(script: Script, [label, ...rest]: Target["path"]): ScriptBody {
+  const nodes = scriptFacts(script).nodes.filter((node) => node.label === label && isStep(node));
+  if (rest.length === 0) return nodes;
+  return nodes.flatMap((node) =>
+    node.instruction === "RunSubProtocol" ? nodesAt(node.script, rest) : [],
+  );
+}
+
+function isRequiredWait(node: ScriptNode): boolean {
+  return node.instruction === "AwaitEvent" && node.onTimeout === undefined;
+}
+
+function mayReach({ state, inner, block }: Position, target: Target): boolean {
+  if (block?.isLost === true) return false;
+  if (state === undefined) return true;
+  const node = nodeOf(state.frames);
+  if (node === undefined) return false;
+  const place = { ...state, facts: {} };
+  if (inner.length === 0)
+    return isTarget(node, place, target) || search(visit(node, place, NEXT), target);
+  const [label, ...path] = target.path;
+  const isInside =
+    node.instruction === "RunSubProtocol"
+      ? node.label === label && inner.some((each) => mayReach(each, { ...target, path }))
+      : inner.some((each) => mayReach(each, target));
+  return isInside || search(past(node, place), target);
+}
+
+/** A breadth-first search that counts iterations as the interpreter does. */
+function search(starts: readonly Place[], target: Target): boolean {
+  const queue = [...starts];
+  const seen = new Map<ScriptNode, Set<string>>();
+  for (const place of queue) {
+    const { frames, latest } = place;
+    const node = nodeOf(frames);
+    if (node === undefined) {
+      if (frames.length > 1) queue.push({ ...place, frames: leave(frames) });
+      continue;
+    }
+    const sides = latest?.turns.map(({ turn }) => Math.sign(turn - (target.turn ?? Infinity)));
+    const key = JSON.stringify([frames.map(({ index }) => index), latest?.step, sides]);
+    const keys = getOrMake(seen, node, () => new Set<string>());
+    if (keys.has(key)) continue;
+    keys.add(key);
+    // A member's wait for a collect belongs to the step of its own contribution.
+    const isUnderWay = node.instruction === "AwaitThreshold" && latest?.step === node.label;
+    const here = isStep(node) && !isUnderWay ? arrivedAt(place, node.label ?? "") : place;
+    if (isTarget(node, here, target)) return true;
+    queue.push(...visit(node, here, NEXT));
+  }
+  return false;
+}
+
+function isTarget(node: ScriptNode, place: Place, target: Target): boolean {
+  const [label, ...rest] = target.path;
+  if (node.label !== label || !isStep(node)) return false;
+  if (node.instruction === "RunSubProtocol") return nodesAt(node.script, rest).length > 0;
+  return turnIn(place) <= (target.turn ?? Infinity);
+}
+
+function arrivedAt(place: Place, label: string): Place {
+  return { ...place, ...arrivalAt(place, label) };
+}
+
+function past(_: ScriptNode, place: Place): readonly Place[] {
+  return [{ ...place, frames: advance(place.frames) }];
+}
+
+function intoBlocks(node: NodeOf<"Fork" | "Race">, place: Place): readonly Place[] {
+  const blocks = Object.values(node.blocks).map((body) => ({ ...place, frames: frameOf(body) }));
+  return [...blocks, ...past(node, place)];
+}
+
+/** The places that can follow a node. */
+const NEXT: Cases<Place, readonly Place[]> = {
+  Branch: (node, place) =>
+    Object.entries(node.branches).map(([label, body]) => ({
+      ...((node.decide ?? node.only) === undefined ? place : arrivedAt(place, label)),
+      frames: enter(place.frames, body),
+    })),
+  Loop: ({ label, steps }, place) => [{ ...place, frames: enter(place.frames, steps, label) }],
+  Again: ({ label }, place) => [
+    { ...place, latest: latestAfterAgain(place, label), frames: backTo(place.frames, label) ?? [] },
+  ],
+  Fork: intoBlocks,
+  Race: intoBlocks,
+  Abort: () => [],
+  AwaitAbort: () => [],
+  Return: () => [],
+  Compute: past,
+  WriteToLedger: past,
+  AwaitEvent: past,
+  AwaitThreshold: past,
+  WaitEpochs: past,
+  RunSubProtocol: past,
+  GetLedgerState: past,
+  GetCurrentEpoch: past,
+  CheckForEvent: past,
+};

@@ -1,0 +1,66 @@
+/** The fate of an answer that a host has stored, and that no prompt will take. */
+import { ProtocolError } from "../../../dsl/errors.ts";
+import type { Script, ScriptNode } from "../../../dsl/projection/script.ts";
+import type { Facts } from "../../interpreter/instruction.ts";
+import { nodesAt } from "../../interpreter/reach.ts";
+import { isAsk } from "../actions/asking.ts";
+import type { UndoableStep } from "./steps.ts";
+
+export interface UnusedAnswer {
+  /** The sender's name for the answer. */
+  readonly key?: string | undefined;
+  /**
+   * - `late`: its step has taken no answer, and can take none.
+   * - `further`: its step has another answer, which may stand for the same side effect.
+   * - `abandoned`: it was late, and the host has given up on its `undo`.
+   */
+  readonly unused?: "late" | "further" | "abandoned" | undefined;
+}
+
+/** What an answer to a step means, once the role has its actions. */
+export interface AnsweredStep {
+  readonly once: boolean;
+  readonly undo?: UndoableStep["undo"] | undefined;
+  /** The `undo` is the contract's, and so takes a context. */
+  readonly isInline?: boolean;
+}
+
+/** Without an `undo`, undoing means reporting. */
+export function fateOfUnused({ key, unused }: UnusedAnswer): "undo" | "report" {
+  return key !== undefined && unused === "late" ? "undo" : "report";
+}
+
+/** @param bound the script with the role's actions */
+export function answeredStep(script: Script, bound: Script, path: readonly string[]): AnsweredStep {
+  const nodes = nodesAt(bound, path);
+  const once = nodes.some((node) => "once" in node && node.once);
+  // A step with a function has that function's answer.
+  const undos = nodes.filter((node) => Object.values(node).some(isAsk)).map(undoOf);
+  const [undo] = undos;
+  const isInline = nodesAt(script, path).some((node) => undoOf(node) === undo);
+  // Branches that share the label can each have an inline `undo`, and the answer names no branch.
+  return isInline && new Set(undos).size > 1 ? { once } : { once, undo, isInline };
+}
+
+function undoOf(node: ScriptNode): AnsweredStep["undo"] {
+  return "undo" in node ? node.undo : undefined;
+}
+
+/** An inline `undo` has read a value that a late answer does not come with. */
+export class MissingValue extends ProtocolError {}
+
+const ROLE_FIELDS = /^([A-Z].*|params|participants|cast|turn|last|to|entropy|account)$/;
+
+/** The context of an inline `undo`. The role may never have reached the step, so reading its other values throws. */
+export function lateContext(known: Facts): Facts {
+  return new Proxy(known, {
+    get: (_, name): unknown => {
+      if (name in known || !ROLE_FIELDS.test(String(name))) return Reflect.get(known, name);
+      throw new MissingValue({
+        code: "ActionFailed",
+        what: `an inline undo has read ${String(name)}, which a late answer lacks, so the answer becomes an orphan`,
+        todo: "Pass the step's undo in actions, as { run: ask, undo }",
+      });
+    },
+  });
+}
