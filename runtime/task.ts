@@ -33,6 +33,8 @@ export interface Attempt {
   readonly attempt: number;
   /** The epoch at which it starts, perhaps with a fraction. Absent while it runs. */
   readonly retryAt?: number;
+  /** The message of the previous attempt's error. */
+  readonly cause?: string;
 }
 
 /** What a waiting role needs in order to continue. */

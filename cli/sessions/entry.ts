@@ -1,5 +1,6 @@
 /** A stored session as an operator sees it: without params, payloads or results, and with only the id and name of a user. */
 import type { OpenSession } from "../../hosts/server/options/serve-options.ts";
+import { storedStall } from "../../hosts/server/state/stall.ts";
 import { listed } from "../../hosts/server/views.ts";
 import { NEVER, isOpen } from "../../hosts/server/state/head.ts";
 import type { Head } from "../../hosts/server/state/head.ts";
@@ -45,12 +46,18 @@ const ID_FIELDS = ["id", "sub", "_id", "userId", "user_id", "uid"];
 const NAME_FIELDS = ["name", "username", "email"];
 
 export function stateOf(head: Head): State {
-  if (head.stall !== undefined) return "stalled";
+  if (storedStall(head) !== undefined) return "stalled";
   return isOpen(head) ? "open" : "ended";
 }
 
 export function entryOf(id: string, head: Head, protocol: string | undefined): Entry {
-  const { clients: _, waiting, stalled, ...rest } = listed(id, head, head.waits ?? [], new Map());
+  const {
+    clients: _,
+    waiting,
+    stalled,
+    running,
+    ...rest
+  } = listed(id, { ...head, stall: storedStall(head) }, head.waits ?? [], new Map());
   const users = playersOf(head);
   const { error } = isOpen(head) ? {} : outcomeOf(head, protocol ?? "");
   return {
@@ -61,6 +68,11 @@ export function entryOf(id: string, head: Head, protocol: string | undefined): E
     users,
     waiting: merged(waiting.map((wait) => waitingOf(wait, head, users))),
     ...(stalled && { stalled: { ...stalled, cause: withoutPasswords(stalled.cause) } }),
+    ...(running && {
+      running: running.map((each) =>
+        each.cause === undefined ? each : { ...each, cause: withoutPasswords(each.cause) },
+      ),
+    }),
     ...(head.overAt !== undefined && { endedAt: new Date(head.overAt * 1000) }),
     ...(error && { error: { code: error.code, reason: error.reason, step: error.where.step } }),
   };
@@ -122,7 +134,7 @@ function merged(waits: readonly Waiting[]): readonly Waiting[] {
   return [...all.values()];
 }
 
-/** A stall's cause is the application's error, often about a connection. It may have been cut off before the `@`. */
+/** A cause is the application's error, often about a connection. It may have been cut off before the `@`. */
 function withoutPasswords(text: string): string {
   return text
     .replaceAll(/(:\/\/[^\s:/]*:)(?:\S*(?=@)|(?!\d+\b)\S+$)/g, "$1…")

@@ -6,6 +6,8 @@ import { ageText, fewOf, shortened, statusOf, userText } from "./words.ts";
 
 const COLUMNS = ["STATE", "PROTOCOL", "ID", "AGE", "USERS", "STATUS"];
 const MAX_CELL = 64;
+const STALL_ADVICE =
+  "To continue a stalled session, correct the cause and call service.retry(id). To end and undo it, call service.cancel(id). --json shows each id in full.";
 
 export function tableOf({ sessions, counts }: Listing, now: number): readonly string[] {
   if (sessions.length === 0) return ["No sessions found."];
@@ -20,7 +22,8 @@ export function tableOf({ sessions, counts }: Listing, now: number): readonly st
   const totals = Object.entries(counts).map(([state, count]) => `${count} ${state}`);
   const hidden = Object.values(counts).reduce((sum, count) => sum + count, -sessions.length);
   const more = hidden > 0 ? ` ${hidden} not shown: raise --limit, or filter.` : "";
-  return [...aligned([COLUMNS, ...rows]), `${totals.join(", ")}.${more}`];
+  const advice = sessions.some(({ state }) => state === "stalled") ? [STALL_ADVICE] : [];
+  return [...aligned([COLUMNS, ...rows]), ...advice, `${totals.join(", ")}.${more}`];
 }
 
 /** It begins with an id that opens the session. */

@@ -12,12 +12,12 @@ export function statusOf(entry: Entry, now: number): readonly string[] {
     at === undefined ? "" : ` (next attempt ${dueText(at, now)})`;
   if (state === "ended") return [endText(entry, now)];
   const clauses = [
-    ...(stalled === undefined ? [] : [`cannot run: ${stalled.cause}${retry(stalled.retryAt)}`]),
+    ...(stalled === undefined ? [] : [stallText(stalled) + retry(stalled.retryAt)]),
     ...(endedAt === undefined ? [] : [endText(entry, now)]),
-    ...running.map(({ step, attempt, retryAt }) =>
+    ...running.map(({ step, attempt, retryAt, cause }) =>
       retryAt === undefined
-        ? `runs ${step}, attempt ${attempt}`
-        : `attempt ${attempt - 1} at ${step} failed${retry(retryAt)}`,
+        ? `runs ${step}, attempt ${attempt}${cause === undefined ? "" : `, after: ${cause}`}`
+        : `attempt ${attempt - 1} at ${step} failed${cause === undefined ? "" : `: ${cause}`}${retry(retryAt)}`,
     ),
     ...waiting.map(
       (wait) => waitText(wait) + (wait.deadline ? ` (${dueText(wait.deadline, now)})` : ""),
@@ -41,6 +41,11 @@ export function shortened(text: string, most: number): string {
 export function fewOf(names: readonly string[]): string {
   const more = names.length - MAX_PLAYERS;
   return names.slice(0, MAX_PLAYERS).join(", ") + (more > 0 ? ` and ${more} more` : "");
+}
+
+function stallText({ step, attempts, cause }: NonNullable<Entry["stalled"]>): string {
+  if (step === undefined) return `cannot run: ${cause}`;
+  return `${step} failed after ${attempts} ${attempts === 1 ? "attempt" : "attempts"}: ${cause}`;
 }
 
 function endText({ error, endedAt }: Entry, now: number): string {

@@ -80,9 +80,10 @@ export function listed(id: string, head: Head, waits: readonly Wait[], known: Us
     id: head.start?.id ?? id,
     ...present({ session, room: room?.name, stalled: stall && shownStall(stall) }),
     ...(running.length > 0 && {
-      running: running.map(({ step, attempt, retryAt }) => ({
+      running: running.map(({ step, attempt, retryAt, cause }) => ({
         step,
         attempt,
+        ...present({ cause }),
         ...shownRetry(retryAt),
       })),
     }),
@@ -116,7 +117,11 @@ function outerWaits(head: Head, waits: readonly Wait[]): readonly Wait[] {
   const outer = waits.filter(({ step, from }) =>
     from.length === 0 ? !asked.has(step) : from.some((party) => !own.has(party)),
   );
-  if (outer.length + asked.size + (head.running?.length ?? 0) === 0 && head.wake !== 0)
+  if (
+    outer.length + asked.size + (head.running?.length ?? 0) === 0 &&
+    head.wake !== 0 &&
+    !head.failures
+  )
     return waits.toSorted((one, other) => one.deadline - other.deadline).slice(0, 1);
   return [...new Map(outer.map((wait) => [wait.step, wait])).values()];
 }
@@ -175,8 +180,8 @@ function paramsIn([first]: readonly SignedEvent[]): unknown {
   return record?.kind === "opened" ? record.session.params : undefined;
 }
 
-function shownStall({ cause, attempts, retryAt }: Stall): OpenSession["stalled"] {
-  return { cause, attempts, ...shownRetry(retryAt) };
+function shownStall({ step, cause, attempts, retryAt }: Stall): OpenSession["stalled"] {
+  return { ...present({ step }), cause, attempts, ...shownRetry(retryAt) };
 }
 
 function shownRetry(retryAt: number | undefined): { readonly retryAt?: Date } {

@@ -53,6 +53,8 @@ export type Play<Params, Who, Brought, Actions = unknown> = Setup<Params, Who, B
 interface Ending<Result> extends Pick<Joining<unknown, Result>, "confirmWithin"> {
   /** Stores the result: on the `server`, or else on each device. A `server` without a role saves nothing. */
   readonly save?: (result: Result, device: string) => Awaitable<void>;
+  /** As in `serve`. `"stall"` needs a `server`, whose run then has `stalled`, `retry` and `cancel`. */
+  readonly onFailure?: "abort" | "stall" | undefined;
 }
 
 type IdsIn<Players> = Players extends readonly (infer Id extends string)[] ? Id : Players & string;
@@ -159,6 +161,12 @@ async function play(
   options: AnyPlay,
 ): Promise<Played<unknown>> {
   const { actions, actionTimeout = 2, streamIterations } = options;
+  if (options.onFailure === "stall")
+    throw new ProtocolError({
+      code: "InvalidInput",
+      what: "play cannot retry or cancel a stalled session",
+      todo: "Use start, or remove onFailure",
+    });
   const trial = trialOf({
     ...trialFor(protocol, options, () => withActions(protocol.scripts, actions)),
     ...present({ streamIterations }),

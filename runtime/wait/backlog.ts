@@ -12,6 +12,8 @@ export interface Backlog {
   watch(wake: () => void): () => void;
   /** On a server: whether an answer that was stored before this deadline has yet to become a message. */
   readonly holds?: (deadline: number) => boolean;
+  /** @internal On a server: whether a failed step waits for the operator. No timer fires meanwhile. */
+  readonly isStalled?: () => boolean;
   /** @internal On a server: the time in which its roles were not run. */
   readonly lateness?: Lateness;
   /** On a client: when it last sent events that had waited for a connection, or `-Infinity`. */

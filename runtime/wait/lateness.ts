@@ -13,6 +13,12 @@ export interface Awaited {
   readonly labels: readonly string[];
   /** The epoch at which the wait began or the prompt opened, also if that was before a restart. */
   readonly since: number;
+  /** If set, only these periods extend the wait. */
+  readonly periods?: () => readonly Outage[];
+  /** Called at the deadline. Returns true if an action of the server is at fault and has been stalled, so that the wait continues. */
+  readonly stallAuthor?: () => boolean;
+  /** Set with `stallAuthor` if a timeout would fail the waiting role. */
+  readonly isRequired?: true;
 }
 
 /** The epochs by which a timer may be late in a process that is only busy. */
@@ -63,7 +69,8 @@ export class Lateness {
   }
 
   /** A wait for the answer to an open prompt is extended only by the outages before that prompt opened. */
-  extended(deadline: number, { session, labels, since }: Awaited): number {
+  extended(deadline: number, { session, labels, since, periods }: Awaited): number {
+    if (periods !== undefined) return extendedBy(periods(), deadline, since);
     const { outages } = this;
     if (outages.length === 0) return deadline;
     const openings = [...this.#prompts]
@@ -99,6 +106,13 @@ export class Lateness {
       awaited?.session === session && awaited.labels.includes(label) ? end() : [],
     );
     return ends.length === 0 ? undefined : Math.min(...ends);
+  }
+
+  /** The server's running waits for this message. */
+  waitsFor(session: string, label: string): readonly Awaited[] {
+    return [...this.#timers.values()].flatMap((awaited) =>
+      awaited?.session === session && awaited.labels.includes(label) ? awaited : [],
+    );
   }
 
   /** Call before a wait ends by time. An overdue timer shows that the process was suspended or lacked its lease. */

@@ -93,8 +93,10 @@ export function* waitFor<Answer, Late>(watch: Watch<Answer, Late>): Task<Answer 
       if (answer !== undefined) return answer;
       if (changes !== seen) continue;
       if (isDue(watch)) return atDeadline();
+      if (changes !== seen) continue;
       // The backlog's end wakes a wait that is past its deadline.
-      isHeld = nowOf(time) >= endOf(watch) && isHeldBack(watch);
+      isHeld =
+        watch.backlog?.isStalled?.() === true || (nowOf(time) >= endOf(watch) && isHeldBack(watch));
       const mustTell = isNews;
       isNews = false;
       if (mustTell) onWaiting(condition);
@@ -113,9 +115,13 @@ export function* waitFor<Answer, Late>(watch: Watch<Answer, Late>): Task<Answer 
   }
 }
 
-/** Whether the deadline has passed. The awaited events may be in the backlog, so that is read first. */
+/** Whether the deadline has passed. The awaited events may be in the backlog, so that is read first. An action of the server that has missed it may stall instead. */
 export function isDue(watch: Timing): boolean {
-  return nowOf(watch.time) >= endOf(watch) && !isHeldBack(watch);
+  return (
+    nowOf(watch.time) >= endOf(watch) &&
+    !isHeldBack(watch) &&
+    watch.awaited?.stallAuthor?.() !== true
+  );
 }
 
 /** The deadline, extended by the server's lateness. */
@@ -127,6 +133,7 @@ type Timing = Pick<Watch<unknown, unknown>, "time" | "deadline" | "awaited" | "b
 
 function isHeldBack(watch: Timing): boolean {
   const { backlog } = watch;
+  if (backlog?.isStalled?.() === true) return true;
   return backlog?.isUnread() === true || backlog?.holds?.(endOf(watch)) === true;
 }
 

@@ -3,6 +3,7 @@ import { isBytes } from "../../../dsl/built-ins.ts";
 import { ProtocolError } from "../../../dsl/errors.ts";
 import type { Script } from "../../../dsl/projection/script.ts";
 import { getOrMake } from "../../../runtime/get-or-make.ts";
+import { requireOnFailure } from "../../../runtime/session/host/stall.ts";
 import { requireAccountless } from "../../../runtime/session/parties/requirements.ts";
 import type { AnyProtocol } from "../../../runtime/session/parties/requirements.ts";
 import { requireCode } from "../../../runtime/session/host/passed-actions.ts";
@@ -40,6 +41,7 @@ export function contextOf(served: AnyProtocol, given: Settings): ServiceContext 
   }
   const clientRoles = Object.keys(served.roles).filter((role) => !roles.includes(role));
   requireReception(settings, clientRoles);
+  requireOnFailure(settings.onFailure, "store", settings.store !== undefined);
   if (settings.onPrompt !== undefined && typeof settings.onPrompt !== "function")
     throw invalid("onPrompt", "a function");
   const path: unknown = settings.path ?? "/";

@@ -73,13 +73,17 @@ export interface OpenSession {
     readonly attempt: number;
     /** When the attempt starts. Absent while it runs. */
     readonly retryAt?: Date;
+    /** The message of the previous attempt's error. */
+    readonly cause?: string;
   }[];
   /** The server cannot run the session for now. It may have ended, and have steps left to undo. */
   readonly stalled?: {
+    /** With `onFailure: "stall"`, the label of the step that has failed, or `"save"`. It waits for `retry` or `cancel`. */
+    readonly step?: string;
     readonly cause: string;
     /** How many attempts in a row have failed. None is made without the session's version. */
     readonly attempts: number;
-    /** Absent during an attempt, and without the session's version. */
+    /** Absent during an attempt, with `step`, and without the session's version. */
     readonly retryAt?: Date;
   };
 }
@@ -173,6 +177,11 @@ interface ServerSettings<Params, Who, Result, User> {
    * By default they are in memory.
    */
   readonly store?: string | undefined;
+  /**
+   * What happens when an action fails for good or uses up its step's time, or when `save` throws. `"abort"`, the default,
+   * ends the session and undoes its steps. `"stall"` needs a `store`, and keeps the session until `retry` or `cancel`.
+   */
+  readonly onFailure?: "abort" | "stall" | undefined;
   /** How long the store keeps a session after its end, for receipts and missed results. Defaults to `"30d"`. */
   readonly retention?: number | Duration;
   /** How long a process may be silent before another takes its stored sessions over. Defaults to `"10s"`. */
@@ -295,7 +304,7 @@ export interface SessionService extends Service {
   /** The open and the stalled sessions, of all processes on the store, the oldest first. */
   list(): Promise<readonly OpenSession[]>;
   /**
-   * Aborts a session. Its clients can read the reason. A stalled one gets a last attempt at its `undo` functions, and
+   * Aborts a session. Its clients can read the reason. One that cannot resume gets a last attempt at its `undo` functions, and
    * otherwise its steps go to `onOrphan`. That attempt is skipped if an action is missing, a `save` was cut off, or
    * the undoing keeps crashing the process.
    *

@@ -2,8 +2,9 @@
 import { ProtocolError } from "../../../dsl/errors.ts";
 import type { SignedEvent } from "../../../runtime/event/envelope.ts";
 import { getOrMake } from "../../../runtime/get-or-make.ts";
+import { isRefusal } from "../../../runtime/session/actions/step-stall.ts";
 import { abortCauseOf } from "../../../runtime/session/finish/abort-record.ts";
-import { causeOf } from "../../../runtime/session/host/stall.ts";
+import { causeOf, Reported } from "../../../runtime/session/journal/cause.ts";
 import type { Orphan } from "../../../runtime/session/journal/orphan.ts";
 import { Cancellation, cancelled } from "../../../runtime/session/run/cancel.ts";
 import { isSealed } from "../../../runtime/session/sealing/offers.ts";
@@ -12,9 +13,9 @@ import type { Callbacks } from "../../../runtime/wait/callbacks.ts";
 import { secondAfter } from "../../wire/seconds.ts";
 import { isAway, isWorkflow } from "../state/head.ts";
 import { withResult } from "../state/outcome.ts";
-import { withSaveBegun } from "../state/progress.ts";
+import { withSaveBegun, withSaveFailed } from "../state/progress.ts";
 import type { Client } from "../views.ts";
-import { Reported, ResumeFailure } from "./failures.ts";
+import { ResumeFailure } from "./failures.ts";
 import type { RunScope } from "./run-scope.ts";
 
 /** The party for which a function is called. */
@@ -56,7 +57,8 @@ export class ApplicationCalls {
   get isSavePending(): boolean {
     const { context, replica } = this.#scope;
     const isOver = this.save === "returned" || this.save === "failed";
-    return context.store.isDurable && replica.draft.saved !== undefined && !isOver;
+    const { saved, failures } = replica.draft;
+    return context.store.isDurable && saved !== undefined && failures === undefined && !isOver;
   }
 
   /** The value of an option that can be a function of the session. */
@@ -80,6 +82,8 @@ export class ApplicationCalls {
     const snapshot = isKept && snapshotOf(result);
     if (typeof snapshot === "string") replica.update(withResult(snapshot));
     if (settings.save === undefined || before.isSaved === true) return;
+    // A retry repeats a call that has failed.
+    this.save = "unused";
     replica.update(withSaveBegun(events.counts));
     await flush?.();
     const { saved, ending } = replica.draft;
@@ -87,14 +91,19 @@ export class ApplicationCalls {
       cancelling.abort(new Cancellation(ending.reason, ending.why));
     if (cancelling.signal.aborted) throw this.#cancellation(caller);
     this.save = "running";
+    const stalls = (error: unknown): boolean =>
+      settings.onFailure === "stall" && !isRefusal(error) && !abandoned.aborted;
+    const onError = (error: unknown): void => void (stalls(error) || caller.onError(error));
     try {
       // The call can outlast this method, which is all that the host follows.
       const call = (): unknown => callbacks.follow(client.session, settings.save?.(result, client));
-      await this.#callUntil(abandoned, call, caller);
+      await this.#callUntil(abandoned, call, { ...caller, onError });
       this.save = "returned";
     } catch (error) {
       this.save = "failed";
-      throw error;
+      if (!(error instanceof Reported) || !stalls(error.cause)) throw error;
+      if (!this.isSaveInDoubt) replica.update(withSaveFailed);
+      throw error.cause;
     }
   }
 
@@ -147,7 +156,7 @@ export class ApplicationCalls {
       signal.addEventListener("abort", () => reject(this.#cancellation(caller)), { once: true });
       new Promise((answer) => answer(call())).then(resolve, (error: unknown) => {
         caller.onError(error);
-        reject(new Reported());
+        reject(new Reported(causeOf(error), { cause: error }));
       });
     });
   }

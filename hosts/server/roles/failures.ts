@@ -1,12 +1,9 @@
 /** Sorts the errors with which a party's roles fail. */
 import { ProtocolError } from "../../../dsl/errors.ts";
-import { causeOf } from "../../../runtime/session/host/stall.ts";
+import { causeOf } from "../../../runtime/session/journal/cause.ts";
 
 /** The application's `actions` or `inputs` have failed, or the journal cannot be used. The roles have not ended. */
 export class ResumeFailure extends Error {}
-
-/** Stands in for an error of `actions`, `inputs` or `save` that `onError` already has. */
-export class Reported extends Error {}
 
 const CLIENT_FAULTS: ReadonlySet<string> = new Set(["Aborted", "Timeout", "Rejected"]);
 const OWN_FAULTS: ReadonlySet<unknown> = new Set(["ActionFailed", "OutcomeUnknown"]);

@@ -6,7 +6,7 @@ import { recordsIn } from "../../../runtime/ledger/role-records.ts";
 import { abortCauseOf } from "../../../runtime/session/finish/abort-record.ts";
 import { SessionHost } from "../../../runtime/session/host/session-host.ts";
 import type { HostOptions } from "../../../runtime/session/host/session-host.ts";
-import { causeOf } from "../../../runtime/session/host/stall.ts";
+import { causeOf, Reported } from "../../../runtime/session/journal/cause.ts";
 import type { Hosting } from "../../../runtime/session/journal/hosting.ts";
 import { loggableOrphan, reportOrphan } from "../../../runtime/session/journal/orphan.ts";
 import type { Activity } from "../../../runtime/session/observe/activity.ts";
@@ -31,7 +31,7 @@ import type { Client } from "../views.ts";
 import { doubtfulOrphan } from "./application.ts";
 import type { ApplicationCalls, Caller } from "./application.ts";
 import { deviceOf } from "./devices.ts";
-import { Reported, isRoutine, reachesLead, resumeFailure, thrownBy } from "./failures.ts";
+import { isRoutine, reachesLead, resumeFailure, thrownBy } from "./failures.ts";
 import type { ResumeFailure } from "./failures.ts";
 import type { RunScope } from "./run-scope.ts";
 

@@ -15,7 +15,7 @@ import { PRESETS } from "../../../runtime/session/journal/hosting.ts";
 import type { Hosting } from "../../../runtime/session/journal/hosting.ts";
 import { sharedRun } from "../../../runtime/session/journal/shared-run.ts";
 import type { SharedRun } from "../../../runtime/session/journal/shared-run.ts";
-import { busiest, firstTimer } from "../../../runtime/session/observe/activity.ts";
+import { busiest, firstTimer, isSending } from "../../../runtime/session/observe/activity.ts";
 import type { Activity } from "../../../runtime/session/observe/activity.ts";
 import { isLocal } from "../../../runtime/task.ts";
 import type { Pause } from "../../../runtime/task.ts";
@@ -51,6 +51,8 @@ type RunState =
     };
 
 export class RoleRunner {
+  /** The errors that have stalled steps in this run, by label. */
+  readonly thrownAt: Map<string, unknown> = new Map();
   readonly #scope: RunScope;
   readonly #application: ApplicationCalls;
   readonly #backlog: RoleBacklog;
@@ -92,6 +94,10 @@ export class RoleRunner {
       this.#parties.flatMap(({ progress }) => progress.open),
     );
     this.#shared = { ...sharedRun(lease.time), positionOf: this.#prompts.positions.of };
+    const { stalls } = this.#shared.timeline;
+    stalls.retries = replica.head.retries ?? 0;
+    stalls.periods = before.stallPeriods ?? [];
+    stalls.onStall = ({ step }, thrown) => void this.thrownAt.set(step, thrown);
     const common = { ...scope, application, backlog, abandoned: this.#abandoning.signal };
     if (ids.length > 1) setMaxListeners(0, scope.off, common.abandoned, this.#leadEnd.signal);
     const partyOf = (id: string): ServerParty => new ServerParty(id, common, this.#hosting(id));
@@ -149,12 +155,13 @@ export class RoleRunner {
 
   /** Stores the roles' prompts, and gives them the answers and departures in the head. Call it under a valid lease. */
   exchange(): void {
+    this.#shared.timeline.stalls.retries = this.#scope.replica.head.retries ?? 0;
     if (this.#state.stage === "playing" && !this.#parties.some((party) => party.isReplaying)) {
       this.#endOutage();
       if (this.#prompts.isInUse) {
         const pauses = this.#pauses();
         // An answer that came after a timer's end waits for that timer.
-        this.#prompts.update(this.#activity(pauses), firstTimer(pauses));
+        this.#prompts.update(this.#activity(pauses), this.#firstTimer());
       }
     }
     for (const { party, why } of this.#dueDepartures())
@@ -278,6 +285,8 @@ export class RoleRunner {
           : pauses.flatMap(({ attempts = [] }) => attempts),
       outages: this.#backlog.lateness.outages,
       hang: this.#shared.timeline.stall,
+      stalls: this.#stalls(this.#activity(pauses)),
+      stallPeriods: this.#shared.timeline.stalls.periods,
       hasLeadCompleted: replica.draft.result !== undefined && this.#recordedEnd() === "completed",
     };
   }
@@ -287,6 +296,16 @@ export class RoleRunner {
     const activity = busiest(this.#parties.map((party) => party.activity));
     // Parties that have all stopped are being tidied.
     return activity === "idle" && pauses.length === 0 ? "working" : activity;
+  }
+
+  #firstTimer(): number {
+    return this.#shared.timeline.stalls.isStalled ? Infinity : firstTimer(this.#pauses());
+  }
+
+  #stalls(activity: Activity): PlayingRoles["stalls"] {
+    const { failures, retries } = this.#shared.timeline.stalls;
+    const isUnknown = isSending(activity) || this.#parties.some((party) => party.isReplaying);
+    return isUnknown ? undefined : { failures, retries };
   }
 
   #pauses(): readonly Pause[] {
@@ -305,7 +324,7 @@ export class RoleRunner {
     if (departures.length === 0 || this.#state.stage !== "playing") return [];
     if (this.#shared.timeline.isReplaying || this.#parties.some((each) => each.isJoining))
       return [];
-    const until = firstTimer(this.#pauses());
+    const until = this.#firstTimer();
     const answers = pendingAnswers(this.#scope.replica.draft);
     return departures.filter(
       ({ party, at }) =>
@@ -351,7 +370,7 @@ export class RoleRunner {
     return {
       rule,
       shared,
-      settings: { ...PRESETS.store, distrustsCutOff },
+      settings: { ...PRESETS.store, distrustsCutOff, onFailure: context.settings.onFailure },
       flush: () => this.#flush(),
     };
   }

@@ -30,7 +30,7 @@ import {
   retried,
   withDepartures,
 } from "../state/requests.ts";
-import { retriedBy } from "../state/stall.ts";
+import { retriedBy, storedStall } from "../state/stall.ts";
 import { isAtRest } from "../state/transition.ts";
 import type { Revision } from "../store/session-row.ts";
 import { SessionDriver } from "./session-driver.ts";
@@ -254,7 +254,9 @@ export class ServerSession {
   async retry(): Promise<boolean | undefined> {
     const { draft } = this.#replica;
     this.#replica.update((head) => retried(head, this.#now()));
-    return (await this.attend()) ? (draft.stall ?? failedReport(draft)) !== undefined : undefined;
+    return (await this.attend())
+      ? (storedStall(draft) ?? failedReport(draft)) !== undefined
+      : undefined;
   }
 
   receipt(): Receipt | undefined {

@@ -12,7 +12,7 @@ import { SessionReplica } from "../replica/session-replica.ts";
 import { SEALING_SECRET } from "../roles/devices.ts";
 import type { SessionCopy } from "../roles/run-scope.ts";
 import { RoleRunner } from "../roles/runner.ts";
-import type { Change, Ending, Head } from "../state/head.ts";
+import type { Change, Ending, Head, Stall } from "../state/head.ts";
 import { pendingAnswers } from "../state/inbox.ts";
 import { dueTime, isHolder, needingRoles, released } from "../state/lease.ts";
 import { phaseOf } from "../state/phase.ts";
@@ -21,7 +21,7 @@ import { ended } from "../state/refusals.ts";
 import type { Refusal } from "../state/refusals.ts";
 import type { Report } from "../state/report.ts";
 import { withSeatEnded } from "../state/requests.ts";
-import { isNewCulprit, isStalled } from "../state/stall.ts";
+import { isNewCulprit, isStalled, newFailures } from "../state/stall.ts";
 import { transition } from "../state/transition.ts";
 import type { Command } from "../state/transition.ts";
 import type { Revision } from "../store/session-row.ts";
@@ -266,6 +266,8 @@ export class SessionDriver implements SessionCopy {
     this.#options.onWritten(this.replica.version, head);
     if (this.residency === "resident") this.clients.update();
     if (isNewCulprit(head, before)) this.#reportStall(head);
+    for (const failure of newFailures(head, before))
+      this.#reportStall(head, this.roles?.thrownAt.get(failure.step), failure);
   }
 
   /** A copy whose lease another process has taken is dropped. */
@@ -284,15 +286,21 @@ export class SessionDriver implements SessionCopy {
     this.drop();
   }
 
-  #reportStall(head: Head, cause?: unknown): void {
+  #reportStall(head: Head, cause?: unknown, stall: Stall | undefined = head.stall): void {
     const { id, served, reporter } = this.context;
-    if (head.stall === undefined) return;
+    if (stall === undefined) return;
+    const { step, attempts } = stall;
+    const name = JSON.stringify(head.start?.id ?? id);
     const error = stalledError({
       protocol: served.name,
-      session: head.session ?? id,
-      attempts: head.stall.attempts,
-      why: head.stall.cause,
-      todo: `Correct the cause. It is tried again by itself, or at once with service.retry(${JSON.stringify(head.start?.id ?? id)}), and service.cancel ends it`,
+      session: step === undefined ? (head.session ?? id) : name,
+      step,
+      attempts,
+      why: stall.cause,
+      todo:
+        step === undefined
+          ? `Correct the cause. It is tried again by itself, or at once with service.retry(${name}), and service.cancel ends it`
+          : `Correct the cause and call service.retry(${name}), or undo the session with service.cancel(${name})`,
       cause,
     });
     reporter.error(error, clientOf(this.context, head, this.events.ledger));

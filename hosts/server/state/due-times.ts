@@ -28,7 +28,7 @@ export function neededTime(head: Head, terms: Terms): number {
 export function desertedTime(head: Head, { seconds, store }: Terms): number {
   const { stream, seats, activeAt } = head;
   if (stream === undefined || !isOpen(head) || head.saved !== undefined) return Infinity;
-  if (seats.length === 0) return Infinity;
+  if (seats.length === 0 || head.failures !== undefined) return Infinity;
   const patience = Math.max(stream.patience, RESUME_SECONDS);
   const isRunning = store.isDurable && !head.isDone;
   const goneAt = ({ id, ending, isDurable, awayAt = activeAt }: Seat): number => {

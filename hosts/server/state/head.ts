@@ -1,6 +1,7 @@
 /** The state of a served session beside its events. It changes only through pure functions, which a store can apply again after a conflict. */
 import type { ProtocolError } from "../../../dsl/errors.ts";
 import type { UnusedAnswer } from "../../../runtime/session/undo/unused-answer.ts";
+import type { StepFailure } from "../../../runtime/session/journal/stalls.ts";
 import type { Attempt } from "../../../runtime/task.ts";
 import type { Outage } from "../../../runtime/wait/outages.ts";
 import { SERVER } from "../../wire/roles.ts";
@@ -75,6 +76,12 @@ export interface Head {
   /** How many holders in a row have stopped at such a time, without a new event of the server. */
   readonly crashes?: number | undefined;
   readonly stall?: Stall | undefined;
+  /** The steps that wait for `service.retry`. Unlike with `stall`, the roles can run, but they need no timer. */
+  readonly failures?: readonly StepFailure[] | undefined;
+  /** How often `service.retry` has released such steps. */
+  readonly retries?: number | undefined;
+  /** As `Stalls.periods`. */
+  readonly stallPeriods?: readonly Outage[] | undefined;
   /** A stalled session was cancelled. Its steps are undone if its actions can be had now, or they are only reported. */
   readonly lastTry?: "undo" | "report" | undefined;
 }
@@ -189,6 +196,7 @@ export interface StoredError
 }
 
 export interface Stall {
+  readonly step?: string | undefined;
   readonly cause: string;
   readonly attempts: number;
   /** Absent while an attempt runs. */
@@ -322,8 +330,8 @@ export function madeDue(head: Head, now: number): Head {
 }
 
 /** Whether a timer of the roles has ended since they last ran. */
-export function isOverdue({ waits = [] }: Head, now: number): boolean {
-  return waits.some(({ deadline }) => deadline < now);
+export function isOverdue({ waits = [], failures }: Head, now: number): boolean {
+  return failures === undefined && waits.some(({ deadline }) => deadline < now);
 }
 
 export function assigneeAt({ start }: Head, { party, role }: Slot): Assignee | undefined {

@@ -28,7 +28,7 @@ export function phaseOf(head: Head): Phase {
   return head.isOpened === true ? "running" : "opening";
 }
 
-/** Whether `save` has begun, and no role has completed since. A stall does not change that. */
-export function isSaving({ saved, isDone }: Head): boolean {
-  return saved !== undefined && !isDone;
+/** Whether `save` has begun, and no role has completed since. A stall changes that only if `save` has thrown. */
+export function isSaving({ saved, isDone, failures }: Head): boolean {
+  return saved !== undefined && !isDone && failures === undefined;
 }

@@ -28,6 +28,11 @@ export function withSaveBegun(saved: Head["saved"]): Change {
   return (head) => ((head.ending ?? head.saved) === undefined ? { ...head, saved } : head);
 }
 
+/** `save` has thrown and has stalled the session, which can be cancelled again. */
+export function withSaveFailed(head: Head): Head {
+  return { ...head, saved: undefined, hasActed: true };
+}
+
 export function withSaveDone(head: Head): Head {
   return head.saved === undefined ? head : { ...head, saved: undefined, isSaved: true };
 }
@@ -39,6 +44,7 @@ export function withRolesEnd(given: Head, end: RolesEnd, now: number): Head {
   const done = {
     ...withoutStall(ending === undefined ? given : withEnding(ending)(given)),
     isDone: true,
+    failures: undefined,
     isAborted: isAborted || given.isAborted,
     // If the only call of `save` has failed, later reports can be trusted.
     saved: ending === undefined || mayHaveSaved ? given.saved : undefined,
@@ -87,6 +93,8 @@ export function wakeOf(head: Head, roles: RolesReport | undefined, now: number):
 /** As `wakeOf`, without the roles' `undo` functions and callbacks. */
 export function nextStepTime(head: Head, roles: PlayingRoles, now: number): Head["wake"] {
   if (head.ending !== undefined || roles.activity !== "idle") return 0;
+  if ((roles.stalls?.retries ?? Infinity) < (head.retries ?? 0)) return 0;
+  if (head.failures !== undefined) return undefined;
   const first = Math.min(...roles.waits.map(({ deadline }) => deadline + 1));
   if (first >= NEVER) return undefined;
   return first > now ? first : 0;

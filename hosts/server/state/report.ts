@@ -1,5 +1,6 @@
 /** The plain data that a process reports about its copy of a session. The transition reads nothing else. */
 import type { ProtocolError } from "../../../dsl/errors.ts";
+import type { StepFailure } from "../../../runtime/session/journal/stalls.ts";
 import type { Activity } from "../../../runtime/session/observe/activity.ts";
 import type { Attempt } from "../../../runtime/task.ts";
 import type { Outage } from "../../../runtime/wait/outages.ts";
@@ -52,6 +53,11 @@ export interface PlayingRoles extends Effects {
   readonly outages: readonly Outage[];
   /** Why the replay cannot continue, if one of the application's functions hangs. */
   readonly hang: string | undefined;
+  /** The stalled steps, and the count of retries that the roles have seen. Absent until they have replayed and paused. */
+  readonly stalls?:
+    | { readonly failures: readonly StepFailure[]; readonly retries: number }
+    | undefined;
+  readonly stallPeriods?: readonly Outage[];
   /** The lead has completed, and only members of a family still run. */
   readonly hasLeadCompleted: boolean;
 }

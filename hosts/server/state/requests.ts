@@ -80,7 +80,12 @@ function withRolesCancelled(given: Head, why: string, terms: Terms, now: number)
 }
 
 /** For `service.retry`. The holder of the lease gets no head start. */
-export function retried(head: Head, now: number): Head {
+export function retried(given: Head, now: number): Head {
+  const { failures, retries = 0 } = given;
+  const isWaiting = failures !== undefined && isOpen(given);
+  const head = isWaiting
+    ? needingRoles({ ...given, failures: undefined, retries: retries + 1 }, now)
+    : given;
   return retriedBy(now - HOLDER_SECONDS)(withReportsDue(head));
 }
 

@@ -1,12 +1,14 @@
-/** A stored session that the server cannot run is stalled: it stays as it is, and is tried again. */
+/** A stored session that the server cannot run is stalled: it stays as it is, and is tried again. A failed step waits for the operator instead. */
 import { CULPRIT, crashPause, stallPause } from "../../../runtime/session/host/stall.ts";
+import type { StepFailure } from "../../../runtime/session/journal/stalls.ts";
 import { versionFor } from "../../../runtime/session/open/versions.ts";
 import type { AnyProtocol } from "../../../runtime/session/parties/requirements.ts";
+import { sameValue } from "../../../runtime/value/canonical.ts";
 import type { Frame } from "../../wire/web-frames.ts";
 import { isOpen, madeDue } from "./head.ts";
 import type { Change, Head, Stall } from "./head.ts";
 import { failedReport } from "./inbox.ts";
-import type { FailedRoles } from "./report.ts";
+import type { FailedRoles, PlayingRoles } from "./report.ts";
 
 /** One crash is routine. After two, the sessions that were running spread out, so that only the culprit has a third. */
 const SUSPECT = CULPRIT - 1;
@@ -25,7 +27,33 @@ export function stallOf(head: Head, served: AnyProtocol): Stall | undefined {
   const isStranded =
     versionFor(served, head.digest) === undefined && (isOpen(head) || needsVersion(head));
   const cause = `this process does not serve version ${head.digest} of ${served.name}`;
-  return isStranded ? { cause, attempts: 0 } : (head.stall ?? failedReport(head));
+  return isStranded ? { cause, attempts: 0 } : (storedStall(head) ?? failedReport(head));
+}
+
+/** Why the roles cannot run, or else the first step that waits for `service.retry`. */
+export function storedStall(head: Head): Stall | undefined {
+  return head.stall ?? (isOpen(head) ? head.failures?.[0] : undefined);
+}
+
+/** Records the roles' stalled steps, unless a retry or a cancellation has outdated their report. */
+export function withFailures(given: Head, { stalls, stallPeriods = [] }: PlayingRoles): Head {
+  const head = sameValue(stallPeriods, given.stallPeriods ?? [])
+    ? given
+    : { ...given, stallPeriods };
+  if (stalls?.retries !== (head.retries ?? 0) || head.ending !== undefined) return head;
+  const { failures } = stalls;
+  if (sameValue(failures, head.failures ?? [])) return head;
+  return { ...head, failures: failures.length === 0 ? undefined : failures };
+}
+
+/** The steps that this write has stalled. */
+export function newFailures(
+  { failures = [] }: Head,
+  before: Head | undefined,
+): readonly StepFailure[] {
+  return failures.filter(
+    (failure) => before?.failures?.some((each) => sameValue(each, failure)) !== true,
+  );
 }
 
 /** The roles could not be resumed, so they still wait as they did before the attempt. */

@@ -20,6 +20,7 @@ import {
   isStalled,
   stalledByDebt,
   stalledByFailure,
+  withFailures,
   withHang,
   withoutCrashes,
   withoutStall,
@@ -129,7 +130,7 @@ function followRoles(head: Head, { roles, stored }: Report, now: number): Step {
     case "cancelled": {
       // The result does not wait for members whom the lead has done without.
       const isNews = roles.hasLeadCompleted && head.isCompleted !== true;
-      const next = withHang(head, roles.hang);
+      const next = withFailures(withHang(head, roles.hang), roles);
       return step(isNews && roles.activity === "idle" ? withOutcome(next, "completed") : next);
     }
     case "failed":

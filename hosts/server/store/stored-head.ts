@@ -167,7 +167,12 @@ const head = v.object({
   ),
   running: v.optional(
     v.array(
-      v.object({ step: v.string(), attempt: v.number(), retryAt: v.exactOptional(v.number()) }),
+      v.object({
+        step: v.string(),
+        attempt: v.number(),
+        retryAt: v.exactOptional(v.number()),
+        cause: v.exactOptional(v.string()),
+      }),
     ),
   ),
   isWorking: flag,
@@ -175,6 +180,11 @@ const head = v.object({
   stall: v.optional(
     v.object({ cause: v.string(), attempts: v.number(), retryAt: time, earliest: time }),
   ),
+  failures: v.optional(
+    v.array(v.object({ step: v.string(), attempts: v.number(), cause: v.string() })),
+  ),
+  retries: v.optional(v.number()),
+  stallPeriods: v.optional(v.array(v.tuple([v.number(), v.number()]))),
   lastTry: v.optional(v.picklist(["undo", "report"])),
 });
 

@@ -40,7 +40,7 @@ import { readBack } from "../send/send.ts";
 import { actionContext, commonContext, idempotencyKeyOf } from "./action-context.ts";
 import { isAsk } from "./asking.ts";
 import type { Audience, Question } from "./asking.ts";
-import { Attempts } from "./attempts.ts";
+import { Attempts, OVERDUE } from "./attempts.ts";
 import { withBlockDeadline } from "./block-deadline.ts";
 import { recordAttempt, wasCutOff } from "./cut-off.ts";
 import { DeviceUse } from "./device-use.ts";
@@ -224,7 +224,7 @@ export class Actions {
   /** `undefined` if the step ended without this device's part. */
   *#answer(step: Compute, call: string, at?: InterpreterState): Task<Answer | undefined> {
     const { secret } = this.#env;
-    const { label, open, once, writes, purpose, isCommon, action, retry } = step;
+    const { label, open, once, writes, purpose, isCommon, action } = step;
     const state = open === undefined ? "open" : contributionState(this.#env, open);
     const key = this.#keyOf(call);
     if (state === "passed") {
@@ -252,13 +252,7 @@ export class Actions {
       yield* this.#attempt(wanted);
       return earlier;
     }
-    const answer = yield* this.#unlessSkipped(
-      step,
-      call,
-      retry === undefined
-        ? this.#attempt(wanted)
-        : this.#retried(wanted, new Attempts(this.#env, { key, label, retry })),
-    );
+    const answer = yield* this.#unlessSkipped(step, call, this.#retried(wanted));
     if (answer === undefined) return undefined;
     const value = isForEmptyMessage(action) ? {} : answer.value;
     if (!isJournalled(step)) return { value };
@@ -297,13 +291,16 @@ export class Actions {
     return undefined;
   }
 
-  *#retried(wanted: OpenCall, attempts: Attempts): Task<Answer | undefined> {
+  *#retried(wanted: OpenCall): Task<Answer | undefined> {
+    const attempts = Attempts.of(this.#env, this.#keyOf(wanted.call), wanted.step);
+    if (attempts === undefined) return yield* this.#attempt(wanted);
     try {
       for (;;) {
         const { number } = attempts;
-        const isDue =
-          number === 1 || (yield* attempts.awaitNext(this.#watch(wanted), this.#hooks.notices));
+        const isDue = yield* attempts.awaitNext(() => this.#watch(wanted), this.#hooks.notices);
         const answer = isDue ? yield* this.#attempt(wanted, attempts) : undefined;
+        if (answer !== undefined && attempts.canStall)
+          yield* this.#stallIfInvalid(wanted, answer, attempts);
         if (attempts.number > number) continue;
         yield* attempts.end(answer !== undefined);
         return answer;
@@ -311,7 +308,29 @@ export class Actions {
     } catch (error) {
       attempts.explain(this.#hooks.failure() ?? error);
       throw error;
+    } finally {
+      attempts.close();
     }
+  }
+
+  /** A payload that its schema refuses is a failure of the action, which a deployment can correct. */
+  *#stallIfInvalid(wanted: OpenCall, { value }: Answer, attempts: Attempts): Task<void> {
+    const { writes, label, action } = wanted.step;
+    if (writes === undefined || isForEmptyMessage(action)) return;
+    try {
+      yield* encodePayload({ ...writes, label }, value, this.#env);
+    } catch (error) {
+      this.#stall(wanted, attempts, error);
+    }
+  }
+
+  #stall(
+    { step, call }: Pick<OpenCall, "step" | "call">,
+    attempts: Attempts,
+    error: unknown,
+  ): void {
+    attempts.stall(error);
+    if (step.once === true) this.#env.effects.failed(this.#effectOf(step, call), error);
   }
 
   /** `undefined` if the step is over, or `attempts` has scheduled another. */
@@ -359,7 +378,7 @@ export class Actions {
     const { secret, effects } = this.#env;
     const { step, call, state } = wanted;
     const { label, once, isCommon } = step;
-    const attempt = { step: label, attempt: attempts?.number ?? 1 };
+    const attempt = attempts?.current ?? { step: label, attempt: 1 };
     if (once === true) {
       secret.requireJournal();
       if (!(yield* this.#mayStart(step, state))) return undefined;
@@ -499,15 +518,25 @@ export class Actions {
     const run = this.#caller(step, call);
     const followed: typeof run =
       effect === undefined ? run : (signal) => effects.follow(run(signal));
+    let isOverdue = false;
     const end = yield* answerOf(
       followed,
-      watch,
+      attempts?.limited(watch) ?? watch,
       (late) => {
+        // An overdue attempt has counted as failed. The next one has the same idempotency key.
+        if (isOverdue) return;
         if (effect !== undefined || isCommon !== true)
           effects.late(effect ?? this.#effectOf(step, call), late, effect !== undefined);
       },
       onPending,
     );
+    isOverdue = end.status === "over" && end.over === OVERDUE;
+    if (isOverdue && attempts !== undefined)
+      this.#stall(
+        { step, call },
+        attempts,
+        new Error("the action did not return within its step's time"),
+      );
     // A role that has just failed keeps its first error.
     const isLost = end.status === "threw" && watch.signals.some(({ aborted }) => aborted);
     if (end.status === "threw" && !isLost && attempts?.retries(end.error) === true) {

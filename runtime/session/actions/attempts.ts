@@ -1,26 +1,38 @@
-/** The attempts at one call of an action with `retry`. Their count and the time of the next are journalled. */
+/** The attempts at one call of an action that has `retry` or can stall. Their count and the time of the next are journalled. */
 import * as v from "valibot";
 import { secondsOf } from "../../../dsl/duration.ts";
 import { ProtocolError } from "../../../dsl/errors.ts";
 import type { Retry } from "../../../dsl/retry.ts";
+import type { Instruction } from "../../interpreter/instruction.ts";
 import { attempting, isPromise } from "../../task.ts";
-import type { Task } from "../../task.ts";
+import type { Task, Attempt } from "../../task.ts";
 import { backoff } from "../../time/backoff.ts";
 import { MAX_SECONDS, epochsIn } from "../../time/durations.ts";
 import { nowOf } from "../../time/time-source.ts";
 import { endOf, waitFor } from "../../wait/watch.ts";
 import type { Watch } from "../../wait/watch.ts";
 import { keepError, keptError } from "../journal/answers.ts";
+import { causeOf } from "../journal/cause.ts";
 import { tellError } from "../journal/orphan.ts";
 import type { Notices } from "../observe/notices.ts";
+import { mayStall } from "../role/overdue.ts";
 import { placeOf } from "../role/role-env.ts";
 import type { RoleEnv } from "../role/role-env.ts";
+import { StepStall, hasStalled, isRefusal } from "./step-stall.ts";
 
 const PREFIX = "attempts ";
 const DUE = "due";
-/** Without `retryAt`, the step has ended without this action. */
-const stateShape = v.object({ failures: v.number(), retryAt: v.optional(v.number()) });
+/** Ends the wait for an action that has used up its step's time. */
+export const OVERDUE = "overdue";
+/** Without `retryAt`, the step has ended without this action. `since` is the epoch of the first attempt. */
+const stateShape = v.object({
+  failures: v.number(),
+  retryAt: v.optional(v.number()),
+  since: v.optional(v.number()),
+});
 type State = v.InferOutput<typeof stateShape>;
+
+type RetriedStep = Extract<Instruction, { readonly kind: "Compute" }>;
 
 interface RetriedCall {
   /** The journal key of the answer. */
@@ -34,13 +46,41 @@ export class Attempts {
   readonly #call: RetriedCall;
   #state: State = { failures: 0, retryAt: 0 };
   #error: unknown;
+  readonly #since: number;
+  /** Set if a failure stalls the session. */
+  readonly #stall: StepStall | undefined;
 
-  constructor(env: RoleEnv, call: RetriedCall) {
+  /** Returns `undefined` if the action's first error ends the role. Otherwise, call `close` when the call has ended. */
+  static of(
+    env: RoleEnv,
+    key: string,
+    { label, retry, isCommon }: RetriedStep,
+  ): Attempts | undefined {
+    const canStall = isCommon !== true && (mayStall(env) || hasStalled(env, key));
+    if (retry === undefined && !canStall) return undefined;
+    const stall = canStall ? new StepStall(env, key, label) : undefined;
+    return new Attempts(env, { key, label, retry: retry ?? { attempts: 1 } }, stall);
+  }
+
+  private constructor(env: RoleEnv, call: RetriedCall, stall: StepStall | undefined) {
     this.#env = env;
     this.#call = call;
     const entry = env.secret.journal.recovered(PREFIX + call.key);
     if (entry !== undefined) this.#state = v.parse(stateShape, JSON.parse(entry));
     if (this.number > 1) this.#error = keptError(env.secret.journal, call.key);
+    this.#since = this.#state.since ?? env.time.epoch();
+    this.#stall = stall;
+    stall?.watchDeadlines();
+  }
+
+  get canStall(): boolean {
+    return this.#stall !== undefined;
+  }
+
+  /** The running or next attempt, as the operator sees it. */
+  get current(): Attempt {
+    const attempt = { step: this.#call.label, attempt: this.number };
+    return this.number === 1 ? attempt : { ...attempt, cause: causeOf(this.#error) };
   }
 
   /** Of the running or next attempt. One that a crash cut off keeps its number. */
@@ -48,29 +88,83 @@ export class Attempts {
     return this.#state.failures + 1;
   }
 
-  /** Schedules the next attempt. Returns false if this error is the last. */
+  /** Schedules the next attempt, or stalls the session. Returns false if this error ends the role. */
   retries(error: unknown): boolean {
-    const { time, secret } = this.#env;
     const { attempts, delay = "1s", maxDelay = Infinity } = this.#call.retry;
-    const mayRetry = this.number < attempts && !this.#isFinal(error);
-    this.#error = mayRetry ? error : undefined;
-    if (!mayRetry) return false;
-    const max = Math.min(this.#epochs(maxDelay), this.#epochs(`${MAX_SECONDS}s`));
-    const pause = backoff(this.#state.failures, { first: this.#epochs(delay), max });
-    keepError(secret.journal, this.#call.key, error);
-    this.#record({ failures: this.number, retryAt: nowOf(time) + pause });
+    const isLast = this.#recentFailures + 1 >= attempts;
+    const verdict = isLast && !this.canStall ? "final" : this.#judge(error);
+    if (verdict === "final" || (verdict === "unknown" && !this.canStall)) {
+      this.#error = undefined;
+      return false;
+    }
+    if (isLast || verdict === "unknown") this.stall(error);
+    else {
+      const max = Math.min(this.#epochs(maxDelay), this.#epochs(`${MAX_SECONDS}s`));
+      this.#fail(error, backoff(this.#recentFailures, { first: this.#epochs(delay), max }));
+    }
     return true;
   }
 
+  /** Counts the running attempt as failed, and stalls the session. */
+  stall(error: unknown): void {
+    this.#fail(error, 0);
+    this.#beginStall();
+  }
+
+  /** Makes the watch end with `OVERDUE` once the action has used up its step's time. */
+  limited(watch: Watch<unknown, unknown>): Watch<unknown, unknown> {
+    const stall = this.#stall;
+    if (stall === undefined) return watch;
+    const { check } = watch;
+    // A copy would read the deadline, which journals it.
+    return Object.assign(watch, {
+      check: () => check() ?? (stall.overdueSince === undefined ? undefined : OVERDUE),
+    });
+  }
+
   /**
-   * Waits for the time of the next attempt. Returns false if the step ends first.
+   * Waits for the time of the next attempt, or for the operator. Returns false if the step ends first.
    *
-   * @param needed ends when the answer is no longer needed
+   * @param needed makes a watch that ends when the answer is no longer needed
    * @throws ProtocolError if the session ends first
    */
-  *awaitNext(needed: Watch<unknown, unknown>, notices: Notices): Task<boolean> {
+  *awaitNext(needed: () => Watch<unknown, unknown>, notices: Notices): Task<boolean> {
     const { retryAt } = this.#state;
     if (retryAt === undefined) return false;
+    if (this.#recentFailures > 0) {
+      const end = yield* this.#pause(retryAt, this.limited(needed()), notices);
+      if (end !== OVERDUE) return end === DUE;
+      this.#beginStall();
+    }
+    return this.#stall?.isWaiting !== true || (yield* this.#stall.awaitRetry(needed()));
+  }
+
+  close(): void {
+    this.#stall?.close();
+  }
+
+  /** The failures since the latest stall. The operator's retry gives the action all its attempts again. */
+  get #recentFailures(): number {
+    return Math.max(0, this.#state.failures - (this.#stall?.attempts ?? 0));
+  }
+
+  #fail(error: unknown, pause: number): void {
+    const { time, secret } = this.#env;
+    this.#error = error;
+    keepError(secret.journal, this.#call.key, error);
+    this.#record({ failures: this.number, retryAt: nowOf(time) + pause, since: this.#since });
+  }
+
+  #beginStall(): void {
+    const failure = {
+      attempts: this.#state.failures,
+      cause: causeOf(this.#error),
+      since: this.#since,
+    };
+    this.#stall?.begin(failure, this.#error);
+  }
+
+  *#pause(retryAt: number, needed: Watch<unknown, unknown>, notices: Notices): Task<unknown> {
     const { label: step } = this.#call;
     const attempt = this.number;
     yield* this.#env.secret.journal.flush();
@@ -89,9 +183,9 @@ export class Attempts {
       kind: "EpochReached",
       missing: () => [],
     });
-    const end = yield* attempting({ step, attempt, retryAt }, wait);
+    const end = yield* attempting({ ...this.current, retryAt }, wait);
     if (end instanceof ProtocolError) throw end;
-    return end === DUE;
+    return end;
   }
 
   /** A replay that has to compute the answer again gets all attempts. One of a step that was over gets none. */
@@ -112,18 +206,17 @@ export class Attempts {
       Reflect.defineProperty(error, "cause", { value: this.#error, configurable: true });
   }
 
-  #isFinal(thrown: unknown): boolean {
-    const reason = thrown instanceof ProtocolError ? thrown.reason : undefined;
-    if (reason === "Declined" || reason === "Rejected") return true;
+  #judge(thrown: unknown): "final" | "transient" | "unknown" {
+    if (isRefusal(thrown)) return "final";
     try {
       const verdict: unknown = this.#call.retry.isFinal?.(thrown);
-      if (!isPromise(verdict)) return Boolean(verdict);
+      if (!isPromise(verdict)) return verdict ? "final" : "transient";
       verdict.then(undefined, () => undefined);
       this.#tellFault("returned a promise");
     } catch (cause) {
       this.#tellFault("threw", cause);
     }
-    return true;
+    return "unknown";
   }
 
   #tellFault(fault: string, cause?: unknown): void {

@@ -1,4 +1,4 @@
-/** Only the arbiter can end a block of a race. So it keeps the deadlines of its own messages itself. */
+/** Only the arbiter can end a block of a race. So it keeps the deadlines of its own messages itself. So does an action that can stall, whose receivers may be offline. */
 import { ProtocolError } from "../../../dsl/errors.ts";
 import { isEventWait, isEventWrite } from "../../../dsl/projection/script.ts";
 import { getOrMake } from "../../get-or-make.ts";
@@ -9,9 +9,10 @@ import { turnIn } from "../../interpreter/turns.ts";
 import { nowOf } from "../../time/time-source.ts";
 import { startAgain } from "../../wait/aborts.ts";
 import type { Watch } from "../../wait/watch.ts";
-import { awaitedOnServer } from "../role/awaited.ts";
 import { nodesOf } from "../role/computed.ts";
+import { mayStall, requiredOnServer } from "../role/overdue.ts";
 import type { RoleEnv } from "../role/role-env.ts";
+import { isAsk } from "./asking.ts";
 
 interface Acting {
   readonly step: Extract<Instruction, { readonly kind: "Compute" }>;
@@ -22,14 +23,22 @@ interface Acting {
 /** All attempts of one call have one deadline. */
 const deadlines = new WeakMap<InterpreterState, number>();
 
-/** Limits an action of the arbiter to the `within` of the message that it leads to. */
+/** Limits such an action to the `within` of the message that it leads to. */
 export function withBlockDeadline(
   watch: Watch<unknown, unknown>,
   env: RoleEnv,
   { step, call, state }: Acting,
 ): Watch<unknown, unknown> {
   const isArbiter = env.blocks.get(step.label)?.options.isArbiter === true;
-  const within = isArbiter && state && nextWithin(env, state);
+  // A quorum may do without a family's member, so only a role that waits for the member stalls it.
+  const isSingle = typeof env.session.participants[env.script.role] === "string";
+  const canStall =
+    isSingle &&
+    step.open === undefined &&
+    step.isCommon !== true &&
+    !isAsk(step.action) &&
+    mayStall(env);
+  const within = (isArbiter || canStall) && state && nextWithin(env, state);
   if (typeof within !== "number" || state === undefined) return watch;
   const proposed = Math.max(nowOf(env.time) + within, env.minDeadline ?? 0);
   const what = `its action did not answer within ${within} epochs`;
@@ -41,7 +50,7 @@ export function withBlockDeadline(
       return kept();
     },
     get awaited() {
-      return awaitedOnServer(env, [], kept() - within, [step.label]);
+      return requiredOnServer(env, env.script.role, kept() - within, [step.label]);
     },
     atDeadline: () =>
       new ProtocolError({ code: "Timeout", what, todo: startAgain, where: watch.place }),

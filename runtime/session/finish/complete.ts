@@ -6,7 +6,7 @@
  * delay the steps after it.
  */
 import type { Awaitable } from "../../../dsl/action.ts";
-import { ProtocolError } from "../../../dsl/errors.ts";
+import type { ProtocolError } from "../../../dsl/errors.ts";
 import {
   SessionCompleted,
   SessionConfirmed,
@@ -15,10 +15,9 @@ import {
 } from "../../event/record.ts";
 import type { Commitment } from "../../event/record.ts";
 import { ownEnd } from "../../ledger/role-records.ts";
-import { settled } from "../../task.ts";
 import type { Task } from "../../task.ts";
 import { nowOf } from "../../time/time-source.ts";
-import { abortedError, startAgain } from "../../wait/aborts.ts";
+import { abortedError } from "../../wait/aborts.ts";
 import { waitFor } from "../../wait/watch.ts";
 import type { CallPlan } from "../calls/calls.ts";
 import type { Notices } from "../observe/notices.ts";
@@ -32,7 +31,8 @@ import type { Confirmation } from "./confirmation.ts";
 import type { EndRecords } from "./end-records.ts";
 import { COMPARE_WITHIN } from "./result-check.ts";
 import type { ResultCheck } from "./result-check.ts";
-import { awaitsCommitment, endsWithSteps, isServer } from "./served.ts";
+import { save } from "./save.ts";
+import { awaitsCommitment, endsWithSteps } from "./served.ts";
 import type { Siblings } from "./siblings.ts";
 import { awaitSiblings } from "./siblings.ts";
 import { stayForVetoes } from "./veto.ts";
@@ -104,7 +104,7 @@ export function* complete(
   if (caller === undefined && !ownEnd(env).isCompleted) {
     const error = yield* awaitOutcome(role, step, commitment, options);
     if (error !== undefined) throw abort.abort(error);
-    if (options.save !== undefined) yield* save(role, step, () => options.save?.(returned.result));
+    if (options.save !== undefined) yield* save(abort, step, () => options.save?.(returned.result));
   } else if (role.holdCall !== undefined && !ownEnd(env).isCompleted) {
     const error = yield* role.holdCall(step, () => writeConfirmed(role, commitment));
     if (error !== undefined) throw abort.abort(error);
@@ -156,26 +156,6 @@ function* answeringRequests<Result>(
     return yield* task;
   } finally {
     stop();
-  }
-}
-
-/** A device can try again later. A server's clients are waiting, so its role aborts. */
-function* save({ env, abort }: Finishing, label: string, run: () => Awaitable<void>): Task<void> {
-  try {
-    yield* settled(env.effects.saving(run()));
-  } catch (error) {
-    const isPaused = error instanceof ProtocolError && error.reason === "Paused";
-    if (isServer(env) && !isPaused)
-      abort.abort(
-        new ProtocolError({
-          code: "Aborted",
-          reason: "SaveFailed",
-          what: "it could not save the result",
-          todo: startAgain,
-          where: placeOf(env, label),
-        }),
-      );
-    throw error;
   }
 }
 

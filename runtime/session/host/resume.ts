@@ -2,11 +2,12 @@
 import type { Session } from "../../event/session.ts";
 import { epochsIn } from "../../time/durations.ts";
 import { waitUntil } from "../../time/wait-until.ts";
+import { causeOf } from "../journal/cause.ts";
 import { isOverFor } from "../journal/erase.ts";
 import type { FollowedRun, RunProgress } from "../observe/progress.ts";
 import { CrashCount } from "./crash-count.ts";
 import type { SessionHost } from "./session-host.ts";
-import { CULPRIT, causeOf, crashPause, stallPause, stalledError } from "./stall.ts";
+import { CULPRIT, crashPause, stallPause, stalledError } from "./stall.ts";
 
 /** A process that lives this long after it has resumed a session was not ended by it. */
 const SURVIVAL_SECONDS = 30;

@@ -199,7 +199,6 @@ export class SessionHost {
     });
     // Registered before the session is announced, so that it never appears as an invitation.
     this.playing.set(session.id, run);
-    let saving: Promise<void> | undefined;
     const signals = [cancelling.signal, ...(signal === undefined ? [] : [signal])];
     const running = this.run(
       session,
@@ -214,11 +213,7 @@ export class SessionHost {
         sleepsSince,
         signal: anySignal(signals),
         waitUntil: untilExpiry === true ? session.expires : undefined,
-        // All of this device's roles have the same result, so it is saved once.
-        ...(save && {
-          save: (made: unknown) =>
-            (saving ??= (async () => this.#effects.callbacks.follow(session.id, save(made)))()),
-        }),
+        ...(save && { save: this.#sharedSave(session, save) }),
       },
       own,
     );
@@ -242,6 +237,23 @@ export class SessionHost {
     this.#requireFreeRole(session);
     abortUnknownVersion({ ...this.options, session }, script, reason);
     return this.settlement.settle(session.id).then(() => drive(eraseKeys(this.options, session)));
+  }
+
+  /** All of this device's roles have the same result, so they share one call of `save`. A retry repeats one that has failed. */
+  #sharedSave(
+    { id }: Session,
+    save: (result: unknown) => Awaitable<void>,
+  ): (result: unknown) => Promise<void> {
+    const retries = (): number => this.hosting.shared?.timeline.stalls.retries ?? 0;
+    let saving: Promise<void> | undefined;
+    let failedAt = Infinity;
+    return (result) => {
+      if (saving !== undefined && retries() <= failedAt) return saving;
+      failedAt = Infinity;
+      saving = (async () => this.#effects.callbacks.follow(id, save(result)))();
+      saving.catch(() => (failedAt = retries()));
+      return saving;
+    };
   }
 
   /** The scripts of this device's roles, with their actions. */

@@ -1,8 +1,7 @@
 /** A host's failure is not the session's. A role that it cannot resume is stalled: its journal stays, and it is tried again. */
-import { isError } from "../../../dsl/built-ins.ts";
 import { ProtocolError } from "../../../dsl/errors.ts";
+import { present } from "../../../dsl/present.ts";
 import { labelled } from "../../crypto/hash.ts";
-import { printable } from "../../event/show.ts";
 import { backoff } from "../../time/backoff.ts";
 import type { BackoffPolicy } from "../../time/backoff.ts";
 
@@ -11,11 +10,11 @@ const AFTER_FAILURE: BackoffPolicy = { first: 2, max: 600 };
 const AFTER_CRASHES: BackoffPolicy = { first: 120, factor: 4, max: 24 * 60 * 60 };
 /** After so many crashes in a row, a session is taken to cause them. */
 export const CULPRIT = 3;
-const MAX_CAUSE_LENGTH = 500;
 
 interface StallReport {
   readonly protocol: string;
   readonly session: string;
+  readonly step?: string | undefined;
   readonly attempts: number;
   readonly why: string;
   readonly todo: string;
@@ -33,15 +32,24 @@ export function crashPause(session: string, crashes: number): number {
   return stallPause(session, crashes - CULPRIT, AFTER_CRASHES);
 }
 
-export function causeOf(error: unknown): string {
-  const text = isError(error) ? error.message : error;
-  if (typeof text !== "string" || text === "") return "an error without a message";
-  return printable(text.slice(0, MAX_CAUSE_LENGTH)).replace(/\.$/, "");
+/** @throws ProtocolError `InvalidInput` for an unknown value, or for "stall" without the option that it needs */
+export function requireOnFailure(given: unknown, needed: string, hasNeeded: boolean): void {
+  if (given === undefined || given === "abort" || (given === "stall" && hasNeeded)) return;
+  throw new ProtocolError({
+    code: "InvalidInput",
+    ...(given === "stall"
+      ? {
+          what: `onFailure: "stall" needs a ${needed} to keep the stalled session`,
+          todo: `Pass the option ${needed}, or remove onFailure`,
+        }
+      : { what: "the option onFailure is invalid", todo: 'Pass "stall" or "abort"' }),
+  });
 }
 
 export function stalledError({
   protocol,
   session,
+  step,
   attempts,
   why,
   todo,
@@ -52,7 +60,7 @@ export function stalledError({
     reason: "Stalled",
     what: `session ${session} is stalled after attempt ${attempts}: ${why}`,
     todo,
-    where: { protocol },
+    where: { protocol, ...present({ step }) },
     cause,
   });
 }

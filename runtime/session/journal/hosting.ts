@@ -39,6 +39,8 @@ export interface HostSettings {
   readonly maxDoubt?: number;
   /** An action that a crash cut off may have caused it, so it goes to `onOrphan` and is not finished for its `undo`. */
   readonly distrustsCutOff?: boolean;
+  /** With `"stall"`, a failed action or `save` waits for the operator. The host must pass `shared`, and serve its `Stalls`. */
+  readonly onFailure?: "abort" | "stall" | undefined;
 }
 
 export const PRESETS = {

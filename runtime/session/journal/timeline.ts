@@ -19,6 +19,7 @@ import type { SessionWait } from "../../wait/aborts.ts";
 import type { Backlog } from "../../wait/backlog.ts";
 import { waitFor } from "../../wait/watch.ts";
 import { waitsForEarlier } from "./resume-rules.ts";
+import { Stalls } from "./stalls.ts";
 
 /** The order within one epoch: timers fire, then blocks end, and only then does a step start. */
 const RANKS = { timer: 0, end: 1, step: 2 } as const;
@@ -48,6 +49,7 @@ export interface Hold {
 }
 
 export class Timeline {
+  readonly stalls: Stalls = new Stalls();
   readonly #time: TimeSource;
   readonly #roles = new Set<FollowedRole>();
   /** Each with its cause, if it is stalled. */
@@ -68,6 +70,11 @@ export class Timeline {
 
   constructor(time: TimeSource) {
     this.#time = time;
+    this.stalls.watch(() => {
+      // A stall moves deadlines. Those that are still overdue after it queue again.
+      this.#queue = this.#queue.filter(({ kind }) => kind !== "timer");
+      this.#changes.notify();
+    });
   }
 
   get isReplaying(): boolean {
@@ -132,6 +139,7 @@ export class Timeline {
       ...host,
       ...(host?.of && { of: host.of.bind(host) }),
       isUnread: () => host?.isUnread() === true,
+      isStalled: () => this.stalls.isStalled && this.#isRunning(),
       holds: (deadline) => host?.holds?.(deadline) === true || this.#holdsTimer(deadline),
       watch: (wake) => {
         const stops = [this.#changes.watch(wake), host?.watch(wake)];

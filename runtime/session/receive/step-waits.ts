@@ -9,11 +9,12 @@ import type { Task } from "../../task.ts";
 import { nowOf } from "../../time/time-source.ts";
 import { abortWatch, abortedError, vetoError } from "../../wait/aborts.ts";
 import type { Aborts, SessionWait } from "../../wait/aborts.ts";
-import { waitFor } from "../../wait/watch.ts";
+import { endOf, waitFor } from "../../wait/watch.ts";
 import type { Watch } from "../../wait/watch.ts";
 import { lostKey } from "../journal/lost-blocks.ts";
 import type { Notices } from "../observe/notices.ts";
 import { awaitedOnServer } from "../role/awaited.ts";
+import { contributedOnServer, pausedByStalls, requiredOnServer } from "../role/overdue.ts";
 import type { RaceBlock } from "../role/race-block.ts";
 import { receiversOf } from "../role/receivers.ts";
 import type { RoleEnv } from "../role/role-env.ts";
@@ -156,23 +157,29 @@ export class StepWaits {
     const start = Math.min(nowOf(time), sleepsSince?.() ?? Infinity);
     const deadline = yield* secret.pause(name, start + epochs);
     const isOver = secret.journal.recovered(`slept ${name}`) !== undefined;
+    const block = blockAt(this.#env, label);
+    const awaited = block && pausedByStalls(this.#env, deadline - epochs);
     // After a restart the clock may have gone back. A member who has left since the sleep's end has not vetoed.
     if (!isOver || nowOf(time) < deadline)
-      yield* this.#sleepUntil(label, deadline, isOver ? undefined : veto);
+      yield* this.#sleepUntil(label, { deadline, awaited }, isOver ? undefined : veto);
     secret.journal.record(`slept ${name}`, "");
     yield* secret.journal.flush();
-    blockAt(this.#env, label)?.reach(deadline);
+    block?.reach(endOf({ deadline, awaited, backlog: this.#env.backlog }));
     this.#hooks.notices.tell(label, { kind: "slept", epochs });
   }
 
-  *#sleepUntil(label: string, deadline: number, veto: Of<"WaitEpochs">["veto"]): Task<void> {
+  *#sleepUntil(
+    label: string,
+    end: Pick<QuorumWait, "deadline" | "awaited">,
+    veto: Of<"WaitEpochs">["veto"],
+  ): Task<void> {
     const { waitAt, vetoes } = this.#hooks;
     const wait = { ...waitAt(label), ...(veto && { aborts: () => vetoes(label, veto.by) }) };
     const aborted = abortWatch(wait);
     const error = yield* waitFor({
       ...aborted,
       check: () => aborted.check() ?? (veto && vetoError(wait.aborts(), veto.atLeast, wait.place)),
-      deadline,
+      ...end,
       atDeadline: () => undefined,
       order: "work",
       kind: "EpochReached",
@@ -204,7 +211,11 @@ export class StepWaits {
       this.#deadlines.set(slot, deadline);
       const receivers = receiversOf(this.#env, label);
       const roles = typeof receivers === "object" ? receivers.map(({ role }) => role) : [];
-      const awaited = awaitedOnServer(this.#env, roles, deadline - within, [label]);
+      const awaited = contributedOnServer(
+        this.#env,
+        label,
+        awaitedOnServer(this.#env, roles, deadline - within, [label]),
+      );
       return { ...aborted, deadline, awaited, atDeadline: () => "late" };
     }
     const quorum = this.quorumWait(wait);
@@ -302,12 +313,16 @@ export class StepWaits {
     const delay = call ? Math.max(...labels.map((label) => call.delayAt?.(label) ?? 0)) : 0;
     const fresh = Math.max(nowOf(time) + within + delay, isOptional ? 0 : minDeadline);
     const deadline = this.#deadlines.get(slot) ?? keepDeadline(slot, fresh);
+    const since = deadline - within - delay;
     return {
       slot,
       // The other contributions to its own step are no reply to this role.
       within: this.#deadlines.has(slot) ? 0 : within + delay,
       deadline,
-      awaited: awaitedOnServer(this.#env, [from], deadline - within - delay, labels),
+      awaited:
+        isOptional || (wait.kind === "AwaitEvent" && wait.failover)
+          ? awaitedOnServer(this.#env, [from], since, labels)
+          : requiredOnServer(this.#env, from, since, labels),
       silent: (missing) => (isDelayed === true ? silentBehind(missing, this.#env) : missing),
     };
   }

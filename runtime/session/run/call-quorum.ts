@@ -11,7 +11,7 @@ import { nowOf } from "../../time/time-source.ts";
 import { abortedError } from "../../wait/aborts.ts";
 import { awaitReply } from "../receive/reply.ts";
 import type { ReplyLimit } from "../receive/reply.ts";
-import { awaitedOnServer } from "../role/awaited.ts";
+import { requiredOnServer } from "../role/overdue.ts";
 import { placeOf } from "../role/role-env.ts";
 import type { MemberCall } from "./member-call.ts";
 import type { Stages } from "./stages.ts";
@@ -101,7 +101,12 @@ function* awaitQuorum(
     ...wait,
     check,
     deadline,
-    awaited: awaitedOnServer(stages.env, [family], deadline - within),
+    awaited: requiredOnServer(
+      stages.env,
+      family,
+      deadline - within,
+      node.onTimeout === undefined ? [node.label] : [],
+    ),
     atDeadline: () => tooFew(collecting, calls, need, within),
     listen: (wake) => {
       listeners.add(wake);

@@ -31,7 +31,7 @@ import type { Watch } from "../../wait/watch.ts";
 import { isServer } from "../finish/served.ts";
 import { ACTION_WITHIN } from "../journal/effects.ts";
 import { hasLost, lostKey } from "../journal/lost-blocks.ts";
-import { awaitedOnServer } from "../role/awaited.ts";
+import { requiredOnServer } from "../role/overdue.ts";
 import { RaceBlock } from "../role/race-block.ts";
 import type { Occasion } from "../role/race-block.ts";
 import { blockAt } from "../role/role-env.ts";
@@ -379,7 +379,7 @@ export class Race {
         open.length > 0 &&
         (yield* this.#await(() => this.#open().length !== open.length || this.#isRecorded(), {
           deadline: Math.max(minDeadline, ...open.map(endOf)),
-          awaited: awaitedOnServer(this.#stages.env, [this.#race.node.first], start),
+          awaited: requiredOnServer(this.#stages.env, this.#race.node.first, start, [label]),
           kind: "EventMatching",
           need: 1,
           missing: () => [this.#arbiter],

@@ -15,6 +15,7 @@ import { endOf, waitFor } from "../../wait/watch.ts";
 import { serverRoles } from "../finish/served.ts";
 import { awaitReply } from "../receive/reply.ts";
 import { awaitedOnServer } from "../role/awaited.ts";
+import { requiredOnServer } from "../role/overdue.ts";
 import { isRequiredInStream } from "../role/required-roles.ts";
 import type { RoleEnv } from "../role/role-env.ts";
 import { isScheduled } from "../role/scheduled.ts";
@@ -77,7 +78,10 @@ export function* awaitLeader(stages: Stages, stream: Stream, wait: Wait): Task<W
   const within = wait.within + delay;
   let deadline = env.keepDeadline(slot, Math.max(nowOf(time) + within, minDeadline));
   const labels = all.map((wanted) => wanted.label);
-  const awaited = awaitedOnServer(env, [from], deadline - within, labels);
+  const awaited =
+    "onTimeout" in wait
+      ? awaitedOnServer(env, [from], deadline - within, labels)
+      : requiredOnServer(env, from, deadline - within, labels);
   const scope = abort.waitAt(label, from);
   const hasLeft = yield* awaitReply(env, { slot, within, deadline }, (until) => {
     deadline = until;

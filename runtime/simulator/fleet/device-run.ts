@@ -8,8 +8,13 @@ import { abortCauseOf } from "../../session/finish/abort-record.ts";
 import { lateRejection, serverEnd } from "../../session/finish/served.ts";
 import type { PromptingRun, RunOptions } from "../../session/host/run.ts";
 import { SessionHost } from "../../session/host/session-host.ts";
+import { stalledError } from "../../session/host/stall.ts";
 import { isOverFor, sessionOn } from "../../session/journal/erase.ts";
+import type { HostSettings } from "../../session/journal/hosting.ts";
 import type { Orphan } from "../../session/journal/orphan.ts";
+import { sharedRun } from "../../session/journal/shared-run.ts";
+import type { SharedRun } from "../../session/journal/shared-run.ts";
+import type { Stalls, StepFailure } from "../../session/journal/stalls.ts";
 import { firstTimer } from "../../session/observe/activity.ts";
 import { Progress } from "../../session/observe/progress.ts";
 import { Cancellation, cancelled } from "../../session/run/cancel.ts";
@@ -34,6 +39,10 @@ export interface FleetRun<Result, Asked = Prompt, Known = Values> extends Prompt
 > {
   readonly orphans: readonly Orphan[];
   readonly errors: readonly ProtocolError[];
+  /** On a server with `onFailure: "stall"`, the step that waits for `retry` or `cancel`. */
+  readonly stalled: StepFailure | undefined;
+  /** As `service.retry`. Resolves with false if the run is not stalled. */
+  readonly retry: () => Promise<boolean>;
 }
 
 export interface DeviceRunOptions {
@@ -44,6 +53,9 @@ export interface DeviceRunOptions {
   readonly backlog: Backlog | undefined;
   readonly drive: typeof drive;
   readonly isOffline: (device: string) => boolean;
+  readonly onFailure: HostSettings["onFailure"];
+  /** Runs a call of the test between two states of rest. */
+  readonly command: (work: () => boolean) => Promise<boolean>;
   readonly onChange: () => void;
   /** A client has cancelled after its roles completed, so no record says that it has left. */
   readonly onLeave: () => void;
@@ -63,6 +75,12 @@ export class DeviceRun {
   #finish: ((result: Promise<unknown>) => void) | undefined;
   #host: SessionHost | undefined;
   #readers = 0;
+  /** Those of the running process, or what a server that has stopped has stored of them. */
+  #stalls: Pick<Stalls, "failures" | "retries" | "periods"> = {
+    failures: [],
+    retries: 0,
+    periods: [],
+  };
   /** It was stopped at a prompt, which its next process shows again. */
   #hadPrompt = false;
   /** For a server that has stopped: its outages, and from when its roles could have acted. */
@@ -75,6 +93,7 @@ export class DeviceRun {
     result.finally(this.#progress.end).catch(() => undefined);
     const { followed } = this.#progress;
     const read = (): Promise<unknown> => this.#awaited(result);
+    const stalled = (): StepFailure | undefined => this.#stalls.failures[0];
     this.handle = {
       ...followed,
       session: withParsedParams(options.begun.session, Object.values(options.protocol.scripts)[0]),
@@ -87,6 +106,10 @@ export class DeviceRun {
       cancel: (reason) => this.#cancelling.abort(reason),
       orphans: this.#orphans,
       errors: this.#errors,
+      get stalled() {
+        return stalled();
+      },
+      retry: () => options.command(() => this.#retry()),
     };
   }
 
@@ -101,7 +124,7 @@ export class DeviceRun {
 
   /** Call for each process of the device. */
   open(): void {
-    const { begun, group, drive: driver, isOffline } = this.#options;
+    const { begun, group, drive: driver, isOffline, onFailure } = this.#options;
     const { signal: off } = (this.#off = new AbortController());
     const { rule, settings } = hostingIn(this.device, begun);
     const host = new SessionHost(
@@ -115,7 +138,8 @@ export class DeviceRun {
       },
       {
         rule: rule.server === this.device.id ? { ...rule, isOffline } : rule,
-        settings,
+        settings: { ...settings, onFailure },
+        shared: onFailure === "stall" ? this.#stallingRun() : undefined,
         drive: driver,
       },
       { drafts: group.draftsOf(this.device.id), renewKey },
@@ -140,6 +164,8 @@ export class DeviceRun {
       const due = activity === "idle" ? firstTimer(pauses) : this.device.time.epoch();
       this.#asleep = { outages: lateness.outages, due };
     }
+    const { failures, retries, periods } = this.#stalls;
+    this.#stalls = { failures, retries, periods };
     this.#off.abort();
   }
 
@@ -147,6 +173,28 @@ export class DeviceRun {
   loseClient(): void {
     if (this.#host?.hasReturned(this.#options.begun.session) !== true)
       this.#cancelling.abort(new Cancellation("Disconnected", "the client left"));
+  }
+
+  #stallingRun(): SharedRun {
+    const { id: session, protocol } = this.#options.begun.session;
+    const shared = sharedRun(this.device.time);
+    const { stalls } = shared.timeline;
+    stalls.retries = this.#stalls.retries;
+    stalls.periods = this.#stalls.periods;
+    stalls.onStall = ({ step, attempts, cause: why }, cause) => {
+      if (stalls.failures.some((each) => each.step === step)) return;
+      const todo =
+        "Correct the cause and call retry on the server's run, or undo the session with cancel";
+      this.#errors.push(stalledError({ protocol, session, step, attempts, why, todo, cause }));
+    };
+    this.#stalls = stalls;
+    return shared;
+  }
+
+  #retry(): boolean {
+    const isStalled = this.#stalls.failures.length > 0;
+    if (isStalled) this.#stalls.retries += 1;
+    return isStalled;
   }
 
   #serverBacklog(): Backlog {

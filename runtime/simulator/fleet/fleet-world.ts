@@ -8,6 +8,7 @@ import { getOrMake } from "../../get-or-make.ts";
 import type { AccountKeeper } from "../../membership/keeper.ts";
 import type { ScriptsByRole } from "../../monitor/local-types.ts";
 import { bindRoles, ownActions } from "../../session/host/passed-actions.ts";
+import { requireOnFailure } from "../../session/host/stall.ts";
 import { openingParams, requireProtocol, requireRoles } from "../../session/open/arguments.ts";
 import { epochsOf } from "../../time/durations.ts";
 import { Notifier } from "../../time/notifier.ts";
@@ -30,6 +31,7 @@ export interface AnyStart {
   readonly inputs?: ((device: string, keeper: AccountKeeper) => unknown) | undefined;
   readonly parties?: boolean;
   readonly server?: string;
+  readonly onFailure?: DeviceRunOptions["onFailure"];
   readonly actionTimeout?: number | Duration;
   readonly confirmWithin?: number | Duration;
   readonly save?: (result: unknown, device: string) => Awaitable<void>;
@@ -46,6 +48,7 @@ export function trialFor(
   const { participants, inputs, parties, server } = options;
   requireProtocol(protocol);
   requireRoles(protocol, participants);
+  requireOnFailure(options.onFailure, "server", server !== undefined);
   const params = openingParams(protocol, options.params ?? {});
   const begin = () => ({
     participants,
@@ -112,6 +115,7 @@ export class FleetWorld {
         isOffline,
         group: new SimulatedGroup(threshold),
         onChange: this.#time.wake,
+        command: (work: () => boolean) => this.#time.command(work),
       };
       const runs: readonly DeviceRun[] = devices.map((device) => {
         const { id } = device;
@@ -120,6 +124,7 @@ export class FleetWorld {
           save === undefined || isClient ? {} : { save: (result: unknown) => save(result, id) };
         return new DeviceRun(device, {
           ...common,
+          onFailure: isClient ? undefined : options.onFailure,
           backlog: isClient ? this.#backlogOf(id, session.id) : undefined,
           onLeave: () => {
             if (runs.length === 2 && !isOffline(id))

@@ -431,8 +431,10 @@ describe.each([["memory", test] as const, ...STORES])("the list of sessions in %
     const { service } = name === "memory" ? cluster.first : await cluster.start();
     const running = async (seconds: number) =>
       cluster.pass(seconds).then(async () => (await service.list())[0]?.running);
-    expect(await running(5)).toEqual([{ step: "Paid", attempt: 2, retryAt: new Date(30_000) }]);
-    expect(await running(30)).toEqual([{ step: "Paid", attempt: 2 }]);
+    expect(await running(5)).toEqual([
+      { step: "Paid", attempt: 2, cause: DOWN.message, retryAt: new Date(30_000) },
+    ]);
+    expect(await running(30)).toEqual([{ step: "Paid", attempt: 2, cause: DOWN.message }]);
     slow.resolve(PAID);
     expect(await running(5)).toEqual([{ step: "save", attempt: 1 }]);
   });

@@ -1,0 +1,121 @@
+/** Stalls one call of an action or of `save` until the operator retries it. The stall is journalled, so a replay stops there too. */
+import * as v from "valibot";
+import { ProtocolError } from "../../../dsl/errors.ts";
+import type { Task } from "../../task.ts";
+import { waitFor } from "../../wait/watch.ts";
+import type { Watch } from "../../wait/watch.ts";
+import type { Work } from "../journal/stalls.ts";
+import { pathOf } from "../role/overdue.ts";
+import type { RoleEnv } from "../role/role-env.ts";
+
+const PREFIX = "stall ";
+const RETRIED = "retried";
+/** `waiting` has the session's count of retries at the stall, and the epoch from which no deadline counts. */
+const entryShape = v.object({
+  attempts: v.number(),
+  waiting: v.optional(v.object({ cause: v.string(), retries: v.number(), since: v.number() })),
+});
+type Entry = v.InferOutput<typeof entryShape>;
+
+/** Whether the call has stalled in an earlier run. It waits for its retry even if the option has been removed since. */
+export function hasStalled({ secret }: RoleEnv, key: string): boolean {
+  return secret.journal.recovered(PREFIX + key) !== undefined;
+}
+
+/** Whether the application has thrown this to end the session. */
+export function isRefusal(thrown: unknown): boolean {
+  const reason = thrown instanceof ProtocolError ? thrown.reason : undefined;
+  return reason === "Declined" || reason === "Rejected";
+}
+
+export class StepStall {
+  readonly #env: RoleEnv;
+  readonly #key: string;
+  readonly #step: string;
+  readonly #work: Work;
+  #entry: Entry;
+
+  /** Call `close` when the call has ended. */
+  constructor(env: RoleEnv, key: string, step: string) {
+    this.#env = env;
+    this.#key = PREFIX + key;
+    this.#step = step;
+    this.#work = { path: pathOf(env, step) };
+    const entry = env.secret.journal.recovered(this.#key);
+    this.#entry = entry === undefined ? { attempts: 0 } : v.parse(entryShape, JSON.parse(entry));
+  }
+
+  /** How many attempts had failed at the latest stall. */
+  get attempts(): number {
+    return this.#entry.attempts;
+  }
+
+  get isWaiting(): boolean {
+    return this.#entry.waiting !== undefined;
+  }
+
+  /** If the action has used up its step's time, the epoch at which that time began. */
+  get overdueSince(): number | undefined {
+    const state = this.#env.timeline.stalls.stateOf(this.#work);
+    return state?.status === "overdue" ? state.since : undefined;
+  }
+
+  /** From now on, a deadline that the action misses makes it overdue. */
+  watchDeadlines(): void {
+    this.#env.timeline.stalls.set(this.#work, { status: "running" });
+  }
+
+  /** @param since when the first attempt began. A retry gets back the time since then */
+  begin(failure: { attempts: number; cause: string; since: number }, thrown: unknown): void {
+    const { stalls } = this.#env.timeline;
+    const { attempts, cause } = failure;
+    const since = Math.min(failure.since, this.overdueSince ?? Infinity);
+    this.#record({ attempts, waiting: { cause, since, retries: stalls.retries } });
+    stalls.onStall?.({ step: this.#step, attempts, cause }, thrown);
+  }
+
+  /**
+   * Returns false if the step ends without this call.
+   *
+   * @param needed ends when the call is no longer needed
+   * @throws ProtocolError if the session ends first
+   */
+  *awaitRetry(needed: Watch<unknown, unknown>): Task<boolean> {
+    const { attempts, waiting } = this.#entry;
+    if (waiting === undefined) return true;
+    const { timeline, backlog, secret, time } = this.#env;
+    const isRetried = (): boolean => timeline.stalls.retries > waiting.retries;
+    const failure = { step: this.#step, attempts, cause: waiting.cause };
+    const endOutage = backlog?.lateness?.begin(waiting.since);
+    try {
+      timeline.stalls.set(this.#work, { status: "stalled", failure, retries: waiting.retries });
+      yield* secret.journal.flush();
+      const end = yield* waitFor({
+        ...needed,
+        check: () => needed.check() ?? (isRetried() ? RETRIED : undefined),
+        deadline: Infinity,
+        awaited: undefined,
+        missing: () => [],
+        isExternal: true,
+      });
+      if (end instanceof ProtocolError) throw end;
+      if (end !== RETRIED) return false;
+      this.#record({ attempts });
+      yield* secret.journal.flush();
+      return true;
+    } finally {
+      endOutage?.();
+      timeline.stalls.addPeriod([Math.floor(waiting.since), time.epoch()]);
+      this.watchDeadlines();
+    }
+  }
+
+  close(): void {
+    this.#env.timeline.stalls.set(this.#work, undefined);
+  }
+
+  #record(entry: Entry): void {
+    this.#entry = entry;
+    this.#env.secret.journal.record(this.#key, JSON.stringify(entry));
+  }
+}

@@ -1,0 +1,54 @@
+/** Calls `save`. After a failure, a device can try again at its next start. A server aborts or stalls. */
+import type { Awaitable } from "../../../dsl/action.ts";
+import { ProtocolError } from "../../../dsl/errors.ts";
+import { settled } from "../../task.ts";
+import type { Task } from "../../task.ts";
+import { abortWatch, startAgain } from "../../wait/aborts.ts";
+import { StepStall, isRefusal } from "../actions/step-stall.ts";
+import { causeOf, Reported } from "../journal/cause.ts";
+import { mayStall } from "../role/overdue.ts";
+import { placeOf } from "../role/role-env.ts";
+import type { RoleAbort } from "./abort.ts";
+import { isServer } from "./served.ts";
+
+export function* save(abort: RoleAbort, label: string, run: () => Awaitable<void>): Task<void> {
+  const { env } = abort;
+  const stall = new StepStall(env, "save", "save");
+  for (;;) {
+    if (stall.isWaiting) yield* awaitRetry(abort, label, stall);
+    const since = env.time.epoch();
+    try {
+      return yield* settled(env.effects.saving(run()));
+    } catch (error) {
+      const isPaused = error instanceof ProtocolError && error.reason === "Paused";
+      if (!isServer(env) || isPaused) throw error;
+      if (
+        !mayStall(env) ||
+        isRefusal(error instanceof Reported ? error.cause : error) ||
+        abort.failure !== undefined
+      ) {
+        abort.abort(
+          new ProtocolError({
+            code: "Aborted",
+            reason: "SaveFailed",
+            what: "it could not save the result",
+            todo: startAgain,
+            where: placeOf(env, label),
+          }),
+        );
+        throw error;
+      }
+      stall.begin({ attempts: stall.attempts + 1, cause: causeOf(error), since }, error);
+    }
+  }
+}
+
+function* awaitRetry(abort: RoleAbort, label: string, stall: StepStall): Task<void> {
+  try {
+    yield* stall.awaitRetry(abortWatch(abort.waitAt(label)));
+  } catch (error) {
+    throw abort.abort(abort.errorAt(label, error));
+  } finally {
+    stall.close();
+  }
+}

@@ -1,0 +1,84 @@
+/**
+ * The actions and the `save` that can stall one session on a server with `onFailure: "stall"`. While one of them is
+ * stalled, no timer of the server's roles fires. Messages, answers and aborts still take effect.
+ */
+import type { Script } from "../../../dsl/projection/script.ts";
+import { Notifier } from "../../time/notifier.ts";
+import { withOutage } from "../../wait/outages.ts";
+import type { Outage } from "../../wait/outages.ts";
+
+export interface StepFailure {
+  /** The step's label, or `"save"`. */
+  readonly step: string;
+  readonly attempts: number;
+  /** The message of the last error. */
+  readonly cause: string;
+}
+
+/** One call of an action or of `save`, with all its attempts. */
+export interface Work {
+  /** The calls around its step, from the outermost, and then the step. */
+  readonly path: readonly { readonly script: Script; readonly label: string }[];
+}
+
+/** An `overdue` action has used up the time that began at `since`, and is about to stall. */
+type WorkState =
+  | { readonly status: "running" }
+  | { readonly status: "overdue"; readonly since: number }
+  | { readonly status: "stalled"; readonly failure: StepFailure; readonly retries: number };
+
+export class Stalls {
+  readonly #changes = new Notifier();
+  readonly watch: Notifier["watch"] = this.#changes.watch;
+  /** Set by the host. Called when a step stalls, and not when a replay finds it stalled. */
+  onStall: ((failure: StepFailure, thrown: unknown) => void) | undefined;
+  /** From the first attempt of each stalled step to the end of its stall. The host stores them. */
+  periods: readonly Outage[] = [];
+  readonly #states = new Map<Work, WorkState>();
+  #retries = 0;
+
+  /** How often the operator has retried the session. The host stores the count, and a stall lasts until it rises. */
+  get retries(): number {
+    return this.#retries;
+  }
+
+  set retries(count: number) {
+    if (count <= this.#retries) return;
+    this.#retries = count;
+    this.#changes.notify();
+  }
+
+  get isStalled(): boolean {
+    for (const { status } of this.#states.values()) if (status !== "running") return true;
+    return false;
+  }
+
+  /** One for each step: all of a server's roles fail at its `save`, and often all members of a family at their action. */
+  get failures(): readonly StepFailure[] {
+    const all = [...this.#states.values()].flatMap((state) =>
+      "failure" in state && state.retries >= this.#retries ? state.failure : [],
+    );
+    return all.filter(({ step }, at) => all.findIndex((each) => each.step === step) === at);
+  }
+
+  get all(): readonly Work[] {
+    return [...this.#states.keys()];
+  }
+
+  addPeriod(period: Outage): void {
+    this.periods = withOutage(this.periods, period);
+    this.#changes.notify();
+  }
+
+  stateOf(work: Work): WorkState | undefined {
+    return this.#states.get(work);
+  }
+
+  /** Without a state, the work has ended. */
+  set(work: Work, state: WorkState | undefined): void {
+    const wasStalled = this.isStalled;
+    if (state === undefined) this.#states.delete(work);
+    else this.#states.set(work, state);
+    if (wasStalled || (state !== undefined && state.status !== "running")) this.#changes.notify();
+  }
+}

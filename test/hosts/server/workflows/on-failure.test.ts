@@ -1,0 +1,350 @@
+/** `onFailure: "stall"`, on `serve` and on `fleet`. */
+import { inspect } from "node:util";
+import { describe, expect, test } from "vitest";
+import { ProtocolError } from "../../../../dsl/errors.ts";
+import { ask, serve } from "../../../../hosts/server/index.ts";
+import { fleet } from "../../../../runtime/simulator/testing.ts";
+import { hiring } from "../../../contracts/office/generated/hiring.protocol.ts";
+import { paper } from "../../../contracts/office/generated/paper.protocol.ts";
+import { tender } from "../../../contracts/office/generated/tender.protocol.ts";
+import { tracking } from "../../../contracts/office/generated/tracking.protocol.ts";
+import { detour } from "../../../contracts/stay/generated/detour.protocol.ts";
+import { forked } from "../../../contracts/stay/generated/forked.protocol.ts";
+import { lenient } from "../../../contracts/stay/generated/lenient.protocol.ts";
+import { raced } from "../../../contracts/stay/generated/raced.protocol.ts";
+import { stay } from "../../../contracts/stay/generated/stay.protocol.ts";
+import { trailing } from "../../../contracts/stay/generated/trailing.protocol.ts";
+import { trip } from "../../../contracts/stay/generated/trip.protocol.ts";
+import type { AnyProtocol } from "../cluster.ts";
+import { DAY, max, mia, officeOf } from "./office.ts";
+import type { OfficeOptions } from "./office.ts";
+
+const FAULTS = ["throws", "retries", "hangs", "invalid", "save"] as const;
+type Fault = (typeof FAULTS)[number];
+const HOUR = 3600;
+const OFTEN = { attempts: 1000, delay: "25m" } as const;
+
+function bankWith(fault: Fault | undefined, error: Error = new Error("IBAN invalid")) {
+  const log: string[] = [];
+  const keys = new Set<string>();
+  const run = ({ idempotencyKey }: { idempotencyKey: string }): number | Promise<number> => {
+    keys.add(idempotencyKey);
+    if (bank.fault === "throws" || bank.fault === "retries") throw error;
+    if (bank.fault === "hangs") return new Promise(() => undefined);
+    return bank.fault === "invalid" ? 0.5 : bank.delay().then(() => log.push("payout"));
+  };
+  const bank = {
+    fault,
+    log,
+    keys,
+    delay: (): Promise<void> => Promise.resolve(),
+    platform: {
+      Charge: { run: () => log.push("charge"), undo: () => void log.push("refund") },
+      Payout: { run, ...(fault === "retries" && { retry: OFTEN }) },
+    },
+    save: (): void => {
+      if (bank.fault === "save") throw error;
+    },
+  };
+  return bank;
+}
+
+type Bank = ReturnType<typeof bankWith>;
+
+function actionsOf({ name }: AnyProtocol, { platform }: Bank): object {
+  if (name === "trip" || name === "detour") return { platform: { Stay: platform } };
+  if (name === "forked") return { platform: { ...platform, Review: () => 5 } };
+  return { platform, ...(name === "raced" && { guest: { Cancel: ask } }) };
+}
+
+async function served(protocol: AnyProtocol, bank: Bank, options: OfficeOptions = {}) {
+  const common = { onFailure: "stall", lease: "1d", save: bank.save } as const;
+  const office = await officeOf("SQLite", protocol, {
+    ...common,
+    actions: actionsOf(protocol, bank),
+    ...options,
+  });
+  const after = async (seconds: number) => {
+    await office.cluster.pass(seconds);
+    return (await office.service.list({ id: "b" }))[0];
+  };
+  return Object.assign(office, { after });
+}
+
+async function started(...given: Parameters<typeof served>) {
+  const office = await served(...given);
+  await office.service.start({ id: "b" });
+  return office;
+}
+
+describe("serve", () => {
+  const places: readonly (readonly [AnyProtocol, readonly Fault[]])[] = [
+    [stay, FAULTS],
+    [raced, ["throws", "retries", "hangs"]],
+    [forked, ["retries"]],
+    [trip, ["throws", "hangs"]],
+    [trailing, ["throws"]],
+    [lenient, ["throws"]],
+  ];
+  const cases = places.flatMap(([protocol, faults]) =>
+    faults.map((fault) => [protocol.name, fault, protocol] as const),
+  );
+
+  test.each(cases)(
+    "%s, %s: a retry continues with its key and its time, months later",
+    async (_, fault, protocol) => {
+      const bank = bankWith(fault);
+      const office = await started(protocol, bank);
+      const { time, errors, orphans } = office.cluster;
+      const { stalled } = (await office.after(2 * HOUR)) ?? {};
+      expect(stalled).toMatchObject({ step: fault === "save" ? "save" : "Payout" });
+      await office.restart({}, protocol, 60 * DAY);
+      expect((await office.after(HOUR))?.stalled).toEqual(stalled);
+      expect(errors).toMatchObject([{ reason: "Stalled" }]);
+      expect(await office.service.retry("b")).toBe(true);
+      expect((await office.after(2 * HOUR))?.stalled?.attempts).toBe(2 * (stalled?.attempts ?? 0));
+      bank.fault = undefined;
+      bank.delay = () => new Promise((resolve) => void time.at(time.epoch() + HOUR - 60, resolve));
+      expect(await office.service.retry("b")).toBe(true);
+      const ended = await office.after(HOUR);
+      expect([ended?.stalled, ended?.error, ended?.endedAt]).toEqual([
+        undefined,
+        undefined,
+        expect.any(Date),
+      ]);
+      expect([bank.log, bank.keys.size, orphans, errors.length]).toEqual([
+        ["charge", "payout"],
+        1,
+        [],
+        2,
+      ]);
+      expect(await office.service.retry("b")).toBe(false);
+    },
+  );
+
+  test.each(FAULTS)("%s: a cancellation undoes, and reports the payout's key", async (fault) => {
+    const bank = bankWith(fault);
+    const office = await started(stay, bank);
+    await office.after(DAY);
+    expect(await office.service.cancel("b", "no account")).toBe(true);
+    const ended = await office.after(5);
+    expect(ended?.error).toMatchObject({ reason: "Cancelled", detail: "no account" });
+    expect(bank.log.filter((each) => each !== "payout")).toEqual(["charge", "refund"]);
+    expect(office.cluster.orphans.map(({ idempotencyKey }) => idempotencyKey)).toEqual([
+      ...bank.keys,
+    ]);
+    expect(await office.service.list()).toEqual([]);
+    expect(inspect(await office.service.receipt("b"), { depth: 20 })).not.toContain("IBAN");
+  });
+
+  test.each(["throws", "save", "isFinal"] as const)(
+    "%s: a final error ends the session",
+    async (kind) => {
+      const declined = new ProtocolError({
+        code: "Aborted",
+        reason: "Declined",
+        what: "no",
+        todo: "",
+      });
+      const bank = kind === "isFinal" ? bankWith("throws") : bankWith(kind, declined);
+      if (kind === "isFinal")
+        Object.assign(bank.platform.Payout, { retry: { attempts: 1, isFinal: () => true } });
+      expect((await (await started(stay, bank)).after(5))?.error).toBeDefined();
+      expect(bank.log).toContain("refund");
+    },
+  );
+
+  test.each([
+    ["an optional step that is late", lenient, "retries"],
+    ["an optional call that fails", detour, "throws"],
+  ] as const)("%s is left out", async (_, protocol, fault) => {
+    const ended = await (await started(protocol, bankWith(fault))).after(DAY);
+    expect([ended?.error, ended?.endedAt]).toEqual([undefined, expect.any(Date)]);
+  });
+
+  test("a person's timeout is not blamed on an action beside it", async () => {
+    const bank = bankWith("retries");
+    const office = await started(forked, bank, {
+      actions: { platform: { ...bank.platform, Review: ask } },
+    });
+    expect((await office.after(DAY))?.error).toMatchObject({ code: "Timeout" });
+  });
+
+  test("an answer counts during a stall, and causes no attempt", async () => {
+    const bank = bankWith("throws");
+    const office = await started(forked, bank, {
+      actions: { platform: { ...bank.platform, Review: ask } },
+    });
+    await office.after(60);
+    bank.fault = undefined;
+    await office.service.answer("b", "Review", 5);
+    expect((await office.after(DAY))?.stalled).toEqual({
+      step: "Payout",
+      attempts: 1,
+      cause: "IBAN invalid",
+    });
+    await office.service.retry("b");
+    await office.service.result("b");
+    expect(office.cluster.errors).toHaveLength(1);
+  });
+
+  test("an answer that wins the race ends the stall", async () => {
+    const bank = bankWith("throws");
+    const office = await started(raced, bank);
+    await office.after(2 * DAY);
+    await office.service.answer("b", "Cancel", 1);
+    expect((await office.after(5))?.stalled).toBeUndefined();
+    await office.service.result("b");
+    expect(bank.log).toEqual(["charge", "refund"]);
+    expect(inspect(await office.service.receipt("b"), { depth: 20 })).not.toContain("'Lapse'");
+  });
+
+  describe.each(["throws", "hangs"] as const)("an action that %s", (fault) => {
+    const families: readonly (readonly [
+      string,
+      AnyProtocol,
+      string,
+      (run: Bank["platform"]["Payout"]["run"]) => object,
+    ])[] = [
+      [
+        "Score",
+        hiring,
+        "reviewer",
+        (Score) => ({
+          reviewer: { Book: () => "", Score },
+          lead: { Veto: () => "", Offer: () => "" },
+        }),
+      ],
+      [
+        "Book",
+        hiring,
+        "reviewer",
+        (Book) => ({
+          reviewer: { Book, Score: () => 1 },
+          lead: { Veto: () => "", Offer: () => "" },
+        }),
+      ],
+      [
+        "Note",
+        paper,
+        "reviewer",
+        (run) => ({
+          reviewer: { Note: async () => String(await run({ idempotencyKey: "" })) },
+          editor: { Verdict: () => "" },
+        }),
+      ],
+      [
+        "Request",
+        tender,
+        "seller",
+        (run) => ({
+          buyer: { Quote: { Request: async () => String(await run({ idempotencyKey: "" })) } },
+        }),
+      ],
+    ];
+    test.each(families)("stalls a family at %s", async (step, protocol, family, actions) => {
+      const bank = bankWith(fault);
+      const office = await served(protocol, bank, { actions: actions(bank.platform.Payout.run) });
+      await office.service.start({ id: "b", users: { [family]: [mia, max] } });
+      await expect.poll(() => bank.keys.size).toBeGreaterThan(0);
+      expect((await office.after(9 * DAY))?.stalled).toMatchObject({ step });
+      bank.fault = undefined;
+      await office.service.retry("b");
+      await office.service.result("b");
+    });
+
+    test("stalls a stream", async () => {
+      const bank = bankWith(undefined);
+      bank.delay = async () => void (bank.fault = bank.log.length % 40 === 39 ? fault : undefined);
+      const office = await served(tracking, bank, {
+        actions: { carrier: { Scan: () => 1 }, shop: { Note: bank.platform.Payout } },
+      });
+      // A stream pauses on the clock, which only moves below.
+      void office.service.start({ id: "b" });
+      for (const count of [40, 80]) {
+        await expect
+          .poll(() => office.after(1).then(() => bank.keys.size), { timeout: 10_000 })
+          .toBe(count + 1);
+        expect((await office.after(9 * DAY))?.stalled).toMatchObject({ step: "Note", attempts: 1 });
+        bank.fault = undefined;
+        await (count === 40 ? office.service.retry("b") : office.service.cancel("b"));
+      }
+    });
+  });
+
+  test.each(["throws", "save"] as const)(
+    "%s: a connected client gets its result after a retry",
+    async (fault) => {
+      const bank = bankWith(fault);
+      const { cluster, service } = await served(stay, bank, { role: "platform", lease: "10s" });
+      const { run } = cluster.connect({ role: "guest" });
+      await cluster.pass(600);
+      bank.fault = undefined;
+      expect(await service.retry((await service.list())[0]?.id ?? "")).toBe(true);
+      await cluster.pass(5);
+      expect(await run.result).toBe(2);
+    },
+  );
+
+  test("a client's own timeout ends a stalled session, and the client learns no cause", async () => {
+    const bank = bankWith("throws");
+    const { cluster } = await served(stay, bank, { role: "platform" });
+    const { run } = cluster.connect({ role: "guest" });
+    await cluster.pass(HOUR + 60);
+    expect(inspect(await run.result.catch((error: unknown) => error))).not.toContain("IBAN");
+    expect(bank.log).toEqual(["charge", "refund"]);
+  });
+
+  test.each([
+    ["stall", "needs a store"],
+    ["wait", 'Pass "stall" or "abort"'],
+  ])("onFailure: %s is refused without a store", (onFailure, text) => {
+    const options = {
+      role: ["guest", "platform"],
+      actions: actionsOf(stay, bankWith(undefined)),
+      onFailure,
+    };
+    expect(() => void Reflect.apply(serve, undefined, [stay, options])).toThrow(text);
+  });
+});
+
+describe.each(["server", "client"])("fleet, with the guest on the %s", (guest) => {
+  test.each(
+    FAULTS.flatMap(
+      (fault) =>
+        [
+          [fault, "retry"],
+          [fault, "cancel"],
+        ] as const,
+    ),
+  )("%s, then %s", async (fault, end) => {
+    const bank = bankWith(fault);
+    const world = fleet("server", "client");
+    const { runs } = await world.start(stay, {
+      participants: { guest, platform: "server" },
+      server: "server",
+      onFailure: "stall",
+      actionTimeout: 0,
+      actions: { platform: bank.platform },
+      save: bank.save,
+    });
+    const run = runs["server"];
+    await world.stop("client");
+    await world.skip("30d");
+    await world.restart("server");
+    await world.skip("30d");
+    expect(run?.stalled).toMatchObject({ step: fault === "save" ? "save" : "Payout" });
+    expect(run?.errors).toMatchObject([{ reason: "Stalled" }]);
+    bank.fault = undefined;
+    if (end === "retry") expect(await run?.retry()).toBe(true);
+    else run?.cancel();
+    await world.restart("client");
+    expect(await run?.result.catch(() => "failed")).toBe(end === "retry" ? 2 : "failed");
+    await world.skip(0);
+    expect([bank.log.at(-1), bank.keys.size, await run?.retry()]).toEqual([
+      end === "retry" ? "payout" : "refund",
+      1,
+      false,
+    ]);
+  });
+});
