@@ -63,7 +63,7 @@ describe("retry", () => {
     expect(told).toEqual(["2 at 10", "3 at 30", "4 at 60", "5 at 90"]);
   });
 
-  it("keeps its count and its times across restarts, and fails with the last error", async () => {
+  it("keeps its count and its times across restarts, and reports the last error with its key", async () => {
     const pay = bank(9);
     const { devices, app, release } = await claimed(pay);
     for (const seconds of [3, 3, 9]) await devices.skip(seconds).then(() => devices.restart("app"));
@@ -72,9 +72,26 @@ describe("retry", () => {
       cause: { message: "busy 3" },
     });
     await devices.restart("app");
-    expect([pay.times, pay.undo.mock.calls, app.orphans]).toEqual([[0, 10, 30], [], []]);
+    expect([pay.times, pay.undo.mock.calls]).toEqual([[0, 10, 30], []]);
+    const [idempotencyKey] = pay.keys;
+    expect(app.orphans).toMatchObject([
+      { status: "threw", error: { message: "busy 3" }, idempotencyKey, resumes: false },
+    ]);
     expect(release).toHaveBeenCalledOnce();
   });
+
+  it.each([
+    ["busy 1", 0],
+    ["busy 2", 1],
+  ])(
+    "reports a final error only if an earlier attempt may have succeeded: %s",
+    async (text, count) => {
+      const isFinal = (error: unknown) => String(error).includes(text);
+      const { app } = await claimed(bank(9), { ...THRICE, isFinal });
+      await expect(app.result).rejects.toMatchObject({ cause: { message: text } });
+      expect(app.orphans).toHaveLength(count);
+    },
+  );
 
   it("reports an attempt that a crash cut off, although all later ones threw", async () => {
     const pay = bank(9);

@@ -29,7 +29,7 @@ import type { Watch } from "../../wait/watch.ts";
 import { SKIPPED } from "../journal/answers.ts";
 import { replayOf } from "../journal/replay.ts";
 import type { Replay } from "../journal/replay.ts";
-import type { ActionCall, Site } from "../journal/undo.ts";
+import type { ActionCall, Site } from "../journal/effect.ts";
 import type { Notices } from "../observe/notices.ts";
 import { blockAt, countedName, placeOf } from "../role/role-env.ts";
 import type { RoleEnv } from "../role/role-env.ts";
@@ -74,8 +74,10 @@ interface ActionsHooks {
   readonly failure: () => ProtocolError | undefined;
   /** The action computed a value that all devices must agree on. */
   readonly onAgreed: (call: string, label: string, value: unknown) => void;
-  /** A `once` action without `undo` has given a payload. */
-  readonly onPayload: (key: string, site: Pick<Site, "call" | "to">) => void;
+  /** An action with an `undo` is about to be journalled as begun. */
+  readonly prepareUndo: (key: string, site: Site) => void;
+  /** A `once` action has given a payload. */
+  readonly onPayload: (effect: ActionCall, site: Pick<Site, "call" | "to">) => void;
   readonly requestTallies: () => void;
   readonly audience: Audience;
 }
@@ -211,14 +213,16 @@ export class Actions {
   #intend(step: Compute, call: string): ActionCall {
     const [{ session, script, effects }, { facts, turns, to }] = [this.#env, step];
     const effect = this.#effectOf(step, call);
-    effects.intend(effect, { session, role: script.role, call, facts, turns, to });
+    if (effect.undo !== undefined)
+      this.#hooks.prepareUndo(effect.key, { session, role: script.role, call, facts, turns, to });
+    effects.intend(effect);
     return effect;
   }
 
-  #answered({ action, to }: Compute, call: string, payload: unknown): void {
-    const key = this.#keyOf(call);
-    this.#env.effects.answered(key, payload);
-    if (!("undo" in action)) this.#hooks.onPayload(key, { call, to });
+  #answered(step: Compute, call: string, payload: unknown): void {
+    const effect = this.#effectOf(step, call);
+    this.#env.effects.answered(effect.key, payload);
+    this.#hooks.onPayload(effect, { call, to: step.to });
   }
 
   /** `undefined` if the step ended without this device's part. */
@@ -482,7 +486,7 @@ export class Actions {
       keep: (answer, journalled) => {
         if (once === true) {
           const effect = this.#intend(step, call);
-          env.effects.began(effect);
+          env.effects.began(effect, this.#hooks.sessions);
           env.effects.ended(effect, { status: "answered", answer });
           if (step.writes !== undefined) this.#answered(step, call, answer);
         }
@@ -514,7 +518,7 @@ export class Actions {
     const { isCommon } = step;
     const { effects } = this.#env;
     const effect = step.once === true ? this.#effectOf(step, call) : undefined;
-    if (effect !== undefined) effects.began(effect);
+    if (effect !== undefined) effects.began(effect, this.#hooks.sessions);
     const run = this.#caller(step, call);
     const followed: typeof run =
       effect === undefined ? run : (signal) => effects.follow(run(signal));

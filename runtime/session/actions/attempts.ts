@@ -190,14 +190,12 @@ export class Attempts {
 
   /** A replay that has to compute the answer again gets all attempts. One of a step that was over gets none. */
   *end(isAnswered: boolean): Task<void> {
-    const { secret, effects } = this.#env;
+    const { secret } = this.#env;
     const { failures } = this.#state;
     if (failures === 0) return;
     if (isAnswered) return this.#record({ failures: 0, retryAt: 0 });
     this.#record({ failures });
     yield* secret.journal.flush();
-    const { call, end } = effects.all.get(this.#call.key) ?? {};
-    if (call !== undefined && end?.status === "threw") effects.release(call, end);
   }
 
   /** Gives the error that has ended the attempts the action's last error as its cause. */

@@ -13,7 +13,7 @@ import type { RoleEnv } from "../role/role-env.ts";
 import { hidesAborts } from "../role/turns.ts";
 import { isBetweenParties, isSealed } from "../sealing/offers.ts";
 import type { EventWriter } from "../send/write.ts";
-import { hasOnceStep } from "../../monitor/local-types.ts";
+import { hasCommitPoint, hasOnceStep } from "../../monitor/local-types.ts";
 import { takesActions } from "../actions/empty-message.ts";
 import { abortRecord } from "./abort-record.ts";
 import type { EndRecords } from "./end-records.ts";
@@ -58,7 +58,7 @@ export class RoleAbort {
    */
   #asksForEnds({ code }: ProtocolError): boolean {
     const { effects, hosting, session, device, script } = this.env;
-    if (effects.hasUndo || effects.finality !== undefined) return true;
+    if (effects.hasUndo || this.#hasCommitPoints()) return true;
     if (
       code !== "Timeout" ||
       hosting.rule.decider !== "peers" ||
@@ -68,6 +68,11 @@ export class RoleAbort {
     const scripts = Object.values(this.env.scripts);
     const mayHaveEffects = hasOnceStep(scripts) || takesActions(scripts);
     return this.caller === undefined && mayHaveEffects && isDispensableRole(this.env, script.role);
+  }
+
+  #hasCommitPoints(): boolean {
+    const { caller, env } = this;
+    return caller ? caller.#hasCommitPoints() : Object.values(env.scripts).some(hasCommitPoint);
   }
 
   /**

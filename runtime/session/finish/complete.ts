@@ -19,7 +19,6 @@ import type { Task } from "../../task.ts";
 import { nowOf } from "../../time/time-source.ts";
 import { abortedError } from "../../wait/aborts.ts";
 import { waitFor } from "../../wait/watch.ts";
-import type { CallPlan } from "../calls/calls.ts";
 import type { Notices } from "../observe/notices.ts";
 import type { Collectors } from "../receive/collectors.ts";
 import { placeOf } from "../role/role-env.ts";
@@ -52,10 +51,6 @@ export interface Finishing {
   readonly callees: Finishing[];
   /** What the outcome rule makes the role wait for. */
   readonly hold: () => Hold | undefined;
-  /** Of a role with an `undo` in an optional call: waits until no later step can fail. It calls `confirm` before it waits. */
-  holdCall?: (label: string, confirm: () => void) => Task<ProtocolError | undefined>;
-  /** Of a role with an `undo`: called before a callee's first step. */
-  onCall?: (callee: Finishing, call: CallMade) => void;
 }
 
 export interface Hold {
@@ -68,8 +63,6 @@ export interface Hold {
    */
   readonly wait: (label: string, onFollowing: () => void) => Task<ProtocolError | undefined>;
 }
-
-export type CallMade = Pick<CallPlan, "label" | "roles" | "onAbort" | "member">;
 
 export interface Returned {
   readonly result: unknown;
@@ -105,8 +98,10 @@ export function* complete(
     const error = yield* awaitOutcome(role, step, commitment, options);
     if (error !== undefined) throw abort.abort(error);
     if (options.save !== undefined) yield* save(abort, step, () => options.save?.(returned.result));
-  } else if (role.holdCall !== undefined && !ownEnd(env).isCompleted) {
-    const error = yield* role.holdCall(step, () => writeConfirmed(role, commitment));
+  } else if (!ownEnd(env).isCompleted) {
+    const hold = role.hold();
+    if (hold?.needsRecord === true) writeConfirmed(role, commitment);
+    const error = hold && (yield* hold.wait(step, () => undefined));
     if (error !== undefined) throw abort.abort(error);
   }
   caller?.callees.push(role);

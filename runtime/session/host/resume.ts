@@ -3,7 +3,7 @@ import type { Session } from "../../event/session.ts";
 import { epochsIn } from "../../time/durations.ts";
 import { waitUntil } from "../../time/wait-until.ts";
 import { causeOf } from "../journal/cause.ts";
-import { isOverFor } from "../journal/erase.ts";
+import { isOverFor } from "../undo/erase.ts";
 import type { FollowedRun, RunProgress } from "../observe/progress.ts";
 import { CrashCount } from "./crash-count.ts";
 import type { SessionHost } from "./session-host.ts";

@@ -10,16 +10,13 @@ import type { WaitOptions } from "../../time/wait-until.ts";
 import { waitUntil } from "../../time/wait-until.ts";
 import type { Callbacks } from "../../wait/callbacks.ts";
 import { ACTION_WITHIN } from "../journal/effects.ts";
-import type { Effects, TrackedRole } from "../journal/effects.ts";
-import type { Eraser } from "../journal/erase.ts";
-import { eraseLeftOver, eraseRole, hasStoredUndo, isOverFor } from "../journal/erase.ts";
+import type { Effects, EndedSession, TrackedRole } from "../journal/effects.ts";
+import type { Eraser } from "../undo/erase.ts";
+import { eraseLeftOver, eraseRole, hasStoredUndo, isOverFor } from "../undo/erase.ts";
 import type { Participant } from "../send/write.ts";
-import { recoverCommits } from "../undo/commits.ts";
-import { countsOn } from "../undo/uncounted.ts";
 import { acknowledgeAbort } from "./acknowledge.ts";
 
 type Owner = Omit<Participant, "session"> & Pick<Eraser, "off">;
-export type EndedSession = TrackedRole["options"]["session"];
 
 export class Settlement {
   /** Calls back when any of this object's state may have changed. */
@@ -27,8 +24,6 @@ export class Settlement {
   readonly #owner: Owner;
   readonly #effects: Effects;
   readonly #running: (session: string) => Promise<unknown> | undefined;
-  readonly #undoListeners = new Set<(session: EndedSession) => void>();
-  readonly #finalityOf: Eraser["finalityOf"] = (role) => recoverCommits(this.#owner, role);
 
   /** @param running the result of the host's run of a session, if it has one */
   constructor(
@@ -40,10 +35,6 @@ export class Settlement {
     this.#effects = effects;
     this.#running = running;
     this.watch = effects.changes.watch;
-    effects.followCount = countsOn(owner);
-    effects.onLeftToUndo = ({ options }) => {
-      for (const listener of this.#undoListeners) listener(options.session);
-    };
   }
 
   /** Whether a `once` action has ever begun. */
@@ -89,8 +80,7 @@ export class Settlement {
 
   /** Calls back when that becomes true of a session. Returns how to unsubscribe. */
   onAwaitingUndo(listener: (session: EndedSession) => void): () => void {
-    this.#undoListeners.add(listener);
-    return () => void this.#undoListeners.delete(listener);
+    return this.#effects.onAwaitingJoin(listener);
   }
 
   /** For a session that is not running: whether its journals may have a step with an `undo`. */
@@ -118,7 +108,7 @@ export class Settlement {
 
   /** Settles all sessions that are over, including those of roles that crashed just after their last record. */
   settleEnded(): Task<void> {
-    return eraseLeftOver({ ...this.#owner, effects: this.#effects, finalityOf: this.#finalityOf });
+    return eraseLeftOver({ ...this.#owner, effects: this.#effects });
   }
 
   /** No abort may ever arrive for a session that has expired. */
@@ -154,7 +144,7 @@ export class Settlement {
 
   /** Reports the running `once` actions as unknown, for a process that may exit now. A later answer is reported too. */
   abandon(): void {
-    for (const role of this.#effects.roles) role.abandon();
+    for (const role of this.#effects.roles) role.abandon?.();
   }
 
   /** For a host that has closed in a process that goes on. Reports the actions that do not answer in time, and lets the undoing continue. */
@@ -175,8 +165,8 @@ export class Settlement {
     const { watch } = this;
     await waitUntil(() => !this.isBusy, { ...limit, watch });
     if (!this.#effects.keepsJournals)
-      await waitUntil(() => !this.#some(({ undoer }) => undoer?.isPending), { watch });
-    return !this.#some(({ undoer }) => undoer?.isUnfinished);
+      await waitUntil(() => !this.#some(({ undoing }) => undoing === "pending"), { watch });
+    return !this.#some(({ undoing }) => undoing === "unfinished");
   }
 
   #some(test: (role: TrackedRole) => boolean | undefined): boolean {
@@ -197,13 +187,13 @@ export class Settlement {
   }
 
   *#erase(id: string): Task<void> {
-    const { device, ledger, off } = this.#owner;
+    const { device, ledger, time, off } = this.#owner;
     // A session is also settled as it is archived, after its host was paused.
     const eraser = {
       device,
       ledger,
       effects: this.#effects,
-      finalityOf: this.#finalityOf,
+      time,
       ...(off?.aborted === false && { off }),
     };
     if (off?.aborted === true) {

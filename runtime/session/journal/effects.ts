@@ -2,7 +2,6 @@
 import type { Session } from "../../event/session.ts";
 import { Notifier } from "../../time/notifier.ts";
 import { Callbacks } from "../../wait/callbacks.ts";
-import type { FollowCount } from "./counting.ts";
 import type { Hosting } from "./hosting.ts";
 import { deviceHosting } from "./hosting.ts";
 import type { OrphanHandlers } from "./orphan.ts";
@@ -10,19 +9,27 @@ import type { OrphanHandlers } from "./orphan.ts";
 /** Seconds that a running action gets to answer, once its role has ended or its block has lost. */
 export const ACTION_WITHIN = 30;
 
-/** What the device knows of one role's effects. */
+/** The state of one role's effects, as its host sees it. */
 export interface TrackedRole {
   readonly options: { readonly session: Pick<Session, "id" | "protocol">; readonly role: string };
+  /** An action, `save`, `undo` or `onOrphan` is running, or an answer is not journalled yet. */
   readonly isBusy: boolean;
+  /** The role has stopped, and this run has nothing left to do. */
   readonly isDone: boolean;
+  /** `onOrphan` failed or steps are not undone yet, so the journal stays for the next start. */
   readonly isUnhandled: boolean;
+  /** A step may have to be undone. */
   readonly hasUndo: boolean;
-  readonly undoer?: { readonly isPending: boolean; readonly isUnfinished: boolean } | undefined;
+  /** Steps wait to be undone: in this run, perhaps for a long time, or at the next start. */
+  readonly undoing?: "pending" | "unfinished" | undefined;
+  /** A peer's records must still show whether a step is an orphan. */
   readonly awaitsRecords?: boolean;
-  abandon(): void;
+  abandon?(): void;
   reportRunning?(): void;
   review?(): void;
 }
+
+export type EndedSession = TrackedRole["options"]["session"];
 
 export interface EffectsOptions extends OrphanHandlers {
   /** Fires when the host is paused. */
@@ -34,8 +41,8 @@ export class Effects {
   readonly hosting: Hosting;
   /** The roles that are running or reporting, or that have reported and are not erased yet. */
   readonly roles = new Set<TrackedRole>();
-  /** Those that ended before a restart, and wait for the application to join them again, with their `undo`. */
-  readonly joinable = new Set<TrackedRole>();
+  /** False for a script that runs alone. Nothing outlives its role to follow the records of peers. */
+  readonly isHosted: boolean;
   readonly callbacks = new Callbacks();
   readonly changes = new Notifier();
   /** Whether a `once` action has ever begun. */
@@ -44,15 +51,20 @@ export class Effects {
   isHeld = false;
   /** A `once` action has answered since the last call of `stored`. */
   hasNewAnswer = false;
-  /** Set where the application can join a session again. Called for a journal that has steps to undo. */
-  onLeftToUndo: ((role: TrackedRole) => void) | undefined;
-  followCount: FollowCount | undefined;
   /** The ledger gets no further events, so a message that is undecided now counts. */
   isLedgerFinal = false;
+  /**
+   * The roles that ended before a restart, and wait for the application to join them again with their `undo`. Absent
+   * where it cannot.
+   */
+  #joinable: Set<TrackedRole> | undefined;
+  readonly #joinListeners = new Set<(session: EndedSession) => void>();
 
-  constructor(options: EffectsOptions, hosting: Hosting = deviceHosting(options.off)) {
+  constructor(options: EffectsOptions, hosting?: Hosting) {
     this.options = options;
-    this.hosting = hosting;
+    this.hosting = hosting ?? deviceHosting(options.off);
+    this.isHosted = hosting !== undefined;
+    this.#joinable = hosting && new Set();
   }
 
   /** Whether a role that stops now can resume. */
@@ -69,18 +81,43 @@ export class Effects {
     );
   }
 
-  /** No role is joined again from now on, so erasing a journal gives its steps to `onOrphan`. */
-  endJoining(): void {
-    this.onLeftToUndo = undefined;
-    for (const role of this.joinable) this.drop(role);
-  }
-
-  isJoinable(session: string): boolean {
-    return [...this.joinable].some(({ options }) => options.session.id === session);
+  /** A new run takes over the steps that an earlier run of its role has left to undo. */
+  add(role: TrackedRole): void {
+    for (const each of this.rolesOf(role.options.session.id, role.options.role))
+      if (each.isDone && each.hasUndo) this.drop(each);
+    this.roles.add(role);
   }
 
   drop(role: TrackedRole): void {
-    for (const set of [this.roles, this.joinable]) set.delete(role);
+    this.roles.delete(role);
+    this.#joinable?.delete(role);
+  }
+
+  /** Keeps an ended role's journal until the application joins it again. Returns false if that cannot happen. */
+  awaitJoin(options: TrackedRole["options"]): boolean {
+    if (this.#joinable === undefined) return false;
+    const role = { options, isBusy: false, isDone: true, isUnhandled: true, hasUndo: true };
+    this.roles.add(role);
+    this.#joinable.add(role);
+    for (const listener of this.#joinListeners) listener(options.session);
+    this.changes.notify();
+    return true;
+  }
+
+  /** Returns how to unsubscribe. */
+  onAwaitingJoin(listener: (session: EndedSession) => void): () => void {
+    this.#joinListeners.add(listener);
+    return () => void this.#joinListeners.delete(listener);
+  }
+
+  isJoinable(session: string): boolean {
+    return [...(this.#joinable ?? [])].some(({ options }) => options.session.id === session);
+  }
+
+  /** No role is joined again from now on, so erasing a journal gives its steps to `onOrphan`. */
+  endJoining(): void {
+    for (const role of this.#joinable ?? []) this.drop(role);
+    this.#joinable = undefined;
   }
 
   stored(): Promise<void> | undefined {

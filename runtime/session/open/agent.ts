@@ -19,7 +19,7 @@ import type { TimeSource } from "../../time/time-source.ts";
 import { waitUntil } from "../../time/wait-until.ts";
 import type { HostOptions } from "../host/session-host.ts";
 import { SessionHost } from "../host/session-host.ts";
-import type { EndedSession } from "../host/settlement.ts";
+import type { EndedSession } from "../journal/effects.ts";
 import { deviceHosting } from "../journal/hosting.ts";
 import { tellError } from "../journal/orphan.ts";
 import { epochLengthFor } from "../run/epoch-length.ts";

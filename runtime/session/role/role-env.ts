@@ -14,7 +14,7 @@ import type { TimeSource } from "../../time/time-source.ts";
 import type { Backlog } from "../../wait/backlog.ts";
 import type { KeepDeadline } from "../journal/deadlines.ts";
 import type { Hosting } from "../journal/hosting.ts";
-import type { RoleEffects } from "../journal/role-effects.ts";
+import type { EffectTable } from "../journal/effect-table.ts";
 import type { RoleSecret } from "../journal/secret.ts";
 import type { Timeline } from "../journal/timeline.ts";
 import type { CausalPast } from "./causal-past.ts";
@@ -35,7 +35,7 @@ export interface RoleEnv {
   readonly inputs: unknown;
   readonly secret: RoleSecret;
   readonly readings: Readings;
-  readonly effects: RoleEffects;
+  readonly effects: EffectTable;
   readonly hosting: Hosting;
   readonly ledger: Ledger;
   readonly backlog: Backlog | undefined;

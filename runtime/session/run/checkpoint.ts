@@ -6,11 +6,12 @@ import { stored } from "../../task.ts";
 import type { Task } from "../../task.ts";
 import { restore, snapshotOf } from "../../value/snapshot.ts";
 import { ANSWER } from "../journal/answers.ts";
-import { actionOf } from "../journal/undo.ts";
+import { actionOf } from "../journal/effect.ts";
 import { placeOf } from "../role/role-env.ts";
 import type { RoleEnv } from "../role/role-env.ts";
 import type { ThreadPast } from "../undo/commit-thread.ts";
 import { segmentAround, segmentOf } from "./segment.ts";
+import type { Stages } from "./stages.ts";
 
 export interface Checkpoint {
   readonly index: number;
@@ -68,14 +69,11 @@ export function* writeCheckpoint(env: RoleEnv, stream: Stream, checkpoint: Check
 /**
  * Call it on entering a segment. The peers have left all segments before the previous one, so the steps of those are
  * final, and only an `undo` still needs their entries, until a commit point follows it.
- *
- * @param sessions the session of `env` and its callers
  */
 export function* forgetBefore(
-  env: RoleEnv,
+  { env, abort, settlement }: Stages,
   stream: Stream,
   index: number,
-  sessions: readonly string[],
 ): Task<void> {
   const { ledger, session, effects, secret } = env;
   // Looking these up would load archived segments.
@@ -91,16 +89,15 @@ export function* forgetBefore(
   };
   for (const effect of effects.all.values()) {
     const { key, step, undo } = effect.call;
-    if (effect.end?.status !== "answered" || (effect.isDiscarded ?? effect.wasDiscarded) === true)
-      continue;
+    if (effect.end?.status !== "answered" || !["pending", "used"].includes(effect.use)) continue;
     const at = key.includes(session.id) && stream.steps.includes(step) ? 0 : segmentAt(key);
     if (at === undefined || at >= index) continue;
     // A restart does not replay it.
-    effect.usedBy ??= sessions;
+    if (effect.use === "pending") effects.used(key, abort.sessions);
     if (at < index - 1 && undo === undefined) effects.drop(key);
   }
   const isOld = (key: string): boolean => (segmentAt(key) ?? index) < index - 1;
-  const isNeeded = (effects.finality && effects.undoer?.prune(isOld)) ?? isForUndo;
+  const isNeeded = settlement.prune(isOld) ?? isForUndo;
   yield* secret.journal.compact((key, has) => isNeeded(key, has) || !isOld(key));
 }
 

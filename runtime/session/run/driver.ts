@@ -23,7 +23,7 @@ import { calledSession } from "../calls/called-session.ts";
 import type { CallPlan } from "../calls/calls.ts";
 import { explainTimeout } from "../calls/params-mismatch.ts";
 import { Effects } from "../journal/effects.ts";
-import { eraseRole } from "../journal/erase.ts";
+import { eraseRole } from "../undo/erase.ts";
 import { PARAMS, Readings, shareAdopted } from "../journal/readings.ts";
 import { replaysFirst } from "../journal/resume-rules.ts";
 import { beginSecret, nestedSecret } from "../journal/secret.ts";
@@ -151,17 +151,20 @@ export function openRole<Result>(
   secret: RoleSecret,
   caller?: Stages,
 ): OpenRole<Result> {
-  const { script, isDeclined, off } = options;
+  const { script, isDeclined } = options;
   const isUndoable = caller === undefined && isDeclined !== true && hasUndoSteps(script);
   const named = isUndoable ? nameSteps(script) : undefined;
-  const stages = openStages(named ? { ...options, script: named.script } : options, secret, caller);
+  const withNames = named ? { ...options, script: named.script } : options;
+  const stages = openStages(withNames, secret, caller, named?.steps);
   const position = caller
     ? undefined
     : options.shared?.positionOf?.(options.device.id, script.role);
   const task = (breakpoint?: Breakpoint): Task<unknown> =>
     named === undefined
       ? play(stages, undefined, { breakpoint, position })
-      : withUndo(stages, named, off, (error) => play(stages, error, { breakpoint, position }));
+      : withUndo(stages, stages.settlement, (error) =>
+          play(stages, error, { breakpoint, position }),
+        );
   // The interpreter is untyped: the script's type says what it has learnt.
   return { stages, play: (breakpoint) => task(breakpoint) as Task<Result> };
 }
@@ -170,11 +173,15 @@ interface Playing extends Pick<Track, "thread" | "position"> {
   readonly breakpoint?: Breakpoint | undefined;
 }
 
+function rootThread({ settlement: { commits }, env }: Stages): Thread | undefined {
+  return commits && new Thread(commits, env);
+}
+
 /** @param error ends the role before its first step */
 function* play(
   stages: Stages,
   error: ProtocolError | undefined,
-  { thread = stages.commits && new Thread(stages.commits, stages.env), ...playing }: Playing,
+  { thread = rootThread(stages), ...playing }: Playing,
 ): Task<Outcome> {
   try {
     if (error !== undefined) throw stages.abort.abort(error);
@@ -361,7 +368,7 @@ function* runCallee(
     };
     const own = openStages({ ...options, inputs: secret.inputs }, secret, stages);
     id = session.id;
-    stages.onCall?.(own, call);
+    stages.settlement.undoer?.scopes.enter(own, call);
     call.onOpen?.(own.abort);
     const { result } = yield* play(own, own.abort.failure, playing);
     env.blocks.get(call.label)?.onLoss(() => forgetCallee(stages, own));
@@ -376,7 +383,17 @@ function* runCallee(
     if (!onAbort || id === undefined || !isOwn || stages.abort.aborts().decided)
       return { kind: "Failed", error };
     journal.record(key, "absent");
-    env.effects.discard(id);
+    return yield* continueWithout(stages, id);
+  }
+}
+
+/** Discards the side effects of an optional call that has failed. */
+function* continueWithout({ env }: Stages, callee: string): Task<InstructionResult> {
+  try {
+    yield* env.effects.discard(callee);
     return ABSENT;
+  } catch (error) {
+    if (error instanceof ProtocolError) return { kind: "Failed", error };
+    throw error;
   }
 }

@@ -16,7 +16,7 @@ import { vetoesAgainst } from "../finish/veto.ts";
 import { journalledDeadlines } from "../journal/deadlines.ts";
 import { Effects } from "../journal/effects.ts";
 import { Readings } from "../journal/readings.ts";
-import { RoleEffects } from "../journal/role-effects.ts";
+import { EffectTable } from "../journal/effect-table.ts";
 import type { RoleSecret } from "../journal/secret.ts";
 import { sharedRun } from "../journal/shared-run.ts";
 import { Notices } from "../observe/notices.ts";
@@ -30,11 +30,13 @@ import { ComputedValues } from "../role/computed.ts";
 import { clockFrom, lastEpoch } from "../role/written.ts";
 import { EventWriter } from "../send/write.ts";
 import { recordFinal } from "../undo/commit-thread.ts";
-import { openCommits } from "../undo/commits.ts";
-import type { Commits } from "../undo/commits.ts";
+import { commitPointsOf } from "../undo/commit-rule.ts";
 import { requestTallies } from "../undo/counted.ts";
-import { holdOf } from "../undo/hold.ts";
-import { followMessage } from "../undo/uncounted.ts";
+import { followMessage } from "../undo/dependencies.ts";
+import { callHold, holdOf } from "../undo/hold.ts";
+import { RoleSettlement } from "../undo/role-settlement.ts";
+import type { NamedScript } from "../undo/steps.ts";
+import { Undoer } from "../undo/undoer.ts";
 import { obeySignals } from "./cancel.ts";
 import type { DriverOptions } from "./options.ts";
 import { mayAct } from "./session-end.ts";
@@ -46,8 +48,8 @@ export interface Stages extends Finishing {
   readonly waits: StepWaits;
   readonly receiver: Receiver;
   readonly calls: Calls;
-  /** Set if the outermost protocol has commit points. */
-  readonly commits: Commits | undefined;
+  /** Settles the side effects of the outermost role and of its calls. */
+  readonly settlement: RoleSettlement;
   readonly caller: Stages | undefined;
   readonly callees: Stages[];
   /** The label of the step that the role reached last. */
@@ -56,8 +58,16 @@ export interface Stages extends Finishing {
   readonly stops: (() => void)[];
 }
 
-/** @param caller the stages of the calling role, for a nested session */
-export function openStages(options: DriverOptions, secret: RoleSecret, caller?: Stages): Stages {
+/**
+ * @param caller the stages of the calling role, for a nested session
+ * @param undoable the steps with an `undo`, for an outermost role that has some
+ */
+export function openStages(
+  options: DriverOptions,
+  secret: RoleSecret,
+  caller?: Stages,
+  undoable?: NamedScript["steps"],
+): Stages {
   const { observe, drafts } = options;
   const env = roleEnv(options, secret, caller?.env);
   const stopped = new AbortController();
@@ -73,7 +83,7 @@ export function openStages(options: DriverOptions, secret: RoleSecret, caller?: 
     counted: () => collectors.counted(),
     onWritten: () => confirmation.noteConfirmed(),
   });
-  const beforeRecord = (): void => stages.commits && recordFinal(stages, stages.commits);
+  const beforeRecord = (): void => settlement.commits && recordFinal(stages, settlement.commits);
   const abort = new RoleAbort(
     env,
     { records, writer, notices, stopped, beforeRecord },
@@ -86,7 +96,7 @@ export function openStages(options: DriverOptions, secret: RoleSecret, caller?: 
     vetoes: (label, family) => vetoesAgainst(label, abort, family),
     onAgreed: (events, deadline) => confirmation.noteAgreed(events, deadline),
   });
-  const stages: Stages = {
+  const role: Omit<Stages, "settlement"> = {
     options,
     env,
     actions: new Actions(env, {
@@ -97,7 +107,8 @@ export function openStages(options: DriverOptions, secret: RoleSecret, caller?: 
       waitAt: (label) => abort.waitAt(label),
       failure: () => abort.failure,
       onAgreed: (call, label, value) => results.note(call, label, value),
-      onPayload: (key, site) => followMessage(stages, key, site),
+      prepareUndo: (key, site) => settlement.prepareUndo(key, site),
+      onPayload: (effect, site) => followMessage(stages, effect, site),
       requestTallies: () => requestTallies(stages),
       audience: {
         progress: options.progress,
@@ -118,14 +129,24 @@ export function openStages(options: DriverOptions, secret: RoleSecret, caller?: 
     notices,
     caller,
     callees: [],
-    commits: caller ? caller.commits : (env.effects.finality = openCommits(env)),
-    hold: () => holdOf(stages),
+    hold: () =>
+      caller ? callHold(stages, settlement.undoer?.scopes.get(env.session.id)) : holdOf(stages),
     step: openedStep,
     stops: [],
   };
-  subscribe(stages);
-  if (caller === undefined) stages.stops.push(obeySignals(options, abort, () => stages.step));
+  subscribe(role);
+  const settlement = caller?.settlement ?? settlementOf(role, undoable);
+  const stages: Stages = Object.assign(role, { settlement });
+  if (caller !== undefined) return stages;
+  settlement.start();
+  stages.stops.push(obeySignals(options, abort, () => stages.step));
   return stages;
+}
+
+function settlementOf(role: Finishing, undoable: NamedScript["steps"] | undefined): RoleSettlement {
+  const { ledger, device, time, effects } = role.env;
+  const owner = { ledger, device, time, commitPoints: commitPointsOf(role.env) };
+  return new RoleSettlement(owner, effects, undoable && new Undoer(role, undoable));
 }
 
 /** A completed call stays open until its caller closes, because its events are confirmed with the caller's. */
@@ -173,7 +194,7 @@ function roleEnv(options: DriverOptions, secret: RoleSecret, caller: RoleEnv | u
     readings,
     effects:
       caller?.effects ??
-      new RoleEffects(effects, {
+      new EffectTable(effects, {
         session,
         role: script.role,
         journal,
@@ -212,7 +233,14 @@ function roleEnv(options: DriverOptions, secret: RoleSecret, caller: RoleEnv | u
 }
 
 /** Feeds the session's events to the stages as the ledger admits or retracts them. */
-function subscribe({ options, env, writer, records, collectors, stops }: Stages): void {
+function subscribe({
+  options,
+  env,
+  writer,
+  records,
+  collectors,
+  stops,
+}: Omit<Stages, "settlement">): void {
   const { ledger, past, monitor } = env;
   const filter = { session: env.session.id };
   const onAdmit = ledger.subscribe((event) => {

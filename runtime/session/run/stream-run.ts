@@ -192,15 +192,14 @@ export class StreamRun {
     if (this.stages === base) base.stops.push(() => closeStages(this.stages));
     stages.step = this.stages.step;
     if (agreed.length > 0) stages.results.note("earlier", stream.loop, agreed);
-    base.onCall?.(stages, { label: stream.loop, roles: {} });
+    base.settlement.undoer?.scopes.enter(stages, { label: stream.loop, roles: {} });
     options.progress?.trim(KEPT_NOTICES);
     [this.stages, this.#streams] = [stages, [stream]];
     const { computed } = stages.env;
     for (const [at, set] of [stages.views.labels, computed.labels, computed.derived].entries())
       for (const label of labels[at] ?? []) set.add(label);
     if (checkpoint.past !== undefined) this.#thread?.join(checkpoint.past);
-    base.commits?.prune();
-    yield* forgetBefore(env, stream, index, base.abort.sessions);
+    yield* forgetBefore(base, stream, index);
     const outside = <Value>(values: Readonly<Record<string, Value>>): Record<string, Value> =>
       Object.fromEntries(
         // A count's key ends in its label.

@@ -12,12 +12,12 @@ import { factEvent } from "../../membership/propose.ts";
 import { settled } from "../../task.ts";
 import type { Task } from "../../task.ts";
 import type { TimeSource } from "../../time/time-source.ts";
-import type { Eraser } from "../journal/erase.ts";
+import type { RoleEnv } from "../role/role-env.ts";
 import { hasOpenRole } from "../journal/secret.ts";
 import { lastEpoch } from "../role/written.ts";
 import { fixedKeys, nameOfKey, offeredBy } from "./offers.ts";
 
-export interface Keyholder extends Eraser {
+export interface Keyholder extends Pick<RoleEnv, "device" | "ledger"> {
   readonly time: TimeSource;
 }
 

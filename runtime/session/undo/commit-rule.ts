@@ -7,6 +7,7 @@ import { openedStep, recordStep } from "../../event/record.ts";
 import { membersOf } from "../../event/session.ts";
 import { fold, skip } from "../../interpreter/fold.ts";
 import { causalRecords } from "../../ledger/role-records.ts";
+import { hasCommitPoint } from "../../monitor/local-types.ts";
 import { isServer, serverEnd, serverRoles } from "../finish/served.ts";
 import type { RoleEnv } from "../role/role-env.ts";
 
@@ -30,6 +31,7 @@ export type Witness = Pick<RoleEnv, "ledger" | "session" | "hosting" | "device" 
 const MAX_SKEW = 3600;
 
 export function commitPointsOf({ scripts, session, script: own }: RoleEnv): readonly CommitPoint[] {
+  if (!Object.values(scripts).some(hasCommitPoint)) return [];
   return Object.values(scripts).flatMap(({ role, steps, streams }) =>
     steps.flatMap((node, at) =>
       pointsIn([node], true, streams !== undefined).map(({ label, isSingle, isNested }) => ({

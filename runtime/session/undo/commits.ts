@@ -4,26 +4,24 @@ import { labelOf } from "../../event/addressed.ts";
 import { FINAL_STEP, clockStep, clockedStep } from "../../event/commit.ts";
 import type { SignedEvent } from "../../event/envelope.ts";
 import { recentSessions } from "../../ledger/live.ts";
-import { hasCommitPoint } from "../../monitor/local-types.ts";
-import { epochsIn } from "../../time/durations.ts";
 import { isServer } from "../finish/served.ts";
-import type { Doubt } from "../journal/doubt.ts";
-import type { Finality } from "../journal/finality.ts";
 import type { Journal } from "../journal/journal.ts";
-import { tellError } from "../journal/orphan.ts";
-import type { RoleEffects } from "../journal/role-effects.ts";
+import type { EffectTable } from "../journal/effect-table.ts";
 import { CausalPast } from "../role/causal-past.ts";
 import type { RoleEnv } from "../role/role-env.ts";
 import { clockIn, covers, merged, ownPart, stampOf } from "./commit-clock.ts";
 import type { Clock } from "./commit-clock.ts";
-import { awaitedCommitters, commitPointsOf, isBinding } from "./commit-rule.ts";
+import { awaitedCommitters, isBinding } from "./commit-rule.ts";
 import type { CommitPoint, Witness } from "./commit-rule.ts";
 import type { Decision } from "./decision.ts";
-import { ANSWER_WITHIN, SERVER_WITHIN, inDoubt } from "./reports.ts";
 
 const [TERMS, STATE, STAMP] = ["commit terms", "commit state", "commit stamp "];
 
-type Owner = Pick<RoleEnv, "ledger" | "device" | "time">;
+/** The device that settles a role's effects. */
+export interface Owner extends Pick<RoleEnv, "ledger" | "device" | "time"> {
+  /** Absent for a role that ended before a restart, whose journal has them. */
+  readonly commitPoints?: readonly CommitPoint[];
+}
 
 interface Terms {
   readonly secret: string;
@@ -44,66 +42,58 @@ interface State {
 
 const START: State = { count: 0, published: {}, final: {}, shared: {}, isOver: false };
 
-/** `undefined` for a protocol without commit points. */
-export function openCommits(env: RoleEnv): Commits | undefined {
-  if (!Object.values(env.scripts).some(hasCommitPoint)) return undefined;
-  const { journal } = env.secret;
+/**
+ * Returns `undefined` for a protocol without commit points.
+ *
+ * @param onChange called when more effects are final, or fewer devices may still commit
+ */
+export function followCommits(
+  owner: Owner,
+  effects: EffectTable,
+  onChange: () => void,
+): Commits | undefined {
+  const { device, commitPoints: points = [] } = owner;
+  const { journal } = effects.options;
+  const earlier = journal.recovered(TERMS);
+  if (earlier === undefined && points.length === 0) return undefined;
   const entry =
-    journal.recovered(TERMS) ??
-    JSON.stringify({
-      secret: toHex(env.device.random(16)),
-      points: commitPointsOf(env),
-    } satisfies Terms);
+    earlier ?? JSON.stringify({ secret: toHex(device.random(16)), points } satisfies Terms);
   journal.record(TERMS, entry);
-  return new Commits(env, env.effects, readEntry(entry));
+  return new Commits(owner, effects, readEntry(entry), onChange);
 }
 
-/** For a role that ended before a restart. */
-export function recoverCommits(owner: Owner, effects: RoleEffects): Commits | undefined {
-  const entry = effects.options.journal.recovered(TERMS);
-  return entry === undefined ? undefined : new Commits(owner, effects, readEntry(entry));
-}
-
-export class Commits implements Finality {
+export class Commits {
   readonly #owner: Owner;
-  readonly #effects: RoleEffects;
+  readonly #effects: EffectTable;
   readonly #journal: Journal;
   readonly #terms: Terms;
+  readonly #onChange: () => void;
   /** Of this run's open actions, by their journal keys. */
   readonly #stamps = new Map<string, Clock>();
   /** The commit points that are not known to count yet. */
   readonly #pending = new Map<SignedEvent, Clock>();
   readonly #unsubscribe: () => void;
   #state: State;
-  /** Valid until the next event. */
+  /** The devices that may still commit. Unless it is empty, it is valid only until the next event. */
   #missing: readonly string[] | undefined;
-  #cancelTimer: (() => void) | undefined;
 
-  constructor(owner: Owner, effects: RoleEffects, terms: Terms) {
+  constructor(owner: Owner, effects: EffectTable, terms: Terms, onChange: () => void) {
     const { ledger } = owner;
-    const { journal, session, off } = effects.options;
+    const { journal, off } = effects.options;
     [this.#owner, this.#effects, this.#journal, this.#terms] = [owner, effects, journal, terms];
+    this.#onChange = onChange;
     this.#state = { ...START, ...readEntry(journal.recovered(STATE) ?? "{}") };
-    const nested = terms.points.some(({ isNested }) => isNested) ? recentSessions(ledger) : [];
-    for (const id of new Set([session.id, ...nested.map((each) => each.id)]))
-      for (const event of ledger.events({ session: id })) this.#take(event);
-    this.#count();
+    this.#scan();
     this.#unsubscribe = ledger.subscribe((event) => {
-      this.#missing = undefined;
+      if (this.#missing?.length !== 0) this.#missing = undefined;
       this.#take(event);
-      if (this.#count() || effects.hasStopped) effects.review();
+      if (this.#count() || effects.hasStopped) onChange();
     });
     off?.addEventListener("abort", this.close);
   }
 
   get shared(): Clock {
     return this.#state.shared;
-  }
-
-  get isBusy(): boolean {
-    return (
-      this.#cancelTimer !== undefined && this.#effects.device.hosting.rule.decider === "server"
-    );
   }
 
   /** The record after which no commit point counts. */
@@ -147,59 +137,54 @@ export class Commits implements Finality {
       ...this.#pending.get(commit),
       ...merged(this.#own(this.#pending.get(commit)), own),
     });
-    if (this.#count()) this.#effects.review();
+    if (this.#count()) this.#onChange();
   }
 
   isFinal(key: string): boolean {
     return this.#isIn(this.#state.final, key);
   }
 
+  /** For a role that has stopped: the devices that may have sent a commit point after the action, or may still. */
   missing(key: string): readonly string[] {
     const { published, isOver } = this.#state;
     if (isOver || !this.#isIn(published, key) || this.isFinal(key)) return [];
-    return (this.#missing ??= awaitedCommitters(
-      this.#witness(),
-      this.#effects.options.role,
-      this.#terms.points,
-    ));
+    return this.#missing ?? [];
   }
 
-  hold(doubt: () => Omit<Doubt, "settle">): void {
-    const { time } = this.#owner;
-    const {
-      hosting: { rule },
-      options,
-    } = this.#effects.device;
-    const after = (seconds: number): number => time.epoch() + epochsIn(seconds, time);
-    const tell = (): void => {
-      const open = doubt();
-      if (open.steps.length > 0)
-        tellError(inDoubt({ ...open, settle: (given) => this.choose(given) }, "commit"), options);
-    };
-    if (this.#effects.options.off?.aborted === true) return;
-    if (rule.decider === "peers") this.#cancelTimer ??= time.at(after(ANSWER_WITHIN), tell);
-    else if (rule.leadEnd?.aborted !== false)
-      this.#cancelTimer ??= time.at(after(SERVER_WITHIN), () => this.#effects.endHolding());
+  /**
+   * Call before `isFinal` and `missing`. A ledger shows a whole batch of events before it announces the first, so a
+   * sender's end can be visible while its commit point is still unannounced.
+   */
+  catchUp(): void {
+    const { hasStopped, all, options } = this.#effects;
+    if (!hasStopped || all.size === 0 || this.#missing !== undefined) return;
+    this.#missing = awaitedCommitters(this.#witness(), options.role, this.#terms.points);
+    if (this.#missing.length === 0) this.#scan();
   }
 
+  /** Ends the wait for further commit points, without the missing devices. */
   choose(decision: Decision): void {
     const { published, final, isOver } = this.#state;
-    if (
-      isOver ||
-      awaitedCommitters(this.#witness(), this.#effects.options.role, this.#terms.points).length ===
-        0
-    )
-      return;
+    this.catchUp();
+    if (isOver || this.#missing?.length === 0) return;
     this.#save({ isOver: true, final: decision === "keep" ? published : final });
-    this.#effects.review();
+    this.#onChange();
   }
 
   readonly close = (): void => {
     this.#unsubscribe();
-    this.#cancelTimer?.();
-    this.#cancelTimer = undefined;
     this.#effects.options.off?.removeEventListener("abort", this.close);
   };
+
+  #scan(): void {
+    const { ledger } = this.#owner;
+    const nested = this.#terms.points.some(({ isNested }) => isNested)
+      ? recentSessions(ledger)
+      : [];
+    for (const id of new Set([this.#effects.options.session, ...nested].map((each) => each.id)))
+      for (const event of ledger.events({ session: id })) this.#take(event);
+    this.#count();
+  }
 
   /** A message and its record can arrive in either order. */
   #take({ session, author, iteration, step: given }: SignedEvent): void {
@@ -211,7 +196,8 @@ export class Commits implements Finality {
     const [commit, record] = [step, clockStep("commit", step)].map(
       (each) => this.#owner.ledger.events({ session, step: each, iteration, authors: [author] })[0],
     );
-    if (commit !== undefined && record !== undefined) this.#pending.set(commit, clockIn(record));
+    if (commit !== undefined && record !== undefined)
+      this.#pending.set(commit, { ...clockIn(record), ...this.#pending.get(commit) });
   }
 
   /** Returns whether more has become final. */

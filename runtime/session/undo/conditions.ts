@@ -1,219 +1,220 @@
 /**
- * Follows the steps that may have to be undone although the session succeeds: those inside an optional call, and optional
- * messages. Each is kept only if its calls are, and if its message was counted.
+ * Follows the records on which an effect depends although its role succeeds: those of the optional calls around it, the
+ * count of its optional message, and the steps after the role's end.
  */
-import { ProtocolError } from "../../../dsl/errors.ts";
-import { abortedStep } from "../../event/record.ts";
-import type { Session } from "../../event/session.ts";
+import { boundedCache } from "../../bounded-cache.ts";
+import { getOrMake } from "../../get-or-make.ts";
 import { ownEnd } from "../../ledger/role-records.ts";
-import { startAgain } from "../../wait/aborts.ts";
-import { abortRecord } from "../finish/abort-record.ts";
-import type { CallMade, Finishing } from "../finish/complete.ts";
-import { UNSETTLED } from "../journal/undo.ts";
-import type { Site } from "../journal/undo.ts";
-import { writeRecordAlone } from "../send/write.ts";
-import { eventOf, messageOf, messageVerdict, requestTallies } from "./counted.ts";
+import type { EffectTable } from "../journal/effect-table.ts";
+import type { Site } from "../journal/effect.ts";
+import type { Journal } from "../journal/journal.ts";
+import { CausalPast } from "../role/causal-past.ts";
+import type { Owner } from "./commits.ts";
+import { eventOf, messageOf, messageVerdict } from "./counted.ts";
 import type { Message } from "./counted.ts";
 import { callVerdict, isRequired } from "./decision.ts";
 import type { Decision, Verdict } from "./decision.ts";
-import { holdCall } from "./hold.ts";
-import { Scopes, optionalCalls } from "./scopes.ts";
+import { readDependency } from "./dependencies.ts";
+import type { Dependency } from "./dependencies.ts";
+import { laterDecision } from "./later-steps.ts";
+import { optionalCalls } from "./scopes.ts";
 import type { Scope } from "./scopes.ts";
-import type { Sites } from "./sites.ts";
+import type { Undoer } from "./undoer.ts";
 
-/** The journal's entries under `UNSETTLED`. A step that is kept needs no further run, so its entry is empty. */
+/** Starts the journal key of a step that may have to be undone although its session succeeds. */
+const UNSETTLED = "undo unsettled ";
+/** A step that is kept needs no further run, so its entry is empty. */
 const ENTRIES = { open: "open", keep: "", undo: "undo" } as const;
 
-interface Condition {
+/** The condition of a step with an `undo`, as the scripts show it. */
+interface Scripted {
   readonly scope: Scope;
   readonly calls: readonly Scope[];
   readonly message: Message | undefined;
 }
 
-export class Conditions {
-  readonly #role: Finishing;
-  readonly #sites: Sites;
-  readonly #scopes: Scopes;
-  readonly #onChange: () => void;
-  /** By the action's journal key. */
-  readonly #conditions = new Map<string, Condition>();
-  readonly #settled = new Map<string, Decision>();
-  readonly #open = new Set<string>();
-  /** Each is valid until its session's next event. */
-  readonly #verdicts = new Map<Scope, Verdict>();
-  readonly #stops = new Map<Scope, () => void>();
+/** Whether an earlier run has left a step with an `undo` that is not known to count. */
+export function wasUnsettled(journal: Journal, key: string): boolean {
+  return (journal.recovered(UNSETTLED + key) ?? ENTRIES.keep) !== ENTRIES.keep;
+}
 
-  /** @param onChange called when a decision may have changed */
-  constructor(role: Finishing, sites: Sites, onChange: () => void) {
-    [this.#role, this.#sites, this.#onChange] = [role, sites, onChange];
-    this.#scopes = new Scopes(role);
-    this.#follow(role);
-    const { journal } = role.env.secret;
-    for (const name of journal.keys) {
-      if (!name.startsWith(UNSETTLED)) continue;
-      const [key, entry] = [name.slice(UNSETTLED.length), journal.recovered(name)];
-      if (sites.has(key)) this.#watch(key, sites.at(key));
+export class Conditions {
+  readonly #owner: Owner;
+  readonly #table: EffectTable;
+  readonly #undoer: Undoer | undefined;
+  readonly #onChange: () => void;
+  /** These three maps have the actions' journal keys. */
+  readonly #scripted = new Map<string, Scripted>();
+  readonly #dependencies = new Map<string, Dependency>();
+  readonly #settled = new Map<string, Decision>();
+  /** The verdicts on calls, by session. Each is valid until that session's next event. */
+  readonly #verdicts = new Map<string, Verdict>();
+  readonly #subscriptions = new Map<string, () => void>();
+  /** The messages of a loop share their causal past. */
+  readonly #pasts = boundedCache<CausalPast>(8);
+
+  /** @param onChange called when a verdict may have changed */
+  constructor(owner: Owner, table: EffectTable, undoer: Undoer | undefined, onChange: () => void) {
+    this.#owner = owner;
+    this.#table = table;
+    this.#undoer = undoer;
+    this.#onChange = onChange;
+    for (const key of table.all.keys()) {
+      const entry = table.options.journal.recovered(UNSETTLED + key);
+      if (entry === undefined || undoer?.sites.has(key) !== true) continue;
+      this.#watch(key, undoer.sites.at(key));
       if (entry !== ENTRIES.open) this.#settled.set(key, entry === ENTRIES.undo ? "undo" : "keep");
-      if (this.isUnsettled(key)) this.#open.add(key);
     }
   }
 
-  /** The unsettled steps that are not undone yet, oldest first. */
-  get open(): ReadonlySet<string> {
-    return this.#open;
-  }
-
-  has(key: string): boolean {
-    return this.#conditions.has(key);
-  }
-
-  /** Whether the step is conditional, and not known to be kept. */
-  isUnsettled(key: string): boolean {
-    return this.has(key) && this.#settled.get(key) !== "keep";
-  }
-
-  /** Call before the action. */
+  /** Call before an action with an `undo`. */
   add(key: string, site: Site): void {
-    this.#scopes.add(site.session);
-    if (!this.has(key) && this.#watch(key, site)) this.#record(key, ENTRIES.open);
-    if (this.isUnsettled(key)) this.#open.add(key);
+    if (!this.#scripted.has(key) && this.#watch(key, site)) this.#record(key, ENTRIES.open);
   }
 
-  /** Call before the step's message is sent. */
-  request(key: string, session: Session): void {
-    const role = this.#scopes.running(session);
-    if (role && Array.isArray(this.#conditions.get(key)?.message?.receivers)) requestTallies(role);
+  /** `undefined` if the effect has no condition, or has been settled as kept. */
+  verdictAt(key: string): Verdict | undefined {
+    const settled = this.#settled.get(key);
+    if (settled !== undefined) return settled === "keep" ? undefined : verdictOf(settled);
+    const scripted = this.#scripted.get(key);
+    if (scripted !== undefined) return this.#verdictByScripts(key, scripted);
+    const table = this.#table;
+    // Without the scripts, only the role's own use of the answer shows that the step counts.
+    if (wasUnsettled(table.options.journal, key))
+      return table.all.get(key)?.use === "used" ? undefined : verdictOf(undefined);
+    const entry = table.device.isHosted ? table.dependencyOf(key) : undefined;
+    if (entry === undefined) return undefined;
+    const dependency = getOrMake(this.#dependencies, key, () => readDependency(entry));
+    return verdictOf(this.#decisionOn(dependency));
   }
 
-  verdictAt(key: string): Verdict {
-    const condition = this.#conditions.get(key);
-    const settled = condition === undefined ? "keep" : this.#settled.get(key);
-    if (condition === undefined || settled !== undefined) return { decision: settled, missing: [] };
-    const { scope, calls, message } = condition;
+  /** Whether the step has an `undo`, is conditional, and is not known to be kept. */
+  isUnsettled(key: string): boolean {
+    return this.#scripted.has(key) && this.#settled.get(key) !== "keep";
+  }
+
+  /** Fixes the verdict. For a step with an `undo`, it is durable after the journal's next flush. */
+  settle(key: string, decision: Decision): void {
+    if (this.#settled.has(key) || !(this.#scripted.has(key) || this.#dependencies.has(key))) return;
+    this.#settled.set(key, decision);
+    if (this.#scripted.has(key)) this.#record(key, ENTRIES[decision]);
+  }
+
+  /** Whether the step is in an optional call or message that a peer may have continued with. */
+  isShared(key: string): boolean {
+    const scripted = this.#scripted.get(key);
+    return scripted !== undefined && !this.#isUnsent(scripted);
+  }
+
+  /** The optional calls around a step with an `undo`. */
+  callsAround(key: string): readonly Scope[] {
+    return this.#scripted.get(key)?.calls ?? [];
+  }
+
+  /** The optional calls around such a step that have failed on this device. */
+  failedCalls(key: string): readonly Scope[] {
+    return this.callsAround(key).filter(({ env }) => ownEnd(env).abort !== undefined);
+  }
+
+  /** Frees the conditions of effects that have left the table. Call after the sites are pruned. */
+  prune(): void {
+    for (const map of [this.#scripted, this.#dependencies, this.#settled])
+      for (const key of map.keys())
+        if (!this.#table.all.has(key) && this.#undoer?.sites.has(key) !== true) map.delete(key);
+    const needed = new Set([
+      ...[...this.#scripted.values()].flatMap(sessionsOf),
+      ...[...this.#dependencies.values()].map(({ session }) => session.id),
+    ]);
+    for (const session of this.#subscriptions.keys())
+      if (!needed.has(session)) this.#unsubscribe(session);
+  }
+
+  close(): void {
+    for (const session of this.#subscriptions.keys()) this.#unsubscribe(session);
+  }
+
+  #verdictByScripts(key: string, scripted: Scripted): Verdict {
+    const { scope, calls, message } = scripted;
     const verdicts = [
-      ...calls.map((call) => this.#verdictOn(call)),
+      ...calls.map((call) =>
+        getOrMake(this.#verdicts, call.env.session.id, () => callVerdict(call, call.collectors)),
+      ),
       ...(message === undefined ? [] : [messageVerdict(scope.env, message)]),
     ];
-    const isLost = this.isUnsent(key) || this.#isLeftBehind(key, scope);
-    if (isLost || verdicts.some(({ decision }) => decision === "undo"))
-      return { decision: "undo", missing: [] };
+    const isLost = this.#isUnsent(scripted) || this.#isLeftBehind(key, scope);
+    if (isLost || verdicts.some(({ decision }) => decision === "undo")) return verdictOf("undo");
     const isKept = verdicts.every(({ decision }) => decision === "keep");
     const missing = verdicts.flatMap((verdict) => verdict.missing);
     return { decision: isKept ? "keep" : undefined, missing };
   }
 
-  /** It is durable after the journal's next flush. */
-  settle(key: string, decision: Decision): void {
-    if (!this.has(key) || this.#settled.has(key)) return;
-    this.#settled.set(key, decision);
-    this.#record(key, ENTRIES[decision]);
-    if (decision === "keep") this.#open.delete(key);
-  }
-
-  /** The step needs no further decision, unless a replay runs its action again. */
-  forget(key: string): void {
-    this.#open.delete(key);
+  #decisionOn({ session, script, subject, until }: Dependency): Decision | undefined {
+    const { ledger, device, time } = this.#owner;
+    const table = this.#table;
+    // A stream has dropped the segment, with its records.
+    if (ledger.hasExpired?.(session.id) === true) return "keep";
+    this.#subscribe(session.id);
+    const past = this.#pasts.getOrMake(session.id, () => new CausalPast(ledger));
+    const author = { ledger, device, session, script, past };
+    const decision =
+      "awaited" in subject
+        ? laterDecision(author, subject)
+        : messageVerdict(author, subject).decision;
+    const isCutOff = table.device.isLedgerFinal || (table.hasStopped && !table.isFinal);
+    return decision ?? (isCutOff || time.epoch() >= until ? "keep" : undefined);
   }
 
   /** Whether the step's message was never written, and never will be. */
-  isUnsent(key: string): boolean {
-    const { scope, message } = this.#conditions.get(key) ?? {};
-    if (scope === undefined || message === undefined) return false;
-    // A stream has dropped the segment, with the message.
-    if (scope.env.ledger.hasExpired?.(scope.env.session.id) === true) return false;
-    const isOver = this.#role.env.effects.hasStopped || ownEnd(scope.env).abort !== undefined;
-    return isOver && eventOf(scope.env, message) === undefined;
+  #isUnsent({ scope: { env }, message }: Scripted): boolean {
+    // A stream may have dropped the segment, with the message.
+    if (message === undefined || env.ledger.hasExpired?.(env.session.id) === true) return false;
+    const isOver = this.#table.hasStopped || ownEnd(env).abort !== undefined;
+    return isOver && eventOf(env, message) === undefined;
   }
 
-  /** The optional calls around the step that have failed on this device. */
-  failedCalls(key: string): readonly Scope[] {
-    return (
-      this.#conditions.get(key)?.calls.filter(({ env }) => ownEnd(env).abort !== undefined) ?? []
-    );
-  }
-
-  /** For a role that has ended. A crash or a failed write can leave one of its calls without the end that the decision needs. */
-  endCalls(key: string): void {
-    for (const call of this.#conditions.get(key)?.calls ?? [])
-      if (!ownEnd(call.env).hasEnded) writeAbort(call);
-  }
-
-  /** Call after the sites are pruned. Returns the journal keys of the sessions that their steps need. */
-  prune(isOld: (key: string) => boolean): ReadonlySet<string> {
-    for (const all of [this.#conditions, this.#settled, this.#open])
-      for (const key of all.keys()) if (!this.#sites.has(key)) all.delete(key);
-    const needed = this.#scopes.prune(this.#sites.sessions, isOld);
-    for (const [scope, stop] of this.#stops) {
-      if (this.#scopes.has(scope)) continue;
-      stop();
-      for (const all of [this.#stops, this.#verdicts]) all.delete(scope);
-    }
-    return needed;
-  }
-
-  close(): void {
-    for (const stop of this.#stops.values()) stop();
-  }
-
-  #follow(role: Finishing): void {
-    role.onCall = (callee, call) => this.#enter(callee, call);
-  }
-
-  #enter(callee: Finishing, call: CallMade): void {
-    this.#follow(callee);
-    this.#scopes.enter(callee, call);
-    if (call.onAbort === undefined) return;
-    const scopes = this.#scopes;
-    callee.holdCall = function* (label, confirm) {
-      const scope = scopes.get(callee.env.session.id);
-      return scope && (yield* holdCall(callee, scope.collectors, label, confirm));
-    };
+  /** A role that the callee continued without undoes the steps that no peer has heard of. */
+  #isLeftBehind(key: string, scope: Scope): boolean {
+    if (scope.caller === undefined || ownEnd(scope.env).abort === undefined || isRequired(scope))
+      return false;
+    return this.#undoer?.sites.isPublished(key, scope.env.session.id) === false;
   }
 
   /** Returns whether the step is conditional. */
   #watch(key: string, site: Site): boolean {
-    const scope = this.#scopes.get(site.session.id);
+    const scope = this.#undoer?.scopes.get(site.session.id);
     if (scope === undefined) return false;
-    const [calls, message] = [optionalCalls(scope), messageOf(scope.env, site)];
-    if (calls.length === 0 && message?.receivers === undefined) return false;
-    this.#conditions.set(key, { scope, calls, message });
-    for (const each of [scope, ...calls]) {
-      const { ledger, session } = each.env;
-      const changed = (): void => (this.#verdicts.delete(each), this.#onChange());
-      if (!this.#stops.has(each))
-        this.#stops.set(each, ledger.subscribe(changed, { session: session.id }));
-    }
+    const scripted = { scope, calls: optionalCalls(scope), message: messageOf(scope.env, site) };
+    if (scripted.calls.length === 0 && scripted.message?.receivers === undefined) return false;
+    this.#scripted.set(key, scripted);
+    for (const session of sessionsOf(scripted)) this.#subscribe(session);
     return true;
   }
 
-  #verdictOn(call: Scope): Verdict {
-    const verdict = this.#verdicts.get(call) ?? callVerdict(call, call.collectors);
-    this.#verdicts.set(call, verdict);
-    return verdict;
+  #subscribe(session: string): void {
+    const onEvent = (): void => {
+      this.#verdicts.delete(session);
+      this.#onChange();
+    };
+    getOrMake(this.#subscriptions, session, () =>
+      this.#owner.ledger.subscribe(onEvent, { session }),
+    );
   }
 
-  /** A role that the callee went on without undoes what no peer has heard of. */
-  #isLeftBehind(key: string, scope: Scope): boolean {
-    if (scope.caller === undefined || ownEnd(scope.env).abort === undefined || isRequired(scope))
-      return false;
-    return !this.#sites.isPublished(key, scope.env.session.id);
+  #unsubscribe(session: string): void {
+    this.#subscriptions.get(session)?.();
+    this.#subscriptions.delete(session);
+    this.#verdicts.delete(session);
   }
 
   #record(key: string, entry: string): void {
-    this.#role.env.secret.journal.record(UNSETTLED + key, entry);
+    this.#table.options.journal.record(UNSETTLED + key, entry);
   }
 }
 
-function writeAbort({ env }: Scope): void {
-  const what = "the caller has ended without this session";
-  const error = new ProtocolError({
-    code: "Aborted",
-    reason: "Failed",
-    what,
-    todo: startAgain,
-    where: {},
-  });
-  const { role, abort: event } = env.script;
-  const payload = abortRecord(error, [], true);
-  writeRecordAlone(env, { step: abortedStep(role), event, payload, place: {} });
+function sessionsOf({ scope, calls }: Scripted): readonly string[] {
+  return [scope, ...calls].map(({ env }) => env.session.id);
+}
+
+function verdictOf(decision: Decision | undefined): Verdict {
+  return { decision, missing: [] };
 }

@@ -9,7 +9,7 @@ import type { RoleEnd } from "../../ledger/role-records.ts";
 import { standingOf } from "../receive/votes.ts";
 import type { SignedEvent } from "../../event/envelope.ts";
 import type { Finishing } from "../finish/complete.ts";
-import type { Site } from "../journal/undo.ts";
+import type { Site } from "../journal/effect.ts";
 import { receiversOf } from "../role/receivers.ts";
 import type { Receiver, Receivers } from "../role/receivers.ts";
 import type { RoleEnv } from "../role/role-env.ts";

@@ -4,6 +4,7 @@ import { membersOf } from "../../event/session.ts";
 import { protocolFacts } from "../../interpreter/protocol-facts.ts";
 import { causalRecords, ownEnd } from "../../ledger/role-records.ts";
 import { hasOnceStep, isOnceInContract, nodesWithin } from "../../monitor/local-types.ts";
+import { settled } from "../../task.ts";
 import type { Task } from "../../task.ts";
 import { abortedError, abortWatch, startAgain } from "../../wait/aborts.ts";
 import type { Awaited } from "../../wait/lateness.ts";
@@ -30,8 +31,9 @@ import { placeOf } from "../role/role-env.ts";
 import type { RoleEnv } from "../role/role-env.ts";
 import { requestTallies } from "./counted.ts";
 import { isRequired, outlookOf } from "./decision.ts";
+import { laterStepsHold } from "./dependencies.ts";
 import { waitPaced } from "./paced.ts";
-import { laterStepsHold } from "./uncounted.ts";
+import type { Scope } from "./scopes.ts";
 
 /** Epochs: for a server's clients to finish their steps, and for a callee's receivers to finish. */
 const [CLIENTS_WITHIN, CALLEE_GRACE] = [3600, 2];
@@ -186,24 +188,29 @@ function doubtEnd({ env }: Finishing): number {
  * For a role with something to undo in an optional call. The wait is bounded, so that the caller can continue without a
  * peer that is gone.
  *
- * @param collectors of a call with `each`, whose own deadline bounds the wait
- * @param confirm records that the role's script has returned
+ * @param scope the call, if it has a step with an `undo`. With `each`, the collector's own deadline bounds the wait
  */
-export function* holdCall(
-  role: Finishing,
-  collectors: readonly string[],
-  label: string,
-  confirm: () => void,
-): Task<ProtocolError | undefined> {
+export function callHold(role: Finishing, scope: Scope | undefined): Hold | undefined {
+  if (scope?.isOptional !== true) return undefined;
   const { env, abort } = role;
+  const { collectors } = scope;
   const record = ownEnd(env).abort;
-  if (record !== undefined) return abort.failure ?? abortOf(role.env, label, record);
+  if (record !== undefined)
+    return {
+      needsRecord: false,
+      wait: (label) => settled(abort.failure ?? abortOf(env, label, record)),
+    };
   const isCollector = collectors.includes(env.script.role);
   // A member learns no result from its session.
-  if (requiredRoles(role.env).length === 0 || (collectors.length > 0 && !isCollector))
-    return undefined;
-  confirm();
-  if (isCollector) return yield* awaitSteps(role, label, Infinity);
+  if (requiredRoles(env).length === 0 || (collectors.length > 0 && !isCollector)) return undefined;
+  return {
+    needsRecord: true,
+    wait: (label) => (isCollector ? awaitSteps(role, label, Infinity) : awaitCallee(role, label)),
+  };
+}
+
+function* awaitCallee(role: Finishing, label: string): Task<ProtocolError | undefined> {
+  const { env } = role;
   const patience = Math.max(sessionDuration(env, 0), COMPARE_WITHIN);
   const deadline = env.keepDeadline("hold", env.time.epoch() + patience);
   const awaited = awaitedOnServer(env, Object.keys(env.scripts), deadline - patience);

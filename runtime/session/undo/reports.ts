@@ -5,12 +5,9 @@ import { loggable } from "../../value/loggable.ts";
 import type { Doubt } from "../journal/doubt.ts";
 import { loggableOrphan } from "../journal/orphan.ts";
 import type { Orphan } from "../journal/orphan.ts";
+import type { Question } from "./fate.ts";
 
-/** Seconds before a report: for peers to answer an abort, and for the decision to reach a web client. */
-export const [ANSWER_WITHIN, SERVER_WITHIN] = [2, 10];
-
-/** @param subject what is unknown: the session's end, a commit point, or whether an optional call or message counts */
-export function inDoubt(doubt: Doubt, subject: "session" | "commit" | "count"): ProtocolError {
+export function inDoubt(doubt: Doubt, subject: Question): ProtocolError {
   const { session, role, steps, missing } = doubt;
   const settle: Doubt["settle"] = (given) => {
     if (!["keep", "undo"].includes(given)) throw new TypeError('settle takes "keep" or "undo"');
@@ -66,6 +63,20 @@ export function undoFailed(orphan: Orphan, cause: unknown, isRetried: boolean): 
     todo: isRetried
       ? "See this error's cause; it will be called again"
       : "See this error's cause, and undo the side effect another way",
+    cause,
+  });
+}
+
+export function journalFailed(
+  { session, role }: Pick<Orphan, "session" | "role">,
+  cause: unknown,
+): ProtocolError {
+  return new ProtocolError({
+    code: "Storage",
+    reason: "Orphaned",
+    what: `the steps of session ${session.id} cannot be undone, because its journal cannot be written`,
+    todo: "See this error's cause, and open the device again to continue",
+    where: { protocol: session.protocol, role, step: "undo" },
     cause,
   });
 }

@@ -1,9 +1,17 @@
 /** The sessions in which a role has steps to undo. A callee that has ended is not replayed, so the journal describes it. */
+import { ProtocolError } from "../../../dsl/errors.ts";
 import type { Participants } from "../../../dsl/role.ts";
+import { abortedStep } from "../../event/record.ts";
 import type { Session } from "../../event/session.ts";
+import { ownEnd } from "../../ledger/role-records.ts";
 import { calledScripts } from "../../monitor/local-types.ts";
-import type { CallMade, Finishing } from "../finish/complete.ts";
+import type { CallPlan } from "../calls/calls.ts";
+import { abortRecord } from "../finish/abort-record.ts";
+import type { Finishing } from "../finish/complete.ts";
 import type { Role } from "../finish/standing.ts";
+import { writeRecordAlone } from "../send/write.ts";
+
+type CallMade = Pick<CallPlan, "label" | "roles" | "onAbort" | "member">;
 
 const CALL = "undo call ";
 
@@ -37,6 +45,7 @@ export class Scopes {
     this.#running.set(env.session, { role: root });
   }
 
+  /** Call before a callee's first step. */
   enter(role: Finishing, { label, onAbort, member, roles }: CallMade): void {
     const { session, script } = role.env;
     const call = {
@@ -49,10 +58,6 @@ export class Scopes {
       collectors: member ? Object.keys(roles).filter((each) => roles[each] !== member.family) : [],
     };
     this.#running.set(session, { role, call });
-  }
-
-  running(session: Session): Finishing | undefined {
-    return this.#running.get(session)?.role;
   }
 
   /** Journals a running session and its callers. */
@@ -104,6 +109,22 @@ export class Scopes {
 export function optionalCalls(scope: Scope | undefined): readonly Scope[] {
   if (scope === undefined) return [];
   return [...(scope.isOptional ? [scope] : []), ...optionalCalls(scope.caller)];
+}
+
+/** For a role that has ended. A crash or a failed write can leave one of its calls without the end that the decision needs. */
+export function endCall({ env }: Scope): void {
+  if (ownEnd(env).hasEnded) return;
+  const what = "the caller has ended without this session";
+  const error = new ProtocolError({
+    code: "Aborted",
+    reason: "Failed",
+    what,
+    todo: "See the caller's error",
+    where: {},
+  });
+  const { role, abort: event } = env.script;
+  const payload = abortRecord(error, [], true);
+  writeRecordAlone(env, { step: abortedStep(role), event, payload, place: {} });
 }
 
 function readCall(entry: string): StoredCall;

@@ -7,7 +7,7 @@ import { present } from "../../../dsl/present.ts";
 import type { Facts, Turn } from "../../interpreter/instruction.ts";
 import { restore, snapshotOf } from "../../value/snapshot.ts";
 import { actionContext } from "../actions/action-context.ts";
-import type { Site } from "../journal/undo.ts";
+import type { Site } from "../journal/effect.ts";
 import type { RoleEnv } from "../role/role-env.ts";
 
 const SITE = "undo at ";

@@ -1,15 +1,13 @@
 /** Adds compensation to a role whose script has an `undo`. */
-import { ProtocolError } from "../../../dsl/errors.ts";
+import type { ProtocolError } from "../../../dsl/errors.ts";
 import { ownEnd } from "../../ledger/role-records.ts";
-import { drive, sideBySide } from "../../task.ts";
+import { sideBySide } from "../../task.ts";
 import type { Task } from "../../task.ts";
 import { abortedError } from "../../wait/aborts.ts";
 import type { Finishing } from "../finish/complete.ts";
 import { abortOf } from "../finish/standing.ts";
-import { tellError } from "../journal/orphan.ts";
 import { placeOf } from "../role/role-env.ts";
-import { Compensation } from "./compensation.ts";
-import type { NamedScript } from "./steps.ts";
+import type { RoleSettlement } from "./role-settlement.ts";
 
 /**
  * Runs the role with its compensation. On a device, that continues in the background after the role has failed. A
@@ -19,17 +17,11 @@ import type { NamedScript } from "./steps.ts";
  */
 export function* withUndo<Result>(
   role: Finishing,
-  { steps }: NamedScript,
-  off: AbortSignal | undefined,
+  settlement: RoleSettlement,
   play: (error: ProtocolError | undefined) => Task<Result>,
 ): Task<Result> {
-  const { effects } = role.env;
-  const { maxDoubt } = role.env.hosting.settings;
-  const compensation = (effects.undoer = new Compensation(role, steps, off));
-  if (maxDoubt === undefined) {
-    (role.env.hosting.drive ?? drive)(compensation.work(), off).catch((error: unknown) => {
-      if (off?.aborted !== true) tellError(storageError(role, error), effects.device.options);
-    });
+  if (role.env.hosting.settings.maxDoubt === undefined) {
+    settlement.compensateInBackground();
     return yield* play(earlierAbort(role));
   }
   let take = (): Result => {
@@ -39,16 +31,16 @@ export function* withUndo<Result>(
     try {
       const result = yield* play(earlierAbort(role));
       take = () => {
-        if (compensation.remark?.reason === "InDoubt") throw compensation.remark;
+        if (settlement.remark?.reason === "InDoubt") throw settlement.remark;
         return result;
       };
     } catch (error) {
       take = () => {
-        throw compensation.remark ?? error;
+        throw settlement.remark ?? error;
       };
     }
   };
-  yield* sideBySide([played(), compensation.work()]);
+  yield* sideBySide([played(), settlement.compensate()]);
   return take();
 }
 
@@ -60,15 +52,4 @@ function earlierAbort(role: Finishing): ProtocolError | undefined {
   // Its own record may only pass on the abort of a peer.
   if (aborts.decided) return abortedError(aborts, placeOf(role.env, record.step), []);
   return abortOf(role.env, record.step, record);
-}
-
-function storageError({ env }: Finishing, cause: unknown): ProtocolError {
-  return new ProtocolError({
-    code: "Storage",
-    reason: "Orphaned",
-    what: `the steps of session ${env.session.id} cannot be undone, because its journal cannot be written`,
-    todo: "See this error's cause, and open the device again to continue",
-    where: placeOf(env, "undo"),
-    cause,
-  });
 }

@@ -4,6 +4,8 @@ import type { Script, ScriptNode } from "../../../dsl/projection/script.ts";
 import type { Facts } from "../../interpreter/instruction.ts";
 import { nodesAt } from "../../interpreter/reach.ts";
 import { isAsk } from "../actions/asking.ts";
+import { reversalOf } from "./fate.ts";
+import type { Fate } from "./fate.ts";
 import type { UndoableStep } from "./steps.ts";
 
 export interface UnusedAnswer {
@@ -25,9 +27,10 @@ export interface AnsweredStep {
   readonly isInline?: boolean;
 }
 
-/** Without an `undo`, undoing means reporting. */
-export function fateOfUnused({ key, unused }: UnusedAnswer): "undo" | "report" {
-  return key !== undefined && unused === "late" ? "undo" : "report";
+/** No record can save an unused answer, so it has the fate of any unused effect. Only a late one with a key may go to `undo`. */
+export function fateOfUnused({ key, unused }: UnusedAnswer): Fate["kind"] {
+  const undo = key !== undefined && unused === "late" ? "available" : "unavailable";
+  return reversalOf({ status: "answered", undo }).kind;
 }
 
 /** @param bound the script with the role's actions */

@@ -2,7 +2,7 @@
 import { expect, it, onTestFinished, vi } from "vitest";
 import { localAgents } from "../../../runtime/index.ts";
 import { Conditions } from "../../../runtime/session/undo/conditions.ts";
-import { Verdicts } from "../../../runtime/session/undo/verdicts.ts";
+import { EffectReview } from "../../../runtime/session/undo/review.ts";
 import { again, compute, loop, protocolOf, scriptOf } from "../scripts.ts";
 
 const COUNT = 4000;
@@ -42,7 +42,10 @@ it("undoes every step, the latest first", async () => {
 
 it("examines each step a constant number of times, while it runs and while it undoes", async () => {
   const [count, undone] = [300, Array<number>()];
-  const spies = [vi.spyOn(Conditions.prototype, "isUnsettled"), vi.spyOn(Verdicts.prototype, "on")];
+  const spies = [
+    vi.spyOn(Conditions.prototype, "isUnsettled"),
+    vi.spyOn(EffectReview.prototype, "fateOf"),
+  ];
   onTestFinished(() => void vi.restoreAllMocks());
   const action = async ({ turn }: { turn: number }) => book({ turn: turn < count ? turn : COUNT });
   await fail({ action, undo: ({ Book }: { Book: number }) => undone.push(Book) }, () => undefined);

@@ -1,0 +1,131 @@
+/** A row of a role's table of effects, and its entries in the journal. */
+import * as v from "valibot";
+import type { Session } from "../../event/session.ts";
+import type { Knowledge } from "../../interpreter/instruction.ts";
+import type { SecretFields } from "../../value/secret-fields.ts";
+import { keptAnswer, keptError } from "./answers.ts";
+import type { Journal } from "./journal.ts";
+import type { BlockId } from "./lost-blocks.ts";
+import type { ActionEnd } from "./orphan.ts";
+
+/** One call of an action. */
+export interface ActionCall {
+  /** The journal key of its answer. */
+  readonly key: string;
+  readonly step: string;
+  readonly idempotencyKey: string;
+  /** The name of the step's `undo`, if it has one. */
+  readonly undo?: unknown;
+  /** The fields of its answer that the step's schema marks as secret. */
+  readonly secrets?: SecretFields | undefined;
+  /** The blocks of races that it is in. */
+  readonly blocks?: readonly BlockId[] | undefined;
+}
+
+/** Where an action was called: the source of its context. */
+export interface Site extends Knowledge {
+  readonly session: Session;
+  readonly role: string;
+  readonly call: string;
+  readonly to?: string | undefined;
+}
+
+/**
+ * The role's use of an action's answer.
+ *
+ * - `pending`: the role may still continue with it, perhaps in a replay.
+ * - `used`: the role has continued with it.
+ * - `unused`: the role has continued without it.
+ * - `lost`: its block has lost a race.
+ * - `late`: the role ended before it had the answer.
+ */
+export type Use = "pending" | "used" | "unused" | "lost" | "late";
+
+export interface Effect {
+  readonly call: ActionCall;
+  /** False for the late answer of a step without `once`, which is reported but never journalled. */
+  readonly once: boolean;
+  /** Absent while the action runs. */
+  end: ActionEnd | undefined;
+  use: Use;
+  /** The step's session and its callers, once this run has reached the step. */
+  sessions?: readonly string[];
+  /** The key of the block that has lost. */
+  lostBlock?: string | undefined;
+  /** A restart would recover the action's end. */
+  isJournalled: boolean;
+  /** An earlier call of the action threw or was cut off, and may have succeeded. */
+  readonly isRepeat: boolean;
+}
+
+const EFFECT = "effect ";
+const SETTLED = "";
+const DISCARDED = "discarded ";
+/** The entry under `DISCARDED` for a step of a failed optional call. A lost block has its key there. */
+const FAILED_CALL = "1";
+const blockShape = v.object({
+  session: v.string(),
+  race: v.string(),
+  iteration: v.number(),
+  block: v.string(),
+  arbiter: v.string(),
+});
+const entryShape = v.object({
+  step: v.string(),
+  idempotencyKey: v.string(),
+  undo: v.optional(v.string()),
+  secrets: v.optional(v.array(v.array(v.string()))),
+  blocks: v.optional(v.array(blockShape)),
+  threw: v.optional(v.object({})),
+});
+
+/** The key of the action that a journal entry is about. */
+export function actionOf(key: string): string {
+  return key.slice(key.indexOf("action "));
+}
+
+export function recordIntent(journal: Journal, { key, ...entry }: ActionCall): void {
+  journal.record(EFFECT + key, JSON.stringify(entry));
+}
+
+export function recordThrow(journal: Journal, { key, ...entry }: ActionCall): void {
+  // Release 0.3 requires the field `isRepeat`.
+  journal.record(EFFECT + key, JSON.stringify({ ...entry, threw: { isRepeat: true } }));
+}
+
+export function recordDiscard(journal: Journal, key: string, lostBlock = FAILED_CALL): void {
+  journal.record(DISCARDED + key, lostBlock);
+}
+
+export function recordSettled(journal: Journal, key: string): void {
+  journal.record(EFFECT + key, SETTLED);
+}
+
+/** The effects that earlier runs have left unsettled, oldest first. */
+export function recoverEffects(journal: Journal): readonly Effect[] {
+  return journal.keys.flatMap((name): Effect | [] => {
+    const entry = journal.recovered(name) ?? SETTLED;
+    if (!name.startsWith(EFFECT) || entry === SETTLED) return [];
+    const key = name.slice(EFFECT.length);
+    const { threw, ...call } = v.parse(entryShape, JSON.parse(entry));
+    return {
+      call: { key, ...call },
+      once: true,
+      end: recoverEnd(journal, key, threw !== undefined),
+      ...recoverUse(journal.recovered(DISCARDED + key)),
+      isJournalled: true,
+      isRepeat: true,
+    };
+  });
+}
+
+function recoverEnd(journal: Journal, key: string, hasThrown: boolean): ActionEnd {
+  const kept = keptAnswer(journal, key);
+  if (kept !== undefined) return { status: "answered", ...kept };
+  return hasThrown ? { status: "threw", error: keptError(journal, key) } : { status: "unknown" };
+}
+
+function recoverUse(discard: string | undefined): Pick<Effect, "use" | "lostBlock"> {
+  if (discard === undefined) return { use: "pending" };
+  return discard === FAILED_CALL ? { use: "unused" } : { use: "lost", lostBlock: discard };
+}

@@ -1,0 +1,70 @@
+/**
+ * Journals the records on which a step without `undo` depends: the count of its optional message, or the steps after its
+ * role's end. An entry describes them in full, because a host that restarts may not have the scripts.
+ */
+import type { Finishing, Hold } from "../finish/complete.ts";
+import type { ActionCall, Site } from "../journal/effect.ts";
+import { longestRun } from "../role/duration.ts";
+import { messageOf, requestTallies } from "./counted.ts";
+import type { Author, Message } from "./counted.ts";
+import type { LaterSteps } from "./later-steps.ts";
+import { laterStepsOf } from "./later-steps.ts";
+
+/** Stands in place of an action's key for the steps after the role's end, on which all of its actions depend. */
+export const LATER_STEPS = "later steps";
+
+/** Seconds past the session's deadlines after which a message whose receivers stay silent counts, so that its role's secrets can be erased. */
+const PATIENCE = { peers: 30 * 86_400, server: 3600 };
+
+export interface Dependency extends Pick<Author, "session" | "script"> {
+  readonly subject: Message | LaterSteps;
+  readonly until: number;
+}
+
+/** Call before the step's answer is journalled. Does nothing for a message that always counts. */
+export function followMessage(
+  role: Finishing,
+  { key, undo }: ActionCall,
+  site: Pick<Site, "call" | "to">,
+): void {
+  const message = messageOf(role.env, site);
+  if (message?.receivers === undefined) return;
+  if (undo === undefined) follow(role, key, message);
+  if (message.receivers !== "vote") requestTallies(role);
+}
+
+/** The role waits for nobody. It only journals the steps on which its side effects still depend. */
+export function laterStepsHold(role: Finishing): Hold | undefined {
+  const { effects, secret } = role.env;
+  if (effects.all.size === 0) return undefined;
+  return {
+    needsRecord: false,
+    *wait() {
+      const steps = laterStepsOf(role);
+      if (steps !== undefined) follow(role, LATER_STEPS, steps);
+      yield* secret.journal.flush();
+      return undefined;
+    },
+  };
+}
+
+function follow({ env }: Finishing, key: string, subject: Dependency["subject"]): void {
+  const { session, script, effects, hosting, time } = env;
+  const entry: Dependency = {
+    session: { id: session.id, participants: session.participants },
+    script: { role: script.role },
+    subject,
+    until:
+      time.epoch() +
+      Math.min(longestRun(env), Number.MAX_SAFE_INTEGER) +
+      (PATIENCE[hosting.rule.decider] * 1000) / (time.epochMs ?? 1000),
+  };
+  effects.dependOn(key, JSON.stringify(entry));
+}
+
+export function readDependency(text: string): Dependency;
+// The journal is authenticated, and `follow` wrote the entry.
+export function readDependency(text: string): unknown {
+  const entry: unknown = JSON.parse(text);
+  return entry;
+}

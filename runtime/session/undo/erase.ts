@@ -1,0 +1,114 @@
+/** Erases the secret and the journal of a role that has ended, once its orphans have been reported. */
+import { ProtocolError } from "../../../dsl/errors.ts";
+import type { SessionState } from "../../account/sessions.ts";
+import { rolesPlayedBy } from "../../event/session.ts";
+import { recentSessions } from "../../ledger/live.ts";
+import { recordsIn } from "../../ledger/role-records.ts";
+import { drive, settled } from "../../task.ts";
+import type { Task } from "../../task.ts";
+import { waitUntil } from "../../time/wait-until.ts";
+import { EffectTable } from "../journal/effect-table.ts";
+import { recoverEffects } from "../journal/effect.ts";
+import { Effects } from "../journal/effects.ts";
+import type { TrackedRole } from "../journal/effects.ts";
+import { sessionOn } from "../journal/erase.ts";
+import { Journal, isStored } from "../journal/journal.ts";
+import { crashCountName, roleSecretName } from "../journal/secret.ts";
+import type { Owner } from "./commits.ts";
+import { wasUnsettled } from "./conditions.ts";
+import { RoleSettlement } from "./role-settlement.ts";
+
+export interface Eraser extends Owner {
+  readonly effects?: Effects;
+  readonly off?: AbortSignal;
+}
+
+/** If the role, one of its `once` actions or `onOrphan` is still running, this happens later, in the background. */
+export function* eraseRole(eraser: Eraser, session: string, role: string): Task<void> {
+  const { device, effects = new Effects({}) } = eraser;
+  const name = roleSecretName(session, role);
+  const known = (): readonly TrackedRole[] => effects.rolesOf(session, role);
+  const isDone = (): boolean => known().every((each) => each.isDone);
+  const journal = new Journal(device.erasable, name);
+  const wasStored = yield* isStored(device.erasable, name);
+  if (wasStored && known().length === 0 && (yield* isReadable(journal)) && known().length === 0)
+    settleJournal({ ...eraser, effects }, session, role, journal);
+  if (!isDone()) {
+    // If erasing fails, the next start tries again.
+    waitUntil(isDone, effects.changes)
+      .then(() => drive(eraseRole({ ...eraser, effects }, session, role)))
+      .catch(() => undefined);
+    return;
+  }
+  if (known().some(({ isUnhandled }) => isUnhandled)) return;
+  if (wasStored) yield* journal.erase();
+  if (wasStored && (yield* isStored(device.erasable, crashCountName(session))))
+    yield* settled(device.erasable.erase(crashCountName(session)));
+  yield* settled(device.erasable.erase(name));
+  for (const each of known()) effects.roles.delete(each);
+}
+
+/**
+ * Erases leftover secrets: of sessions that peers aborted while this device was not running them, and of roles that
+ * crashed just after their last record.
+ */
+export function* eraseLeftOver(eraser: Eraser): Task<void> {
+  for (const session of recentSessions(eraser.ledger)) {
+    if (!isOverFor(eraser, session)) continue;
+    for (const role of rolesPlayedBy(session.participants, eraser.device.id))
+      yield* eraseRole(eraser, session.id, role);
+  }
+}
+
+/** Whether none of the device's roles in the session can resume. */
+export function isOverFor(
+  { device, ledger }: Pick<Eraser, "device" | "ledger">,
+  { id, status, participants }: SessionState,
+): boolean {
+  if (status === "Aborted" || status === "TimedOut") return true;
+  const roles = rolesPlayedBy(participants, device.id);
+  return roles.every((role) => recordsIn(ledger, id).endOf(role, device.id).hasEnded);
+}
+
+/** Also true if a journal cannot be read. */
+export function* hasStoredUndo({ device, ledger }: Eraser, id: string): Task<boolean> {
+  const session = sessionOn(ledger, id);
+  if (session === undefined) return false;
+  for (const role of rolesPlayedBy(session.participants, device.id)) {
+    const journal = new Journal(device.erasable, roleSecretName(id, role));
+    if (!(yield* isReadable(journal))) return true;
+    if (recoverEffects(journal).some(({ call }) => call.undo !== undefined)) return true;
+  }
+  return false;
+}
+
+/** A damaged journal, or one of a newer format, must not stop the erasure. */
+function* isReadable(journal: Journal): Task<boolean> {
+  try {
+    yield* journal.recover();
+    return true;
+  } catch (error) {
+    if (error instanceof ProtocolError) return false;
+    throw error;
+  }
+}
+
+/** Settles the effects of a role that ran before a restart. Undoing one takes the application's functions, so it waits for a join. */
+function settleJournal(
+  eraser: Eraser & { readonly effects: Effects },
+  id: string,
+  role: string,
+  journal: Journal,
+): void {
+  const { device, ledger, effects, off } = eraser;
+  const session = sessionOn(ledger, id);
+  if (session === undefined) return;
+  const table = new EffectTable(effects, { session, role, journal, off });
+  const { isCompleted } = recordsIn(ledger, id).endOf(role, device.id);
+  for (const key of table.all.keys())
+    if (isCompleted && table.wasAwaited(key) && !wasUnsettled(journal, key)) table.used(key, []);
+  table.end(isCompleted ? "completed" : "aborted", true);
+  const settlement = new RoleSettlement(eraser, table);
+  if (settlement.needsUndo && effects.awaitJoin(table.options)) settlement.close();
+  else settlement.start();
+}

@@ -1,0 +1,159 @@
+/** Decides the fate of one side effect, with or without an `undo`, on every host. `docs/internals/outcomes.md` states the rule. */
+import type { RolePhase } from "../journal/effect-table.ts";
+import type { Use } from "../journal/effect.ts";
+import type { OutcomeRule } from "../journal/hosting.ts";
+import type { ActionEnd } from "../journal/orphan.ts";
+import type { Verdict } from "./decision.ts";
+
+/**
+ * The event that an effect waits for.
+ *
+ * - `role`: the end of its role, or a commit point.
+ * - `action`: the end of a running action: its own, or a later one that must be undone first.
+ * - `restart`: the role's next run.
+ * - `records`: the records of peers, however long they take.
+ */
+type Awaited = "role" | "action" | "restart" | "records";
+
+/** An open question on which a stopped role's effect depends: the session's end, a commit point, or whether an optional call or message counts. */
+export type Question = "session" | "commit" | "count";
+
+export type Fate =
+  /** `final`: a commit point follows it. `result`: it is in the role's result. `elsewhere`: it is only in a peer's. `unknown`: no record says. */
+  | { readonly kind: "keep"; readonly as: "final" | "result" | "elsewhere" | "unknown" }
+  | { readonly kind: "undo" }
+  | { readonly kind: "report" }
+  | { readonly kind: "wait"; readonly on: Awaited }
+  /** A wait of which the application is told, or that has a time limit. */
+  | { readonly kind: "doubt"; readonly about: Question; readonly missing: readonly string[] };
+
+export interface EffectState {
+  /** Absent while the action runs. */
+  readonly status: ActionEnd["status"] | undefined;
+  readonly use: Use;
+  readonly isJournalled: boolean;
+  /** `unavailable`: the step has an `undo` that this host cannot call. */
+  readonly undo: "none" | "available" | "unavailable";
+}
+
+/** The facts that the journal and the ledger show about one effect. They are functions because most decisions need only a few. */
+export interface Records {
+  readonly phase: RolePhase;
+  /** The host has stopped waiting for missing records. */
+  readonly isOverdue: boolean;
+  /** Whether a commit point has made the effect final. */
+  isCommitted(): boolean;
+  /** The devices that may have sent such a commit point, or may still. */
+  committers(): readonly string[];
+  /** Whether its optional calls and its optional message count. `undefined` if it has none, or is known to count. */
+  count(): Verdict | undefined;
+  /** For a role that has failed: the session's decision under the outcome rule. `unknowable` if no record of it will arrive. */
+  session(): Verdict | "unknowable";
+  /** For a role that has succeeded: whether the steps after its end have too. */
+  laterSteps(): Verdict;
+  /** Whether the session is failing, although the role still runs. */
+  isEnding(): boolean;
+  /** Whether it is in an optional call that has failed on this device. */
+  isInFailedCall(): boolean;
+  /** Whether an action with an `undo` is running in the same lost block or failed call. */
+  isBehindAction(): boolean;
+  /** Whether the ledger shows that its block has lost. */
+  hasLost(): boolean;
+  /** Whether it is in an optional call or message that a peer may have continued with. */
+  isShared(): boolean;
+  /** Whether its role is not required, and has sent no message since. */
+  isUnpublished(): boolean;
+}
+
+type Rule = Pick<OutcomeRule, "decider">;
+
+const UNDO: Fate = { kind: "undo" };
+const REPORT: Fate = { kind: "report" };
+
+export function fateOf(effect: EffectState, records: Records, rule: Rule): Fate {
+  const { phase } = records;
+  if (effect.status === undefined) return wait("action");
+  if (phase === "running") return whileRunning(effect, records);
+  if (phase === "paused" || phase === "unrecorded") return untilRestart(effect, records);
+  const fate = afterEnd(effect, records);
+  if (fate.kind !== "doubt" || !records.isOverdue) return fate;
+  // A served session that has succeeded keeps a message unless a record shows that nobody counted it.
+  return fate.about === "count" && rule.decider === "server"
+    ? { kind: "keep", as: "unknown" }
+    : REPORT;
+}
+
+/** The fate of an effect that must not stand. An `undo` needs an answer, which an action that was cut off can still give. */
+export function reversalOf({ undo, status }: Pick<EffectState, "undo" | "status">): Fate {
+  return undo === "available" && status !== "threw" ? UNDO : REPORT;
+}
+
+function whileRunning(effect: EffectState, records: Records): Fate {
+  const { use } = effect;
+  const reversal = reversalOf(effect);
+  if (use === "unused" || use === "late") return reversal;
+  if (records.isBehindAction()) return wait("action");
+  if (use === "lost") return reversal;
+  const count = records.count();
+  if (count !== undefined) {
+    // A replay may still call a pending action again.
+    const isAtRest = use === "used" || records.isCommitted() || records.isInFailedCall();
+    if (count.decision === undefined || !isAtRest) return wait("records");
+    // The steps of a session that is ending are undone together, in their order.
+    if (reversal === UNDO && records.isEnding()) return wait("records");
+    if (count.decision === "undo") return reversal;
+  }
+  return records.isCommitted() ? { kind: "keep", as: "final" } : wait("role");
+}
+
+/** Nothing is undone, because the next run may still use the answer. A report says so with `resumes`. */
+function untilRestart({ use, isJournalled }: EffectState, records: Records): Fate {
+  if (use === "unused" || use === "late") return REPORT;
+  const isRecovered = records.phase === "paused" && isJournalled;
+  return isRecovered || records.isCommitted() ? wait("restart") : REPORT;
+}
+
+function afterEnd(effect: EffectState, records: Records): Fate {
+  const { use } = effect;
+  const { phase } = records;
+  // A `save` that was cut off may still succeed.
+  const reversal = phase === "unknown" ? REPORT : reversalOf(effect);
+  const keepIfCounted = (as: "final" | "result" | "elsewhere"): Fate => {
+    const count = records.count();
+    if (count === undefined || count.decision === "keep") return { kind: "keep", as };
+    if (count.decision === "undo") return reversal;
+    if (reversal === UNDO) return doubt("count", count.missing);
+    return effect.undo === "none" ? wait("records") : REPORT;
+  };
+  const unlessCommitted = (fate: Fate): Fate => {
+    const missing = records.committers();
+    return missing.length > 0 ? doubt("commit", missing) : fate;
+  };
+
+  if (use === "unused" || use === "lost") return reversal;
+  if (records.isCommitted()) return keepIfCounted("final");
+  if (phase === "unknown" || records.hasLost()) return reversal;
+  const isMissed = use === "late" || (use === "pending" && phase === "succeeded");
+  if (isMissed && !(reversal === UNDO && records.isShared())) return reversal;
+
+  if (phase === "succeeded") {
+    const { decision } = records.laterSteps();
+    const fate = keepIfCounted("result");
+    if (fate === reversal || decision === "keep") return fate;
+    return decision === "undo" ? unlessCommitted(reversal) : wait("records");
+  }
+  // A report says only that this role has no result, so it needs no decision.
+  const session = reversal === UNDO ? records.session() : "unknowable";
+  if (session === "unknowable") return unlessCommitted(REPORT);
+  if (session.decision === undefined) return doubt("session", session.missing);
+  if (session.decision === "undo") return unlessCommitted(UNDO);
+  return records.isUnpublished() ? UNDO : keepIfCounted("elsewhere");
+}
+
+function wait(on: Awaited): Fate {
+  return { kind: "wait", on };
+}
+
+function doubt(about: Question, missing: readonly string[]): Fate {
+  return { kind: "doubt", about, missing };
+}

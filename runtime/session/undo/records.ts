@@ -1,0 +1,154 @@
+/** Reads the facts that `fateOf` needs from a role's journal and from the ledger. */
+import type { Finishing } from "../finish/complete.ts";
+import { isServer, serverRoles, serverState } from "../finish/served.ts";
+import type { EffectTable } from "../journal/effect-table.ts";
+import type { Effect } from "../journal/effect.ts";
+import type { OutcomeRule, ServerState } from "../journal/hosting.ts";
+import { hasLost } from "../journal/lost-blocks.ts";
+import { followCommits } from "./commits.ts";
+import type { Commits, Owner } from "./commits.ts";
+import { Conditions } from "./conditions.ts";
+import {
+  failsWithoutServer,
+  isRequired,
+  missingOf,
+  outlookOf,
+  serverDecision,
+} from "./decision.ts";
+import type { Decision, Verdict } from "./decision.ts";
+import { LATER_STEPS } from "./dependencies.ts";
+import type { Question, Records } from "./fate.ts";
+import type { Undoer } from "./undoer.ts";
+
+const DECISION = "undo decision";
+
+/** For a member on the server whose lead has not ended: the signal of that end. */
+export function playingLead(rule: OutcomeRule): AbortSignal | undefined {
+  return rule.decider === "server" && rule.leadEnd?.aborted === false ? rule.leadEnd : undefined;
+}
+
+export class EffectRecords {
+  readonly conditions: Conditions;
+  /** Set if the protocol has commit points. */
+  readonly commits: Commits | undefined;
+  readonly #owner: Owner;
+  readonly #table: EffectTable;
+  readonly #undoer: Undoer | undefined;
+  /** The session's decision, if the role has failed. */
+  #decision: Decision | undefined;
+  /** The host's knowledge of the server when the role failed. */
+  #server: ServerState | "connected" | undefined;
+
+  /** @param onChange called when a fact may have changed: of all effects, or only of those that wait for records */
+  constructor(
+    owner: Owner,
+    table: EffectTable,
+    undoer: Undoer | undefined,
+    onChange: (of: "all" | "waiting") => void,
+  ) {
+    this.#owner = owner;
+    this.#table = table;
+    this.#undoer = undoer;
+    this.conditions = new Conditions(owner, table, undoer, () => onChange("waiting"));
+    this.commits = followCommits(owner, table, () => onChange("all"));
+    const decided = table.options.journal.recovered(DECISION);
+    if (decided === "keep" || decided === "undo") this.#decision = decided;
+  }
+
+  /** Returns a reader for one pass over the table. It computes the verdicts that all effects share only once. */
+  reader(): (effect: Effect, isOverdue: boolean) => Records {
+    const { conditions, commits } = this;
+    const { role, sites } = this.#undoer ?? {};
+    let session: Verdict | "unknowable" | undefined;
+    let later: Verdict | undefined;
+    commits?.catchUp();
+    return (effect, isOverdue) => {
+      const { key, blocks = [] } = effect.call;
+      return {
+        phase: this.#table.phase,
+        isOverdue,
+        isCommitted: () => commits?.isFinal(key) === true,
+        committers: () => commits?.missing(key) ?? [],
+        count: () => conditions.verdictAt(key),
+        session: () => (session ??= role ? this.#onSession(role) : "unknowable"),
+        laterSteps: () =>
+          (later ??= conditions.verdictAt(LATER_STEPS) ?? { decision: "keep", missing: [] }),
+        isEnding: () =>
+          role !== undefined &&
+          (role.abort.failure !== undefined || role.records.finalAborts().decided),
+        isInFailedCall: () => conditions.failedCalls(key).length > 0,
+        isBehindAction: () => this.#isBehindAction(effect),
+        hasLost: () => blocks.some((block) => hasLost(this.#owner.ledger, block)),
+        isShared: () => conditions.isShared(key),
+        isUnpublished: () =>
+          role !== undefined &&
+          !isRequired(role) &&
+          sites?.isPublished(key, role.env.session.id) === false,
+      };
+    };
+  }
+
+  /** Whether the role failed while only the server's record could decide: a client had no connection, or a member's lead repeated its `save`. */
+  get isLeftToServer(): boolean {
+    return this.#server === "reconnecting";
+  }
+
+  /** For a client that hears no decision: decides to undo if its own records show that the session cannot have completed. */
+  decideWithoutServer(): boolean {
+    const role = this.#undoer?.role;
+    const hasFailed = role !== undefined && !this.isLeftToServer && failsWithoutServer(role);
+    if (hasFailed) this.#decide("undo");
+    return hasFailed;
+  }
+
+  /** Records the application's answer to an open question about these effects. */
+  choose(question: Question, effects: readonly Effect[], decision: Decision): void {
+    if (question === "session") this.#decide(decision);
+    if (question !== "count") this.commits?.choose(decision);
+    else for (const { call } of effects) this.conditions.settle(call.key, decision);
+  }
+
+  close(): void {
+    this.conditions.close();
+    this.commits?.close();
+  }
+
+  #isBehindAction({ call: { key }, lostBlock }: Effect): boolean {
+    const { conditions } = this;
+    return this.#table.running.some((other) => {
+      if (other.call.undo === undefined) return false;
+      if (lostBlock !== undefined) return other.lostBlock === lostBlock;
+      const around = conditions.callsAround(other.call.key);
+      return conditions.failedCalls(key).some((call) => around.includes(call));
+    });
+  }
+
+  /** A decision is durable after the journal's next flush. */
+  #onSession(role: Finishing): Verdict | "unknowable" {
+    this.#server ??= this.#serverOf(role);
+    if (this.#server === "unknown") return "unknowable";
+    if (this.#decision === undefined && serverRoles(role.env).length > 0)
+      this.#decide(serverDecision(role));
+    else if (this.#decision === undefined) {
+      const { decision, deciders } = outlookOf(role);
+      if (decision === undefined) return { decision, missing: missingOf(deciders) };
+      this.#decide(decision);
+    }
+    return { decision: this.#decision, missing: [] };
+  }
+
+  /** A decision in the journal or on the ledger holds even if the server has forgotten the session. */
+  #serverOf(role: Finishing): ServerState | "connected" {
+    const { env } = role;
+    const isRecorded =
+      !isServer(env) && serverRoles(env).length > 0 && serverDecision(role) !== undefined;
+    const state = this.#decision !== undefined || isRecorded ? undefined : serverState(env);
+    const isRepeatingSave = state === "unknown" && playingLead(env.hosting.rule) !== undefined;
+    return isRepeatingSave ? "reconnecting" : (state ?? "connected");
+  }
+
+  #decide(decision: Decision | undefined): void {
+    this.#decision = decision;
+    if (decision !== undefined) this.#table.options.journal.record(DECISION, decision);
+  }
+}

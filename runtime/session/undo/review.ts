@@ -1,0 +1,135 @@
+/**
+ * Applies `fateOf` to a role's effects whenever the table or the records change. It keeps and reports at once, and lists
+ * the effects whose fate takes time for `./compensation.ts`.
+ */
+import { Notifier } from "../../time/notifier.ts";
+import type { EffectTable } from "../journal/effect-table.ts";
+import { recordSettled } from "../journal/effect.ts";
+import type { Effect } from "../journal/effect.ts";
+import type { Owner } from "./commits.ts";
+import { fateOf } from "./fate.ts";
+import type { EffectState, Fate } from "./fate.ts";
+import { EffectRecords } from "./records.ts";
+import { EffectReporter } from "./reporter.ts";
+import { completedElsewhere } from "./reports.ts";
+import type { Undoer } from "./undoer.ts";
+
+export type FateOf<Kind extends Fate["kind"]> = Extract<Fate, { readonly kind: Kind }>;
+
+export class EffectReview {
+  readonly table: EffectTable;
+  readonly records: EffectRecords;
+  readonly reporter: EffectReporter;
+  readonly changes = new Notifier();
+  /** The effects whose fate is decided, and must be durable before it is carried out. They are not reviewed again. */
+  readonly due = new Map<Effect, FateOf<"undo" | "keep">>();
+  readonly doubts = new Map<Effect, FateOf<"doubt">>();
+  /** The effects that wait for records or for another action. */
+  readonly waiting = new Set<Effect>();
+  /** Absent if the role has no `undo`, or its host can call none any more. */
+  #undoer: Undoer | undefined;
+  /** The effects whose doubt has outlasted the host's patience. */
+  readonly #overdue = new WeakSet<Effect>();
+
+  constructor(owner: Owner, table: EffectTable, undoer: Undoer | undefined) {
+    this.table = table;
+    this.#undoer = undoer;
+    this.reporter = new EffectReporter(table);
+    this.records = new EffectRecords(owner, table, undoer, (of) => {
+      if (table.options.off?.aborted !== true) this.run(of === "all" ? table.all.values() : []);
+    });
+  }
+
+  /** Reviews the recovered effects, and from now on each that changes. */
+  start(): void {
+    this.table.watch((changed) => {
+      if (changed.length > 0) this.run(changed);
+      this.changes.notify();
+    });
+    this.run(this.table.all.values());
+  }
+
+  canUndo({ call }: Effect): boolean {
+    return this.#undoer?.canUndo(call) === true;
+  }
+
+  fateOf(effect: Effect, read = this.records.reader()): Fate {
+    const { call, end, use, isJournalled } = effect;
+    const { hosting, isLedgerFinal } = this.table.device;
+    const missing = call.undo === undefined ? "none" : "unavailable";
+    const undo = this.canUndo(effect) ? "available" : missing;
+    const state: EffectState = { status: end?.status, use, isJournalled, undo };
+    const isOverdue = this.#overdue.has(effect) || (isLedgerFinal && undo !== "available");
+    return fateOf(state, read(effect, isOverdue), hosting.rule);
+  }
+
+  /** Reviews these effects, and all that wait or are in doubt. */
+  run(changed: Iterable<Effect> = []): void {
+    const read = this.records.reader();
+    let hasChanged = false;
+    for (const effect of new Set([...changed, ...this.waiting, ...this.doubts.keys()])) {
+      if (this.due.has(effect)) continue;
+      const before = this.#listOf(effect);
+      const fate = this.table.has(effect) ? this.fateOf(effect, read) : undefined;
+      this.waiting.delete(effect);
+      this.doubts.delete(effect);
+      if (fate !== undefined) this.#apply(effect, fate);
+      hasChanged ||= before !== this.#listOf(effect);
+    }
+    if (hasChanged) this.changes.notify();
+  }
+
+  /** The host waits no longer for the records that these effects lack. */
+  endDoubts(effects: Iterable<Effect>): void {
+    for (const effect of effects) this.#overdue.add(effect);
+    this.run();
+  }
+
+  /** The host calls no further `undo`, so the effects that need one are reported. */
+  endUndoing(): void {
+    const due = [...this.due.keys()];
+    this.#undoer = undefined;
+    for (const effect of due) this.giveUp(effect);
+    this.endDoubts(this.table.all.values());
+  }
+
+  /** Leaves an effect that is due to `onOrphan`. */
+  giveUp(effect: Effect): void {
+    if (this.due.delete(effect)) this.reporter.report(effect);
+    this.changes.notify();
+  }
+
+  /** Records that an effect counts. If it is in an optional call that has failed here, the application is told. */
+  confirm(effect: Effect): void {
+    const { conditions } = this.records;
+    const { key } = effect.call;
+    const [failed] = conditions.isUnsettled(key) ? conditions.failedCalls(key) : [];
+    conditions.settle(key, "keep");
+    if (failed !== undefined)
+      this.reporter.tell(completedElsewhere(this.reporter.orphanOf(effect), failed.env.session));
+  }
+
+  #apply(effect: Effect, fate: Fate): void {
+    if (fate.kind === "undo") this.due.set(effect, fate);
+    else if (fate.kind === "report") this.reporter.report(effect);
+    else if (fate.kind === "keep") this.#keep(effect, fate);
+    else if (fate.kind === "doubt") this.doubts.set(effect, fate);
+    else if (fate.on === "restart") this.table.remove(effect);
+    else if (fate.on === "role") this.confirm(effect);
+    else if (effect.end !== undefined) this.waiting.add(effect);
+  }
+
+  #keep(effect: Effect, fate: FateOf<"keep">): void {
+    const { table } = this;
+    const { key } = effect.call;
+    const isNews = fate.as === "elsewhere" || this.records.conditions.isUnsettled(key);
+    if (isNews && table.hasStopped && this.canUndo(effect)) return void this.due.set(effect, fate);
+    table.remove(effect);
+    if (fate.as === "final") recordSettled(table.options.journal, key);
+    this.confirm(effect);
+  }
+
+  #listOf(effect: Effect): unknown {
+    return [this.due, this.doubts, this.waiting, this.table].find((list) => list.has(effect));
+  }
+}

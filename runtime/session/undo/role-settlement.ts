@@ -1,0 +1,170 @@
+/** Connects a role's table of effects to their review and compensation, and shows the host what is left to do. */
+import type { ProtocolError } from "../../../dsl/errors.ts";
+import { drive } from "../../task.ts";
+import type { Task } from "../../task.ts";
+import type { EffectTable } from "../journal/effect-table.ts";
+import { actionOf } from "../journal/effect.ts";
+import type { Site } from "../journal/effect.ts";
+import type { TrackedRole } from "../journal/effects.ts";
+import type { Commits, Owner } from "./commits.ts";
+import { Compensation } from "./compensation.ts";
+import { journalFailed } from "./reports.ts";
+import { EffectReview } from "./review.ts";
+import type { Undoer } from "./undoer.ts";
+
+export class RoleSettlement implements TrackedRole {
+  readonly options: EffectTable["options"];
+  readonly undoer: Undoer | undefined;
+  readonly #owner: Owner;
+  readonly #table: EffectTable;
+  readonly #review: EffectReview;
+  readonly #compensation: Compensation;
+
+  constructor(owner: Owner, table: EffectTable, undoer?: Undoer) {
+    this.options = table.options;
+    this.undoer = undoer;
+    this.#owner = owner;
+    this.#table = table;
+    this.#review = new EffectReview(owner, table, undoer);
+    this.#compensation = new Compensation(owner, this.#review, undoer);
+    // The driver runs the compensation of a role with an `undo` beside its script.
+    if (undoer !== undefined) this.#compensation.state = "working";
+  }
+
+  /** Set if the protocol has commit points. */
+  get commits(): Commits | undefined {
+    return this.#review.records.commits;
+  }
+
+  /** Why steps of a failed role were not undone. */
+  get remark(): ProtocolError | undefined {
+    return this.#compensation.remark;
+  }
+
+  get isBusy(): boolean {
+    const table = this.#table;
+    if (table.isBusy || this.#compensation.isBusy) return true;
+    const rows = table.hasStopped ? [] : [...table.all.values()];
+    return rows.some(({ use, isJournalled }) => use === "pending" && !isJournalled);
+  }
+
+  get hasUndo(): boolean {
+    return this.#table.hasUndo;
+  }
+
+  get isUnhandled(): boolean {
+    return this.#review.reporter.hasFailed || this.hasUndo;
+  }
+
+  get undoing(): TrackedRole["undoing"] {
+    const review = this.#review;
+    if (review.due.size === 0 && ![...review.doubts.keys()].some((each) => review.canUndo(each)))
+      return undefined;
+    return this.#compensation.state === "stopped" ? "unfinished" : "pending";
+  }
+
+  get awaitsRecords(): boolean {
+    const review = this.#review;
+    return [...review.waiting, ...review.doubts.keys()].some((each) => !review.canUndo(each));
+  }
+
+  get isDone(): boolean {
+    const table = this.#table;
+    if (!table.hasStopped || this.isBusy) return false;
+    return table.all.size === 0 || (this.undoing === "unfinished" && !this.awaitsRecords);
+  }
+
+  /** For a role that ended before a restart: whether a step with an `undo` is not known to be kept. */
+  get needsUndo(): boolean {
+    return [...this.#table.all.values()].some(
+      (effect) => effect.call.undo !== undefined && this.#review.fateOf(effect).kind !== "keep",
+    );
+  }
+
+  /** Registers the role with its host, and begins to settle its effects. */
+  start(): void {
+    this.#table.device.add(this);
+    this.#review.changes.watch(() => this.#changed());
+    this.#review.start();
+    if (this.#table.hasStopped) this.#changed();
+  }
+
+  close(): void {
+    this.#review.records.close();
+  }
+
+  /** Journals the context and the conditions of a step with an `undo`. Call it before the action. */
+  prepareUndo(key: string, site: Site): void {
+    this.undoer?.sites.add(key, site);
+    this.undoer?.scopes.add(site.session);
+    this.#review.records.conditions.add(key, site);
+  }
+
+  /** The compensation as a task, for a scheduler that must see all of it. */
+  compensate(): Task<void> {
+    return this.#compensation.work();
+  }
+
+  compensateInBackground(): void {
+    const { off } = this.options;
+    const run = this.#table.device.hosting.drive ?? drive;
+    run(this.compensate(), off).catch((error: unknown) => {
+      if (off?.aborted !== true) this.#review.reporter.tell(journalFailed(this.options, error));
+    });
+  }
+
+  /**
+   * Frees the settled steps of a stream's old segments.
+   *
+   * @returns which journal entries the remaining steps need for their `undo`; `undefined` if no commit point can free any
+   */
+  prune(isOld: (key: string) => boolean): ((key: string) => boolean) | undefined {
+    const { undoer, commits } = this;
+    const { conditions } = this.#review.records;
+    commits?.prune();
+    if (undoer === undefined || commits === undefined) {
+      conditions.prune();
+      return undefined;
+    }
+    const { sites, scopes } = undoer;
+    const values = sites.prune((key) => !this.#table.all.has(key) && isOld(key));
+    const calls = scopes.prune(sites.sessions, isOld);
+    conditions.prune();
+    return (key) => values.has(key) || calls.has(key) || sites.has(actionOf(key));
+  }
+
+  abandon(): void {
+    const table = this.#table;
+    const review = this.#review;
+    const { state } = this.#compensation;
+    this.reportRunning();
+    table.cutOffSave();
+    if (table.device.keepsJournals) return;
+    review.endDoubts([...table.all.values()].filter((effect) => !review.canUndo(effect)));
+    if (this.undoer === undefined || state === "idle" || state === "stopped") return;
+    if (this.#owner.device.id === table.device.hosting.rule.server) this.#compensation.shutDown();
+    else review.endUndoing();
+  }
+
+  reportRunning(): void {
+    this.#review.reporter.reportRunning();
+  }
+
+  review(): void {
+    this.#review.run();
+  }
+
+  #changed(): void {
+    const { device, isFinal } = this.#table;
+    const compensation = this.#compensation;
+    if (compensation.state === "idle" && compensation.hasWork) {
+      compensation.state = this.options.off?.aborted === true ? "stopped" : "working";
+      if (compensation.state === "working") this.compensateInBackground();
+    }
+    if (this.isDone) {
+      this.close();
+      if (!isFinal) device.drop(this);
+    }
+    device.changes.notify();
+  }
+}

@@ -1,0 +1,87 @@
+/** Calls the `undo` functions of a role, each with the context that its action had. Only a role that runs with its scripts has one. */
+import { callAuthor } from "../../interpreter/instruction.ts";
+import type { Task } from "../../task.ts";
+import { epochsIn } from "../../time/durations.ts";
+import { abortWatch } from "../../wait/aborts.ts";
+import { answerOf } from "../../wait/user-function.ts";
+import type { Watch } from "../../wait/watch.ts";
+import type { Finishing } from "../finish/complete.ts";
+import type { ActionCall } from "../journal/effect.ts";
+import { loggableOrphan } from "../journal/orphan.ts";
+import type { ActionEnd, Orphan } from "../journal/orphan.ts";
+import { Scopes } from "./scopes.ts";
+import { Sites } from "./sites.ts";
+import type { UndoableStep } from "./steps.ts";
+
+/** Seconds for an `undo` or a repeated action to answer. */
+const UNDO_WITHIN = 600;
+
+export class Undoer {
+  readonly role: Finishing;
+  readonly sites: Sites;
+  readonly scopes: Scopes;
+  readonly #steps: ReadonlyMap<string, UndoableStep>;
+
+  constructor(role: Finishing, steps: ReadonlyMap<string, UndoableStep>) {
+    this.role = role;
+    this.sites = new Sites(role.env);
+    this.scopes = new Scopes(role);
+    this.#steps = steps;
+  }
+
+  /** False if a deployment has removed the step's `undo`. */
+  canUndo({ key, undo }: ActionCall): boolean {
+    return this.#steps.has(String(undo)) && this.sites.has(key);
+  }
+
+  /** Finishes an action that a crash cut off, under the same idempotency key, because `undo` needs its answer. */
+  *finish(call: ActionCall): Task<ActionEnd> {
+    const { effects, hosting, secret } = this.role.env;
+    if (hosting.settings.distrustsCutOff === true) return { status: "unknown" };
+    const end = yield* this.#call(call, ({ action }, signal) =>
+      callAuthor(action, this.sites.contextAt(call.key, signal, {})),
+    );
+    if (end.status !== "answered") return end;
+    effects.answered(call.key, end.answer);
+    yield* secret.journal.flush();
+    return end;
+  }
+
+  /** Makes one attempt. Returns the cause if it fails. */
+  *undo(
+    call: ActionCall,
+    orphan: Orphan & { readonly status: "answered" },
+  ): Task<{ readonly cause: unknown } | undefined> {
+    const end = yield* this.#call(call, ({ undo }, signal) => {
+      const context = this.sites.contextAt(call.key, signal, { [call.step]: orphan.answer });
+      return callAuthor(undo, context, loggableOrphan(orphan));
+    });
+    if (end.status === "threw") return { cause: end.error };
+    if (end.status === "unknown")
+      return { cause: new Error(`it did not return within ${UNDO_WITHIN} seconds`) };
+    this.role.notices.tell(call.step, { kind: "computed", undone: true });
+    return undefined;
+  }
+
+  /** A wait that never ends by itself. Of the role's signals, only the device's shutdown still applies. */
+  watchAt(label: string): Watch<never, never> {
+    const { off } = this.role.env.effects.options;
+    const watch = abortWatch(this.role.abort.waitAt(label));
+    return { ...watch, signals: off === undefined ? [] : [off], check: () => undefined };
+  }
+
+  *#call(
+    call: ActionCall,
+    run: (step: UndoableStep, signal: () => AbortSignal) => unknown,
+  ): Task<ActionEnd> {
+    const { effects, time } = this.role.env;
+    const step = this.#steps.get(String(call.undo));
+    if (step === undefined) throw new TypeError("a step without an undo was to be undone");
+    const end = yield* answerOf((signal) => effects.follow(run(step, signal)), {
+      ...this.watchAt(call.step),
+      deadline: time.epoch() + epochsIn(UNDO_WITHIN, time),
+      atDeadline: () => "late",
+    });
+    return end.status === "over" ? { status: "unknown" } : end;
+  }
+}
