@@ -14,6 +14,7 @@ import { rolesPlayedBy } from "../../event/session.ts";
 import type { Session } from "../../event/session.ts";
 import { getOrMake } from "../../get-or-make.ts";
 import type { Ledger } from "../../ledger/ledger.ts";
+import { ownEnd } from "../../ledger/role-records.ts";
 import type { ScriptsByRole } from "../../monitor/local-types.ts";
 import { drive } from "../../task.ts";
 import type { Pause, Task } from "../../task.ts";
@@ -140,7 +141,8 @@ export class SessionHost {
       // A derived signal: Node warns of a leak when one signal has many listeners.
       ...(off === undefined ? {} : { off: anySignal([off]) }),
     };
-    const roleOptions = own.map((script) => ({ ...common, session, script, scripts, inputs }));
+    const open = own.filter((script) => !this.#isSettled(session, script));
+    const roleOptions = open.map((script) => ({ ...common, session, script, scripts, inputs }));
     const endings = await Promise.allSettled(
       roleOptions.map((role) => {
         const tell = (pause?: Pause): void => more.progress?.pause(role.script.role, pause);
@@ -159,7 +161,7 @@ export class SessionHost {
     const outcomes = endings.flatMap((each) => (each.status === "fulfilled" ? [each.value] : []));
     if (off?.aborted !== true) for (const role of roleOptions) await drive(eraseRoleSecrets(role));
     if (failure !== undefined) throw failure.reason;
-    const byRole = own.map(({ role }, index) => [role, outcomes[index]] as const);
+    const byRole = open.map(({ role }, index) => [role, outcomes[index]] as const);
     return Object.fromEntries<unknown>(byRole) as OutcomesByRole<Scripts>;
   }
 
@@ -267,6 +269,15 @@ export class SessionHost {
     return isDeclined
       ? roles.flatMap((role) => scripts[role] ?? [])
       : bindRoles(scripts, roles, actions);
+  }
+
+  /** In a session that is joined again for its `undo`: whether this role has completed and erased its journal, so that it cannot be replayed. */
+  #isSettled(session: Session, script: Script): boolean {
+    return (
+      this.#effects.isJoinable(session.id) &&
+      this.#effects.rolesOf(session.id, script.role).length === 0 &&
+      ownEnd({ ...this.options, session, script }).isCompleted
+    );
   }
 
   #requireFreeRole({ id: session, protocol, participants }: Session): void {

@@ -43,6 +43,10 @@ it.each([
   ],
   [1353, "a device does not save while its partly optional role can still be undone"],
   [2672, "a client's message in a race shows the server that its earlier local step is done"],
+  [
+    60006,
+    "a device that is joined again for one role's undo does not replay its other, erased role",
+  ],
   [60067, "a commit point counts if its record and the abort arrive in one batch"],
 ])("story %i: %s", async (seed) => {
   expect((await playAll([seed])).failed).toEqual([]);
