@@ -41,6 +41,8 @@ export interface Records {
   readonly phase: RolePhase;
   /** The host has stopped waiting for missing records. */
   readonly isOverdue: boolean;
+  /** The role failed while it could not learn the state of its server. */
+  readonly isLeftToServer: boolean;
   /** Whether a commit point has made the effect final. */
   isCommitted(): boolean;
   /** The devices that may have sent such a commit point, or may still. */
@@ -77,10 +79,9 @@ export function fateOf(effect: EffectState, records: Records, rule: Rule): Fate 
   if (phase === "paused" || phase === "unrecorded") return untilRestart(effect, records);
   const fate = afterEnd(effect, records);
   if (fate.kind !== "doubt" || !records.isOverdue) return fate;
-  // A served session that has succeeded keeps a message unless a record shows that nobody counted it.
-  return fate.about === "count" && rule.decider === "server"
-    ? { kind: "keep", as: "unknown" }
-    : REPORT;
+  // A served message stands unless a record shows that nobody counted it. Without the server, no such record could arrive.
+  const stands = fate.about === "count" && rule.decider === "server" && !records.isLeftToServer;
+  return stands ? { kind: "keep", as: "unknown" } : REPORT;
 }
 
 /** The fate of an effect that must not stand. An `undo` needs an answer, which an action that was cut off can still give. */

@@ -62,11 +62,13 @@ export class EffectRecords {
     let session: Verdict | "unknowable" | undefined;
     let later: Verdict | undefined;
     commits?.catchUp();
+    if (role !== undefined && this.#table.phase === "failed") this.#server ??= this.#serverOf(role);
     return (effect, isOverdue) => {
       const { key, blocks = [] } = effect.call;
       return {
         phase: this.#table.phase,
         isOverdue,
+        isLeftToServer: this.isLeftToServer,
         isCommitted: () => commits?.isFinal(key) === true,
         committers: () => commits?.missing(key) ?? [],
         count: () => conditions.verdictAt(key),
@@ -90,7 +92,7 @@ export class EffectRecords {
 
   /** Whether the role failed while only the server's record could decide: a client had no connection, or a member's lead repeated its `save`. */
   get isLeftToServer(): boolean {
-    return this.#server === "reconnecting";
+    return this.#server === "reconnecting" || this.#server === "unknown";
   }
 
   /** For a client that hears no decision: decides to undo if its own records show that the session cannot have completed. */
@@ -125,7 +127,6 @@ export class EffectRecords {
 
   /** A decision is durable after the journal's next flush. */
   #onSession(role: Finishing): Verdict | "unknowable" {
-    this.#server ??= this.#serverOf(role);
     if (this.#server === "unknown") return "unknowable";
     if (this.#decision === undefined && serverRoles(role.env).length > 0)
       this.#decide(serverDecision(role));

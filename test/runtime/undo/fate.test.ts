@@ -22,6 +22,7 @@ const situations = fc.sample(
     fc.record<Records>({
       phase: fc.constantFrom("running", "paused", "unrecorded", "succeeded", "failed", "unknown"),
       isOverdue: fc.boolean(),
+      isLeftToServer: fc.boolean(),
       isCommitted: flag,
       committers: fact(fc.constantFrom([], ["bank"])),
       count: fact(fc.option(verdict, { nil: undefined })),
