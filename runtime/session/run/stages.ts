@@ -99,23 +99,7 @@ export function openStages(
   const role: Omit<Stages, "settlement"> = {
     options,
     env,
-    actions: new Actions(env, {
-      notices,
-      waits,
-      sessions: abort.sessions,
-      mayAct: (label, once) => mayAct(stages, label, once, options.off),
-      waitAt: (label) => abort.waitAt(label),
-      failure: () => abort.failure,
-      onAgreed: (call, label, value) => results.note(call, label, value),
-      prepareUndo: (key, site) => settlement.prepareUndo(key, site),
-      onPayload: (effect, site) => followMessage(stages, effect, site),
-      requestTallies: () => requestTallies(stages),
-      audience: {
-        progress: options.progress,
-        epochMs: options.time.epochMs,
-        callees: () => stages.callees.map((callee) => callee.env.session.id),
-      },
-    }),
+    actions: actionsOf({ options, env, notices, waits, abort, results }, () => stages),
     views,
     writer,
     collectors,
@@ -141,6 +125,31 @@ export function openStages(
   settlement.start();
   stages.stops.push(obeySignals(options, abort, () => stages.step));
   return stages;
+}
+
+/** @param stages gives all of the role's stages, once they are built */
+function actionsOf(
+  built: Pick<Stages, "options" | "env" | "notices" | "waits" | "abort" | "results">,
+  stages: () => Stages,
+): Actions {
+  const { options, env, notices, waits, abort, results } = built;
+  return new Actions(env, {
+    notices,
+    waits,
+    sessions: abort.sessions,
+    mayAct: (label, once) => mayAct(stages(), label, once, options.off),
+    waitAt: (label) => abort.waitAt(label),
+    failure: () => abort.failure,
+    onAgreed: (call, label, value) => results.note(call, label, value),
+    prepareUndo: (key, site) => stages().settlement.prepareUndo(key, site),
+    onPayload: (effect, site) => followMessage(stages(), effect, site),
+    requestTallies: () => requestTallies(stages()),
+    audience: {
+      progress: options.progress,
+      epochMs: options.time.epochMs,
+      callees: () => stages().callees.map((callee) => callee.env.session.id),
+    },
+  });
 }
 
 function settlementOf(role: Finishing, undoable: NamedScript["steps"] | undefined): RoleSettlement {
