@@ -149,6 +149,8 @@ export type Instruction =
       /** Not called again after a restart. */
       readonly once?: true;
       readonly retry?: Retry;
+      /** The value is the payload of a commit point. */
+      readonly commits?: true;
       /** Every device of the session must come to the same value. */
       readonly isAgreed?: true;
       /** The value is the payload of this event. */

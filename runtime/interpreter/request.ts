@@ -261,6 +261,7 @@ function payloadFor(
     sealedTo,
     once,
     retry,
+    commits,
   }: Extract<ScriptNode, { readonly instruction: "WriteToLedger" }>,
   state: InterpreterState,
 ): Instruction {
@@ -279,6 +280,7 @@ function payloadFor(
       writes,
       ...(once && { once }),
       ...(retry && { retry }),
+      ...(commits && { commits }),
       ...(to !== undefined && { to }),
       ...(open && { open }),
     };

@@ -49,6 +49,7 @@ import { rethrowOwn } from "./own-error.ts";
 import { watchReads } from "./reads.ts";
 import { rerunAction } from "./rerun.ts";
 import type { Needs } from "./rerun.ts";
+import { isSingleCall, needsRerun, noteAnswered, warnOfRepeat } from "./single-call.ts";
 import { callOver, isCallOver, isStepOver, needsTallies } from "./step-over.ts";
 
 type Compute = Extract<Instruction, { readonly kind: "Compute" }>;
@@ -173,14 +174,13 @@ export class Actions {
       hold.release();
     }
     const use = new DeviceUse(env, label);
-    const run = this.#caller(step, call, use);
-    const answer = yield* rerunAction(
-      { env, replay, label, use },
-      run,
-      this.#hooks.waitAt(label),
-      needs,
-    );
+    const [run, key] = [this.#caller(step, call, use), this.#keyOf(call)];
+    const answer = needsRerun(env, key, use)
+      ? yield* rerunAction({ env, replay, label, use }, run, this.#hooks.waitAt(label), needs)
+      : undefined;
     if (answer === undefined) env.computed.derived.add(label);
+    else noteAnswered(env, step, key, use);
+    if (use.mayLeaveState) warnOfRepeat(env, step, "device");
     return answer;
   }
 
@@ -259,7 +259,8 @@ export class Actions {
     const answer = yield* this.#unlessSkipped(step, call, this.#retried(wanted));
     if (answer === undefined) return undefined;
     const value = isForEmptyMessage(action) ? {} : answer.value;
-    if (!isJournalled(step)) return { value };
+    if (entry?.startsWith(OPAQUE) === true) warnOfRepeat(this.#env, step, "opaque");
+    if (!isJournalled(step) && !(step.isAgreed === true && isSingleCall(step))) return { value };
     if (writes === undefined)
       return yield* this.#record(step, key, value, once === true && isCommon !== true);
     if (once === true) this.#answered(step, call, answer.value);
@@ -519,7 +520,8 @@ export class Actions {
     const { effects } = this.#env;
     const effect = step.once === true ? this.#effectOf(step, call) : undefined;
     if (effect !== undefined) effects.began(effect, this.#hooks.sessions);
-    const run = this.#caller(step, call);
+    const use = new DeviceUse(this.#env, step.label);
+    const run = this.#caller(step, call, use);
     const followed: typeof run =
       effect === undefined ? run : (signal) => effects.follow(run(signal));
     let isOverdue = false;
@@ -529,6 +531,7 @@ export class Actions {
       (late) => {
         // An overdue attempt has counted as failed. The next one has the same idempotency key.
         if (isOverdue) return;
+        if (late.status === "answered") noteAnswered(this.#env, step, this.#keyOf(call), use);
         if (effect !== undefined || isCommon !== true)
           effects.late(effect ?? this.#effectOf(step, call), late, effect !== undefined);
       },
@@ -554,7 +557,10 @@ export class Actions {
       if (!isLost && !effects.all.has(effect.key))
         blockAt(this.#env, step.label)?.onLoss(() => effects.late(effect, end, true));
     }
-    if (end.status === "answered") return { value: end.answer };
+    if (end.status === "answered") {
+ noteAnswered(this.#env, step, this.#keyOf(call), use);
+ return { value: end.answer };
+}
     if (end.status === "threw") return rethrowOwn(end.error);
     if (end.over instanceof ProtocolError) throw end.over;
     return undefined;
@@ -563,7 +569,7 @@ export class Actions {
   #caller(
     step: Compute,
     call: string,
-    use = new DeviceUse(this.#env, step.label),
+    use: DeviceUse,
   ): (signal: () => AbortSignal) => unknown {
     const { action, to, isCommon, facts, turns } = step;
     const known = { facts, turns, call };

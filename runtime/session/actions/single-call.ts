@@ -1,0 +1,40 @@
+/**
+ * An action with `commits` or `retry` usually reaches another system, so a replay does not call it once it has answered.
+ * It is still called, with a warning, if the role needs its state on `device` or cannot journal its answer.
+ */
+import type { Instruction } from "../../interpreter/instruction.ts";
+import { warnOnce } from "../../warning.ts";
+import type { RoleEnv } from "../role/role-env.ts";
+import type { DeviceUse } from "./device-use.ts";
+
+type Compute = Extract<Instruction, { readonly kind: "Compute" }>;
+
+/** Marks a call that answered without reading `device`. Version 0.3 wrote no such entry, so its calls are repeated once. */
+const STATELESS = "stateless ";
+
+const REPEAT_CAUSES = {
+  device:
+    "it reads device. Mark the step once: true, or write rerun: false in the choreography's head",
+  opaque: "its answer is not plain data. Return no functions or class instances",
+};
+
+export function isSingleCall({ once, retry, commits }: Compute): boolean {
+  return once !== true && (retry ?? commits) !== undefined;
+}
+
+/** Call when the action has answered. The entry is durable after the journal's next flush. */
+export function noteAnswered(env: RoleEnv, step: Compute, key: string, use: DeviceUse): void {
+  if (isSingleCall(step) && env.script.rerun !== false && !use.mayLeaveState)
+    env.secret.journal.record(STATELESS + key, "");
+}
+
+export function needsRerun({ secret }: RoleEnv, key: string, use: DeviceUse): boolean {
+  return use.mayLeaveState || secret.journal.recovered(STATELESS + key) === undefined;
+}
+
+export function warnOfRepeat(env: RoleEnv, step: Compute, cause: keyof typeof REPEAT_CAUSES): void {
+  if (!isSingleCall(step)) return;
+  warnOnce(
+    `${env.script.protocol}: the action of ${step.label} has ${step.commits ? "commits" : "retry"}, but is called again whenever its session resumes, because ${REPEAT_CAUSES[cause]}`,
+  );
+}
