@@ -6,7 +6,8 @@ import type { Device } from "../../runtime/event/device.ts";
 import { memorySecrets } from "../../runtime/event/erasable.ts";
 import type { AnyProtocol } from "../../runtime/session/parties/requirements.ts";
 import { withSealingSecret } from "../../runtime/session/parties/sealing.ts";
-import { bindRoles } from "../../runtime/session/host/passed-actions.ts";
+import { passedUndosIn } from "../../runtime/session/finish/idle-steps.ts";
+import { bindRoles, ownActions } from "../../runtime/session/host/passed-actions.ts";
 import { isSealed } from "../../runtime/session/sealing/offers.ts";
 import type { ClientOptions } from "./options.ts";
 import type { Identity, StoredSession } from "./folder/session.ts";
@@ -36,9 +37,8 @@ export async function applicantFor(
     stored,
   );
   const version = versionOf(protocol, digest) ?? protocol;
-  // Only the current version's actions have been checked so far.
-  if (version !== protocol)
-    bindRoles(version.scripts, roles, protocol.versions?.actionsFor(version.scripts, actions));
+  const { scripts } = version;
+  const bound = bindRoles(scripts, roles, ownActions({ ...protocol, scripts }, actions));
   const signing = signatures.keyPair(seed);
   const optional = present({
     room,
@@ -50,6 +50,7 @@ export async function applicantFor(
         ? undefined
         : (stored?.roster?.params ?? encodeParams(version, params)),
     isDurable: stored && true,
+    passedUndos: passedUndosIn(bound),
   });
   const erasable = stored?.erasable ?? memorySecrets();
   return {

@@ -51,6 +51,8 @@ const frame = v.union([
     params: v.optional(binary()),
     /** The client has a folder, and may come back after any time. */
     isDurable: flag,
+    /** The steps that are side effects only by an `undo` that the client passes. Version 0.3 sends none, and ignores it. */
+    passedUndos: v.optional(names),
     ...keys,
   }),
   v.object({

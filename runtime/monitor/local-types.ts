@@ -115,7 +115,7 @@ export function hasOnceStep(scripts: readonly Script[]): boolean {
   return nodesWithin(scripts).some((node) => "once" in node && node.once);
 }
 
-/** A simulator has the actions of all roles, but a server cannot see an `undo` that a client passes. */
+/** A simulator has the actions of all roles, but a server has only the contract's scripts for its clients. */
 export function isOnceInContract(node: ScriptNode): boolean {
   return "once" in node && !("isPrivatelyOnce" in node);
 }

@@ -148,7 +148,7 @@ function roleOf(
   let epoch = 0;
   const time = { epoch: (): number => (epoch += 1_000_000) };
   const env = {
-    session: { id: "", participants, params },
+    session: { id: "", participants, params, origin: { kind: "opened" } },
     get script() {
       onSelf();
       return script;

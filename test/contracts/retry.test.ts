@@ -144,8 +144,10 @@ describe("retry", () => {
   it("does not retry a replay", async () => {
     const hold = bank(1);
     const devices = fleet("ann", "app");
-    const shop = { Hold: { run: hold.run, retry: THRICE }, Paid: ask };
-    await devices.start(claim, { params, participants, actions: { shop } });
+    // The copy reads `device`, so the replay calls the action.
+    const run = (context: Parameters<typeof hold.run>[0]) => hold.run({ ...context });
+    const shop = { Hold: { run, retry: THRICE }, Paid: ask };
+    await devices.start(claim, { params, participants, inputs: () => ({}), actions: { shop } });
     await devices.skip("1m");
     hold.run.mockClear().mockRejectedValue(new Error("gone"));
     await devices.restart("app");

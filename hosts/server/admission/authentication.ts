@@ -5,6 +5,7 @@ import { isPublicKey } from "../../../runtime/account/constitution.ts";
 import { sha256Hex, toHex } from "../../../runtime/crypto/hash.ts";
 import { parsedParams } from "../../../runtime/origin/params.ts";
 import type { AnyProtocol } from "../../../runtime/session/parties/requirements.ts";
+import { nodesWithin } from "../../../runtime/monitor/local-types.ts";
 import { versionsOf } from "../../../runtime/session/open/versions.ts";
 import { isSealed } from "../../../runtime/session/sealing/offers.ts";
 import { sameValue } from "../../../runtime/value/canonical.ts";
@@ -66,10 +67,20 @@ export async function authenticate(
     key,
     isDurable,
     credential: credentialHash(hello),
-    ...present({ sealingKey, hasParams, owner }),
+    ...present({ sealingKey, hasParams, owner, passedUndos: passedUndosOf(hello, protocol) }),
     ...identity,
   };
   return { protocol, room, clientRoles, user, seat, digest: protocol.digest, params };
+}
+
+/** Only the labels of the protocol are stored, so that a greeting cannot inflate the head. */
+function passedUndosOf(
+  { passedUndos }: Frame<"hello">,
+  { scripts }: AnyProtocol,
+): readonly string[] | undefined {
+  if (passedUndos === undefined || passedUndos.length === 0) return passedUndos;
+  const labels = new Set(nodesWithin(Object.values(scripts)).map(({ label }) => label));
+  return [...new Set(passedUndos)].filter((label) => labels.has(label));
 }
 
 function pairFault(

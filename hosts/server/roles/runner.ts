@@ -359,6 +359,7 @@ export class RoleRunner {
       server: SERVER,
       leadEnd: party === SERVER ? undefined : this.#leadEnd.signal,
       serverState: () => (this.#application.isSaveInDoubt ? "unknown" : undefined),
+      passedUndos: (client) => replica.draft.seats.find(({ id }) => id === client)?.passedUndos,
       isOffline: (client) =>
         replica.draft.seats.some(
           (seat) =>

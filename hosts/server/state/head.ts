@@ -233,6 +233,8 @@ export interface Seat {
   readonly user?: string | undefined;
   /** The client has a folder. */
   readonly isDurable: boolean;
+  /** As in the client's greeting. */
+  readonly passedUndos?: readonly string[] | undefined;
   /** The client passed the room's params. */
   readonly hasParams?: boolean | undefined;
   /** From when it counts as offline. While a room fills or a stream runs, a connection keeps this ahead, in case its process dies. */

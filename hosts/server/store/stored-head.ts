@@ -41,6 +41,7 @@ const seat = v.object({
   formerTokens: v.optional(names),
   user: text,
   isDurable: v.boolean(),
+  passedUndos: v.optional(names),
   hasParams: flag,
   awayAt: time,
   abortedAt: time,

@@ -12,8 +12,16 @@ import { calledScripts } from "../../monitor/local-types.ts";
 import { calleesOf } from "../role/callees.ts";
 import type { SharedChoices } from "../role/choices.ts";
 import type { RoleEnv } from "../role/role-env.ts";
+import { isAction } from "./remaining.ts";
+import type { LocalStep } from "./remaining.ts";
 
-export type Reader = Pick<RoleEnv, "ledger" | "session" | "scripts" | "past" | "choices">;
+export interface Reader extends Pick<
+  RoleEnv,
+  "ledger" | "session" | "scripts" | "past" | "choices"
+> {
+  /** Whether the session can end without this device's step. */
+  readonly isIdle?: ((device: string, step: LocalStep) => boolean) | undefined;
+}
 
 /** @param returned a role whose script has returned, although no record may show that yet */
 export function courseOf(env: Reader, returned?: string): Course {
@@ -65,6 +73,11 @@ export class Course {
     );
   }
 
+  /** Tells which local steps of the device count as actions. */
+  actionsOf(device: string): typeof isAction {
+    return (step) => isAction(step) && this.env.isIdle?.(device, step) !== true;
+  }
+
   /** The events of one iteration of a step, by any member of the role. */
   messages(role: string, label: string, iteration: number): readonly SignedEvent[] {
     const members = membersOf(this.env.session.participants, role);
@@ -95,6 +108,7 @@ export class Course {
     const {
       ledger,
       past,
+      isIdle,
       session: { id },
     } = this.env;
     if (!("state" in ledger)) return undefined;
@@ -103,7 +117,7 @@ export class Course {
       const found = new Map<number, Course[]>();
       for (const { session, iteration } of calleesOf(ledger, id, label))
         getOrMake(found, iteration, (): Course[] => []).push(
-          new Course({ ledger, past, session, scripts }, this.#choices),
+          new Course({ ledger, past, session, scripts, isIdle }, this.#choices),
         );
       return found;
     });

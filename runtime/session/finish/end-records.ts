@@ -105,9 +105,7 @@ export class EndRecords {
 
   /** Whether the abort came too late to end the session. */
   isLate(abort: SignedEvent): boolean {
-    const env = this.#env;
-    const isOutermost = env.session.origin.kind === "opened";
-    return endsWithSteps(env) && isOutermost && isLateCancellation(env, abort);
+    return endsWithSteps(this.#env) && isLateCancellation(this.#env, abort);
   }
 
   #validAborts(): readonly SignedEvent[] {

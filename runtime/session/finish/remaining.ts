@@ -36,13 +36,15 @@ export const NO_PATH: Remaining = { ...NOTHING, mustAct: true, mustSend: true };
 /**
  * @param sent the `progressMarks` that the role has sent, oldest first
  * @param over the messages that do not count
+ * @param acts tells the local steps that count
  */
 export function remainingAfter(
   { role, steps }: Script,
   sent: readonly string[],
   over: ReadonlySet<string> = new Set(),
+  acts: typeof isAction = isAction,
 ): Remaining {
-  const walk = new Walk(role, sent, over);
+  const walk = new Walk(role, sent, over, acts);
   const whole = walk.body(steps, NOTHING, new Map());
   return walk.afterLast.length === 0 ? whole : either(walk.afterLast);
 }
@@ -57,8 +59,15 @@ class Walk {
   readonly #role: string;
   readonly #sent: readonly string[];
   readonly #over: ReadonlySet<string>;
+  readonly #acts: typeof isAction;
 
-  constructor(role: string, sent: readonly string[], over: ReadonlySet<string>) {
+  constructor(
+    role: string,
+    sent: readonly string[],
+    over: ReadonlySet<string>,
+    acts: typeof isAction,
+  ) {
+    this.#acts = acts;
     this.#role = role;
     this.#over = over;
     this.#sent = sent;
@@ -66,7 +75,7 @@ class Walk {
 
   body(body: ScriptBody, after: Remaining, loops: Loops): Remaining {
     const local = (node: LocalStep, next: Remaining): Remaining =>
-      isAction(node) ? both([next, ACTING]) : next;
+      this.#acts(node) ? both([next, ACTING]) : next;
     return foldBack<Remaining>(body, after, {
       WriteToLedger: (node, next) => this.#write(node, next),
       Compute: local,
@@ -76,7 +85,7 @@ class Walk {
       Branch: ({ branches }, next) =>
         either(Object.values(branches).map((branch) => this.body(branch, next, loops))),
       Loop: ({ label, steps }, next) => {
-        const iteration = new Walk(this.#role, [], this.#over).body(steps, next, loops);
+        const iteration = new Walk(this.#role, [], this.#over, this.#acts).body(steps, next, loops);
         return this.body(steps, next, new Map(loops).set(label, iteration));
       },
       Again: ({ label }) => loops.get(label) ?? NO_PATH,
@@ -119,6 +128,7 @@ class Walk {
         this.#role,
         this.#sent.filter((label) => labels.has(label)),
         this.#over,
+        this.#acts,
       );
       const whole = walk.body(block, NOTHING, loops);
       return { labels, whole, rest: walk.afterLast.length === 0 ? whole : either(walk.afterLast) };

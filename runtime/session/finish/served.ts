@@ -17,6 +17,7 @@ import type { RoleEnv } from "../role/role-env.ts";
 import { abortCauseOf } from "./abort-record.ts";
 import { courseOf } from "./course.ts";
 import type { Reader } from "./course.ts";
+import { withoutIdleSteps } from "./idle-steps.ts";
 import { standingOf } from "./standing.ts";
 
 type Served = Pick<RoleEnv, "ledger" | "session" | "hosting">;
@@ -90,18 +91,22 @@ export function areStepsOver(env: Reader): boolean {
   );
 }
 
-/** Whether a client has cancelled after the session's last step, which ends only its own run. */
+/** Whether a client has cancelled after the session's last step, or has then failed in an idle step. That ends only its own run. */
 export function isLateCancellation(env: RoleEnv, abort: SignedEvent): boolean {
   const { device, hosting, past } = env;
   if ([device.id, hosting.rule.server].includes(abort.author)) return false;
-  if (!["Cancelled", "Disconnected"].includes(abortCauseOf(abort)?.reason ?? "")) return false;
+  const reader = withoutIdleSteps(env);
+  const { reason = "" } = abortCauseOf(abort) ?? {};
+  const mayBeIdle = reader.isIdle !== undefined && ["ActionFailed", "Declined"].includes(reason);
+  if (!mayBeIdle && !["Cancelled", "Disconnected"].includes(reason)) return false;
+  if (env.session.origin.kind !== "opened" && reader.isIdle === undefined) return false;
   const hasReturnedBefore = (role: string): boolean => {
     const { isCompleted, confirmation } = endOnServer(env, role);
     return (
       isCompleted || (confirmation !== undefined && !past.isBefore(abort.hash, confirmation.hash))
     );
   };
-  return serverRoles(env).every(hasReturnedBefore) && areStepsOver(env);
+  return serverRoles(env).every(hasReturnedBefore) && areStepsOver(reader);
 }
 
 /** The report for a server that has completed, if a client has rejected a message all the same. */

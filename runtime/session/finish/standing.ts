@@ -86,6 +86,7 @@ export function standingOf(
       script,
       progress.map(({ step }) => messageLabel(step)),
       course?.over,
+      course?.actionsOf(device),
     );
   // A `send` to a family has an event for each member.
   const isMidway =

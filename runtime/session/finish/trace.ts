@@ -32,7 +32,6 @@ import {
   ACTING,
   both,
   either,
-  isAction,
   messagesIn,
   NO_PATH,
   NOTHING,
@@ -97,6 +96,7 @@ class Tracer {
   readonly #script: Script;
   readonly #device: string;
   readonly #counted: Counted;
+  readonly #acts: (node: LocalStep) => boolean;
   /** The waits of all roles that can end without some message. */
   readonly #partial: readonly EventWait[];
   readonly #known = new Map<string, number>();
@@ -104,8 +104,8 @@ class Tracer {
     WriteToLedger: (node, path) => this.#write(node, path),
     AwaitEvent: (node, path) => this.#pastMessage(node, path),
     AwaitThreshold: (node, path) => this.#pastMessage(node, path),
-    Compute: pastLocalStep,
-    WaitEpochs: pastLocalStep,
+    Compute: (node, path) => this.#local(node, path),
+    WaitEpochs: (node, path) => this.#local(node, path),
     RunSubProtocol: (node, path) => this.#call(node, path),
     Branch: (node, path) =>
       "given" in node ? this.#sharedChoice(node, path) : this.#choice(node, path),
@@ -126,6 +126,7 @@ class Tracer {
     this.#script = script;
     this.#device = device;
     this.#counted = counted;
+    this.#acts = course.actionsOf(device);
     this.#partial = protocolFacts(course.env.scripts).partialWaits;
   }
 
@@ -165,6 +166,10 @@ class Tracer {
     const isUnderWay = node.instruction === "AwaitThreshold" && node.from === this.#script.role;
     const path = isStep(node) && !isUnderWay ? this.#arrive(from, node.label ?? "") : from;
     return visit(node, path, this.#cases);
+  }
+
+  #local(node: LocalStep, path: Path): Path {
+    return this.#acts(node) ? followedBy(path, ACTING) : path;
   }
 
   #abort(node: NodeOf<"Abort" | "AwaitAbort">, path: Path): Path {
@@ -270,7 +275,7 @@ class Tracer {
         const sent = messagesIn(steps, this.#script.role).filter(
           (label) => node.stride === 1 && this.#course.iterations(label, this.#device) > iteration,
         );
-        return remainingAfter({ ...this.#script, steps }, sent);
+        return remainingAfter({ ...this.#script, steps }, sent, undefined, this.#acts);
       });
     // Also in a block that lost. Each earlier run of the race has used at most `stride` iterations.
     const hasWritten = allNodes<ScriptNode>([node])
@@ -327,7 +332,9 @@ class Tracer {
       if (complete.length < this.#quorumAt(node, path)) return followedBy(next, perhaps(SENDING));
     }
     if (parts.length > 0) return followedBy(next, mayFail ? perhaps(left) : left);
-    return isOver ? next : followedBy(next, perhaps(remainingAfter(script, [])));
+    return isOver
+      ? next
+      : followedBy(next, perhaps(remainingAfter(script, [], undefined, this.#acts)));
   }
 
   #partIn(
@@ -361,10 +368,6 @@ class Tracer {
 function eventsAt({ toEach, toOnly, addressed }: EventWrite, { participants }: Session): number {
   if (toEach === undefined || toOnly !== undefined) return 1;
   return membersOf(participants, toEach).length - (addressed ? 1 : 0);
-}
-
-function pastLocalStep(node: LocalStep, path: Path): Path {
-  return isAction(node) ? followedBy(path, ACTING) : path;
 }
 
 function followedBy(path: Path, left: Remaining, hasWritten = false): Path {

@@ -11,6 +11,8 @@ export interface ServerRule {
   readonly serverState?: () => ServerState | undefined;
   /** On the server: whether this client has no connection. */
   readonly isOffline?: (client: string) => boolean;
+  /** On the server: the steps for which this client passes an `undo`. Clients up to version 0.3 do not say. */
+  readonly passedUndos?: (client: string) => readonly string[] | undefined;
   /** For a family's member that the server plays: fires when the server's own roles have stopped. The member stays until then. */
   readonly leadEnd?: AbortSignal | undefined;
 }

@@ -5,6 +5,7 @@
 import type { SignedEvent } from "../../event/envelope.ts";
 import { membersOf } from "../../event/session.ts";
 import { courseOf } from "../finish/course.ts";
+import { withoutIdleSteps } from "../finish/idle-steps.ts";
 import { isServer, serverEnd, serverState } from "../finish/served.ts";
 import type { Role, Standing } from "../finish/standing.ts";
 import { standingOf } from "../finish/standing.ts";
@@ -31,7 +32,9 @@ export function isRequired(role: Role): boolean {
 /** @param course is exact only where a server orders the events, and released peers must reach the same decision */
 export function outlookOf(
   role: Role,
-  course = role.env.hosting.rule.decider === "server" ? courseOf(role.env) : undefined,
+  course = role.env.hosting.rule.decider === "server"
+    ? courseOf(withoutIdleSteps(role.env))
+    : undefined,
 ): Outlook {
   const { participants } = role.env.session;
   const required = requiredRoles(role.env);

@@ -12,6 +12,7 @@ import { waitFor } from "../../wait/watch.ts";
 import { abortCauseOf } from "../finish/abort-record.ts";
 import type { Finishing, Hold } from "../finish/complete.ts";
 import { courseOf } from "../finish/course.ts";
+import { hasClientPassedUndo } from "../finish/idle-steps.ts";
 import { COMPARE_WITHIN } from "../finish/result-check.ts";
 import {
   endsWithSteps,
@@ -77,14 +78,19 @@ function* holdForPeers(
   return yield* awaitSteps(role, label, deadline);
 }
 
-/** If the session has side effects, a server waits for its last message. With an `undo` it also waits for the clients' last actions. */
+/** If the session has side effects, a server waits for its last message. With an `undo` it also waits for the clients' last side effects. */
 function serverHold(role: Finishing): Hold | undefined {
   const { env } = role;
   const { device, time, effects, script, scripts, keepDeadline } = env;
   const { hasUndo } = effects;
-  if (!hasUndo && !nodesWithin(Object.values(scripts)).some(isOnceInContract)) return undefined;
+  const hasEffects =
+    hasUndo ||
+    hasClientPassedUndo(env) ||
+    nodesWithin(Object.values(scripts)).some(isOnceInContract);
+  if (!hasEffects) return undefined;
   const isClient = (each: Standing): boolean => each.device !== device.id;
   const acting = (each: Standing): boolean => isClient(each) && !each.isThrough;
+  // Idle steps count here: the role's record shows that a failure in one came after its last step.
   const course = courseOf(env, script.role);
   if (
     !sendersOf(role, course).some(isClient) &&

@@ -20,6 +20,8 @@ import type { PrivateRoster } from "./parties.ts";
 
 export interface Begun {
   readonly session: Session;
+  /** With the actions of all roles. */
+  readonly scripts: Trial["scripts"];
   /** Present between parties. */
   readonly between?: PrivateRoster;
   readonly server?: string | undefined;
@@ -63,6 +65,7 @@ export async function beginTrial(trial: Trial, setting: Setting, ledger?: Ledger
     const about = { params, participants, nonce: random(16), sealingKeys };
     return {
       session: openSession({ roster: between.roster, script, ...about }),
+      scripts,
       inputs,
       cancels,
       between,
@@ -73,5 +76,5 @@ export async function beginTrial(trial: Trial, setting: Setting, ledger?: Ledger
   const groupKey = hasGroupSteps(Object.values(scripts)) ? simulatedGroupKey : undefined;
   const about = { params, participants, nonce: random(16), sealingKeys, groupKey };
   const session = openSession({ roster, script, ...about });
-  return { session, inputs, cancels };
+  return { session, scripts, inputs, cancels };
 }

@@ -6,6 +6,8 @@ import { getOrMake } from "../../get-or-make.ts";
 import type { Ledger } from "../../ledger/ledger.ts";
 import { hasStream, hasUndoSteps } from "../../monitor/local-types.ts";
 import type { HostOptions } from "../../session/host/session-host.ts";
+import { rolesPlayedBy } from "../../event/session.ts";
+import { passedUndosIn } from "../../session/finish/idle-steps.ts";
 import { SessionHost } from "../../session/host/session-host.ts";
 import type { Hosting } from "../../session/journal/hosting.ts";
 import { PEERS, PRESETS } from "../../session/journal/hosting.ts";
@@ -169,10 +171,13 @@ export function placeIn(
 }
 
 /** A simulated server has a store, and its clients have folders. */
-export function hostingIn({ id }: SimulatedDevice, { server }: Begun): Hosting {
+export function hostingIn({ id }: SimulatedDevice, { server, scripts, session }: Begun): Hosting {
   if (server === undefined) return { rule: PEERS, settings: PRESETS.agent };
-  return {
-    rule: { decider: "server", server },
-    settings: id === server ? PRESETS.store : PRESETS.folder,
-  };
+  const rule = { decider: "server", server } as const;
+  if (id !== server) return { rule, settings: PRESETS.folder };
+  const passedUndos = (client: string): readonly string[] =>
+    passedUndosIn(
+      rolesPlayedBy(session.participants, client).flatMap((role) => scripts[role] ?? []),
+    );
+  return { rule: { ...rule, passedUndos }, settings: PRESETS.store };
 }

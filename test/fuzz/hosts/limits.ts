@@ -1,17 +1,25 @@
 /** Where the product promises less than the model's laws. `docs/internals/outcomes.md` and `docs/reference/failures.md` state these limits. */
 import type { Charge, Play } from "./bank.ts";
-import { FAMILY, isDispensable, isRequired, withRivals } from "./contract.ts";
+import { FAMILY, isDispensable, isRequired, pathOf } from "./contract.ts";
 import type { Step } from "./contract.ts";
-import { SERVER, devicesOf, playersOf, rolesOf } from "./story.ts";
+import { SERVER, playersOf, rolesOf } from "./story.ts";
 
 function usesPeersTable({ story, rule }: Play): boolean {
   return rule === "peers" || rolesOf(story, SERVER).length === 0;
 }
 
 /** A step without `undo` whose role has finished is reported only when the session aborts. That takes a role that can abort it. */
-export function isNobodyLeftToAbort({ story, history, rule, present }: Play, step: Step): boolean {
+export function mayStillArrive(
+  { story, history, rule, present }: Play,
+  step: Step,
+  missing: Step,
+): boolean {
   const { contract, undone } = story;
-  if (rule !== "peers" || undone.includes(step) || present.length === devicesOf(story).length)
+  if (
+    rule !== "peers" ||
+    undone.includes(step) ||
+    playersOf(story, missing.by).every((each) => present.includes(each))
+  )
     return false;
   const hasAborted = (role: string, device: string): boolean =>
     history.has("failed", device) &&
@@ -47,35 +55,20 @@ export function awaitsTheDecision(play: Play, device: string, absent: string): b
   return usesPeersTable(play) && hasUndo && areAbsent;
 }
 
-/** A server cannot see an `undo` that a client passes. Without a `once` step or an effect of its own, it saves at once. */
-export function isHiddenFromTheServer({ story, history, rule, charges }: Play): boolean {
-  const isVisible =
-    withRivals(story.contract).some(({ once }) => once) ||
-    charges.some(({ device }) => device === SERVER);
-  return rule === "server" && !isVisible && history.has("saved", SERVER);
-}
-
-/** Only a later message shows that a client's `local` is done. If that message's block loses first, a role with an `undo` waits for the client. */
-export function hasUnseenLocal({ story, history, charges, losses }: Play, absent: string): boolean {
-  const { steps, race } = story.contract;
-  if (race?.upset === undefined) return false;
+/**
+ * Fixed by released peers. The peers' table undoes if a required role aborts with any action left, so a role with an `undo`
+ * waits for each `local` that no later message shows to be done.
+ */
+export function awaitsEveryLocal(play: Play, absent: string): boolean {
+  const { story, history } = play;
   const left = history.all("stopped", absent).at(-1)?.index ?? Infinity;
   const sent = history
     .all("answered", absent)
     .flatMap(({ step, index }) => (step && step.verb !== "local" && index < left ? step : []));
   const isUnseen = ({ verb, by, label }: Step): boolean =>
     verb === "local" &&
+    isRequired(story.contract, by) &&
     playersOf(story, by).includes(absent) &&
     !sent.some((each) => each.by === by && each.label > label);
-  return (
-    [...charges, ...losses].some(
-      ({ device, step }) => device !== absent && story.undone.includes(step),
-    ) &&
-    steps
-      .slice(
-        0,
-        steps.findIndex((step) => race.main.includes(step)),
-      )
-      .some(isUnseen)
-  );
+  return usesPeersTable(play) && story.undone.length > 0 && pathOf(story.contract).some(isUnseen);
 }

@@ -13,15 +13,14 @@ import { pathOf, precedes, resultStep } from "./contract.ts";
 import { answerOf } from "./history.ts";
 import type { History } from "./history.ts";
 import {
+  awaitsEveryLocal,
   awaitsTheDecision,
-  hasUnseenLocal,
-  isHiddenFromTheServer,
   isLeftBehind,
-  isNobodyLeftToAbort,
   isOutsideTheDecision,
+  mayStillArrive,
 } from "./limits.ts";
 import type { Rule } from "./stages/stage.ts";
-import { RETRY_DELAY, SERVER, devicesOf, playersOf, rolesOf } from "./story.ts";
+import { RETRY_DELAY, SERVER, devicesOf, hasEffect, playersOf, rolesOf } from "./story.ts";
 import type { Story } from "./story.ts";
 
 /** Seconds: more than an action lingers, and less than a deadline. */
@@ -96,9 +95,9 @@ function* eachDeviceHasOneOutcome({
 
 function* nobodyPaysWithoutGoods(play: Play): Iterable<string> {
   const missing = missingGoods(play.story, play.history);
-  if (missing === undefined || isHiddenFromTheServer(play)) return;
+  if (missing === undefined) return;
   for (const { name, step, state } of play.charges) {
-    if (state === "kept" && isNobodyLeftToAbort(play, step)) continue;
+    if (state === "kept" && mayStillArrive(play, step, missing)) continue;
     if (state === "kept elsewhere" && isOutsideTheDecision(play, missing)) continue;
     if (state.startsWith("kept"))
       yield `${name} was ${state}, although ${missing.label} was never sent`;
@@ -208,7 +207,7 @@ function* nobodyWaitsForAnIdleClient(play: Play): Iterable<string> {
   const { story, history, rule } = play;
   const { fault, contract } = story;
   if (rule !== "server" || (fault?.kind !== "leaves" && fault?.kind !== "returns late")) return;
-  if (fault.device === SERVER || hasUnseenLocal(play, fault.device)) return;
+  if (fault.device === SERVER) return;
   const { race } = contract;
   const left = pathOf(contract).filter(
     (step) =>
@@ -222,10 +221,18 @@ function* nobodyWaitsForAnIdleClient(play: Play): Iterable<string> {
     playersOf(story, race.arbiter).includes(fault.device)
   )
     return;
-  if (left.some(({ by }) => rolesOf(story, fault.device).includes(by))) return;
+  const own = left.filter(({ by }) => rolesOf(story, fault.device).includes(by));
+  if (own.some((step) => step.verb !== "local" || hasEffect(story, step))) return;
+  if (awaitsEveryLocal(play, fault.device)) return;
   // A server that loads the session again waits up to ten seconds for replayed functions.
   const slack = story.onReplay === "hangs" ? 12 : 2;
-  const over = history.all("answered", undefined, pathOf(contract).at(-1)).at(-1)?.time ?? 0;
+  const over = Math.max(
+    history.all("stopped", fault.device).at(-1)?.time ?? 0,
+    ...pathOf(contract)
+      .flatMap((step) => history.all("answered", undefined, step))
+      .filter(({ device, step }) => device !== fault.device || !own.some((each) => each === step))
+      .map(({ time }) => time),
+  );
   for (const device of devicesOf(story).filter((each) => each !== fault.device)) {
     if (awaitsTheDecision(play, device, fault.device)) continue;
     const [end] = history.all("completed", device);
