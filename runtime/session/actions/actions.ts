@@ -558,19 +558,15 @@ export class Actions {
         blockAt(this.#env, step.label)?.onLoss(() => effects.late(effect, end, true));
     }
     if (end.status === "answered") {
- noteAnswered(this.#env, step, this.#keyOf(call), use);
- return { value: end.answer };
-}
+      noteAnswered(this.#env, step, this.#keyOf(call), use);
+      return { value: end.answer };
+    }
     if (end.status === "threw") return rethrowOwn(end.error);
     if (end.over instanceof ProtocolError) throw end.over;
     return undefined;
   }
 
-  #caller(
-    step: Compute,
-    call: string,
-    use: DeviceUse,
-  ): (signal: () => AbortSignal) => unknown {
+  #caller(step: Compute, call: string, use: DeviceUse): (signal: () => AbortSignal) => unknown {
     const { action, to, isCommon, facts, turns } = step;
     const known = { facts, turns, call };
     const receiver = to === undefined ? {} : { to };

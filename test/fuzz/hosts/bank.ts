@@ -96,7 +96,10 @@ function stateOf(story: Story, history: History, device: string, step: Step): Ch
     : "lost";
 }
 
-/** Whether one of the device's roles may fail while its others complete. Its run then rejects, after `save`. */
+/**
+ * Whether one of the device's roles may fail while its others complete. Its run then rejects, after `save`. This is fixed by
+ * released peers, which continue after such a role's abort and may complete.
+ */
 export function mayFailInPart(story: Story, device: string): boolean {
   const roles = rolesOf(story, device);
   return (

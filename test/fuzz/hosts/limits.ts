@@ -1,14 +1,39 @@
-/** Where the product promises less than the model's laws. `docs/internals/outcomes.md` and `docs/reference/failures.md` state these limits. */
+/**
+ * Where the product promises less than the model's laws. Each limit is inherent in distributed systems, or fixed by released
+ * peers, which must reach the same decisions. `docs/internals/outcomes.md` states them.
+ */
 import type { Charge, Play } from "./bank.ts";
 import { FAMILY, isDispensable, isRequired, pathOf } from "./contract.ts";
 import type { Step } from "./contract.ts";
-import { SERVER, playersOf, rolesOf } from "./story.ts";
+import { SERVER, devicesOf, playersOf, rolesOf } from "./story.ts";
 
 function usesPeersTable({ story, rule }: Play): boolean {
   return rule === "peers" || rolesOf(story, SERVER).length === 0;
 }
 
-/** A step without `undo` whose role has finished is reported only when the session aborts. That takes a role that can abort it. */
+/**
+ * Inherent. An absent device may have decided or counted anything, and nobody can tell it from a slow one. A peer that needs
+ * its records waits or stays in doubt, as in any atomic commit.
+ */
+export function mayAwaitAbsentDevice({ story, present }: Play): boolean {
+  return present.length < devicesOf(story).length;
+}
+
+/** Inherent. An absent receiver may have accepted the message. */
+export function mayHaveCountedUnseen({ story, present }: Play, step: Step): boolean {
+  return step.to.flatMap((role) => playersOf(story, role)).some((each) => !present.includes(each));
+}
+
+/** Inherent. A client that has lost its connection cannot learn whether a commit point reached the server in time. */
+export function mayMissCommitPoint({ history, rule }: Play, device: string): boolean {
+  const wasCutOff = history.has("stopped", device) || history.has("stopped", SERVER);
+  return rule === "server" && device !== SERVER && wasCutOff;
+}
+
+/**
+ * Inherent. An absent sender may have written the missing message. Until a role that the session needs aborts, a finished
+ * role cannot know that its step without `undo` is an orphan.
+ */
 export function mayStillArrive(
   { story, history, rule, present }: Play,
   step: Step,
@@ -29,7 +54,10 @@ export function mayStillArrive(
     .some((role) => hasAborted(role, playersOf(story, role).join()));
 }
 
-/** The peers' table reads only the messages of required roles. So one completion keeps, although another role's message is missing. */
+/**
+ * Fixed by released peers. Their table reads only the messages of required roles, so one completion keeps although another
+ * role's message is missing. A device that undid here would disagree with them.
+ */
 export function isOutsideTheDecision(play: Play, missing: Step): boolean {
   const { story, history } = play;
   return (
@@ -37,7 +65,10 @@ export function isOutsideTheDecision(play: Play, missing: Step): boolean {
   );
 }
 
-/** A role that is not required, and fails in a session that is kept, undoes the steps after its last message. */
+/**
+ * Fixed by released peers. They keep a session without waiting for a role that is not required. If that role then fails, no
+ * result holds the steps after its last message, and it undoes them.
+ */
 export function isLeftBehind({ story, history }: Play, { device, step }: Charge): boolean {
   const isPublished = history
     .all("delivered", device)
@@ -45,7 +76,10 @@ export function isLeftBehind({ story, history }: Play, { device, step }: Charge)
   return !isRequired(story.contract, step.by) && !history.has("completed", device) && !isPublished;
 }
 
-/** By the peers' table, a role with an `undo` needs the completion of a required role, even if all of those are offline. */
+/**
+ * Fixed by released peers. Their table undoes if every required role aborts, so a role with an `undo` needs the completion
+ * of one, even if all are offline.
+ */
 export function awaitsTheDecision(play: Play, device: string, absent: string): boolean {
   const { story } = play;
   const required = story.contract.roles.filter((role) => isRequired(story.contract, role));

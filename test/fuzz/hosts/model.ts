@@ -17,6 +17,9 @@ import {
   awaitsTheDecision,
   isLeftBehind,
   isOutsideTheDecision,
+  mayAwaitAbsentDevice,
+  mayHaveCountedUnseen,
+  mayMissCommitPoint,
   mayStillArrive,
 } from "./limits.ts";
 import type { Rule } from "./stages/stage.ts";
@@ -73,16 +76,10 @@ function* eachEffectHasOneState({ history, charges, losses }: Play): Iterable<st
   }
 }
 
-function* eachDeviceHasOneOutcome({
-  story,
-  history,
-  rule,
-  charges,
-  present,
-}: Play): Iterable<string> {
-  const isAnyoneGone = present.length < devicesOf(story).length;
+function* eachDeviceHasOneOutcome(play: Play): Iterable<string> {
+  const { story, history, rule, charges, present } = play;
   for (const device of present) {
-    if (history.isWaiting(device) && !isAnyoneGone) yield `${device} never ended`;
+    if (history.isWaiting(device) && !mayAwaitAbsentDevice(play)) yield `${device} never ended`;
     if (!history.hasResult(device)) continue;
     if (history.has("failed", device)) {
       if (mayFailInPart(story, device) && !(rule === "server" && device === SERVER)) continue;
@@ -104,17 +101,11 @@ function* nobodyPaysWithoutGoods(play: Play): Iterable<string> {
   }
 }
 
-function* nobodyPaysForAnUnusedMessage({
-  story,
-  history,
-  charges,
-  present,
-}: Play): Iterable<string> {
+function* nobodyPaysForAnUnusedMessage(play: Play): Iterable<string> {
+  const { history, charges } = play;
   for (const { name, device, step, state } of charges) {
     if (!step.isOptional || state !== "kept" || history.has("delivered", device, step)) continue;
-    const receivers = step.to.flatMap((role) => playersOf(story, role));
-    if (receivers.every((each) => present.includes(each)))
-      yield `${name} was kept, although nobody accepted it`;
+    if (!mayHaveCountedUnseen(play, step)) yield `${name} was kept, although nobody accepted it`;
   }
 }
 
@@ -129,7 +120,8 @@ function* allOrNothing(play: Play): Iterable<string> {
 }
 
 /** A commit point counts for all of the steps before it or for none, and it does once a receiver has continued with it. */
-function* commitPointsHold({ story, history, rule, charges }: Play): Iterable<string> {
+function* commitPointsHold(play: Play): Iterable<string> {
+  const { story, history, rule, charges } = play;
   const { contract } = story;
   const points = contract.steps.filter(({ commits }) => commits === true);
   for (const point of points) {
@@ -150,8 +142,7 @@ function* commitPointsHold({ story, history, rule, charges }: Play): Iterable<st
       );
     if (!hasArrived && !before.some(isOnlyCause)) continue;
     for (const { name, device, state } of before) {
-      // A client that has failed may have lost its connection, and then cannot tell.
-      const mayNotKnow = rule === "server" && device !== SERVER && story.fault?.kind !== "throws";
+      const mayNotKnow = mayMissCommitPoint(play, device);
       if (state === "undone" || state === "kept elsewhere" || (state === "orphaned" && !mayNotKnow))
         yield `${name} was ${state}, although ${point.label} had made it final`;
     }
@@ -305,16 +296,12 @@ function* losersStop({ story, history, present }: Play): Iterable<string> {
 }
 
 /** It happens at once, without waiting for the session's end. */
-function* anUpsetTakesTheMainBlockBack({
-  story,
-  history,
-  losses,
-  present,
-}: Play): Iterable<string> {
+function* anUpsetTakesTheMainBlockBack(play: Play): Iterable<string> {
+  const { story, history, losses, present } = play;
   const lostAt = upsetTime(story, history);
   for (const { name, device, step, state } of losses) {
     if (!present.includes(device)) continue;
-    const isUndecided = lostAt === undefined && present.length < devicesOf(story).length;
+    const isUndecided = lostAt === undefined && mayAwaitAbsentDevice(play);
     if (isUndecided && (state === "open" || state === "in doubt")) continue;
     const hasStayed = lostAt !== undefined && !history.has("stopped", device);
     const isSure =
@@ -345,7 +332,8 @@ function* lossesAreUndoneInReverse({ story, history, losses }: Play): Iterable<s
 }
 
 /** However the session ends, the side effect of a rival that does not win is undone or reported once. */
-function* losersAreTakenBack({ story, history, present }: Play): Iterable<string> {
+function* losersAreTakenBack(play: Play): Iterable<string> {
+  const { story, history, present } = play;
   const { race } = story.contract;
   if (race === undefined || race.upset !== undefined) return;
   const [effect] = race.rival;
@@ -354,11 +342,7 @@ function* losersAreTakenBack({ story, history, present }: Play): Iterable<string
     const ends = SETTLEMENTS.flatMap((kind) =>
       history.all(kind, device, effect).map(() => kind),
     ).join();
-    if (
-      ends === "" &&
-      history.has("in doubt", device, effect) &&
-      present.length < devicesOf(story).length
-    )
+    if (ends === "" && history.has("in doubt", device, effect) && mayAwaitAbsentDevice(play))
       continue;
     const isSure = story.undone.includes(effect) && history.has("completed", device);
     const allowed = length === 0 ? [""] : isSure ? ["undone"] : ["undone", "orphaned"];

@@ -42,6 +42,7 @@ it.each([
     "a simulated server, like a real one, fails if its only client leaves before its last step",
   ],
   [1353, "a device does not save while its partly optional role can still be undone"],
+  [820_015, "a family's first member is the server's own party, if that has no single role"],
   [2672, "a client's message in a race shows the server that its earlier local step is done"],
   [
     60006,

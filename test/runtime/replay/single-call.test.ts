@@ -45,9 +45,9 @@ it.each<[string, Action, number, string?]>([
   await office.service.answer("one", "Paid", "paid");
   await office.steps();
   expect([run.mock.calls.length, office.cluster.outcomes]).toEqual([calls, ["completed"]]);
-  expect(warn.mock.calls.flat().filter((text) => typeof text === "string" && text.includes("Hold"))).toEqual(
-    warning === undefined ? [] : [expect.stringContaining(warning)],
-  );
+  expect(
+    warn.mock.calls.flat().filter((text) => typeof text === "string" && text.includes("Hold")),
+  ).toEqual(warning === undefined ? [] : [expect.stringContaining(warning)]);
 });
 
 it("journals a shared computation with retry", async () => {

@@ -75,9 +75,11 @@ class StartedStage extends ServedStage {
     const { story, history } = this.app;
     const lead = partyIn(parties, SERVER);
     const role = [...rolesOf(story, SERVER), ...(parties.size > 1 ? [FAMILY] : [])];
+    // Without a single role on the server, the first member has the id "server".
+    const first = rolesOf(story, SERVER).length === 0 && parties.size > 1 ? 1 : 0;
     // An `undo` names its party as the story does.
     const byId = (id: string) =>
-      parties.get(id) ?? partyIn(parties, this.#names[Number(id.split("-")[1] ?? 0)]);
+      parties.get(id) ?? partyIn(parties, this.#names[Number(id.split("-")[1] ?? first)]);
     const byKey = (key = "") => parties.get(history.deviceOf(key)) ?? lead;
     const actions = () => lead.actions(role, defect, byId);
     const isFunction = story.defect !== undefined || story.failsToResume === true;
