@@ -90,7 +90,9 @@ class StartedStage extends ServedStage {
           .all("started", String(orphan.user))
           .find(({ step }) => step?.label === orphan.step && story.asked.includes(step)) ?? {};
       const told =
-        orphan.once || key === undefined ? orphan : { ...orphan, once: true, idempotencyKey: key };
+        key === undefined || history.deviceOf(orphan.idempotencyKey) !== "nobody"
+          ? orphan
+          : { ...orphan, once: true, idempotencyKey: key };
       byKey(told.idempotencyKey).onOrphan(told);
     };
     return {
