@@ -15,10 +15,11 @@ vi.doMock(import("../../../runtime/session/run/session-end.ts"), async (original
 });
 
 vi.doMock(import("../../../runtime/session/journal/orphan.ts"), async (original) => {
-  const { reportOrphan } = await original();
+  const actual = await original();
   return {
+    ...actual,
     reportOrphan: (orphan, handlers) =>
-      off.has("orphans") ? undefined : reportOrphan(orphan, handlers),
+      off.has("orphans") ? undefined : actual.reportOrphan(orphan, handlers),
   };
 });
 
