@@ -1,11 +1,13 @@
 /** A stored session as an operator sees it: without params, payloads or results, and with only the id and name of a user. */
+import { present } from "../../dsl/present.ts";
 import type { OpenSession } from "../../hosts/server/options/serve-options.ts";
 import { storedStall } from "../../hosts/server/state/stall.ts";
 import { listed } from "../../hosts/server/views.ts";
 import { NEVER, isOpen } from "../../hosts/server/state/head.ts";
 import type { Head } from "../../hosts/server/state/head.ts";
 import { openPrompts } from "../../hosts/server/state/inbox.ts";
-import { outcomeOf } from "../../hosts/server/state/outcome.ts";
+import { failureCause, outcomeOf } from "../../hosts/server/state/outcome.ts";
+import { withoutPasswords } from "../../runtime/session/journal/cause.ts";
 import { fieldOf } from "../../runtime/value/schema-node.ts";
 import { restore } from "../../runtime/value/snapshot.ts";
 
@@ -39,7 +41,10 @@ export interface Entry extends Omit<OpenSession, "clients" | "waiting"> {
     readonly code: string;
     readonly reason: string | undefined;
     readonly step: string | undefined;
+    /** The reason of an `abort` step. That of a cancellation may be a user's private text. */
+    readonly detail?: string;
   };
+  readonly cause?: string;
 }
 
 const ID_FIELDS = ["id", "sub", "_id", "userId", "user_id", "uid"];
@@ -60,6 +65,8 @@ export function entryOf(id: string, head: Head, protocol: string | undefined): E
   } = listed(id, { ...head, stall: storedStall(head) }, head.waits ?? [], new Map());
   const users = playersOf(head);
   const { error } = isOpen(head) ? {} : outcomeOf(head, protocol ?? "");
+  const detail = error?.reason === "AbortStep" ? error.detail : undefined;
+  const cause = failureCause(head);
   return {
     ...rest,
     key: id,
@@ -74,7 +81,15 @@ export function entryOf(id: string, head: Head, protocol: string | undefined): E
       ),
     }),
     ...(head.overAt !== undefined && { endedAt: new Date(head.overAt * 1000) }),
-    ...(error && { error: { code: error.code, reason: error.reason, step: error.where.step } }),
+    ...(error && {
+      error: {
+        code: error.code,
+        reason: error.reason,
+        step: error.where.step,
+        ...present({ detail }),
+      },
+    }),
+    ...(cause !== undefined && { cause: withoutPasswords(cause) }),
   };
 }
 
@@ -132,11 +147,4 @@ function merged(waits: readonly Waiting[]): readonly Waiting[] {
     all.set(key, { ...first, from: [...players.values()] });
   }
   return [...all.values()];
-}
-
-/** A cause is the application's error, often about a connection. It may have been cut off before the `@`. */
-function withoutPasswords(text: string): string {
-  return text
-    .replaceAll(/(:\/\/[^\s:/]*:)(?:\S*(?=@)|(?!\d+\b)\S+$)/g, "$1…")
-    .replaceAll(/((?:password|secret|token|key)=)(?:'[^']*'?|[^\s&]+)/gi, "$1…");
 }

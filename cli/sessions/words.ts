@@ -48,11 +48,12 @@ function stallText({ step, attempts, cause }: NonNullable<Entry["stalled"]>): st
   return `${step} failed after ${attempts} ${attempts === 1 ? "attempt" : "attempts"}: ${cause}`;
 }
 
-function endText({ error, endedAt }: Entry, now: number): string {
+function endText({ error, cause, endedAt }: Entry, now: number): string {
   const when = endedAt === undefined ? "" : ` ${ageText(endedAt, now)} ago`;
   if (error === undefined) return `completed${when}`;
+  const detail = error.detail === undefined ? "" : ` (${JSON.stringify(error.detail)})`;
   return printable(
-    `aborted${when}: ${error.reason ?? error.code}${error.step === undefined ? "" : ` at ${error.step}`}`,
+    `aborted${when}: ${error.reason ?? error.code}${error.step === undefined ? "" : ` at ${error.step}`}${detail}${cause === undefined ? "" : `: ${cause}`}`,
   );
 }
 

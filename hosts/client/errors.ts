@@ -9,7 +9,7 @@ import type { Frame } from "../wire/web-frames.ts";
 const RESUME = "Call connect again with the same folder and params to resume the session";
 /** The client has not seen how the session ended on the server. */
 const LOST: ReadonlySet<unknown> = new Set(["Disconnected", "ServerRestarted", "ServerClosing"]);
-/** The codes whose advice is to start again. */
+/** The codes with which a session ends. */
 const ENDINGS: ReadonlySet<string> = new Set(["Aborted", "Timeout", "Rejected"]);
 
 export function invalid(what: string, todo: string, cause?: unknown): ProtocolError {

@@ -27,7 +27,7 @@ import {
 } from "./state/head.ts";
 import type { Head, Seat, Stall, StoredPrompt, Wait } from "./state/head.ts";
 import { labelOf, openPrompts } from "./state/inbox.ts";
-import { outcomeOf } from "./state/outcome.ts";
+import { failureCause, outcomeOf } from "./state/outcome.ts";
 import type { ServedPrompt, SessionDetails } from "./options/workflow-types.ts";
 
 export type Client = ServedSession<unknown, unknown>;
@@ -171,7 +171,11 @@ export async function detailsOf(
   return {
     params: versions === undefined ? own : versions.paramsFor(own, sent),
     users: Object.fromEntries(users),
-    ...(overAt !== undefined && { endedAt: dateOf(overAt), ...outcomeOf(head, served.name) }),
+    ...(overAt !== undefined && {
+      endedAt: dateOf(overAt),
+      ...outcomeOf(head, served.name),
+      ...present({ cause: failureCause(head) }),
+    }),
   };
 }
 

@@ -88,7 +88,7 @@ export async function openPayload(
       code: "InvalidState",
       reason: "StaleKey",
       what: "the session names no sealing key that this device has",
-      todo: "Call agent.offerSealingKey() on each device, then start a new session",
+      todo: "Call agent.offerSealingKey() on each device before a session begins",
       where: { step: place.step, device: device.id },
     });
   }

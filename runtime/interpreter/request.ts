@@ -70,7 +70,7 @@ export function instructionOf(node: Asking, state: InterpreterState): Instructio
     case "RunSubProtocol":
       return compute("params", node.label, node.params, state, node);
     case "Abort": {
-      const todo = "Start a new session if its result is still wanted";
+      const todo = "Check what the session has already done before you repeat it";
       const { reason: what } = node;
       return failed(state, { code: "Aborted", reason: "AbortStep", detail: what, what, todo });
     }

@@ -18,7 +18,8 @@ export function shortPin({ state, instruction }: Step): InstructionResult | unde
   const what = pinShortfall(state.facts[pins.collect.label], pins);
   if (what === undefined) return undefined;
   if (instruction.open !== undefined) return { kind: "Overtaken" };
-  const todo = 'Start a new session, or collect with atLeast: "all" to pin however many arrive';
+  const todo =
+    'Check the devices that are missing, or collect with atLeast: "all" to pin however many arrive';
   return {
     kind: "Failed",
     error: failed(state, { code: "Aborted", reason: "NoQuorum", what, todo }).error,

@@ -33,11 +33,14 @@ export interface SessionWait extends WaitScope {
   readonly aborts: (isOptional?: boolean) => Aborts;
 }
 
-/** Advice after a failure without blame. */
-export const startAgain = "Start a new session if its result is still wanted";
+/** Advice after a failure without blame. A role cannot know its peers' side effects, so no advice is simply to repeat a session. */
+export const startAgain = "Check what the session has already done before you repeat it";
 
 /** Advice after a failure with blame. */
-export const startWithoutBlamed = "Start a new session, without the devices that are blamed";
+export const startWithoutBlamed: string = `${startAgain} without the devices that are blamed`;
+
+/** Advice after a timeout. */
+export const reachDevices: string = `Make sure that these devices are reachable. ${startAgain}`;
 
 /** Advice after a `Disagreement`. */
 export const computeAlike =

@@ -2,8 +2,10 @@
 import { cpSync, readdirSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import Sqlite from "libsql";
-import { afterEach, expect, it, vi } from "vitest";
+import { afterEach, expect, it, onTestFinished, vi } from "vitest";
+import { serve } from "../../hosts/server/index.ts";
 import { aura } from "../codegen/workbench.ts";
+import { stay } from "../contracts/stay/generated/stay.protocol.ts";
 import { temporaryFolder } from "../hosts/relay/harness.ts";
 import { frontOffice, mia, office, params, patiently, reviewed } from "./expense/office.ts";
 
@@ -92,6 +94,29 @@ it("shows why a session is stalled", async () => {
     .toBe(
       "stalled expense taxi T Mia cannot run: the actions function threw: no postgres://app:…@db/app?password=… (next attempt due in T)",
     );
+});
+
+it("shows a failed step, how to continue, and the cause after a cancellation", async () => {
+  const store = temporaryFolder();
+  const Payout = () => Promise.reject(new Error("no bank?token=sesame"));
+  const service = serve(stay, {
+    store,
+    role: ["guest", "platform"],
+    onFailure: "stall",
+    onError: () => undefined,
+    actions: { platform: { Charge: () => 1, Payout } },
+  });
+  onTestFinished(() => service.close());
+  const first = async () => (await sessions(store)).lines[0];
+  await service.start({ id: "b" });
+  await expect
+    .poll(first, patiently)
+    .toBe("stalled stay b T - Payout failed after 1 attempt: no bank?token=…");
+  expect((await sessions(store)).text).toMatch(/service\.retry\(id\).*service\.cancel\(id\)/);
+  await service.cancel("b");
+  await expect
+    .poll(first, patiently)
+    .toBe("ended stay b T - aborted T ago: Cancelled: no bank?token=…");
 });
 
 it("shows the clients that sessions wait for", async () => {

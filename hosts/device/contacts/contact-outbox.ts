@@ -330,7 +330,7 @@ export class ContactOutbox {
     this.#reported.add(state);
     const todo = isFull(cause)
       ? "Ask the contact to open its devices, or to have its relay quota raised"
-      : "If the contact's relay or token has changed, start a new session with its new card";
+      : "If the contact's relay or token has changed, later sessions need its new card";
     onError(
       new ProtocolError({
         code: "InvalidState",

@@ -151,7 +151,7 @@ export class OpenSession {
       code: "Aborted",
       reason: "Failed",
       what: `session ${this.stored.charter.session} with contacts cannot continue: ${why}`,
-      todo: "Ask the other parties how it ended, or start a new one",
+      todo: "Ask the other parties how it ended",
     });
     const isOver = this.#isOver();
     this.#off.abort(error);

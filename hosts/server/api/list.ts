@@ -97,7 +97,8 @@ export async function listSessions(
       row.head,
       async () => (await sessions.store.load(row.id))?.revision.events ?? [],
     );
-    list.push({ ...sessions.listed(row), ...details });
+    const session = { ...sessions.listed(row), ...details };
+    list.push(owner === undefined ? session : withoutCauses(session));
   }
   return list;
 }
@@ -139,4 +140,14 @@ async function collect<Item>(
     }
     if (page.length < size || items.length >= limit) return items.slice(0, limit);
   }
+}
+
+/** An application may send a user's list to that user, who must not read what an action threw. */
+function withoutCauses({ cause: _ofSession, ...session }: ListedSession): ListedSession {
+  const { running, stalled } = session;
+  return {
+    ...session,
+    ...(running && { running: running.map(({ cause: _ofAttempt, ...attempt }) => attempt) }),
+    ...(stalled?.step !== undefined && { stalled: { ...stalled, cause: "the step has failed" } }),
+  };
 }

@@ -1,6 +1,10 @@
 /** Calls the application's callbacks for a server. None of them can crash it. */
 import { inspect } from "node:util";
 import { isError } from "../../../dsl/built-ins.ts";
+import { ProtocolError } from "../../../dsl/errors.ts";
+import { printable } from "../../../runtime/event/show.ts";
+import { thrownCause } from "../../../runtime/session/actions/own-error.ts";
+import { causeOf, withoutPasswords } from "../../../runtime/session/journal/cause.ts";
 import { aMoment } from "../../../runtime/task.ts";
 import { Notifier } from "../../../runtime/time/notifier.ts";
 import { waitUntil } from "../../../runtime/time/wait-until.ts";
@@ -29,7 +33,7 @@ export class Reporter {
   /** @param isRoutine a client's doing, which is worth no warning */
   error(failure: unknown, client?: Client, isRoutine = false): void {
     const onError = this.#onError;
-    if (onError === undefined) return void (isRoutine || warn(failure));
+    if (onError === undefined) return void (isRoutine || warn(described(failure, client)));
     const report = (): unknown => {
       try {
         return onError(failure, client && forLoggers(client));
@@ -70,6 +74,24 @@ export class Reporter {
       this.returns.notify();
     });
   }
+}
+
+/** Node prints only a warning's message, so that gets the session's id and the cause. */
+function described(failure: unknown, client: Client | undefined): unknown {
+  if (client === undefined) return failure;
+  const session = `Session ${printable(JSON.stringify(client.id ?? client.session))}`;
+  if (!(failure instanceof ProtocolError))
+    return new Error(withoutPasswords(`${session}: ${causeOf(failure)}`), { cause: failure });
+  const cause = failure.cause === undefined ? undefined : thrownCause(failure);
+  const isNews = cause !== undefined && failure.reason !== "Stalled";
+  const message = withoutPasswords(
+    `${session}: ${failure.message}${isNews ? ` Cause: ${cause}` : ""}`,
+  );
+  return Object.defineProperties(new ProtocolError(failure), {
+    ...Object.getOwnPropertyDescriptors(failure),
+    message: { value: message },
+    stack: { value: failure.stack?.replace(failure.message, () => message) },
+  });
 }
 
 function warn(error: unknown): void {

@@ -137,6 +137,8 @@ export interface SessionDetails<Params, Who, Result, User> {
   readonly endedAt?: Date;
   readonly result?: Result;
   readonly error?: ProtocolError;
+  /** The message of the error that an action or `save` threw, if the session has failed. A list for a `user` omits it. */
+  readonly cause?: string;
 }
 
 /** The methods by which an application drives the roles on its server. `Asked` is the union of their prompts. */

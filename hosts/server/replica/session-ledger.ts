@@ -5,6 +5,7 @@ import type { SignedEvent } from "../../../runtime/event/envelope.ts";
 import { getOrMake } from "../../../runtime/get-or-make.ts";
 import type { Ledger } from "../../../runtime/ledger/ledger.ts";
 import { recordsIn } from "../../../runtime/ledger/role-records.ts";
+import { abortCauseOf } from "../../../runtime/session/finish/abort-record.ts";
 import { areStepsOver } from "../../../runtime/session/finish/served.ts";
 import { sessionOn } from "../../../runtime/session/journal/erase.ts";
 import { CausalPast } from "../../../runtime/session/role/causal-past.ts";
@@ -17,6 +18,7 @@ import type { Frame } from "../../wire/web-frames.ts";
 import { partiesOf } from "../state/gathering.ts";
 import { isGathering, isOpen, ownParties, withSeat } from "../state/head.ts";
 import type { Ending } from "../state/head.ts";
+import { withClientsAbort } from "../state/outcome.ts";
 import { isSaving } from "../state/phase.ts";
 import { withEvents, withOver } from "../state/progress.ts";
 import { streamTerms } from "../state/stream-terms.ts";
@@ -207,6 +209,14 @@ export class SessionLedger {
     const stream =
       replica.draft.isOpened === true ? undefined : protocol && streamTerms(protocol, opened);
     const news = { session, stream, isAborted: isAborted(ledger, session) };
+    if (news.isAborted && replica.draft.serverRoles.length === 0) {
+      const records = ledger.events({ session }).flatMap((event) => abortCauseOf(event) ?? []);
+      // The abort of a family's member need not have ended the session.
+      const cause =
+        records.find(({ author }) => Object.values(opened.participants).includes(author)) ??
+        records[0];
+      if (cause !== undefined) replica.update(withClientsAbort(cause));
+    }
     replica.update(withEvents(news, time.epoch()));
   }
 }

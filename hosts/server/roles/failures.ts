@@ -1,5 +1,6 @@
 /** Sorts the errors with which a party's roles fail. */
 import { ProtocolError } from "../../../dsl/errors.ts";
+import { thrownCause } from "../../../runtime/session/actions/own-error.ts";
 import { causeOf } from "../../../runtime/session/journal/cause.ts";
 
 /** The application's `actions` or `inputs` have failed, or the journal cannot be used. The roles have not ended. */
@@ -22,7 +23,8 @@ export function isRoutine(failure: unknown): boolean {
   return (
     failure instanceof ProtocolError &&
     CLIENT_FAULTS.has(failure.code) &&
-    !OWN_FAULTS.has(failure.reason)
+    !OWN_FAULTS.has(failure.reason) &&
+    (failure.reason !== "Timeout" || thrownCause(failure) === undefined)
   );
 }
 

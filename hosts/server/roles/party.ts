@@ -3,6 +3,7 @@ import { ProtocolError } from "../../../dsl/errors.ts";
 import { present } from "../../../dsl/present.ts";
 import type { Participants } from "../../../dsl/role.ts";
 import { recordsIn } from "../../../runtime/ledger/role-records.ts";
+import { thrownCause } from "../../../runtime/session/actions/own-error.ts";
 import { abortCauseOf } from "../../../runtime/session/finish/abort-record.ts";
 import { SessionHost } from "../../../runtime/session/host/session-host.ts";
 import type { HostOptions } from "../../../runtime/session/host/session-host.ts";
@@ -24,7 +25,7 @@ import { SERVER } from "../../wire/roles.ts";
 import { Reporter } from "../options/reporter.ts";
 import { ownParties } from "../state/head.ts";
 import type { Ending } from "../state/head.ts";
-import { withError, withPromptNamed } from "../state/outcome.ts";
+import { withCause, withError, withPromptNamed } from "../state/outcome.ts";
 import { withJoined } from "../state/progress.ts";
 import { isExpendable, withoutStall } from "../state/stall.ts";
 import type { Client } from "../views.ts";
@@ -236,10 +237,11 @@ export class ServerParty {
   }
 
   async #fail(failure: unknown, invitation: Invited): Promise<PartyEnd> {
-    const { context, events, application, off } = this.#scope;
+    const { context, replica, events, application, off } = this.#scope;
     if (off.aborted) return undefined;
     const hasRecord = events.hasEnded(this.id);
     if (!hasRecord && (await this.#needsAnotherAttempt(invitation))) return resumeFailure(failure);
+    replica.update(withCause(thrownCause(failure) ?? replica.draft.failures?.[0]?.cause));
     const hasCalledSave = this.id === SERVER && application.save !== "unused";
     const hasSaveFailed = hasCalledSave && failure instanceof Reported;
     // Otherwise the clients learn of the failure only through an ending.

@@ -25,6 +25,8 @@ export interface Head {
   readonly result?: string | undefined;
   readonly isCompleted?: boolean | undefined;
   readonly error?: StoredError | undefined;
+  /** The message of the application's error behind the failure. Only the operator may read it. */
+  readonly cause?: string | undefined;
   readonly sealingKey?: string | undefined;
   readonly seats: readonly Seat[];
   readonly room?: Room | undefined;

@@ -4,6 +4,7 @@ import { present } from "../../../dsl/present.ts";
 import { concealed } from "../../../runtime/session/actions/own-error.ts";
 import { restore } from "../../../runtime/value/snapshot.ts";
 import { startAgain } from "../../../runtime/wait/aborts.ts";
+import type { AbortCause } from "../../../runtime/wait/aborts.ts";
 import { NEVER, isOpen, isWorkflow, ownParties } from "./head.ts";
 import type { Change, Ending, Head, StoredError } from "./head.ts";
 import { openPrompts } from "./inbox.ts";
@@ -28,13 +29,33 @@ export function withError(error: ProtocolError): Change {
   return (head) => ({ ...head, error: storedError(error) });
 }
 
+/** A server without a role has no error of its own, so it keeps that of the client that ended the session. */
+export function withClientsAbort({ reason, detail }: AbortCause): Change {
+  const why =
+    detail === undefined
+      ? UNRECORDED.why
+      : `a party has aborted it, for the reason ${JSON.stringify(detail)}`;
+  const error = { ...endingError({ reason, why }), detail };
+  return (head) => ((head.error ?? head.ending) === undefined ? { ...head, error } : head);
+}
+
+/** The first cause counts. */
+export function withCause(cause: string | undefined): Change {
+  return (head) => (cause === undefined || head.cause !== undefined ? head : { ...head, cause });
+}
+
+export function failureCause(head: Head): string | undefined {
+  return isOpen(head) || head.isCompleted === true ? undefined : head.cause;
+}
+
 /** A history shows it to all of the session's users, so it has nothing of what an action threw. */
 function storedError(error: ProtocolError): StoredError {
   const isLimit = error.code === "Infeasible" && error.reason === undefined;
   const shown = isLimit ? error : concealed(error);
   const { code, reason, detail, what, blamed, missing } = shown;
   const { step, role } = error.where;
-  const todo = shown === error ? error.todo : "See the server's onError for the cause";
+  const todo =
+    shown === error ? error.todo : "See the session's cause in service.list or aura sessions";
   return { code, reason, detail, what, todo, blamed, missing, step, role };
 }
 

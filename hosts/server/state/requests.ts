@@ -14,12 +14,17 @@ import {
 } from "./inbox.ts";
 import type { CheckedReply, Objection } from "./inbox.ts";
 import { needingRoles, withoutSpentLease } from "./lease.ts";
+import { withCause } from "./outcome.ts";
 import { isSaving } from "./phase.ts";
 import { givenUp, isSpreadOut, isStalled, needsVersion, retriedBy } from "./stall.ts";
 import type { Terms } from "./terms.ts";
 
 export function endedBy(head: Head, ending: Ending, now: number): Head {
-  return head.ending === undefined ? needingRoles(withEnding(ending)(head), now) : head;
+  if (head.ending !== undefined) return head;
+  const [cause] = [...(head.failures ?? []), ...(head.running ?? [])].flatMap(
+    (each) => each.cause ?? [],
+  );
+  return needingRoles(withCause(cause)(withEnding(ending)(head)), now);
 }
 
 /** For `service.answer`. A repeat changes nothing, and an early answer wakes the roles, which know whether its step is over. */

@@ -140,6 +140,7 @@ const head = v.object({
   result: text,
   isCompleted: flag,
   error: v.optional(error),
+  cause: text,
   sealingKey: text,
   seats: v.array(v.object({ ...seat.entries, displaced: v.optional(seat) })),
   room: v.optional(room),

@@ -22,7 +22,7 @@ export function refuseDoubleTransform(
     throw new ProtocolError({
       code: "Outdated",
       what: `${author} runs a version that applies the transform of ${event.name} twice`,
-      todo: `Upgrade aura-choreography on ${author}, and start a new session`,
+      todo: `Upgrade aura-choreography on ${author}`,
       missing: [author],
     });
   }

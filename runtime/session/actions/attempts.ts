@@ -208,7 +208,8 @@ export class Attempts {
     if (isRefusal(thrown)) return "final";
     try {
       const verdict: unknown = this.#call.retry.isFinal?.(thrown);
-      if (!isPromise(verdict)) return verdict ? "final" : "transient";
+      const isFinal = Boolean(verdict);
+      if (!isPromise(verdict)) return isFinal ? "final" : "transient";
       verdict.then(undefined, () => undefined);
       this.#tellFault("returned a promise");
     } catch (cause) {

@@ -2,6 +2,7 @@
 import { ProtocolError } from "../../../dsl/errors.ts";
 import type { ProtocolErrorReason } from "../../../dsl/errors.ts";
 import { acrossCopies } from "../../../dsl/across-copies.ts";
+import { causeOf } from "../journal/cause.ts";
 
 /**
  * Any other reason may come from a session or call that the function ran, and would be false of this session. A peer
@@ -45,4 +46,14 @@ export function concealed(error: ProtocolError): ProtocolError {
   );
   if (!isThrown && reason !== undefined && reason !== "ActionFailed") return error;
   return new ProtocolError({ code, reason, what: "its role failed", todo: "" });
+}
+
+/** The text of the application's error behind a role's failure, if there is one. */
+export function thrownCause(failure: unknown): string | undefined {
+  if (!(failure instanceof ProtocolError)) return causeOf(failure);
+  const { cause, reason, what } = failure;
+  if (thrown.has(failure)) return causeOf(what);
+  // The cause of a cancellation is its reason.
+  if (cause !== undefined && cause !== failure.detail) return thrownCause(cause);
+  return reason === undefined || reason === "ActionFailed" ? causeOf(what) : undefined;
 }

@@ -160,7 +160,7 @@ export class SessionHost {
     const failure = failures.find(({ reason }) => !isAborted(reason)) ?? failures[0];
     const outcomes = endings.flatMap((each) => (each.status === "fulfilled" ? [each.value] : []));
     if (off?.aborted !== true) for (const role of roleOptions) await drive(eraseRoleSecrets(role));
-    if (failure !== undefined) throw failure.reason;
+    if (failure !== undefined) throw withSiblingsCause(failure.reason, failures);
     const byRole = open.map(({ role }, index) => [role, outcomes[index]] as const);
     return Object.fromEntries<unknown>(byRole) as OutcomesByRole<Scripts>;
   }
@@ -298,6 +298,17 @@ export class SessionHost {
       where: { protocol, device: id },
     });
   }
+}
+
+/** A role that has timed out gets the error of the action that it has waited for. */
+function withSiblingsCause(error: unknown, failures: readonly PromiseRejectedResult[]): unknown {
+  if (!(error instanceof ProtocolError) || error.code !== "Timeout" || error.cause !== undefined)
+    return error;
+  const [value] = failures.flatMap(({ reason }) =>
+    reason instanceof ProtocolError ? (reason.cause ?? []) : [],
+  );
+  if (value !== undefined) Reflect.defineProperty(error, "cause", { value, configurable: true });
+  return error;
 }
 
 function isAborted(error: unknown): boolean {

@@ -11,3 +11,10 @@ export function causeOf(error: unknown): string {
 
 /** Stands in for an error of `actions`, `inputs` or `save` that the host has reported. Its `cause` is that error. */
 export class Reported extends Error {}
+
+/** A cause is the application's error, often about a connection. It may have been cut off before the `@`. */
+export function withoutPasswords(text: string): string {
+  return text
+    .replaceAll(/(:\/\/[^\s:/]*:)(?:\S*(?=@)|(?!\d+\b)\S+$)/g, "$1…")
+    .replaceAll(/((?:password|secret|token|key)=)(?:'[^']*'?|[^\s&]+)/gi, "$1…");
+}

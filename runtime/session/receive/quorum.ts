@@ -4,7 +4,13 @@ import { ProtocolError } from "../../../dsl/errors.ts";
 import { waitStatus } from "../../interpreter/wait-rule.ts";
 import type { Quorum } from "../../interpreter/wait-rule.ts";
 import type { Task } from "../../task.ts";
-import { abortedError, computeAlike, startAgain, startWithoutBlamed } from "../../wait/aborts.ts";
+import {
+  abortedError,
+  computeAlike,
+  startAgain,
+  startWithoutBlamed,
+  reachDevices,
+} from "../../wait/aborts.ts";
 import type { SessionWait } from "../../wait/aborts.ts";
 import type { Awaited } from "../../wait/lateness.ts";
 import { endOf, isDue } from "../../wait/watch.ts";
@@ -122,7 +128,7 @@ function timedOut(wait: QuorumWait): ProtocolError {
   return new ProtocolError({
     code: "Timeout",
     what: `${wait.collector.count} of ${wait.need} events arrived by epoch ${Math.floor(end)}; not heard from: ${missing.join(", ")}`,
-    todo: "Start a new session when these devices are reachable",
+    todo: reachDevices,
     where: wait.scope.place,
     blamed: wait.collector.blamed(),
     missing,

@@ -7,7 +7,7 @@ import { authorsOf, dependsOnTiming, quorumOf } from "../../interpreter/wait-rul
 import type { EventsWait } from "../../interpreter/wait-rule.ts";
 import type { Task } from "../../task.ts";
 import { nowOf } from "../../time/time-source.ts";
-import { abortWatch, abortedError, vetoError } from "../../wait/aborts.ts";
+import { abortWatch, abortedError, vetoError, reachDevices } from "../../wait/aborts.ts";
 import type { Aborts, SessionWait } from "../../wait/aborts.ts";
 import { endOf, waitFor } from "../../wait/watch.ts";
 import type { Watch } from "../../wait/watch.ts";
@@ -135,7 +135,7 @@ export class StepWaits {
         new ProtocolError({
           code: "Timeout",
           what: `the expected abort from ${missing.join(", ")} did not arrive by epoch ${Math.floor(deadline)}`,
-          todo: "Start a new session when these devices are reachable",
+          todo: reachDevices,
           where: wait.place,
           missing: silent(missing),
         }),

@@ -15,7 +15,7 @@ export function abortAtExpiry(role: RoleAbort): () => void {
   const { env } = role;
   const { session, device, time } = env;
   if (session.expires === undefined || ownEnd(env).isCompleted) return () => undefined;
-  const todo = `The clock of ${device.id} shows ${time.epoch()}: correct it, or start a session that expires later`;
+  const todo = `The clock of ${device.id} shows ${time.epoch()}: correct it, or let sessions expire later. ${startAgain}`;
   if (time.epoch() >= session.expires) throw role.abort(expired(env, todo));
   return time.at(session.expires, () => role.abort(expired(env, startAgain)));
 }

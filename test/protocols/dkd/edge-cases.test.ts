@@ -83,7 +83,7 @@ describe("a commitment", () => {
       code: "Aborted",
       where: { step: "Reveal" },
       blamed: [],
-      todo: "Start a new session if its result is still wanted",
+      todo: "Check what the session has already done before you repeat it",
     });
   });
 

@@ -60,7 +60,7 @@ describe("a no", () => {
     expect(error).toMatchObject({ code: "Aborted", blamed: [], where: { step: "Votes" } });
     expect(error.message).toBe(
       "protocol test, step Votes, role leader, device alice: only 1 of 3 devices can still contribute, " +
-        "and 2 are needed: what bob, dave wrote does not count. Start a new session if its result is still wanted.",
+        "and 2 are needed: what bob, dave wrote does not count. Check what the session has already done before you repeat it.",
     );
     expect(stage.clock.epoch()).toBe(0);
     const [record] = stage.ledger("alice").events({ session: session.id, type: GaveUp.name });

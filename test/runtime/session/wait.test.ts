@@ -115,7 +115,7 @@ describe("the deadline", () => {
     expect(error).toMatchObject({ code: "Timeout", blamed: [], where: { step: "Votes" } });
     expect(error.message).toBe(
       "protocol test, step Votes, role leader, device alice: 1 of 2 events arrived by epoch 10; " +
-        "not heard from: carol, dave. Start a new session when these devices are reachable.",
+        "not heard from: carol, dave. Make sure that these devices are reachable. Check what the session has already done before you repeat it.",
     );
   });
 

@@ -1,6 +1,6 @@
-/** `onFailure: "stall"`, on `serve` and on `fleet`. */
+/** `onFailure: "stall"`, on `serve` and on `fleet`, and the causes of failures. */
 import { inspect } from "node:util";
-import { describe, expect, test } from "vitest";
+import { describe, expect, onTestFinished, test, vi } from "vitest";
 import { ProtocolError } from "../../../../dsl/errors.ts";
 import { ask, serve } from "../../../../hosts/server/index.ts";
 import { fleet } from "../../../../runtime/simulator/testing.ts";
@@ -15,9 +15,13 @@ import { raced } from "../../../contracts/stay/generated/raced.protocol.ts";
 import { stay } from "../../../contracts/stay/generated/stay.protocol.ts";
 import { trailing } from "../../../contracts/stay/generated/trailing.protocol.ts";
 import { trip } from "../../../contracts/stay/generated/trip.protocol.ts";
+import { testWith } from "../../../tools.ts";
 import type { AnyProtocol } from "../cluster.ts";
+import { usePostgres } from "../cluster.ts";
 import { DAY, max, mia, officeOf } from "./office.ts";
 import type { OfficeOptions } from "./office.ts";
+
+usePostgres();
 
 const FAULTS = ["throws", "retries", "hangs", "invalid", "save"] as const;
 type Fault = (typeof FAULTS)[number];
@@ -252,24 +256,24 @@ describe("serve", () => {
       await office.service.retry("b");
       await office.service.result("b");
     });
+  });
 
-    test("stalls a stream", async () => {
-      const bank = bankWith(undefined);
-      bank.delay = async () => void (bank.fault = bank.log.length % 40 === 39 ? fault : undefined);
-      const office = await served(tracking, bank, {
-        actions: { carrier: { Scan: () => 1 }, shop: { Note: bank.platform.Payout } },
-      });
-      // A stream pauses on the clock, which only moves below.
-      void office.service.start({ id: "b" });
-      for (const count of [40, 80]) {
-        await expect
-          .poll(() => office.after(1).then(() => bank.keys.size), { timeout: 10_000 })
-          .toBe(count + 1);
-        expect((await office.after(9 * DAY))?.stalled).toMatchObject({ step: "Note", attempts: 1 });
-        bank.fault = undefined;
-        await (count === 40 ? office.service.retry("b") : office.service.cancel("b"));
-      }
+  test("an action that hangs stalls a stream in its second segment", async () => {
+    const bank = bankWith(undefined);
+    bank.delay = async () => void (bank.fault = bank.log.length >= 64 ? "hangs" : undefined);
+    const office = await served(tracking, bank, {
+      actions: { carrier: { Scan: () => 1 }, shop: { Note: bank.platform.Payout } },
     });
+    // A stream pauses on the clock, which only moves below.
+    void office.service.start({ id: "b" });
+    for (const count of [65, 66]) {
+      await expect
+        .poll(() => office.after(1).then(() => bank.keys.size), { timeout: 30_000 })
+        .toBe(count + 1);
+      expect((await office.after(9 * DAY))?.stalled).toMatchObject({ step: "Note", attempts: 1 });
+      bank.fault = undefined;
+      await (count === 65 ? office.service.retry("b") : office.service.cancel("b"));
+    }
   });
 
   test.each(["throws", "save"] as const)(
@@ -285,6 +289,73 @@ describe("serve", () => {
       expect(await run.result).toBe(2);
     },
   );
+
+  test.each(["retry", "cancel"] as const)(
+    "a save that is cut off and then throws undoes nothing at a %s",
+    async (end) => {
+      const bank = bankWith("save");
+      const { cluster } = await started(stay, bank, {
+        lease: 10,
+        save: () => new Promise(() => undefined),
+      });
+      await cluster.pass(1);
+      cluster.first.kill();
+      const { service } = await cluster.start({ save: bank.save });
+      await cluster.pass(60);
+      bank.fault = undefined;
+      expect(await service[end]("b")).toBe(true);
+      await cluster.pass(60);
+      expect(await service.result("b").catch(() => "failed")).toBe(end === "retry" ? 2 : "failed");
+      expect(bank.log).toEqual(["charge", "payout"]);
+    },
+  );
+
+  test("a family on the server waits for a stalled save", async () => {
+    const bank = bankWith("save");
+    const reviewer = { Book: bank.platform.Charge, Score: () => 1 };
+    const office = await served(hiring, bank, {
+      actions: { reviewer, lead: { Veto: () => "", Offer: () => "" } },
+    });
+    await office.service.start({ id: "b", users: { reviewer: [mia, max] } });
+    expect((await office.after(90 * DAY))?.stalled).toMatchObject({ step: "save" });
+    bank.fault = undefined;
+    await office.service.retry("b");
+    await office.service.result("b");
+    await office.after(60);
+    expect(bank.log).toEqual(["charge", "charge"]);
+  });
+
+  testWith("PostgreSQL")(
+    "another process retries a session whose client is connected",
+    async () => {
+      const bank = bankWith("throws");
+      const { cluster } = await officeOf("PostgreSQL", stay, {
+        role: "platform",
+        onFailure: "stall",
+        actions: actionsOf(stay, bank),
+      });
+      const client = cluster.connect({ role: "guest" });
+      await cluster.pass(1);
+      const { service } = await cluster.start();
+      bank.fault = undefined;
+      expect(await service.retry((await service.list())[0]?.id ?? "")).toBe(true);
+      await expect
+        .poll(() => cluster.pass(1).then(() => client.value), { timeout: 30_000 })
+        .toBe(2);
+    },
+  );
+
+  test("a client waits for a stalled save beyond its deadlines", async () => {
+    const bank = bankWith("save");
+    const { cluster, service } = await served(stay, bank, { role: "platform" });
+    const client = cluster.connect({ role: "guest" });
+    await cluster.pass(2 * HOUR);
+    expect([client.error, bank.log, await service.list()]).toMatchObject([
+      undefined,
+      ["charge", "payout"],
+      [{ stalled: { step: "save" } }],
+    ]);
+  });
 
   test("a client's own timeout ends a stalled session, and the client learns no cause", async () => {
     const bank = bankWith("throws");
@@ -346,5 +417,63 @@ describe.each(["server", "client"])("fleet, with the guest on the %s", (guest) =
       1,
       false,
     ]);
+  });
+});
+
+describe("the cause of a failure", () => {
+  test.each([
+    ["a client", ["platform"]],
+    ["a client", []],
+    ["the operator", []],
+  ])("a room's error has the reason that %s gave, on a server that plays %j", async (who, role) => {
+    const actions = actionsOf(stay, bankWith("hangs"));
+    const { cluster, service } = await officeOf("SQLite", stay, {
+      role,
+      ...(role.length > 0 && { actions }),
+    });
+    const { run } = cluster.connect({ role: "guest", room: "r" });
+    if (role.length === 0)
+      cluster.connect({ role: "platform", room: "r", credential: "bo", actions });
+    await cluster.pass(5);
+    const id = (await service.list())[0]?.id ?? "";
+    if (who === "a client") run.cancel("too dear");
+    else await service.cancel(id, "too dear");
+    await cluster.pass(200);
+    expect((await service.list({ id }))[0]?.error).toMatchObject({
+      reason: "Cancelled",
+      detail: "too dear",
+    });
+  });
+
+  test.each([
+    ["throws", "abort", stay],
+    ["throws", "abort", trip],
+    ["retries", "abort", stay],
+    ["save", "abort", stay],
+    ["throws", "stall", stay],
+  ] as const)("%s, with %s: only the operator reads it", async (fault, onFailure, protocol) => {
+    const warn = vi.spyOn(process, "emitWarning").mockReturnValue();
+    onTestFinished(() => warn.mockRestore());
+    const bank = bankWith(fault, new Error("IBAN invalid\u001b at postgres://app:hunter2@db"));
+    const options = Object.defineProperty({ onFailure }, "onError", { enumerable: true });
+    const office = await served(protocol, bank, options);
+    const forUser = async () =>
+      inspect(await office.service.list({ id: "b", user: mia }), { depth: 9 });
+    await office.service.start({ id: "b", users: { guest: mia } });
+    expect(inspect(await office.after(60), { depth: 9 })).toContain("IBAN");
+    expect(await forUser()).not.toContain("IBAN");
+    await office.after(2 * HOUR);
+    await office.service.cancel("b");
+    await office.after(5);
+    await office.restart();
+    const ended = await office.after(5);
+    expect(ended?.cause).toContain("IBAN invalid");
+    expect(ended?.error?.message).not.toMatch(/IBAN|new session/);
+    expect(
+      (await forUser()) + inspect(await office.service.receipt("b"), { depth: 20 }),
+    ).not.toContain("IBAN");
+    const warnings = warn.mock.calls.map(([warning]) => String(warning)).join();
+    expect(warnings).toMatch(/Session "b": .*IBAN invalid/);
+    expect(warnings).not.toMatch(/hunter2|\p{Cc}/u);
   });
 });
