@@ -61,6 +61,8 @@ export class ClientRoles {
   readonly #deadlines = new Map<string, number>();
   /** When a connection last began with events that the server lacked, and how many had been written by then. */
   #lateDelivery = { at: -Infinity, offered: 0 };
+  /** The server's latest report of a stall, on this client's clock. */
+  #stall = { at: -Infinity, isOngoing: false };
 
   constructor(given: ClientRolesOptions) {
     const { protocol, version, options, roster, device, link, stored, off, isOffline } = given;
@@ -94,6 +96,8 @@ export class ClientRoles {
       backlog: {
         watch: link.backlog.watch,
         lateDelivery: () => this.#lateDelivery.at,
+        lastStall: () =>
+          this.#stall.isOngoing && !isOffline() ? nowOf(options.time) : this.#stall.at,
         // A timeout would end a session whose outcome a later connection can still fetch.
         isUnread: () =>
           link.backlog.isUnread() || (stored !== undefined && isOffline() && this.isOverdue),
@@ -156,6 +160,11 @@ export class ClientRoles {
     } = this.#options;
     if (offered <= Math.max(have, this.#lateDelivery.offered)) return;
     this.#lateDelivery = { at: nowOf(options.time), offered };
+  }
+
+  noteStall(stall: Frame<"events">["stall"] = Infinity): void {
+    const age = stall === "now" ? 0 : stall;
+    this.#stall = { at: nowOf(this.#options.options.time) - age, isOngoing: stall === "now" };
   }
 
   /** Drops the old segments of streams, once the server has this client's events in them. */

@@ -39,6 +39,8 @@ const frame = v.union([
     waiting: v.optional(v.object({ step: v.string(), from: names, seconds: have })),
     /** From the server of a room: every party has ended its roles. */
     isOver: flag,
+    /** From a server with `onFailure: "stall"`: a step is stalled or may stall now, or else the seconds since the last stall. Version 0.3 ignores it. */
+    stall: v.optional(v.union([v.literal("now"), have])),
   }),
   v.object({
     type: v.literal("hello"),

@@ -18,6 +18,8 @@ export interface Backlog {
   readonly lateness?: Lateness;
   /** On a client: when it last sent events that had waited for a connection, or `-Infinity`. */
   readonly lateDelivery?: () => number;
+  /** @internal On a client: when its server was last stalled, or `-Infinity`. An action that runs and can stall counts too. */
+  readonly lastStall?: () => number;
   /** The part that concerns one session, if the host can tell. On such a part, it adds a session that the first calls. */
   of?(session: BacklogScope): Backlog;
 }

@@ -1,5 +1,6 @@
 /** The connection to one client of a session. The client gets only stored events, and only those are acknowledged. */
 import { WebSocket } from "ws";
+import { present } from "../../../dsl/present.ts";
 import type { SignedEvent } from "../../../runtime/event/envelope.ts";
 import type { TimeSource } from "../../../runtime/time/time-source.ts";
 import type { LinkBacklog } from "../../wire/link-backlog.ts";
@@ -9,6 +10,7 @@ import type { Refusal } from "../state/refusals.ts";
 import { FINISHED, readFrame, writeFrame } from "../../wire/web-frames.ts";
 import type { Frame } from "../../wire/web-frames.ts";
 import type { Ending, Head } from "../state/head.ts";
+import type { LastStall } from "../state/stall.ts";
 
 export interface ClientLinkOptions {
   readonly id: string;
@@ -33,6 +35,7 @@ export interface Progress {
   readonly roster: () => Frame<"roster"> | undefined;
   readonly isDone: boolean;
   readonly isOver: boolean;
+  readonly lastStall: LastStall;
   readonly dropped: Head["dropped"];
 }
 
@@ -54,6 +57,7 @@ export class ClientLink {
   #storedBytes = 0;
   #hasRoster = false;
   #isOver = false;
+  #lastStall: LastStall;
 
   constructor(options: ClientLinkOptions) {
     this.#options = options;
@@ -93,11 +97,13 @@ export class ClientLink {
       onDisconnect();
     });
     this.#send({ ...welcome, have: this.#link.received });
-    const over = (): object => (this.#isOver ? { isOver: true } : {});
-    this.#link.attach((frame) => this.#send({ ...frame, ...over() }), have);
+    this.#link.attach((frame) => this.#send({ ...frame, ...this.#status() }), have);
   }
 
-  update(events: readonly SignedEvent[], { roster, isDone, isOver, dropped }: Progress): void {
+  update(
+    events: readonly SignedEvent[],
+    { roster, isDone, isOver, dropped, lastStall }: Progress,
+  ): void {
     const [{ id }, link] = [this.#options, this.#link];
     const frame = this.#hasRoster || !this.isConnected ? undefined : roster();
     if (frame !== undefined) this.#send(frame);
@@ -121,8 +127,10 @@ export class ClientLink {
     link.offer(added.filter(({ author }) => author !== id));
     if (isDone && !link.isDone) link.finish();
     const isAwaited = link.isPeerDone || this.#options.isStored;
-    if ((own.length > 0 && isAwaited) || isOver !== this.#isOver) link.flush();
+    const isNews = isOver !== this.#isOver || lastStall !== this.#lastStall;
+    if ((own.length > 0 && isAwaited) || isNews) link.flush();
     this.#isOver = isOver;
+    this.#lastStall = lastStall;
   }
 
   /** @param isComplete whether the client gets its outstanding events first */
@@ -139,6 +147,14 @@ export class ClientLink {
     this.#link.sendNow();
     this.#socket = undefined;
     socket?.close();
+  }
+
+  /** The client's clock may differ, so it is told the age of a stall. */
+  #status(): Pick<Frame<"events">, "isOver" | "stall"> {
+    const last = this.#lastStall;
+    const stall =
+      typeof last === "number" ? Math.max(0, Math.floor(this.#options.time.epoch() - last)) : last;
+    return present({ isOver: this.#isOver || undefined, stall });
   }
 
   #send(frame: Frame): void {

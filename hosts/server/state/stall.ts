@@ -35,6 +35,16 @@ export function storedStall(head: Head): Stall | undefined {
   return head.stall ?? (isOpen(head) ? head.failures?.[0] : undefined);
 }
 
+/** `now`, or the second at which the session's last stall ended. */
+export type LastStall = "now" | number | undefined;
+
+/** For the clients' deadlines. An action that hangs stalls only when they pass, so one that runs or is due counts too. */
+export function lastStallOf(head: Head, stallsOnFailure: boolean): LastStall {
+  const { failures, stall, wake, running = [], stallPeriods = [] } = head;
+  const mayStall = stallsOnFailure && (stall !== undefined || running.length > 0 || wake === 0);
+  return failures !== undefined || mayStall ? "now" : stallPeriods.at(-1)?.[1];
+}
+
 /** Records the roles' stalled steps, unless a retry or a cancellation has outdated their report. */
 export function withFailures(given: Head, { stalls, stallPeriods = [] }: PlayingRoles): Head {
   const head = sameValue(stallPeriods, given.stallPeriods ?? [])

@@ -265,7 +265,7 @@ export class StepWaits {
     const { collectors, waitAt } = this.#hooks;
     const { wanted } = instruction;
     const { authors, need, isOptional } = quorumOf(instruction, this.#env.session.participants);
-    const { slot, within, deadline, awaited, silent } = this.#limit(
+    const { slot, within, deadline, awaited, silent, isRequired } = this.#limit(
       slotKey(wanted),
       instruction,
       [wanted.label],
@@ -276,6 +276,7 @@ export class StepWaits {
       authors,
       need,
       isOptional,
+      isRequired,
       slot,
       within,
       deadline,
@@ -314,15 +315,16 @@ export class StepWaits {
     const fresh = Math.max(nowOf(time) + within + delay, isOptional ? 0 : minDeadline);
     const deadline = this.#deadlines.get(slot) ?? keepDeadline(slot, fresh);
     const since = deadline - within - delay;
+    const isRequired = !isOptional && !(wait.kind === "AwaitEvent" && wait.failover);
     return {
       slot,
       // The other contributions to its own step are no reply to this role.
       within: this.#deadlines.has(slot) ? 0 : within + delay,
       deadline,
-      awaited:
-        isOptional || (wait.kind === "AwaitEvent" && wait.failover)
-          ? awaitedOnServer(this.#env, [from], since, labels)
-          : requiredOnServer(this.#env, from, since, labels),
+      isRequired,
+      awaited: isRequired
+        ? requiredOnServer(this.#env, from, since, labels)
+        : awaitedOnServer(this.#env, [from], since, labels),
       silent: (missing) => (isDelayed === true ? silentBehind(missing, this.#env) : missing),
     };
   }

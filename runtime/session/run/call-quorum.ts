@@ -44,9 +44,17 @@ export function* collectCalls(
   });
   let shortfall: ProtocolError | undefined;
   const supervise = function* (): Task<void> {
-    const earliest = node.onTimeout === undefined ? (env.minDeadline ?? 0) : 0;
+    const isRequired = node.onTimeout === undefined;
+    const earliest = isRequired ? (env.minDeadline ?? 0) : 0;
     const deadline = env.keepDeadline(slot, Math.max(nowOf(env.time) + amounts.within, earliest));
-    const quorum = { need: amounts.atLeast, within: amounts.within, slot, deadline, listeners };
+    const quorum = {
+      need: amounts.atLeast,
+      within: amounts.within,
+      slot,
+      deadline,
+      isRequired,
+      listeners,
+    };
     shortfall = yield* awaitQuorum(collecting, calls, quorum);
     // The abort of the caller ends its callees, with its own reason.
     if (stages.abort.aborts().decided) return;
@@ -105,7 +113,7 @@ function* awaitQuorum(
       stages.env,
       family,
       deadline - within,
-      node.onTimeout === undefined ? [node.label] : [],
+      quorum.isRequired === true ? [node.label] : [],
     ),
     atDeadline: () => tooFew(collecting, calls, need, within),
     listen: (wake) => {

@@ -78,12 +78,12 @@ export function* awaitLeader(stages: Stages, stream: Stream, wait: Wait): Task<W
   const within = wait.within + delay;
   let deadline = env.keepDeadline(slot, Math.max(nowOf(time) + within, minDeadline));
   const labels = all.map((wanted) => wanted.label);
-  const awaited =
-    "onTimeout" in wait
-      ? awaitedOnServer(env, [from], deadline - within, labels)
-      : requiredOnServer(env, from, deadline - within, labels);
+  const isRequired = !("onTimeout" in wait);
+  const awaited = isRequired
+    ? requiredOnServer(env, from, deadline - within, labels)
+    : awaitedOnServer(env, [from], deadline - within, labels);
   const scope = abort.waitAt(label, from);
-  const hasLeft = yield* awaitReply(env, { slot, within, deadline }, (until) => {
+  const hasLeft = yield* awaitReply(env, { slot, within, deadline, isRequired }, (until) => {
     deadline = until;
     return {
       ...scope,

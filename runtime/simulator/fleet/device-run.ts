@@ -123,6 +123,14 @@ export class DeviceRun {
     return this.#readers > 0 && !this.#off.signal.aborted;
   }
 
+  /** On a server: its clients' `Backlog.lastStall`. */
+  get lastStall(): number {
+    const stalls = this.#host?.hosting.shared?.timeline.stalls;
+    const { failures, periods } = this.#stalls;
+    const isOngoing = failures.length > 0 || (stalls?.all.length ?? 0) > 0;
+    return isOngoing ? this.device.time.epoch() : (periods.at(-1)?.[1] ?? -Infinity);
+  }
+
   /** Call for each process of the device. */
   open(): void {
     const { begun, group, drive: driver, isOffline, onFailure } = this.#options;

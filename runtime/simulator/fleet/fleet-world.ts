@@ -117,6 +117,8 @@ export class FleetWorld {
         onChange: this.#time.wake,
         command: (work: () => boolean) => this.#time.command(work),
       };
+      const lastStall = (): number =>
+        runs.find((run) => run.device.id === server)?.lastStall ?? -Infinity;
       const runs: readonly DeviceRun[] = devices.map((device) => {
         const { id } = device;
         const isClient = server !== undefined && id !== server;
@@ -125,7 +127,7 @@ export class FleetWorld {
         return new DeviceRun(device, {
           ...common,
           onFailure: isClient ? undefined : options.onFailure,
-          backlog: isClient ? this.#backlogOf(id, session.id) : undefined,
+          backlog: isClient ? { ...this.#backlogOf(id, session.id), lastStall } : undefined,
           onLeave: () => {
             if (runs.length === 2 && !isOffline(id))
               runs.find((run) => run.device.id === server)?.loseClient();

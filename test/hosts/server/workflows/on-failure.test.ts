@@ -16,6 +16,7 @@ import { stay } from "../../../contracts/stay/generated/stay.protocol.ts";
 import { trailing } from "../../../contracts/stay/generated/trailing.protocol.ts";
 import { trip } from "../../../contracts/stay/generated/trip.protocol.ts";
 import { testWith } from "../../../tools.ts";
+import { temporaryFolder } from "../../relay/harness.ts";
 import type { AnyProtocol } from "../cluster.ts";
 import { usePostgres } from "../cluster.ts";
 import { DAY, max, mia, officeOf } from "./office.ts";
@@ -357,13 +358,44 @@ describe("serve", () => {
     ]);
   });
 
-  test("a client's own timeout ends a stalled session, and the client learns no cause", async () => {
-    const bank = bankWith("throws");
-    const { cluster } = await served(stay, bank, { role: "platform" });
-    const { run } = cluster.connect({ role: "guest" });
+  test.each(["throws", "retries", "hangs"] as const)(
+    "%s: a connected client waits beyond its deadline, and learns no cause",
+    async (fault) => {
+      const bank = bankWith(fault);
+      const { cluster, service } = await served(stay, bank, { role: "platform" });
+      const client = cluster.connect({ role: "guest" });
+      await cluster.pass(2 * HOUR + 60);
+      expect([client.error, bank.log]).toEqual([undefined, ["charge"]]);
+      await service.cancel((await service.list())[0]?.id ?? "");
+      await cluster.pass(5);
+      expect(client.error).toMatchObject({ reason: "Cancelled" });
+      expect(inspect(client.error)).not.toContain("IBAN");
+      expect(bank.log).toEqual(["charge", "refund"]);
+    },
+  );
+
+  test("a client that opens its page days after its deadline waits for the retry", async () => {
+    const [bank, folder] = [bankWith("throws"), temporaryFolder()];
+    const { cluster, service } = await served(stay, bank, { role: "platform" });
+    const first = cluster.connect({ role: "guest", folder });
+    await cluster.pass(5);
+    await first.run.close();
+    await cluster.pass(3 * DAY);
+    const second = cluster.connect({ role: "guest", folder });
+    await cluster.pass(60);
+    bank.fault = undefined;
+    expect(await service.retry((await service.list())[0]?.id ?? "")).toBe(true);
+    await cluster.pass(5);
+    expect([second.value, bank.log]).toEqual([2, ["charge", "payout"]]);
+  });
+
+  test("a client still times out at a prompt of the server", async () => {
+    const bank = bankWith(undefined);
+    const actions = { platform: { ...bank.platform, Payout: ask } };
+    const { cluster } = await served(stay, bank, { role: "platform", actions });
+    const client = cluster.connect({ role: "guest" });
     await cluster.pass(HOUR + 60);
-    expect(inspect(await run.result.catch((error: unknown) => error))).not.toContain("IBAN");
-    expect(bank.log).toEqual(["charge", "refund"]);
+    expect([client.error, bank.log]).toMatchObject([{ code: "Timeout" }, ["charge", "refund"]]);
   });
 
   test.each([
@@ -400,10 +432,12 @@ describe.each(["server", "client"])("fleet, with the guest on the %s", (guest) =
       save: bank.save,
     });
     const run = runs["server"];
+    await world.skip("3h");
     await world.stop("client");
     await world.skip("30d");
     await world.restart("server");
     await world.skip("30d");
+    await world.restart("client");
     expect(run?.stalled).toMatchObject({ step: fault === "save" ? "save" : "Payout" });
     expect(run?.errors).toMatchObject([{ reason: "Stalled" }]);
     bank.fault = undefined;
