@@ -34,13 +34,13 @@ export interface SessionWait extends WaitScope {
 }
 
 /** Advice after a failure without blame. A role cannot know its peers' side effects, so no advice is simply to repeat a session. */
-export const startAgain = "Check what the session has already done before you repeat it";
+export const checkBeforeRepeat = "Check what the session has already done before you repeat it";
 
 /** Advice after a failure with blame. */
-export const startWithoutBlamed: string = `${startAgain} without the devices that are blamed`;
+export const repeatWithoutBlamed: string = `${checkBeforeRepeat} without the devices that are blamed`;
 
 /** Advice after a timeout. */
-export const reachDevices: string = `Make sure that these devices are reachable. ${startAgain}`;
+export const reachDevices: string = `Make sure that these devices are reachable. ${checkBeforeRepeat}`;
 
 /** Advice after a `Disagreement`. */
 export const computeAlike =
@@ -79,7 +79,7 @@ export function abortedError(
 ): ProtocolError {
   const who = decided && cause !== undefined ? cause.author : by.join(", ");
   const what = `the session was aborted by ${who}${quotedReason(cause?.sentence)}`;
-  const todo = blamed.length === 0 ? startAgain : startWithoutBlamed;
+  const todo = blamed.length === 0 ? checkBeforeRepeat : repeatWithoutBlamed;
   const { reason = "Failed", detail } = cause ?? {};
   return new ProtocolError({ code: "Aborted", reason, detail, what, todo, where, blamed });
 }
@@ -93,7 +93,13 @@ export function vetoError(
   const by = [...new Set(left)].sort();
   if (by.length < needed) return undefined;
   const what = `the session was vetoed by ${by.join(", ")}${quotedReason(first?.reason)}`;
-  return new ProtocolError({ code: "Aborted", reason: "Vetoed", what, todo: startAgain, where });
+  return new ProtocolError({
+    code: "Aborted",
+    reason: "Vetoed",
+    what,
+    todo: checkBeforeRepeat,
+    where,
+  });
 }
 
 /** Another device wrote the text. In quotes, it cannot pass for part of the message. */

@@ -3,7 +3,7 @@ import { ProtocolError } from "../../../dsl/errors.ts";
 import { present } from "../../../dsl/present.ts";
 import { concealed } from "../../../runtime/session/actions/own-error.ts";
 import { restore } from "../../../runtime/value/snapshot.ts";
-import { startAgain } from "../../../runtime/wait/aborts.ts";
+import { checkBeforeRepeat } from "../../../runtime/wait/aborts.ts";
 import type { AbortCause } from "../../../runtime/wait/aborts.ts";
 import { NEVER, isOpen, isWorkflow, ownParties } from "./head.ts";
 import type { Change, Ending, Head, StoredError } from "./head.ts";
@@ -76,7 +76,7 @@ export function withPromptNamed(error: ProtocolError, head: Head): ProtocolError
     code: "Timeout",
     reason,
     what,
-    todo: startAgain,
+    todo: checkBeforeRepeat,
     where,
     missing,
     blamed,
@@ -96,7 +96,7 @@ export function withOutcome(head: Head, end: "completed" | ProtocolError | undef
 function endingError({ code = "Aborted", reason, why }: Ending): StoredError {
   const what = `the session has ended: ${why}`;
   const detail = reason === "Cancelled" ? why : undefined;
-  return { code, reason, detail, what, todo: startAgain, blamed: [], missing: [] };
+  return { code, reason, detail, what, todo: checkBeforeRepeat, blamed: [], missing: [] };
 }
 
 /** A cancellation can come too late for a role that runs in another process. */

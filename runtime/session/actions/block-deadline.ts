@@ -7,7 +7,7 @@ import { leading } from "../../interpreter/frames.ts";
 import type { Instruction, InterpreterState } from "../../interpreter/instruction.ts";
 import { turnIn } from "../../interpreter/turns.ts";
 import { nowOf } from "../../time/time-source.ts";
-import { startAgain } from "../../wait/aborts.ts";
+import { checkBeforeRepeat } from "../../wait/aborts.ts";
 import type { Watch } from "../../wait/watch.ts";
 import { nodesOf } from "../role/computed.ts";
 import { mayStall, requiredOnServer } from "../role/overdue.ts";
@@ -53,7 +53,7 @@ export function withBlockDeadline(
       return requiredOnServer(env, env.script.role, kept() - within, [step.label]);
     },
     atDeadline: () =>
-      new ProtocolError({ code: "Timeout", what, todo: startAgain, where: watch.place }),
+      new ProtocolError({ code: "Timeout", what, todo: checkBeforeRepeat, where: watch.place }),
   };
 }
 

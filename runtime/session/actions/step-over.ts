@@ -9,7 +9,7 @@ import type { Instruction, InterpreterState } from "../../interpreter/instructio
 import { addresseesAt } from "../../interpreter/request.ts";
 import { recordsIn } from "../../ledger/role-records.ts";
 import type { RoleEnd } from "../../ledger/role-records.ts";
-import { startAgain } from "../../wait/aborts.ts";
+import { checkBeforeRepeat } from "../../wait/aborts.ts";
 import { receiversOf } from "../role/receivers.ts";
 import type { Receiver } from "../role/receivers.ts";
 import type { RoleEnv } from "../role/role-env.ts";
@@ -66,7 +66,7 @@ export function isCallOver(env: RoleEnv): boolean {
 
 export function callOver(where: ErrorPlace): ProtocolError {
   const what = "the other roles have gone on without this call";
-  return new ProtocolError({ code: "Timeout", what, todo: startAgain, where });
+  return new ProtocolError({ code: "Timeout", what, todo: checkBeforeRepeat, where });
 }
 
 /** Whether a receiver of the optional message has continued without it, and none still waits for it. */

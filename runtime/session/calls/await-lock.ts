@@ -6,7 +6,7 @@ import { recentSessions } from "../../ledger/live.ts";
 import { recordsIn } from "../../ledger/role-records.ts";
 import { childSession } from "../../origin/child-session.ts";
 import type { Task } from "../../task.ts";
-import { abortWatch, startAgain } from "../../wait/aborts.ts";
+import { abortWatch, checkBeforeRepeat } from "../../wait/aborts.ts";
 import type { SessionWait } from "../../wait/aborts.ts";
 import { waitFor } from "../../wait/watch.ts";
 import { sessionOn } from "../journal/erase.ts";
@@ -36,7 +36,7 @@ export function* awaitLock(
       return new ProtocolError({
         code: "Timeout",
         what,
-        todo: startAgain,
+        todo: checkBeforeRepeat,
         where: wait.place,
         missing,
       });

@@ -5,7 +5,7 @@ import type { SignedEvent } from "../../event/envelope.ts";
 import { SessionCompleted, abortedStep, recordStep } from "../../event/record.ts";
 import { isUnknownVersionRecord } from "../../event/unknown-version.ts";
 import { ownEnd, recordsIn } from "../../ledger/role-records.ts";
-import { startAgain } from "../../wait/aborts.ts";
+import { checkBeforeRepeat } from "../../wait/aborts.ts";
 import type { Aborts } from "../../wait/aborts.ts";
 import { isOptionalRole } from "../role/required-roles.ts";
 import type { RoleEnv } from "../role/role-env.ts";
@@ -155,7 +155,7 @@ export class EndRecords {
       code: "Aborted",
       reason: "Failed",
       what: "this device has already recorded the end of its role",
-      todo: startAgain,
+      todo: checkBeforeRepeat,
       where,
     });
   }

@@ -3,7 +3,7 @@ import type { Awaitable } from "../../../dsl/action.ts";
 import { ProtocolError } from "../../../dsl/errors.ts";
 import { settled } from "../../task.ts";
 import type { Task } from "../../task.ts";
-import { abortWatch, startAgain } from "../../wait/aborts.ts";
+import { abortWatch, checkBeforeRepeat } from "../../wait/aborts.ts";
 import { StepStall, isRefusal } from "../actions/step-stall.ts";
 import { causeOf, Reported } from "../journal/cause.ts";
 import { mayStall } from "../role/overdue.ts";
@@ -32,7 +32,7 @@ export function* save(abort: RoleAbort, label: string, run: () => Awaitable<void
             code: "Aborted",
             reason: "SaveFailed",
             what: "it could not save the result",
-            todo: startAgain,
+            todo: checkBeforeRepeat,
             where: placeOf(env, label),
           }),
         );

@@ -10,7 +10,7 @@ import type { ErasableSecrets } from "../../event/erasable.ts";
 import { FORMAT, refuseNewer } from "../../format.ts";
 import { isPromise, settled, stored } from "../../task.ts";
 import type { Task } from "../../task.ts";
-import { startAgain } from "../../wait/aborts.ts";
+import { checkBeforeRepeat } from "../../wait/aborts.ts";
 
 /** A page with this many characters is full. */
 const PAGE_LENGTH = 4 * 1024;
@@ -235,6 +235,6 @@ function damaged(name: string): ProtocolError {
   return new ProtocolError({
     code: "Storage",
     what: `the session journal "${name}" is damaged`,
-    todo: `Cancel the session on another device. ${startAgain}`,
+    todo: `Cancel the session on another device. ${checkBeforeRepeat}`,
   });
 }

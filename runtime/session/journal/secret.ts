@@ -36,7 +36,7 @@ import type { Task } from "../../task.ts";
 import { encode, readCbor } from "../../value/cbor.ts";
 import { mutableCopy } from "../../value/plain.ts";
 import { restore } from "../../value/snapshot.ts";
-import { startAgain } from "../../wait/aborts.ts";
+import { checkBeforeRepeat } from "../../wait/aborts.ts";
 import { renewedInputs, resumedInputs, storedInputs } from "./inputs.ts";
 import type { RestoredInputs } from "./inputs.ts";
 import { Journal } from "./journal.ts";
@@ -188,7 +188,7 @@ function lostSecret({ session, script, device }: RoleIdentity): () => never {
     throw new ProtocolError({
       code: "InvalidState",
       what: "this device's session secret is gone: it was erased when its role ended, or was only in memory",
-      todo: `To resume after a restart, use Home, or pass a KeyStore's erasable to deviceOf. ${startAgain}`,
+      todo: `To resume after a restart, use Home, or pass a KeyStore's erasable to deviceOf. ${checkBeforeRepeat}`,
       where: { protocol: session.protocol, role: script.role, device: device.id },
     });
   };

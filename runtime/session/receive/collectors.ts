@@ -17,7 +17,7 @@ import { allOf, andThen, settled } from "../../task.ts";
 import type { Task } from "../../task.ts";
 import { anySignal } from "../../time/signals.ts";
 import { awaited } from "../../value/parse.ts";
-import { startWithoutBlamed } from "../../wait/aborts.ts";
+import { repeatWithoutBlamed } from "../../wait/aborts.ts";
 import { actionContext } from "../actions/action-context.ts";
 import { DeviceUse } from "../actions/device-use.ts";
 import { watchReads } from "../actions/reads.ts";
@@ -179,7 +179,7 @@ export class Collectors {
         ? "a device equivocated on a value that all must agree on"
         : "two branches of one choice were taken at once";
     const where = placeOf(this.#env, label);
-    return new ProtocolError({ code: "Rejected", what, todo: startWithoutBlamed, where, blamed });
+    return new ProtocolError({ code: "Rejected", what, todo: repeatWithoutBlamed, where, blamed });
   }
 
   /** Increases whenever the accepted events or the blame may have changed. */

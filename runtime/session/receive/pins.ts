@@ -10,7 +10,7 @@ import { pinBreach } from "../../monitor/pins.ts";
 import type { PinWorld } from "../../monitor/pins.ts";
 import { violation } from "../../monitor/rules.ts";
 import { andThen, isPromise } from "../../task.ts";
-import { startAgain, startWithoutBlamed } from "../../wait/aborts.ts";
+import { checkBeforeRepeat, repeatWithoutBlamed } from "../../wait/aborts.ts";
 import { pinnedContributions } from "../role/pin-value.ts";
 import type { CollectorOptions } from "./step-collector.ts";
 import type { Readings } from "../journal/readings.ts";
@@ -86,7 +86,7 @@ function refusal(
   return new ProtocolError({
     code: "Rejected",
     what: `the pin names what ${author} wrote, and this device's check of '${collect.label}' refuses that`,
-    todo: reason === undefined ? startAgain : startWithoutBlamed,
+    todo: reason === undefined ? checkBeforeRepeat : repeatWithoutBlamed,
     where,
     blamed: reason === undefined ? [] : [{ device: author, reason, evidence: [hash] }],
   });

@@ -7,8 +7,8 @@ import type { Task } from "../../task.ts";
 import {
   abortedError,
   computeAlike,
-  startAgain,
-  startWithoutBlamed,
+  checkBeforeRepeat,
+  repeatWithoutBlamed,
   reachDevices,
 } from "../../wait/aborts.ts";
 import type { SessionWait } from "../../wait/aborts.ts";
@@ -116,9 +116,9 @@ function tooFew(wait: QuorumWait): ProtocolError {
   const blamed = collector.blamed();
   const withoutBlame = differs
     ? (["Disagreement", "Disagreement", computeAlike] as const)
-    : (["Aborted", "NoQuorum", startAgain] as const);
+    : (["Aborted", "NoQuorum", checkBeforeRepeat] as const);
   const [code, reason, todo] =
-    blamed.length === 0 ? withoutBlame : (["Rejected", "Rejected", startWithoutBlamed] as const);
+    blamed.length === 0 ? withoutBlame : (["Rejected", "Rejected", repeatWithoutBlamed] as const);
   return new ProtocolError({ code, reason, what, todo: todo + local, where: scope.place, blamed });
 }
 

@@ -7,7 +7,7 @@ import type { Pinnable } from "../../interpreter/instruction.ts";
 import { pinnedBy } from "../../monitor/pins.ts";
 import { allOf, andThen } from "../../task.ts";
 import { awaited } from "../../value/parse.ts";
-import { startAgain } from "../../wait/aborts.ts";
+import { checkBeforeRepeat } from "../../wait/aborts.ts";
 import type { RoleEnv } from "./role-env.ts";
 
 /** @throws ProtocolError `Aborted` if an asynchronous schema refuses one on this device: a pin is adopted whole or not at all */
@@ -32,7 +32,7 @@ export function pinnedContributions(
           code: "Aborted",
           reason: "Failed",
           what,
-          todo: startAgain,
+          todo: checkBeforeRepeat,
           cause: reading.cause,
         });
       },

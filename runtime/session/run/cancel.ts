@@ -1,7 +1,7 @@
 /** Stops a role when the application cancels it or shuts down. */
 import { ProtocolError } from "../../../dsl/errors.ts";
 import type { ErrorPlace, ProtocolErrorReason } from "../../../dsl/errors.ts";
-import { startAgain } from "../../wait/aborts.ts";
+import { checkBeforeRepeat } from "../../wait/aborts.ts";
 import type { RoleAbort } from "../finish/abort.ts";
 import { placeOf } from "../role/role-env.ts";
 import type { RoleOptions } from "./options.ts";
@@ -61,7 +61,7 @@ export function cancelled(given: unknown, where: ErrorPlace): ProtocolError {
     reason,
     detail,
     what: why === undefined ? ending : `${ending}: ${why}`,
-    todo: startAgain,
+    todo: checkBeforeRepeat,
     where,
     cause: isOwn ? why : given,
   });

@@ -1,7 +1,7 @@
 /** Aborts a role when its session expires, so that no device acts in it later. */
 import { ProtocolError } from "../../../dsl/errors.ts";
 import { ownEnd } from "../../ledger/role-records.ts";
-import { startAgain } from "../../wait/aborts.ts";
+import { checkBeforeRepeat } from "../../wait/aborts.ts";
 import type { RoleAbort } from "../finish/abort.ts";
 import type { RoleEnv } from "../role/role-env.ts";
 
@@ -15,9 +15,9 @@ export function abortAtExpiry(role: RoleAbort): () => void {
   const { env } = role;
   const { session, device, time } = env;
   if (session.expires === undefined || ownEnd(env).isCompleted) return () => undefined;
-  const todo = `The clock of ${device.id} shows ${time.epoch()}: correct it, or let sessions expire later. ${startAgain}`;
+  const todo = `The clock of ${device.id} shows ${time.epoch()}: correct it, or let sessions expire later. ${checkBeforeRepeat}`;
   if (time.epoch() >= session.expires) throw role.abort(expired(env, todo));
-  return time.at(session.expires, () => role.abort(expired(env, startAgain)));
+  return time.at(session.expires, () => role.abort(expired(env, checkBeforeRepeat)));
 }
 
 /** The error, if the session has expired. The timer can be late, for example after the process was suspended. */
@@ -25,7 +25,7 @@ export function expiryError(env: RoleEnv): ProtocolError | undefined {
   const { expires } = env.session;
   const isExpired =
     expires !== undefined && env.time.epoch() >= expires && !ownEnd(env).isCompleted;
-  return isExpired ? expired(env, startAgain) : undefined;
+  return isExpired ? expired(env, checkBeforeRepeat) : undefined;
 }
 
 function expired({ session, script, device }: RoleEnv, todo: string): ProtocolError {

@@ -9,7 +9,7 @@ import type { Instruction } from "../../interpreter/instruction.ts";
 import { majorityOf } from "../../interpreter/wait-rule.ts";
 import type { Task } from "../../task.ts";
 import { nowOf } from "../../time/time-source.ts";
-import { abortedError, startAgain } from "../../wait/aborts.ts";
+import { abortedError, checkBeforeRepeat } from "../../wait/aborts.ts";
 import { isDue, waitFor } from "../../wait/watch.ts";
 import { quorumWatch } from "../receive/quorum.ts";
 import type { QuorumWait } from "../receive/quorum.ts";
@@ -149,7 +149,7 @@ class Ballot {
     return new ProtocolError({
       code: "Timeout",
       what: `no majority of ${from} decided by epoch ${Math.floor(this.#deadline)} whether '${label}' counts${missing.length === 0 ? "" : `; not heard from: ${missing.join(", ")}`}`,
-      todo: `Make sure that more than half of ${from} are reachable. ${startAgain}`,
+      todo: `Make sure that more than half of ${from} are reachable. ${checkBeforeRepeat}`,
       where: place,
       blamed: collector.blamed(),
       missing,

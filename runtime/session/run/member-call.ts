@@ -8,7 +8,7 @@ import { ownEnd, recordsIn } from "../../ledger/role-records.ts";
 import type { RoleEnd } from "../../ledger/role-records.ts";
 import { isPromise } from "../../task.ts";
 import type { Task } from "../../task.ts";
-import { startAgain } from "../../wait/aborts.ts";
+import { checkBeforeRepeat } from "../../wait/aborts.ts";
 import { calledSession } from "../calls/called-session.ts";
 import type { CallPlan, OpenCallee, RunCallee } from "../calls/calls.ts";
 import type { Stages } from "./stages.ts";
@@ -75,7 +75,7 @@ export class MemberCall {
     if (callee === undefined || this.end !== undefined || isOver) return;
     const { protocol, role } = callee.env.script;
     const what = "the caller no longer needs this session";
-    const init = { code: "Aborted", reason: "Cancelled", what, todo: startAgain } as const;
+    const init = { code: "Aborted", reason: "Cancelled", what, todo: checkBeforeRepeat } as const;
     callee.abort(new ProtocolError({ ...init, where: { protocol, role } }));
   }
 

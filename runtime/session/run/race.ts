@@ -24,7 +24,7 @@ import type { Pause, Task } from "../../task.ts";
 import { epochsIn } from "../../time/durations.ts";
 import { Notifier } from "../../time/notifier.ts";
 import { nowOf } from "../../time/time-source.ts";
-import { abortWatch, startAgain } from "../../wait/aborts.ts";
+import { abortWatch, checkBeforeRepeat } from "../../wait/aborts.ts";
 import type { SessionWait } from "../../wait/aborts.ts";
 import { isDue, waitFor } from "../../wait/watch.ts";
 import type { Watch } from "../../wait/watch.ts";
@@ -412,7 +412,7 @@ export class Race {
     return new ProtocolError({
       code: "Timeout",
       what: missing.length === 0 ? what : `${what}; not heard from: ${missing.join(", ")}`,
-      todo: startAgain,
+      todo: checkBeforeRepeat,
       where: this.#wait.place,
       missing,
       cause: errors[0],

@@ -10,7 +10,7 @@ import { isEnding } from "../../interpreter/interpreter.ts";
 import { enterSegment, entriesOf, isEntry } from "../../interpreter/segment.ts";
 import type { Place } from "../../interpreter/segment.ts";
 import type { Task } from "../../task.ts";
-import { startAgain } from "../../wait/aborts.ts";
+import { checkBeforeRepeat } from "../../wait/aborts.ts";
 import { complete, withCallees } from "../finish/complete.ts";
 import { nestedSecret } from "../journal/secret.ts";
 import type { RoleSecret } from "../journal/secret.ts";
@@ -230,7 +230,7 @@ function leftBehind(env: RoleEnv, step: string): ProtocolError {
   return new ProtocolError({
     code: "Timeout",
     what: "this device has fallen so far behind that the stream's next iterations are gone",
-    todo: `This device cannot rejoin the stream. ${startAgain}`,
+    todo: `This device cannot rejoin the stream. ${checkBeforeRepeat}`,
     where: placeOf(env, step),
   });
 }

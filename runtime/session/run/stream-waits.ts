@@ -10,7 +10,7 @@ import type { Instruction, Wanted } from "../../interpreter/instruction.ts";
 import { recordsIn } from "../../ledger/role-records.ts";
 import type { Task } from "../../task.ts";
 import { nowOf } from "../../time/time-source.ts";
-import { abortWatch, startAgain } from "../../wait/aborts.ts";
+import { abortWatch, checkBeforeRepeat } from "../../wait/aborts.ts";
 import { endOf, waitFor } from "../../wait/watch.ts";
 import { serverRoles } from "../finish/served.ts";
 import { awaitReply } from "../receive/reply.ts";
@@ -182,5 +182,5 @@ function pacingRoles(env: RoleEnv, { roles }: Stream): readonly string[] {
 
 function timeout(missing: readonly string[], where: ErrorPlace): ProtocolError {
   const what = `the stream has waited in vain for ${missing.join(", ")} to catch up`;
-  return new ProtocolError({ code: "Timeout", what, todo: startAgain, where, missing });
+  return new ProtocolError({ code: "Timeout", what, todo: checkBeforeRepeat, where, missing });
 }

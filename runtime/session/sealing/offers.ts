@@ -14,7 +14,7 @@ import type { Ledger } from "../../ledger/ledger.ts";
 import { recentEvents } from "../../ledger/live.ts";
 import { nodesWithin } from "../../monitor/local-types.ts";
 import type { Task } from "../../task.ts";
-import { abortWatch, startAgain } from "../../wait/aborts.ts";
+import { abortWatch, checkBeforeRepeat } from "../../wait/aborts.ts";
 import type { SessionWait } from "../../wait/aborts.ts";
 import { waitFor } from "../../wait/watch.ts";
 
@@ -116,7 +116,7 @@ export function* keyFor(device: string, session: Session, wait: SessionWait): Ta
         code: "Timeout",
         reason: "StaleKey",
         what: `the sealing key that the session names for ${device} has not arrived`,
-        todo: `Wait until the latest key of this device has arrived. ${startAgain}`,
+        todo: `Wait until the latest key of this device has arrived. ${checkBeforeRepeat}`,
         where: place,
       }),
     missing: () => [device],

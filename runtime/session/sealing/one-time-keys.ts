@@ -12,7 +12,7 @@ import { factEvent } from "../../membership/propose.ts";
 import { settled } from "../../task.ts";
 import type { Task } from "../../task.ts";
 import type { TimeSource } from "../../time/time-source.ts";
-import { startAgain } from "../../wait/aborts.ts";
+import { checkBeforeRepeat } from "../../wait/aborts.ts";
 import type { RoleEnv } from "../role/role-env.ts";
 import { hasOpenRole } from "../journal/secret.ts";
 import { lastEpoch } from "../role/written.ts";
@@ -67,7 +67,7 @@ export function* missingSealingKey(
     code: "Outdated",
     reason: "StaleKey",
     what: `the session names a sealing key that ${device.id} does not have: it was already used, or belongs to another device`,
-    todo: `Wait until the latest key of this device has arrived. ${startAgain}`,
+    todo: `Wait until the latest key of this device has arrived. ${checkBeforeRepeat}`,
     where: { device: device.id },
   });
 }

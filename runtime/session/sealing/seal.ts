@@ -8,7 +8,7 @@ import { settled } from "../../task.ts";
 import type { Task } from "../../task.ts";
 import { encode } from "../../value/cbor.ts";
 import type { SessionWait } from "../../wait/aborts.ts";
-import { startAgain } from "../../wait/aborts.ts";
+import { checkBeforeRepeat } from "../../wait/aborts.ts";
 import type { RoleEnv } from "../role/role-env.ts";
 import { keyFor } from "./offers.ts";
 
@@ -39,7 +39,7 @@ export function requireSameCiphertext(written: unknown, sealed: unknown, where: 
   throw new ProtocolError({
     code: "InvalidState",
     what: "this device has sealed something else for this step before",
-    todo: `Abort the session: this device cannot decrypt its first payload. ${startAgain}`,
+    todo: `Abort the session: this device cannot decrypt its first payload. ${checkBeforeRepeat}`,
     where,
   });
 }

@@ -5,7 +5,7 @@ import type { AnyEvent } from "../../../dsl/event.ts";
 import { signEvent } from "../../event/envelope.ts";
 import type { SignedEvent } from "../../event/envelope.ts";
 import { SessionOpened, openedStep } from "../../event/record.ts";
-import { startAgain } from "../../wait/aborts.ts";
+import { checkBeforeRepeat } from "../../wait/aborts.ts";
 import { CausalPast } from "../role/causal-past.ts";
 import { lastEpoch, noteWritten } from "../role/written.ts";
 import { placeOf } from "../role/role-env.ts";
@@ -122,7 +122,7 @@ export function writeEvent(writing: Writing): SignedEvent {
   const advice: Readonly<Record<string, string>> = {
     TooManyEvents:
       "A device writes at most 65,536 events in one session: continue in a new session",
-    Closed: `The session was compacted. ${startAgain}`,
+    Closed: `The session was compacted. ${checkBeforeRepeat}`,
   };
   throw new ProtocolError({
     code: "NotAdmitted",
@@ -151,7 +151,7 @@ function earlierEvent({
   throw new ProtocolError({
     code: "InvalidState",
     what: "this device has signed something else for this step before",
-    todo: `Abort the session: signing twice would be equivocation. ${startAgain}`,
+    todo: `Abort the session: signing twice would be equivocation. ${checkBeforeRepeat}`,
     where: place,
   });
 }

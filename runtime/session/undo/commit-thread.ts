@@ -12,7 +12,7 @@ import type { InstructionResult, InterpreterState } from "../../interpreter/inst
 import { scriptFacts } from "../../interpreter/script-facts.ts";
 import { isPartial } from "../../interpreter/wait-rule.ts";
 import { ownEnd } from "../../ledger/role-records.ts";
-import { startAgain } from "../../wait/aborts.ts";
+import { checkBeforeRepeat } from "../../wait/aborts.ts";
 import type { Finishing } from "../finish/complete.ts";
 import { isServer, isServerAlone } from "../finish/served.ts";
 import type { RoleEnv } from "../role/role-env.ts";
@@ -130,7 +130,13 @@ export class Thread {
   #requireOpen(where: ErrorPlace): void {
     if (!this.#isClosed) return;
     const what = "the session has ended before its commit point";
-    throw new ProtocolError({ code: "Aborted", reason: "Failed", what, todo: startAgain, where });
+    throw new ProtocolError({
+      code: "Aborted",
+      reason: "Failed",
+      what,
+      todo: checkBeforeRepeat,
+      where,
+    });
   }
 }
 

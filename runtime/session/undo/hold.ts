@@ -6,7 +6,7 @@ import { causalRecords, ownEnd } from "../../ledger/role-records.ts";
 import { hasOnceStep, isOnceInContract, nodesWithin } from "../../monitor/local-types.ts";
 import { settled } from "../../task.ts";
 import type { Task } from "../../task.ts";
-import { abortedError, abortWatch, startAgain } from "../../wait/aborts.ts";
+import { abortedError, abortWatch, checkBeforeRepeat } from "../../wait/aborts.ts";
 import type { Awaited } from "../../wait/lateness.ts";
 import { waitFor } from "../../wait/watch.ts";
 import { abortCauseOf } from "../finish/abort-record.ts";
@@ -291,7 +291,7 @@ function timeout({ env }: Finishing, label: string): ProtocolError {
     code: "Timeout",
     reason: env.session.expires === undefined ? "Timeout" : "Expired",
     what: "this role has finished its steps, but no record shows that the other roles have finished theirs",
-    todo: startAgain,
+    todo: checkBeforeRepeat,
     where: placeOf(env, label),
   });
 }

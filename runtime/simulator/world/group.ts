@@ -13,7 +13,7 @@ import { getOrMake } from "../../get-or-make.ts";
 import { DRAFT_PATIENCE, Drafts } from "../../session/send/draft-approval.ts";
 import type { ApprovalRequest, PollingGroup } from "../../session/send/group.ts";
 import type { Task } from "../../task.ts";
-import { abortWatch, startAgain } from "../../wait/aborts.ts";
+import { abortWatch, checkBeforeRepeat } from "../../wait/aborts.ts";
 import { waitFor } from "../../wait/watch.ts";
 
 const { publicKey, secretKey } = signatures.keyPair(labelled("aura/simulator/group/v1"));
@@ -57,7 +57,7 @@ export class SimulatedGroup implements PollingGroup {
         code,
         reason: code === "Aborted" ? "Declined" : code,
         what,
-        todo: startAgain,
+        todo: checkBeforeRepeat,
         where: wait.place,
         missing: silent,
       });
