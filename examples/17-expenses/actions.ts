@@ -11,7 +11,13 @@ export const manager: RoleActions<typeof expense, "manager"> = {
 
 export const director: RoleActions<typeof expense, "director"> = { "Grant | Deny": ask, Deny: ask };
 
-export const provider: RoleActions<typeof expense, "provider"> = { Settled: ask };
+export const provider = (bank: Bank): RoleActions<typeof expense, "provider"> => ({
+  Settled: {
+    run: ask,
+    // It also gets a transfer that is confirmed after its claim has expired or was cancelled.
+    undo: ({ transfer }, { idempotencyKey }) => bank.recall(transfer, idempotencyKey),
+  },
+});
 
 export const finance = (
   bank: Bank,

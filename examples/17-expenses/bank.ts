@@ -10,6 +10,8 @@ export interface Payout {
 export interface Bank {
   /** Orders the payout, and returns the order's number. */
   pay(payout: Payout): Promise<string>;
+  /** Takes a transfer back. */
+  recall(transfer: string, idempotencyKey: string): Promise<void>;
 }
 
 /** It fails each payout's first attempt. Then it prints the webhook that a real provider would send. */
@@ -34,5 +36,6 @@ export function demoBank(webhookUrl: string): Bank {
       );
       return order;
     },
+    recall: async (transfer) => console.log(`bank: recalled ${transfer}`),
   };
 }

@@ -11,12 +11,14 @@ export type Overview = Awaited<ReturnType<typeof overviewOf>>;
 export function serveClaims(store: string, bank: Bank) {
   return serve(expense, {
     store,
+    // A payout that keeps failing waits for `claims.retry(id)` or `claims.cancel(id)`.
+    onFailure: "stall",
     role: ["employee", "manager", "director", "finance", "provider"],
     user: type<string>(),
     actions: ({ users }) => ({
       manager,
       director,
-      provider,
+      provider: provider(bank),
       finance: finance(bank, (text) => mail(users?.["manager"], text)),
     }),
     onPrompt: ({ step, user, context }) => {

@@ -2,7 +2,7 @@
 import { ProtocolError } from "aura-choreography";
 
 export interface Refusal {
-  readonly status: 403 | 404 | 409 | 422;
+  readonly status: 200 | 403 | 404 | 409 | 422;
   readonly message: string;
   readonly issues?: ProtocolError["issues"];
 }
@@ -13,6 +13,8 @@ export function refusalOf(error: unknown): Refusal {
   const { code, reason, issues } = error;
   if (reason === "UnknownSession") return { status: 404, message: "There is no such claim." };
   if (code === "NotAdmitted") return { status: 403, message: "That is not yours to answer." };
+  // The server has stored the late webhook, so the provider need not send it again.
+  if (reason === "TooLate") return { status: 200, message: "Received, but too late." };
   if (code === "InvalidState")
     return { status: 409, message: "That was already answered, or has expired." };
   if (code === "InvalidInput")

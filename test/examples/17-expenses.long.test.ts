@@ -108,7 +108,7 @@ test("the example's own test passes", () => {
   const output = execFileSync(process.execPath, [...flags, join(EXAMPLE, "expense.test.ts")], {
     env,
   });
-  expect(String(output)).toContain("# pass 4\n# fail 0");
+  expect(String(output)).toContain("# pass 6\n# fail 0");
 });
 
 it("pays a claim that the manager sees on a laptop and, after a restart, approves on a phone", async () => {

@@ -23,6 +23,7 @@ export const manager = {
       .max(5000, "The limit is 5,000")
       .multipleOf(0.01, "Use whole cents"),
   }),
+  rerun: false,
   abort: stepEvents.abort,
   steps: [
     // Approve || Day: race, until finance records the first block to end.
