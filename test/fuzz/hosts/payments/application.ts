@@ -1,0 +1,135 @@
+/** The shop's code. Every side effect goes into the books. */
+import { ProtocolError } from "../../../../dsl/errors.ts";
+import { ask } from "../../../../hosts/server/index.ts";
+import { getOrMake } from "../../../../runtime/get-or-make.ts";
+import type { Orphan } from "../../../../runtime/index.ts";
+import { Books, PAYOUT } from "./books.ts";
+import type { Life } from "./books.ts";
+import { TURNS } from "./contract.ts";
+import type { Instalment } from "./contract.ts";
+import type { Story } from "./story.ts";
+
+export const BROKEN = "the bank is down";
+
+interface Context extends Readonly<Record<string, unknown>> {
+  readonly turn?: number;
+  readonly idempotencyKey: string;
+}
+
+export class Application {
+  readonly books: Books;
+  readonly errors: string[] = [];
+  /** Until the operator mends it. */
+  failure: Story["failure"];
+  hasFailed = false;
+  areRefundsDown = false;
+  readonly #story: Story;
+  /** The payment that each report of a doubt is about, by its text. */
+  readonly #doubts = new Map<string, string>();
+
+  constructor(story: Story) {
+    this.#story = story;
+    this.books = new Books(story);
+    this.failure = story.failure;
+  }
+
+  /** The options of `serve` for one process. */
+  optionsFor(life: Life): object {
+    const { processes, hasClient, seed } = this.#story;
+    const actions = this.#actions(life);
+    return {
+      role: ["shop", "provider", ...(hasClient ? [] : ["guest"])],
+      ...(processes !== "memory" && { onFailure: "stall" }),
+      actions: seed % 2 === 0 ? actions : () => actions,
+      save: alive(life, () => {
+        this.#failAt("save");
+        this.books.isSaved = true;
+      }),
+      onOrphan: alive(life, (orphan: Orphan) => {
+        const key = orphan.status === "answered" ? String(orphan.answer) : PAYOUT;
+        if (orphan.once && !orphan.resumes)
+          this.books.settle(key, "reported", orphan.idempotencyKey, life);
+      }),
+      onError: alive(life, (error: unknown) => this.#onError(error, life)),
+    };
+  }
+
+  #actions(life: Life): object {
+    const { booking, failure } = this.#story;
+    const undo = alive(life, (key: string, { idempotencyKey }: Orphan) => {
+      if (this.areRefundsDown) throw new Error(BROKEN);
+      this.books.settle(key, "refunded", idempotencyKey, life);
+    });
+    const run = alive(life, ({ idempotencyKey }: Context) => {
+      this.books.payoutKeys.add(idempotencyKey);
+      this.#failAt("action", "retries");
+      this.books.isPaidOut = true;
+      return PAYOUT;
+    });
+    const retry = failure === "retries" ? { attempts: 20, delay: "25m" } : undefined;
+    const [shop, provider] = [{ Payout: { run, undo, retry } }, {}];
+    for (const instalment of booking.instalments) {
+      const { name, shape, hasUndo } = instalment;
+      const paid = { [`Paid${name}`]: hasUndo ? { run: ask, undo } : ask };
+      Object.assign(provider, shape === "call" ? { [`Call${name}`]: paid } : paid);
+      Object.assign(shop, this.#stepsAround(instalment, life));
+    }
+    return { shop, provider };
+  }
+
+  #stepsAround(instalment: Instalment, life: Life): object {
+    const { name, shape, repeat } = instalment;
+    const { billed, seen } = this.books;
+    const isWaived = (turn = 0): boolean => shape === "branch" && turn === this.#story.waived;
+    return {
+      [`Open${name}`]: alive(
+        life,
+        ({ turn = 0 }: Context) => void (isWaived(turn) || billed.set(instalment, turn)),
+      ),
+      [`Seen${name}`]: alive(life, (context: Context) => {
+        seen.set(`${name} ${context.turn ?? 0}`, context[`Paid${name}`] ?? context[`Call${name}`]);
+      }),
+      ...(shape === "branch" && {
+        [`Bill${name} | Waive${name}`]: ({ turn }: Context) =>
+          (isWaived(turn) ? "Waive" : "Bill") + name,
+      }),
+      ...(repeat !== "none" && {
+        "More | Stop": ({ turn }: Context) => (turn === TURNS - 1 ? "Stop" : "More"),
+      }),
+    };
+  }
+
+  #failAt(...places: readonly Story["failure"][]): void {
+    if (!places.includes(this.failure)) return;
+    this.hasFailed = true;
+    throw new Error(BROKEN);
+  }
+
+  /** After a `save` that was cut off, the effects are reported to `onError`, by their step and idempotency key. */
+  #onError(error: unknown, life: Life): void {
+    const { books } = this;
+    this.errors.push(String(error));
+    if (!(error instanceof ProtocolError) || !error.what.includes("was not undone")) return;
+    const unreported = [...books.payments.values()].find(
+      (each) =>
+        `Paid${each.instalment.name}` === error.where.step &&
+        books.stateOf(each) === "taken" &&
+        books.fatesOf(each.key) === "kept",
+    );
+    books.isSaveInDoubt = books.hasCrashed;
+    books.settle(
+      getOrMake(this.#doubts, error.what, () => unreported?.key ?? PAYOUT),
+      "reported",
+      error.what,
+      life,
+    );
+  }
+}
+
+/** The code of a killed process runs on in the test, but must reach nothing outside. */
+function alive<Given extends unknown[]>(
+  life: Life,
+  code: (...given: Given) => unknown,
+): (...given: Given) => unknown {
+  return (...given) => (life.isDead() ? new Promise(() => undefined) : code(...given));
+}

@@ -1,0 +1,200 @@
+/** Plays payment stories, and checks the books after every move. */
+import assert from "node:assert/strict";
+import { ProtocolError } from "../../../../dsl/errors.ts";
+import { compile } from "../compile.ts";
+import type { Deal } from "../compile.ts";
+import type { Verdict } from "../run.ts";
+import { ROOM } from "../stages/served.ts";
+import { Application, BROKEN } from "./application.ts";
+import { sourceOf, stepOf } from "./contract.ts";
+import { Stage } from "./stage.ts";
+import { storyOf } from "./story.ts";
+import type { Move, Payment, Story } from "./story.ts";
+
+/** Seconds that count as "at once". They cover a lease and the start of a process. */
+const AT_ONCE = 30;
+const MAX_ROUNDS = 60;
+const compiled = new Map<string, Deal>();
+
+export async function* verdicts(seeds: readonly number[]): AsyncIterable<Verdict> {
+  const stories = seeds.map(storyOf);
+  const sources = stories
+    .map(({ booking }) => sourceOf(booking))
+    .filter((source) => !compiled.has(source));
+  if (sources.length > 0) for (const entry of await compile(sources)) compiled.set(...entry);
+  for (const story of stories)
+    yield await new Play(story, compiled.get(sourceOf(story.booking)) ?? assert.fail()).verdict();
+}
+
+class Play {
+  readonly #story: Story;
+  readonly #app: Application;
+  readonly #stage: Stage;
+  readonly #log: string[] = [];
+  readonly #states = new Set<string>();
+  #isCancelled = false;
+  #retries = 0;
+
+  constructor(story: Story, protocol: Deal) {
+    this.#story = story;
+    this.#app = new Application(story);
+    this.#stage = new Stage(story, protocol, this.#app);
+  }
+
+  async verdict(): Promise<Verdict> {
+    const { seed } = this.#story;
+    const title = `SEED=${seed} STORIES=1 ${JSON.stringify(this.#story)}`;
+    const failure = await this.#play().then(
+      () => undefined,
+      (error: unknown) =>
+        [title, ...this.#log, ...new Set(this.#app.errors), `! ${String(error)}`].join("\n"),
+    );
+    await this.#stage.close();
+    return { seed, failure, states: [...this.#states] };
+  }
+
+  async #play(): Promise<void> {
+    const [stage, { books }, { nextMove, hasClient }] = [this.#stage, this.#app, this.#story];
+    await stage.start();
+    await stage.request((service) =>
+      service.start({ id: ROOM, users: hasClient ? { guest: "ann" } : {} }),
+    );
+    await this.#make({ kind: "visit" });
+    for (let round = 0; books.outcome === "open"; round += 1) {
+      assert.ok(round < MAX_ROUNDS, "the session does not end");
+      await this.#make({ kind: "wait", seconds: 3000 });
+      await this.#make(nextMove());
+      await this.#make(nextMove());
+      await this.#unblock();
+    }
+    for (let move = 0; move < 4; move += 1) await this.#make(nextMove());
+    await this.#make({ kind: "wait", seconds: 4000 });
+    assert.deepEqual(await stage.request((service) => service.list()), []);
+  }
+
+  /** The guest, the provider and the operator do what the session cannot do without. */
+  async #unblock(): Promise<void> {
+    const [entry] = await this.#stage.request((service) => service.list());
+    if (entry?.stalled !== undefined) return this.#operate(entry.stalled.cause);
+    const awaits = (name: string): boolean =>
+      entry?.waiting.some(({ step }) => step === name) === true;
+    if (awaits("Confirm")) await this.#make({ kind: "visit" });
+    for (const instalment of this.#story.booking.instalments)
+      if (["required", "branch"].includes(instalment.shape) && awaits(stepOf(instalment)))
+        await this.#make({
+          kind: "pay",
+          payment: { key: `due${this.#log.length}`, instalment, turn: undefined },
+        });
+  }
+
+  async #operate(cause: string): Promise<void> {
+    const { operator, failure } = this.#story;
+    assert.ok(this.#app.failure !== undefined && cause.includes(BROKEN), `it is stalled: ${cause}`);
+    this.#states.add(`${failure} fails, operator ${operator}`);
+    if (operator === "gives up") return this.#make({ kind: "cancel" });
+    if (operator === "mends" || (this.#retries += 1) > 1) this.#app.failure = undefined;
+    this.#log.push(`${this.#stage.now} retry`);
+    await this.#stage.request((service) => service.retry(ROOM));
+    await this.#check();
+  }
+
+  async #make(move: Move): Promise<void> {
+    const text = JSON.stringify(move, (name, value: Payment["instalment"]) =>
+      name === "instalment" ? value.name : value,
+    );
+    this.#app.books.move = this.#log.push(`${this.#stage.now} ${text}`);
+    // An open page's heartbeats would make hours slow to simulate.
+    if ("seconds" in move) await this.#stage.closePage();
+    await this.#perform(move);
+    await this.#check();
+  }
+
+  async #perform(move: Move): Promise<void> {
+    const stage = this.#stage;
+    switch (move.kind) {
+      case "pay":
+      case "pay and cancel":
+        return this.#pay(move.payment, move.kind === "pay and cancel");
+      case "pay while refunds fail":
+        return this.#payWithoutRefunds(move.payment);
+      case "cancel":
+        this.#isCancelled = true;
+        return void (await stage.request((service) => service.cancel(ROOM)));
+      case "wait":
+        return stage.pass(move.seconds);
+      case "outage":
+        await stage.outage(move.seconds, "kill");
+        return move.payment && this.#pay(move.payment);
+      case "restart":
+        return stage.outage(0, "close");
+      case "crash":
+        for (const { machine } of stage.servers.slice(0, 1))
+          machine.killAt = { write: machine.writes.length + move.write, isStored: move.isStored };
+        return;
+      case "switch process":
+        stage.servers.reverse();
+        return;
+      case "visit":
+        return stage.visit();
+      case "close page":
+        return stage.closePage();
+    }
+  }
+
+  async #pay(payment: Payment, cancels = false): Promise<void> {
+    const [{ books }, { key, instalment, turn }] = [this.#app, payment];
+    const [isNew, hasEnded] = [!books.payments.has(key), books.outcome !== "open"];
+    const wasTaken = books.stateOf(payment) === "taken";
+    this.#isCancelled ||= cancels;
+    const [isTooLate] = await this.#stage.request((service) =>
+      Promise.all([
+        service.answer(ROOM, stepOf(instalment), key, { key, turn }).then(
+          () => false,
+          (error: unknown) =>
+            (error instanceof ProtocolError && error.reason === "TooLate") || Promise.reject(error),
+        ),
+        cancels && service.cancel(ROOM),
+      ]),
+    );
+    books.payments.set(key, payment);
+    if (wasTaken || (isNew && hasEnded))
+      assert.equal(isTooLate, !wasTaken, `${key} has the wrong response`);
+    this.#states.add(
+      isNew ? books.stateOf(payment) + (hasEnded ? " after the end" : "") : "repeated",
+    );
+  }
+
+  /** The operator must see the failure, and the server must try again by itself. */
+  async #payWithoutRefunds(payment: Payment): Promise<void> {
+    const [app, stage] = [this.#app, this.#stage];
+    app.areRefundsDown = true;
+    await this.#pay(payment);
+    await stage.pass(AT_ONCE);
+    if (app.books.violations().some((text) => text.endsWith("refunded"))) {
+      const [entry] = await stage.request((service) => service.list());
+      assert.ok(
+        entry?.stalled?.cause.includes(BROKEN) === true,
+        "a refund is due, and no stall shows it",
+      );
+      this.#states.add("refund fails");
+    }
+    app.areRefundsDown = false;
+    await stage.pass(4 * AT_ONCE);
+  }
+
+  async #check(): Promise<void> {
+    const [app, stage] = [this.#app, this.#stage];
+    await stage.pass(AT_ONCE);
+    const [ended] = await stage.request((service) => service.list({ ended: true }));
+    if (ended !== undefined) app.books.outcome = ended.error === undefined ? "completed" : "failed";
+    const mayFail = this.#isCancelled || (this.#story.processes === "memory" && app.hasFailed);
+    assert.ok(
+      mayFail || ended?.error === undefined,
+      `the server gave up by itself: ${ended?.error?.message}`,
+    );
+    // A timer may have fired in the last second.
+    if (app.books.violations().length > 0) await stage.pass(AT_ONCE);
+    const violations = app.books.violations();
+    assert.ok(violations.length === 0, violations.join("; "));
+  }
+}

@@ -1,0 +1,108 @@
+/** Negative controls: the payment stories fail without each rule that they are meant to check. */
+import { expect, it, onTestFinished, vi } from "vitest";
+import * as options from "../../../../hosts/server/options/check-options.ts";
+import { ServerSession } from "../../../../hosts/server/session/server-session.ts";
+import * as inbox from "../../../../hosts/server/state/inbox.ts";
+import * as reach from "../../../../runtime/interpreter/reach.ts";
+import * as unused from "../../../../runtime/session/undo/unused-answer.ts";
+import { verdicts } from "./play.ts";
+import { storyOf } from "./story.ts";
+import type { Story } from "./story.ts";
+
+const { contextOf } = options;
+const { mayBeAsked } = reach;
+const { withoutAnswer } = inbox;
+const STORIES = Array.from({ length: 2000 }, (_, at) => storyOf(at + 1));
+
+/** Searches the first stories of this kind that have one instalment and no client, which are the quickest. */
+async function firstFailure(fits: (story: Story) => boolean): Promise<string | undefined> {
+  const stories = STORIES.filter(
+    (story) => story.booking.instalments.length === 1 && !story.hasClient && fits(story),
+  );
+  for (const { seed } of stories.slice(0, 40))
+    for await (const { failure } of verdicts([seed])) if (failure !== undefined) return failure;
+  return undefined;
+}
+
+/** A loop whose branch skips a payment has early, late and further ones. */
+function skipsTurn({ booking, processes }: Story): boolean {
+  return (
+    processes === 1 &&
+    booking.instalments.some(
+      ({ shape, repeat, hasUndo }) => shape === "branch" && repeat !== "none" && hasUndo,
+    )
+  );
+}
+
+it.each<[string, () => { mockRestore(): void }, RegExp]>([
+  [
+    "an unused answer waits for the session's end",
+    () => vi.spyOn(reach, "mayBeAsked").mockReturnValue(true),
+    /is kept, and must|a refund is due/,
+  ],
+  [
+    "an early answer counts as late",
+    () => vi.spyOn(reach, "mayBeAsked").mockReturnValue(false),
+    /\(early\) is re/,
+  ],
+  [
+    "an answer outlasts its turn",
+    () =>
+      vi
+        .spyOn(reach, "mayBeAsked")
+        .mockImplementation((own, peers, { path }) => mayBeAsked(own, peers, { path })),
+    /is kept, and must|a refund is due/,
+  ],
+  [
+    "a refused answer is dropped",
+    () => vi.spyOn(ServerSession.prototype, "mayBeOnce").mockResolvedValue(false),
+    /is kept, and must|a refund is due/,
+  ],
+  [
+    "a refused key is forgotten",
+    () =>
+      vi.spyOn(inbox, "withoutAnswer").mockImplementation((given, ticket) => {
+        const isOther = (each: string): boolean =>
+          each !== ticket || given.refused?.includes(each) !== true;
+        return {
+          ...withoutAnswer(given, ticket),
+          tickets: given.tickets.filter(isOther),
+          refused: given.refused?.filter(isOther),
+        };
+      }),
+    /is (re\w+) and \1/,
+  ],
+  [
+    "a late answer is not undone",
+    () => vi.spyOn(unused, "fateOfUnused").mockReturnValue("report"),
+    /\(late\) is reported|a refund is due/,
+  ],
+  [
+    "a further answer is undone",
+    () => vi.spyOn(unused, "fateOfUnused").mockReturnValue("undo"),
+    /\(further\) is refunded/,
+  ],
+  [
+    "a failing undo is hidden",
+    () => vi.spyOn(inbox, "failedReport").mockReturnValue(undefined),
+    /no stall shows it/,
+  ],
+])("a story fails if %s", { timeout: 300_000 }, async (_, switchOff, expected) => {
+  const spy = switchOff();
+  onTestFinished(() => spy.mockRestore());
+  expect(await firstFailure(skipsTurn)).toMatch(expected);
+});
+
+it.each(["action", "retries", "save"])(
+  "a story fails if a failure of its %s does not stall it",
+  { timeout: 300_000 },
+  async (failure) => {
+    const spy = vi
+      .spyOn(options, "contextOf")
+      .mockImplementation((served, given) => contextOf(served, { ...given, onFailure: "abort" }));
+    onTestFinished(() => spy.mockRestore());
+    expect(await firstFailure((story) => skipsTurn(story) && story.failure === failure)).toContain(
+      "the server gave up by itself",
+    );
+  },
+);
