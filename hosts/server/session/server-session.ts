@@ -18,7 +18,7 @@ import { entered, gathered, reclaimed } from "../state/gathering.ts";
 import type { Entrant } from "../state/gathering.ts";
 import { hasLeft, isOverdue, withSeat } from "../state/head.ts";
 import type { Ending, Head, Seat, Slot } from "../state/head.ts";
-import { failedReport, labelOf, wasCompletedBy03 } from "../state/inbox.ts";
+import { labelOf, wasCompletedBy03 } from "../state/inbox.ts";
 import type { CheckedReply, Objection } from "../state/inbox.ts";
 import { claimed, dueTime, isHolder, withLease } from "../state/lease.ts";
 import type { Refusal } from "../state/refusals.ts";
@@ -254,9 +254,7 @@ export class ServerSession {
   async retry(): Promise<boolean | undefined> {
     const { draft } = this.#replica;
     this.#replica.update((head) => retried(head, this.#now()));
-    return (await this.attend())
-      ? (storedStall(draft) ?? failedReport(draft)) !== undefined
-      : undefined;
+    return (await this.attend()) ? storedStall(draft) !== undefined : undefined;
   }
 
   receipt(): Receipt | undefined {

@@ -27,12 +27,12 @@ export function stallOf(head: Head, served: AnyProtocol): Stall | undefined {
   const isStranded =
     versionFor(served, head.digest) === undefined && (isOpen(head) || needsVersion(head));
   const cause = `this process does not serve version ${head.digest} of ${served.name}`;
-  return isStranded ? { cause, attempts: 0 } : (storedStall(head) ?? failedReport(head));
+  return isStranded ? { cause, attempts: 0 } : storedStall(head);
 }
 
-/** Why the roles cannot run, or else the first step that waits for `service.retry`. */
+/** Why the roles cannot run, or else the first step that waits for `service.retry`, or an unused answer that cannot be settled. */
 export function storedStall(head: Head): Stall | undefined {
-  return head.stall ?? (isOpen(head) ? head.failures?.[0] : undefined);
+  return head.stall ?? (isOpen(head) ? head.failures?.[0] : undefined) ?? failedReport(head);
 }
 
 /** `now`, or the second at which the session's last stall ended. */

@@ -1,5 +1,6 @@
 import fc from "fast-check";
 import { describe, expect, it, vi } from "vitest";
+import { stateOf } from "../../../../cli/sessions/entry.ts";
 import { ask } from "../../../../hosts/server/index.ts";
 import { hasTurn, withTurn, withoutTurn } from "../../../../hosts/server/state/turn-set.ts";
 import type { TurnSet } from "../../../../hosts/server/state/turn-set.ts";
@@ -202,6 +203,17 @@ it("keeps a late payment past its session's retention while the actions cannot b
   await office.restart();
   await cluster.pass(700);
   expect(settled()).toEqual({ undone: ["a"], reported: [] });
+});
+
+it("counts a session as stalled in `aura sessions` while a late payment's undo fails", async () => {
+  const { undo, pay, cancel } = await shop("SQLite");
+  await cancel();
+  undo.mockImplementation(down);
+  const encoding = vi.spyOn(heads, "encodeHead");
+  await pay("a");
+  const states = encoding.mock.calls.map(([head]) => stateOf(head));
+  encoding.mockRestore();
+  expect(states.at(-1)).toBe("stalled");
 });
 
 it("reports a further payment at once while another undo stalls the session", async () => {
