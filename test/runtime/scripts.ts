@@ -183,3 +183,19 @@ export function edited<Edited extends { readonly scripts: Readonly<Record<string
   ]);
   return { ...protocol, digest, scripts: Object.fromEntries(scripts) };
 }
+
+/** The same protocol with `once` on a message outside all blocks. */
+export function withOnce<Given extends { readonly scripts: Readonly<Record<string, Script>> }>(
+  protocol: Given,
+  label: string,
+): Given {
+  const marked = (node: ScriptNode): ScriptNode =>
+    node.instruction === "WriteToLedger" && node.label === label
+      ? ({ ...node, once: true } as ScriptNode)
+      : node;
+  const scripts = Object.entries(protocol.scripts).map(([role, each]) => [
+    role,
+    { ...each, steps: each.steps.map(marked) },
+  ]);
+  return { ...protocol, scripts: Object.fromEntries(scripts) };
+}

@@ -34,6 +34,7 @@ import { commitPointsOf } from "../undo/commit-rule.ts";
 import { requestTallies } from "../undo/counted.ts";
 import { followMessage } from "../undo/dependencies.ts";
 import { callHold, holdOf } from "../undo/hold.ts";
+import { hasOnlyIdleSteps } from "../undo/follows-server.ts";
 import { RoleSettlement } from "../undo/role-settlement.ts";
 import type { NamedScript } from "../undo/steps.ts";
 import { Undoer } from "../undo/undoer.ts";
@@ -154,7 +155,13 @@ function actionsOf(
 
 function settlementOf(role: Finishing, undoable: NamedScript["steps"] | undefined): RoleSettlement {
   const { ledger, device, time, effects } = role.env;
-  const owner = { ledger, device, time, commitPoints: commitPointsOf(role.env) };
+  const owner = {
+    ledger,
+    device,
+    time,
+    commitPoints: commitPointsOf(role.env),
+    hasOnlyIdleSteps: () => hasOnlyIdleSteps(role.env),
+  };
   return new RoleSettlement(owner, effects, undoable && new Undoer(role, undoable));
 }
 

@@ -21,6 +21,8 @@ const [TERMS, STATE, STAMP] = ["commit terms", "commit state", "commit stamp "];
 export interface Owner extends Pick<RoleEnv, "ledger" | "device" | "time"> {
   /** Absent for a role that ended before a restart, whose journal has them. */
   readonly commitPoints?: readonly CommitPoint[];
+  /** Absent for such a role too. */
+  readonly hasOnlyIdleSteps?: () => boolean;
 }
 
 interface Terms {

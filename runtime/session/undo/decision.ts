@@ -71,7 +71,9 @@ export function missingOf(standings: readonly Standing[]): readonly string[] {
 }
 
 /** The decision of a failed role where the server has a role. */
-export function serverDecision(role: Role): Decision | undefined {
+export function serverDecision(role: {
+  readonly env: Pick<Role["env"], "ledger" | "session" | "hosting" | "device">;
+}): Decision | undefined {
   if (isServer(role.env)) return "undo";
   const end = serverEnd(role.env);
   if (end === undefined) return serverState(role.env) === "stopped" ? "undo" : undefined;

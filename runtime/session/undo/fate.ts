@@ -65,6 +65,8 @@ export interface Records {
   isShared(): boolean;
   /** Whether its role is not required, and has sent no message since. */
   isUnpublished(): boolean;
+  /** Whether the server can complete with it, although its role has failed. */
+  followsServer(): boolean;
 }
 
 type Rule = Pick<OutcomeRule, "decider">;
@@ -143,12 +145,13 @@ function afterEnd(effect: EffectState, records: Records): Fate {
     if (fate === reversal || decision === "keep") return fate;
     return decision === "undo" ? unlessCommitted(reversal) : wait("records");
   }
-  // A report says only that this role has no result, so it needs no decision.
-  const session = reversal === UNDO ? records.session() : "unknowable";
+  // A report says only that this role has no result, so it usually needs no decision.
+  const needsDecision = reversal === UNDO || (effect.undo === "none" && records.followsServer());
+  const session = needsDecision ? records.session() : "unknowable";
   if (session === "unknowable") return unlessCommitted(REPORT);
   if (session.decision === undefined) return doubt("session", session.missing);
-  if (session.decision === "undo") return unlessCommitted(UNDO);
-  return records.isUnpublished() ? UNDO : keepIfCounted("elsewhere");
+  if (session.decision === "undo") return unlessCommitted(reversal);
+  return reversal === UNDO && records.isUnpublished() ? UNDO : keepIfCounted("elsewhere");
 }
 
 function wait(on: Awaited): Fate {

@@ -18,6 +18,7 @@ import {
 import type { Decision, Verdict } from "./decision.ts";
 import { LATER_STEPS } from "./dependencies.ts";
 import type { Question, Records } from "./fate.ts";
+import { isSentByMember } from "./follows-server.ts";
 import type { Undoer } from "./undoer.ts";
 
 const DECISION = "undo decision";
@@ -61,6 +62,10 @@ export class EffectRecords {
     const { role, sites } = this.#undoer ?? {};
     let session: Verdict | "unknowable" | undefined;
     let later: Verdict | undefined;
+    let isIdle: boolean | undefined;
+    const { options, device: host } = this.#table;
+    const { ledger, device } = this.#owner;
+    const env = { ledger, device, session: options.session, hosting: host.hosting };
     commits?.catchUp();
     if (role !== undefined && this.#table.phase === "failed") this.#server ??= this.#serverOf(role);
     return (effect, isOverdue) => {
@@ -72,7 +77,10 @@ export class EffectRecords {
         isCommitted: () => commits?.isFinal(key) === true,
         committers: () => commits?.missing(key) ?? [],
         count: () => conditions.verdictAt(key),
-        session: () => (session ??= role ? this.#onSession(role) : "unknowable"),
+        session: () =>
+          (session ??= role
+            ? this.#onSession(role)
+            : { decision: serverDecision({ env }), missing: [] }),
         laterSteps: () =>
           (later ??= conditions.verdictAt(LATER_STEPS) ?? { decision: "keep", missing: [] }),
         isEnding: () =>
@@ -86,6 +94,9 @@ export class EffectRecords {
           role !== undefined &&
           !isRequired(role) &&
           sites?.isPublished(key, role.env.session.id) === false,
+        followsServer: () =>
+          isSentByMember(env, effect.call) ||
+          (effect.use === "used" && (isIdle ??= this.#owner.hasOnlyIdleSteps?.() === true)),
       };
     };
   }

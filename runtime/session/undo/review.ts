@@ -122,8 +122,9 @@ export class EffectReview {
   #keep(effect: Effect, fate: FateOf<"keep">): void {
     const { table } = this;
     const { key } = effect.call;
-    const isNews = fate.as === "elsewhere" || this.records.conditions.isUnsettled(key);
-    if (isNews && table.hasStopped && this.canUndo(effect)) return void this.due.set(effect, fate);
+    const isNews =
+      fate.as === "elsewhere" || (this.records.conditions.isUnsettled(key) && this.canUndo(effect));
+    if (isNews && table.hasStopped) return void this.due.set(effect, fate);
     table.remove(effect);
     if (fate.as === "final") recordSettled(table.options.journal, key);
     this.confirm(effect);

@@ -132,7 +132,11 @@ export class SimulatedHost {
     const isAlive = (): boolean =>
       device.state !== "off" && device.disk?.hasPower !== false && device.ledger === ledger;
     const handlers: OrphanHandlers = {
-      onOrphan: (orphan) => void (isAlive() && onOrphan?.(orphan, id)),
+      onOrphan: (orphan) => {
+        // The journal then keeps the orphan for the next start.
+        if (!isAlive()) throw new Error("the device has crashed");
+        onOrphan?.(orphan, id);
+      },
       onError: (error) => void (isAlive() && onError?.(error, id)),
     };
     return getOrMake(this.#hosts, ledger, () => {

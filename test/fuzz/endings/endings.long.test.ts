@@ -21,6 +21,8 @@ it(
     }
     console.info(`${count} programs: ${total.effects} effects, ${total.orphans} orphans`);
     expect(found).toEqual([]);
+    // A replay of a few seeds is too small a sample for these proportions.
+    if (count < 20) return;
     expect(total.orphans).toBeGreaterThan(count / 4);
     expect(total.effects).toBeGreaterThan(total.orphans);
   },
@@ -30,6 +32,7 @@ it.each([
   ["a crash while a save outlasts the end", 100_805],
   ["an action that throws when it runs again after a crash", 102_354],
   ["a failed call in a role whose save fails", 109_481],
+  ["a crash just after a cancellation", 1_307_490_986],
 ])("reports the effects after %s", async (_, seed) => {
   expect(await new SimulatedRun(seed).run()).toEqual([]);
 });

@@ -21,6 +21,8 @@ it(
     }
     console.info(`${count} programs: ${total.effects} effects, ${total.orphans} orphans`);
     expect(found).toEqual([]);
+    // A replay of a few seeds is too small a sample for these proportions.
+    if (count < 20) return;
     expect(total.orphans).toBeGreaterThan(count / 4);
     expect(total.effects).toBeGreaterThan(total.orphans);
   },

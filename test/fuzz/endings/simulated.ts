@@ -150,7 +150,9 @@ export class SimulatedRun {
       off: off.signal,
       // A process that was closed is still there to hear of a late answer.
       onOrphan: (orphan) => {
-        if (!user.isDead) witness.orphaned(keys.id, orphan);
+        // A crash unwinds the role, which must not record that it has reported.
+        if (user.isDead) throw new Error("the process has crashed");
+        witness.orphaned(keys.id, orphan);
       },
       backlog: { isUnread: () => host.isReading, watch: host.changes.watch },
       save: async () => {

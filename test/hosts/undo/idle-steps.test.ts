@@ -6,13 +6,14 @@ import { calledParcel } from "../../contracts/parcel/generated/calledParcel.prot
 import { optionalParcel } from "../../contracts/parcel/generated/optionalParcel.protocol.ts";
 import { parcel } from "../../contracts/parcel/generated/parcel.protocol.ts";
 import { racedParcel } from "../../contracts/parcel/generated/racedParcel.protocol.ts";
+import { withOnce } from "../../runtime/scripts.ts";
 import { temporaryFolder } from "../relay/harness.ts";
 import { Cluster } from "../server/cluster.ts";
 import type { AnyProtocol, StoreName } from "../server/cluster.ts";
 
 const fail = () => Promise.reject(new Error("no screen"));
 
-async function order(store: StoreName, protocol: AnyProtocol, customer: object) {
+async function order(store: StoreName, protocol: AnyProtocol, customer: object, more = {}) {
   const [undo, saved] = [vi.fn<() => void>(), vi.fn<() => void>()];
   const placed = (own: object) => (/called|optional/.test(protocol.name) ? { Parcel: own } : own);
   const cluster = await Cluster.of(store, protocol, {
@@ -20,7 +21,7 @@ async function order(store: StoreName, protocol: AnyProtocol, customer: object) 
     save: (): Promise<void> =>
       new Promise<void>((end) => void cluster.time.at(cluster.time.epoch() + 5, end)).then(saved),
   });
-  const options = { folder: temporaryFolder(), actions: { customer: placed(customer) } };
+  const options = { folder: temporaryFolder(), actions: { customer: placed(customer) }, ...more };
   const { run } = cluster.connect(options);
   // An optional call gives its receivers two seconds to reject its last message.
   await cluster.pass(3);
@@ -71,4 +72,16 @@ it("keeps an order whose page is closed while a race's timer runs", async () => 
   await run.close();
   await cluster.pass(80);
   expect(counts()).toEqual({ saved: 1, undone: 0 });
+});
+
+it("does not report a client's payment as an orphan if the server completes with it", async () => {
+  const onOrphan = vi.fn<() => void>();
+  const { cluster, counts } = await order(
+    "SQLite",
+    withOnce(parcel, "Order"),
+    { Show: fail },
+    { onOrphan, onError: () => undefined },
+  );
+  await cluster.pass(20);
+  expect([counts(), onOrphan.mock.calls]).toEqual([{ saved: 1, undone: 0 }, []]);
 });

@@ -34,6 +34,7 @@ const situations = fc.sample(
       hasLost: flag,
       isShared: flag,
       isUnpublished: flag,
+      followsServer: flag,
     }),
     fc.record({ decider: fc.constantFrom("peers", "server") }),
   ),

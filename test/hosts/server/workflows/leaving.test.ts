@@ -5,6 +5,7 @@ import { checkReceipt } from "../../../../runtime/index.ts";
 import { hiring } from "../../../contracts/office/generated/hiring.protocol.ts";
 import { notice } from "../../../contracts/office/generated/notice.protocol.ts";
 import { standup } from "../../../contracts/office/generated/standup.protocol.ts";
+import { withOnce } from "../../../runtime/scripts.ts";
 import { STORES, usePostgres } from "../cluster.ts";
 import type { StoreName } from "../cluster.ts";
 import { watched } from "../shop.ts";
@@ -104,6 +105,28 @@ describe.each(ALL_STORES)("members on %s", (store, test) => {
       expect([await office.service.list(), cluster.outcomes.length]).toEqual([[], 1]);
     },
   );
+
+  test.each([
+    { end: "completes", orphans: [] },
+    { end: "is cancelled", orphans: ["Score"] },
+  ])("report $orphans if a voter leaves a session that $end", async ({ end, orphans }) => {
+    const protocol = withOnce(hiring, "Score");
+    const lead = { Veto: () => "", Offer: () => "hired" };
+    const actions = { lead, reviewer: { Book: () => "", Score: ask } };
+    const office = await officeOf(store, protocol, { actions });
+    const { cluster } = office;
+    await office.service.start({ id: "s", users: { reviewer: members } });
+    await office.service.answer("s", "Score", 5, { user: "ann" });
+    await office.service.leave("s", { user: "ann" });
+    await cluster.pass(60);
+    await office.restart({}, protocol, DAY / 2);
+    expect(cluster.orphans).toEqual([]);
+    if (end === "completes") await office.service.answer("s", "Score", 5, { user: "ben" });
+    else await office.service.cancel("s");
+    await cluster.pass();
+    expect(cluster.orphans.map(({ step }) => step)).toEqual(orphans);
+    expect([await office.service.list(), cluster.outcomes.length]).toEqual([[], 1]);
+  });
 
   test("cannot leave or veto without a single role on the server", async () => {
     const start = { id: "s", users: { member: members } };

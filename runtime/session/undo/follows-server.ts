@@ -1,0 +1,33 @@
+/**
+ * A failed role reports its steps without `undo` at once. These are the exceptions, in which the server may still complete
+ * with such a step, so that a report would have it refunded although it counts.
+ */
+import { addressedStep } from "../../event/addressed.ts";
+import { courseOf } from "../finish/course.ts";
+import type { Reader } from "../finish/course.ts";
+import { withoutIdleSteps } from "../finish/idle-steps.ts";
+import { standingOf } from "../finish/standing.ts";
+import type { ActionCall } from "../journal/effect.ts";
+import type { RoleEnv } from "../role/role-env.ts";
+
+/** Whether a family's member on the server has sent this action's answer. It may have left the session since. */
+export function isSentByMember(
+  { ledger, device, hosting: { rule } }: Pick<RoleEnv, "ledger" | "device" | "hosting">,
+  { key }: ActionCall,
+): boolean {
+  if (rule.decider !== "server" || rule.leadEnd === undefined) return false;
+  const [, session = "", purpose, label = "", iteration, to = ""] = key.split(" ");
+  const step = to === "" ? label : addressedStep(label, to);
+  const slot = { session, step, iteration: Number(iteration), authors: [device.id] };
+  return purpose === "payload" && ledger.events(slot).length > 0;
+}
+
+/** Whether a client has steps left, and the server waits for none of them. */
+export function hasOnlyIdleSteps(env: RoleEnv): boolean {
+  const { script, device, session } = env;
+  const served = withoutIdleSteps(env);
+  if (served.isIdle === undefined || session.participants[script.role] !== device.id) return false;
+  const isThrough = (reader: Reader): boolean =>
+    standingOf(reader, script.role, device.id, script, courseOf(reader)).isThrough;
+  return isThrough(served) && !isThrough(env);
+}
