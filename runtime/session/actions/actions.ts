@@ -320,12 +320,14 @@ export class Actions {
 
   /** A payload that its schema refuses is a failure of the action, which a deployment can correct. */
   *#stallIfInvalid(wanted: OpenCall, { value }: Answer, attempts: Attempts): Task<void> {
-    const { writes, label, action } = wanted.step;
+    const { writes, label, action, once } = wanted.step;
     if (writes === undefined || isForEmptyMessage(action)) return;
     try {
       yield* encodePayload({ ...writes, label }, value, this.#env);
     } catch (error) {
       this.#stall(wanted, attempts, error);
+      if (once === true)
+        this.#env.effects.setAside(this.#effectOf(wanted.step, wanted.call), value);
     }
   }
 
@@ -530,6 +532,8 @@ export class Actions {
       attempts?.limited(watch) ?? watch,
       (late) => {
         // An overdue attempt has counted as failed. The next one has the same idempotency key.
+        if (isOverdue && effect && late.status === "answered")
+          effects.setAside(effect, late.answer);
         if (isOverdue) return;
         if (late.status === "answered") noteAnswered(this.#env, step, this.#keyOf(call), use);
         if (effect !== undefined || isCommon !== true)

@@ -1,6 +1,6 @@
 /**
  * Lists the `once` actions of a role and of its calls, from before each starts until it is kept, undone or reported.
- * The table only records what has happened. `../undo/fate.ts` decides what follows from it.
+ * The table records how each action ended and whether the role used its answer. `../undo/fate.ts` decides on the rows.
  */
 import type { Awaitable } from "../../../dsl/action.ts";
 import type { Session } from "../../event/session.ts";
@@ -77,6 +77,11 @@ export class EffectTable {
     return [...this.#running];
   }
 
+  /** The running actions that have an `undo`. Earlier steps are undone only after them. */
+  get acting(): readonly Effect[] {
+    return this.running.filter(({ call }) => call.undo !== undefined);
+  }
+
   /** Whether there is a step that may have to be undone. */
   get hasUndo(): boolean {
     return [...this.#rows.values()].some(({ call }) => call.undo !== undefined);
@@ -95,13 +100,13 @@ export class EffectTable {
   }
 
   /** Whether the role's end is on the ledger, so that it never resumes. */
-  get isFinal(): boolean {
+  get isEndRecorded(): boolean {
     return this.#stop?.isRecorded === true;
   }
 
   /** Whether the role has stopped, and a later run continues from its journal. */
   get resumes(): boolean {
-    return this.hasStopped && !this.isFinal && this.device.keepsJournals;
+    return this.hasStopped && !this.isEndRecorded && this.device.keepsJournals;
   }
 
   get isSaving(): boolean {
@@ -141,10 +146,25 @@ export class EffectTable {
     this.#update(call.key, { end: { status: "threw", error }, isJournalled: true });
   }
 
+  /** An attempt that has counted as failed has an answer, which was overdue or invalid. The role does not use it, but `undo` may need it. */
+  setAside(call: ActionCall, answer: unknown): void {
+    const end = { status: "answered", answer } as const;
+    if (this.resumes) return this.late(call, end, true);
+    const effect = this.#rows.get(call.key);
+    if (effect === undefined || effect.end?.status === "answered") return;
+    effect.earlier = end;
+    effect.end &&= end;
+    this.answered(call.key, answer);
+    this.flushSoon();
+  }
+
   /** The action ended while it was awaited. If its only call threw, the role fails with that error, which is report enough. */
   ended(call: ActionCall, end: ActionEnd): void {
+    const { earlier } = this.#rows.get(call.key) ?? {};
+    if (end.status === "answered" && earlier?.status === "answered")
+      this.answered(call.key, end.answer);
     if (end.status !== "threw") return this.#update(call.key, { end });
-    if (this.#rows.get(call.key)?.isRepeat === true) this.failed(call, end.error);
+    if (earlier !== undefined) this.failed(call, end.error);
     else this.drop(call.key);
     // A restart must not take the action for one that it cut off.
     this.flushSoon();
@@ -158,7 +178,7 @@ export class EffectTable {
       this.remove(effect);
       return this.#changed([effect]);
     }
-    if (once && this.isFinal && end.status === "answered") {
+    if (once && this.isEndRecorded && end.status === "answered") {
       this.answered(call.key, end.answer);
       this.flushSoon();
     }
@@ -216,7 +236,7 @@ export class EffectTable {
       recordDiscard(this.options.journal, effect.call.key, name);
     }
     this.#changed(lost.toReversed());
-    return this.running.some(({ call }) => isInside(call) && call.undo !== undefined);
+    return this.acting.some(({ call }) => isInside(call));
   }
 
   /** The steps of lost blocks no longer wait for running actions. Those are undone when they answer. */
@@ -305,14 +325,14 @@ export class EffectTable {
   }
 
   #add(call: ActionCall, once: boolean): Effect {
-    const isRepeat = this.#rows.has(call.key);
+    const earlier = this.#rows.get(call.key)?.end;
     const effect: Effect = {
       call,
       once,
       end: undefined,
       use: "pending",
       isJournalled: false,
-      isRepeat,
+      earlier,
     };
     this.#rows.set(call.key, effect);
     return effect;
@@ -323,7 +343,10 @@ export class EffectTable {
     const effect = this.#rows.get(key);
     if (effect === undefined) return;
     this.#running.delete(effect);
-    this.#changed([Object.assign(effect, change)]);
+    Object.assign(effect, change);
+    if (effect.end?.status === "threw" && effect.earlier?.status === "answered")
+      effect.end = effect.earlier;
+    this.#changed([effect]);
   }
 
   #endSave(save: "cutOff" | "done" | undefined): void {

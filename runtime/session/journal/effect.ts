@@ -54,8 +54,8 @@ export interface Effect {
   lostBlock?: string | undefined;
   /** A restart would recover the action's end. */
   isJournalled: boolean;
-  /** An earlier call of the action threw or was cut off, and may have succeeded. */
-  readonly isRepeat: boolean;
+  /** The end of an earlier attempt, which may have succeeded. An answer stands until a later attempt gives another. */
+  earlier?: ActionEnd | undefined;
 }
 
 const EFFECT = "effect ";
@@ -114,7 +114,6 @@ export function recoverEffects(journal: Journal): readonly Effect[] {
       end: recoverEnd(journal, key, threw !== undefined),
       ...recoverUse(journal.recovered(DISCARDED + key)),
       isJournalled: true,
-      isRepeat: true,
     };
   });
 }

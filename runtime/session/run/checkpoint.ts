@@ -98,7 +98,9 @@ export function* forgetBefore(
   }
   const isOld = (key: string): boolean => (segmentAt(key) ?? index) < index - 1;
   const isNeeded = settlement.prune(isOld) ?? isForUndo;
-  yield* secret.journal.compact((key, has) => isNeeded(key, has) || !isOld(key));
+  yield* secret.journal.compact(
+    (key, has) => isNeeded(key, has) || settlement.isUnreported(actionOf(key)) || !isOld(key),
+  );
 }
 
 function isForUndo(key: string, has: (key: string) => boolean): boolean {

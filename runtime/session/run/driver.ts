@@ -160,11 +160,7 @@ export function openRole<Result>(
     ? undefined
     : options.shared?.positionOf?.(options.device.id, script.role);
   const task = (breakpoint?: Breakpoint): Task<unknown> =>
-    named === undefined
-      ? play(stages, undefined, { breakpoint, position })
-      : withUndo(stages, stages.settlement, (error) =>
-          play(stages, error, { breakpoint, position }),
-        );
+    withUndo(stages, stages.settlement, (error) => play(stages, error, { breakpoint, position }));
   // The interpreter is untyped: the script's type says what it has learnt.
   return { stages, play: (breakpoint) => task(breakpoint) as Task<Result> };
 }

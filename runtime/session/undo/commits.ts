@@ -8,22 +8,14 @@ import { isServer } from "../finish/served.ts";
 import type { Journal } from "../journal/journal.ts";
 import type { EffectTable } from "../journal/effect-table.ts";
 import { CausalPast } from "../role/causal-past.ts";
-import type { RoleEnv } from "../role/role-env.ts";
 import { clockIn, covers, merged, ownPart, stampOf } from "./commit-clock.ts";
 import type { Clock } from "./commit-clock.ts";
 import { awaitedCommitters, isBinding } from "./commit-rule.ts";
 import type { CommitPoint, Witness } from "./commit-rule.ts";
 import type { Decision } from "./decision.ts";
+import type { Owner } from "./owner.ts";
 
 const [TERMS, STATE, STAMP] = ["commit terms", "commit state", "commit stamp "];
-
-/** The device that settles a role's effects. */
-export interface Owner extends Pick<RoleEnv, "ledger" | "device" | "time"> {
-  /** Absent for a role that ended before a restart, whose journal has them. */
-  readonly commitPoints?: readonly CommitPoint[];
-  /** Absent for such a role too. */
-  readonly hasOnlyIdleSteps?: () => boolean;
-}
 
 interface Terms {
   readonly secret: string;

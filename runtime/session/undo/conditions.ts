@@ -9,7 +9,7 @@ import type { EffectTable } from "../journal/effect-table.ts";
 import type { Site } from "../journal/effect.ts";
 import type { Journal } from "../journal/journal.ts";
 import { CausalPast } from "../role/causal-past.ts";
-import type { Owner } from "./commits.ts";
+import type { Owner } from "./owner.ts";
 import { eventOf, messageOf, messageVerdict } from "./counted.ts";
 import type { Message } from "./counted.ts";
 import { callVerdict, isRequired } from "./decision.ts";
@@ -160,7 +160,7 @@ export class Conditions {
       "awaited" in subject
         ? laterDecision(author, subject)
         : messageVerdict(author, subject).decision;
-    const isCutOff = table.device.isLedgerFinal || (table.hasStopped && !table.isFinal);
+    const isCutOff = table.device.isLedgerFinal || (table.hasStopped && !table.isEndRecorded);
     return decision ?? (isCutOff || time.epoch() >= until ? "keep" : undefined);
   }
 

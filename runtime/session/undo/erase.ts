@@ -14,7 +14,7 @@ import type { TrackedRole } from "../journal/effects.ts";
 import { sessionOn } from "../journal/erase.ts";
 import { Journal, isStored } from "../journal/journal.ts";
 import { crashCountName, roleSecretName } from "../journal/secret.ts";
-import type { Owner } from "./commits.ts";
+import type { Owner } from "./owner.ts";
 import { wasUnsettled } from "./conditions.ts";
 import { RoleSettlement } from "./role-settlement.ts";
 
@@ -45,7 +45,7 @@ export function* eraseRole(eraser: Eraser, session: string, role: string): Task<
   if (wasStored && (yield* isStored(device.erasable, crashCountName(session))))
     yield* settled(device.erasable.erase(crashCountName(session)));
   yield* settled(device.erasable.erase(name));
-  for (const each of known()) effects.roles.delete(each);
+  for (const each of known()) effects.drop(each);
 }
 
 /**

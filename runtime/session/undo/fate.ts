@@ -8,12 +8,13 @@ import type { Verdict } from "./decision.ts";
 /**
  * The event that an effect waits for.
  *
- * - `role`: the end of its role, or a commit point.
+ * - `use`: the role, or its replay, to continue with the answer.
+ * - `role`: only the end of its role, or a commit point. The effect is known to count.
  * - `action`: the end of a running action: its own, or a later one that must be undone first.
  * - `restart`: the role's next run.
  * - `records`: the records of peers, however long they take.
  */
-type Awaited = "role" | "action" | "restart" | "records";
+type Awaited = "use" | "role" | "action" | "restart" | "records";
 
 /** An open question on which a stopped role's effect depends: the session's end, a commit point, or whether an optional call or message counts. */
 export type Question = "session" | "commit" | "count";
@@ -47,7 +48,7 @@ export interface Records {
   isCommitted(): boolean;
   /** The devices that may have sent such a commit point, or may still. */
   committers(): readonly string[];
-  /** Whether its optional calls and its optional message count. `undefined` if it has none, or is known to count. */
+  /** Whether its optional calls and its optional message count. `undefined` if it has none, or has been settled as counted. */
   count(): Verdict | undefined;
   /** For a role that has failed: the session's decision under the outcome rule. `unknowable` if no record of it will arrive. */
   session(): Verdict | "unknowable";
@@ -55,8 +56,8 @@ export interface Records {
   laterSteps(): Verdict;
   /** Whether the session is failing, although the role still runs. */
   isEnding(): boolean;
-  /** Whether it is in an optional call that has failed on this device. */
-  isInFailedCall(): boolean;
+  /** For a step with an `undo` in optional calls: whether one of them has failed on this device. */
+  optionalCalls(): "none" | "open" | "failed";
   /** Whether an action with an `undo` is running in the same lost block or failed call. */
   isBehindAction(): boolean;
   /** Whether the ledger shows that its block has lost. */
@@ -97,11 +98,14 @@ function whileRunning(effect: EffectState, records: Records): Fate {
   if (use === "unused" || use === "late") return reversal;
   if (records.isBehindAction()) return wait("action");
   if (use === "lost") return reversal;
+  // A replay may still call a pending action again.
+  if (use === "pending" && !records.isCommitted()) {
+    const calls = records.optionalCalls();
+    if (calls !== "failed") return wait(calls === "open" ? "records" : "use");
+  }
   const count = records.count();
   if (count !== undefined) {
-    // A replay may still call a pending action again.
-    const isAtRest = use === "used" || records.isCommitted() || records.isInFailedCall();
-    if (count.decision === undefined || !isAtRest) return wait("records");
+    if (count.decision === undefined) return wait("records");
     // The steps of a session that is ending are undone together, in their order.
     if (reversal === UNDO && records.isEnding()) return wait("records");
     if (count.decision === "undo") return reversal;

@@ -1,4 +1,4 @@
-/** Reads the facts that `fateOf` needs from a role's journal and from the ledger. */
+/** Reads the facts that `fateOf` needs from a role's journal and from the ledger. It journals a decision when it first reads it. */
 import type { Finishing } from "../finish/complete.ts";
 import { isServer, serverRoles, serverState } from "../finish/served.ts";
 import type { EffectTable } from "../journal/effect-table.ts";
@@ -6,7 +6,8 @@ import type { Effect } from "../journal/effect.ts";
 import type { OutcomeRule, ServerState } from "../journal/hosting.ts";
 import { hasLost } from "../journal/lost-blocks.ts";
 import { followCommits } from "./commits.ts";
-import type { Commits, Owner } from "./commits.ts";
+import type { Commits } from "./commits.ts";
+import type { Owner } from "./owner.ts";
 import { Conditions } from "./conditions.ts";
 import {
   failsWithoutServer,
@@ -86,7 +87,10 @@ export class EffectRecords {
         isEnding: () =>
           role !== undefined &&
           (role.abort.failure !== undefined || role.records.finalAborts().decided),
-        isInFailedCall: () => conditions.failedCalls(key).length > 0,
+        optionalCalls: () => {
+          if (conditions.callsAround(key).length === 0) return "none";
+          return conditions.failedCalls(key).length > 0 ? "failed" : "open";
+        },
         isBehindAction: () => this.#isBehindAction(effect),
         hasLost: () => blocks.some((block) => hasLost(this.#owner.ledger, block)),
         isShared: () => conditions.isShared(key),
@@ -128,8 +132,7 @@ export class EffectRecords {
 
   #isBehindAction({ call: { key }, lostBlock }: Effect): boolean {
     const { conditions } = this;
-    return this.#table.running.some((other) => {
-      if (other.call.undo === undefined) return false;
+    return this.#table.acting.some((other) => {
       if (lostBlock !== undefined) return other.lostBlock === lostBlock;
       const around = conditions.callsAround(other.call.key);
       return conditions.failedCalls(key).some((call) => around.includes(call));

@@ -7,10 +7,13 @@ import { recordSettled } from "../journal/effect.ts";
 import type { Effect } from "../journal/effect.ts";
 import { reportOrphan, tellError, withSecrets } from "../journal/orphan.ts";
 import type { ActionEnd, Orphan } from "../journal/orphan.ts";
+import { completedElsewhere } from "./reports.ts";
 
 export class EffectReporter {
   /** `onOrphan` has failed, so the journal must stay for the next start. */
   hasFailed = false;
+  /** The journal keys of the orphans that `onOrphan` has not handled yet. */
+  readonly unhandled = new Set<string>();
   readonly #table: EffectTable;
   readonly #reportedRunning = new WeakSet<Effect>();
 
@@ -31,13 +34,23 @@ export class EffectReporter {
     this.#deliver(effect, this.#table.resumes);
   }
 
+  /** Tells the application of an effect that stands although its role has failed, and removes it from the table. */
+  reportKept(effect: Effect): void {
+    const error = completedElsewhere(this.orphanOf(effect), this.#table.options.session);
+    this.#table.remove(effect);
+    this.#settle(effect, () => (this.tell(error), true));
+  }
+
   /** Reports each running action once, as unknown. Its row stays, so that a later answer gets a fate too. */
   reportRunning(): void {
-    const { running, device, isFinal } = this.#table;
+    const { running, device, isEndRecorded } = this.#table;
     for (const effect of running.filter((each) => !this.#reportedRunning.has(each))) {
       this.#reportedRunning.add(effect);
       // The next start finishes an action with an `undo` even if its role has ended.
-      this.#deliver(effect, device.keepsJournals && (effect.call.undo !== undefined || !isFinal));
+      this.#deliver(
+        effect,
+        device.keepsJournals && (effect.call.undo !== undefined || !isEndRecorded),
+      );
     }
   }
 
@@ -47,20 +60,29 @@ export class EffectReporter {
 
   #deliver(effect: Effect, resumes: boolean): void {
     const table = this.#table;
-    const { options, hosting } = table.device;
-    const { onOrphan = options.onOrphan, journal } = table.options;
-    const { call, once, end } = effect;
+    const { options } = table.device;
+    const { onOrphan = options.onOrphan } = table.options;
     const orphan = this.orphanOf(effect, resumes);
-    const isFinal = once && !resumes;
     const report = (): Awaitable<boolean> =>
       table.follow(reportOrphan(orphan, { ...options, onOrphan }));
+    if (effect.once && !resumes) return this.#settle(effect, report);
+    table.track(() =>
+      andThen(report(), (isHandled) => void (this.hasFailed ||= effect.once && !isHandled)),
+    );
+  }
+
+  /** Makes the last report of an effect. Unless `report` returns false or the action still runs, the journal then forgets it. */
+  #settle({ call: { key }, end }: Effect, report: () => Awaitable<boolean>): void {
+    const table = this.#table;
     // Nothing is reported for an end that a crash could still take back.
-    const stored = isFinal ? hosting.flush?.() : undefined;
+    const stored = table.device.hosting.flush?.();
+    this.unhandled.add(key);
     table.track(() =>
       andThen(stored?.then(report, () => false) ?? report(), (isHandled) => {
-        this.hasFailed ||= once && !isHandled;
-        if (!isFinal || !isHandled || end === undefined) return;
-        recordSettled(journal, call.key);
+        this.hasFailed ||= !isHandled;
+        if (!isHandled || end === undefined) return;
+        this.unhandled.delete(key);
+        recordSettled(table.options.journal, key);
         table.flushSoon();
       }),
     );

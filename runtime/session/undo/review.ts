@@ -6,7 +6,7 @@ import { Notifier } from "../../time/notifier.ts";
 import type { EffectTable } from "../journal/effect-table.ts";
 import { recordSettled } from "../journal/effect.ts";
 import type { Effect } from "../journal/effect.ts";
-import type { Owner } from "./commits.ts";
+import type { Owner } from "./owner.ts";
 import { fateOf } from "./fate.ts";
 import type { EffectState, Fate } from "./fate.ts";
 import { EffectRecords } from "./records.ts";
@@ -116,15 +116,15 @@ export class EffectReview {
     else if (fate.kind === "doubt") this.doubts.set(effect, fate);
     else if (fate.on === "restart") this.table.remove(effect);
     else if (fate.on === "role") this.confirm(effect);
-    else if (effect.end !== undefined) this.waiting.add(effect);
+    else if (fate.on !== "use" && effect.end !== undefined) this.waiting.add(effect);
   }
 
   #keep(effect: Effect, fate: FateOf<"keep">): void {
     const { table } = this;
     const { key } = effect.call;
-    const isNews =
-      fate.as === "elsewhere" || (this.records.conditions.isUnsettled(key) && this.canUndo(effect));
-    if (isNews && table.hasStopped) return void this.due.set(effect, fate);
+    const isNews = fate.as === "elsewhere" || this.records.conditions.isUnsettled(key);
+    if (isNews && table.hasStopped && this.canUndo(effect)) return void this.due.set(effect, fate);
+    if (fate.as === "elsewhere") return this.reporter.reportKept(effect);
     table.remove(effect);
     if (fate.as === "final") recordSettled(table.options.journal, key);
     this.confirm(effect);

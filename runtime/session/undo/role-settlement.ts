@@ -1,13 +1,14 @@
 /** Connects a role's table of effects to their review and compensation, and shows the host what is left to do. */
-import type { ProtocolError } from "../../../dsl/errors.ts";
 import { drive } from "../../task.ts";
 import type { Task } from "../../task.ts";
 import type { EffectTable } from "../journal/effect-table.ts";
 import { actionOf } from "../journal/effect.ts";
 import type { Site } from "../journal/effect.ts";
 import type { TrackedRole } from "../journal/effects.ts";
-import type { Commits, Owner } from "./commits.ts";
+import type { Commits } from "./commits.ts";
+import type { Owner } from "./owner.ts";
 import { Compensation } from "./compensation.ts";
+import { Doubts } from "./doubts.ts";
 import { journalFailed } from "./reports.ts";
 import { EffectReview } from "./review.ts";
 import type { Undoer } from "./undoer.ts";
@@ -15,20 +16,21 @@ import type { Undoer } from "./undoer.ts";
 export class RoleSettlement implements TrackedRole {
   readonly options: EffectTable["options"];
   readonly undoer: Undoer | undefined;
-  readonly #owner: Owner;
+  /** Set with `undoer`. The driver runs its work beside the script. */
+  readonly compensation: Compensation | undefined;
   readonly #table: EffectTable;
   readonly #review: EffectReview;
-  readonly #compensation: Compensation;
+  /** The doubts about steps that can only be reported, and the running wait for their records. */
+  readonly #doubts: Doubts;
+  #doubting: Promise<void> | undefined;
 
   constructor(owner: Owner, table: EffectTable, undoer?: Undoer) {
     this.options = table.options;
     this.undoer = undoer;
-    this.#owner = owner;
     this.#table = table;
-    this.#review = new EffectReview(owner, table, undoer);
-    this.#compensation = new Compensation(owner, this.#review, undoer);
-    // The driver runs the compensation of a role with an `undo` beside its script.
-    if (undoer !== undefined) this.#compensation.state = "working";
+    const review = (this.#review = new EffectReview(owner, table, undoer));
+    this.compensation = undoer && new Compensation({ owner, review, undoer });
+    this.#doubts = new Doubts({ owner, review });
   }
 
   /** Set if the protocol has commit points. */
@@ -36,14 +38,10 @@ export class RoleSettlement implements TrackedRole {
     return this.#review.records.commits;
   }
 
-  /** Why steps of a failed role were not undone. */
-  get remark(): ProtocolError | undefined {
-    return this.#compensation.remark;
-  }
-
   get isBusy(): boolean {
     const table = this.#table;
-    if (table.isBusy || this.#compensation.isBusy) return true;
+    if (table.isBusy || this.compensation?.isBusy === true) return true;
+    if (this.#doubts.isBusy && this.options.off?.aborted !== true) return true;
     const rows = table.hasStopped ? [] : [...table.all.values()];
     return rows.some(({ use, isJournalled }) => use === "pending" && !isJournalled);
   }
@@ -57,10 +55,7 @@ export class RoleSettlement implements TrackedRole {
   }
 
   get undoing(): TrackedRole["undoing"] {
-    const review = this.#review;
-    if (review.due.size === 0 && ![...review.doubts.keys()].some((each) => review.canUndo(each)))
-      return undefined;
-    return this.#compensation.state === "stopped" ? "unfinished" : "pending";
+    return this.compensation?.undoing;
   }
 
   get awaitsRecords(): boolean {
@@ -100,15 +95,16 @@ export class RoleSettlement implements TrackedRole {
     this.#review.records.conditions.add(key, site);
   }
 
-  /** The compensation as a task, for a scheduler that must see all of it. */
-  compensate(): Task<void> {
-    return this.#compensation.work();
+  /** Whether the action is an orphan that a later start may have to report again. */
+  isUnreported(key: string): boolean {
+    return this.#review.reporter.unhandled.has(key);
   }
 
-  compensateInBackground(): void {
+  /** Runs work that outlasts the role. Never rejects. */
+  async inBackground(work: Task<unknown>): Promise<void> {
     const { off } = this.options;
     const run = this.#table.device.hosting.drive ?? drive;
-    run(this.compensate(), off).catch((error: unknown) => {
+    await run(work, off).catch((error: unknown) => {
       if (off?.aborted !== true) this.#review.reporter.tell(journalFailed(this.options, error));
     });
   }
@@ -136,14 +132,11 @@ export class RoleSettlement implements TrackedRole {
   abandon(): void {
     const table = this.#table;
     const review = this.#review;
-    const { state } = this.#compensation;
     this.reportRunning();
     table.cutOffSave();
     if (table.device.keepsJournals) return;
     review.endDoubts([...table.all.values()].filter((effect) => !review.canUndo(effect)));
-    if (this.undoer === undefined || state === "idle" || state === "stopped") return;
-    if (this.#owner.device.id === table.device.hosting.rule.server) this.#compensation.shutDown();
-    else review.endUndoing();
+    this.compensation?.abandon();
   }
 
   reportRunning(): void {
@@ -155,15 +148,14 @@ export class RoleSettlement implements TrackedRole {
   }
 
   #changed(): void {
-    const { device, isFinal } = this.#table;
-    const compensation = this.#compensation;
-    if (compensation.state === "idle" && compensation.hasWork) {
-      compensation.state = this.options.off?.aborted === true ? "stopped" : "working";
-      if (compensation.state === "working") this.compensateInBackground();
-    }
+    const { device, isEndRecorded } = this.#table;
+    if (!this.#doubting && this.#doubts.effects.length > 0 && this.options.off?.aborted !== true)
+      this.#doubting = this.inBackground(this.#doubts.awaitAll()).finally(
+        () => (this.#doubting = undefined),
+      );
     if (this.isDone) {
       this.close();
-      if (!isFinal) device.drop(this);
+      if (!isEndRecorded) device.drop(this);
     }
     device.changes.notify();
   }

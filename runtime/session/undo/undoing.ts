@@ -10,7 +10,7 @@ import { placeOf } from "../role/role-env.ts";
 import type { RoleSettlement } from "./role-settlement.ts";
 
 /**
- * Runs the role with its compensation. On a device, that continues in the background after the role has failed. A
+ * Runs the role with its compensation, if it has one. On a device, that continues in the background after the role has failed. A
  * simulated role ends only after it, so that the scheduler sees all of it.
  *
  * @param play runs the role, or fails it with the error that it is given
@@ -20,8 +20,10 @@ export function* withUndo<Result>(
   settlement: RoleSettlement,
   play: (error: ProtocolError | undefined) => Task<Result>,
 ): Task<Result> {
+  const { compensation } = settlement;
+  if (compensation === undefined) return yield* play(undefined);
   if (role.env.hosting.settings.maxDoubt === undefined) {
-    settlement.compensateInBackground();
+    void settlement.inBackground(compensation.work());
     return yield* play(earlierAbort(role));
   }
   let take = (): Result => {
@@ -31,16 +33,16 @@ export function* withUndo<Result>(
     try {
       const result = yield* play(earlierAbort(role));
       take = () => {
-        if (settlement.remark?.reason === "InDoubt") throw settlement.remark;
+        if (compensation.remark?.reason === "InDoubt") throw compensation.remark;
         return result;
       };
     } catch (error) {
       take = () => {
-        throw settlement.remark ?? error;
+        throw compensation.remark ?? error;
       };
     }
   };
-  yield* sideBySide([played(), settlement.compensate()]);
+  yield* sideBySide([played(), compensation.work()]);
   return take();
 }
 

@@ -29,7 +29,7 @@ const situations = fc.sample(
       session: fact(fc.option(verdict, { nil: "unknowable" as const })),
       laterSteps: fact(verdict),
       isEnding: flag,
-      isInFailedCall: flag,
+      optionalCalls: fact(fc.constantFrom("none", "open", "failed")),
       isBehindAction: flag,
       hasLost: flag,
       isShared: flag,

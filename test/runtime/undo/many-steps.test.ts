@@ -3,7 +3,8 @@ import { expect, it, onTestFinished, vi } from "vitest";
 import { localAgents } from "../../../runtime/index.ts";
 import { Conditions } from "../../../runtime/session/undo/conditions.ts";
 import { EffectReview } from "../../../runtime/session/undo/review.ts";
-import { again, compute, loop, protocolOf, scriptOf } from "../scripts.ts";
+import { fleet } from "../../../runtime/simulator/testing.ts";
+import { again, compute, hear, loop, protocolOf, say, scriptOf } from "../scripts.ts";
 
 const COUNT = 4000;
 const all = Array.from({ length: COUNT }, (_, at) => at);
@@ -54,4 +55,28 @@ it("examines each step a constant number of times, while it runs and while it un
     expect(mock.calls.length).toBeGreaterThanOrEqual(count);
     expect(mock.calls.length).toBeLessThan(10 * count);
   }
+});
+
+it("examines each optional message a constant number of times in a replay", async () => {
+  const count = 60;
+  const vote = { ...say("Vote", "yes"), once: true as const };
+  const wait = { ...hear("Vote", "voter"), onTimeout: "continue" as const };
+  const rest = compute(
+    "Rest",
+    ({ turn }: { turn: number }) => turn < count || new Promise(() => undefined),
+  );
+  const protocol = protocolOf({
+    voter: scriptOf(
+      "voter",
+      loop("Next", 2 * count, vote, hear("Seen", "chair"), rest, again("Next")),
+    ),
+    chair: scriptOf("chair", loop("Next", 2 * count, wait, say("Seen", "ok"), again("Next"))),
+  });
+  const devices = fleet("ann", "bob");
+  await devices.start(protocol, { participants: { voter: "ann", chair: "bob" }, actionTimeout: 0 });
+  const { mock } = vi.spyOn(EffectReview.prototype, "fateOf");
+  onTestFinished(() => void vi.restoreAllMocks());
+  await devices.restart("ann");
+  expect(mock.calls.length).toBeGreaterThanOrEqual(count);
+  expect(mock.calls.length).toBeLessThan(5 * count);
 });

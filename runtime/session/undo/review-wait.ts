@@ -1,0 +1,50 @@
+/** Waits for a change of a role's effects, also after the role has ended. */
+import type { Task } from "../../task.ts";
+import { epochsIn } from "../../time/durations.ts";
+import { waitFor } from "../../wait/watch.ts";
+import type { WaitScope } from "../../wait/watch.ts";
+import type { Owner } from "./owner.ts";
+import type { EffectReview } from "./review.ts";
+import type { Undoer } from "./undoer.ts";
+
+export interface Settling {
+  readonly owner: Owner;
+  readonly review: EffectReview;
+  /** Set for work on the steps with an `undo`. Its deadlines wait for the role's backlog. */
+  readonly undoer?: Undoer | undefined;
+}
+
+export function epochAfter({ owner: { time } }: Settling, seconds: number): number {
+  return time.epoch() + epochsIn(seconds, time);
+}
+
+/** Returns whether the condition held before the deadline. */
+export function* awaitChange(
+  { owner, review, undoer }: Settling,
+  condition: () => boolean,
+  deadline: number,
+  signal?: AbortSignal,
+): Task<boolean> {
+  const { ledger, time } = owner;
+  const { session, off } = review.table.options;
+  const scope: Omit<WaitScope, "signals"> = undoer?.watchAt("undo") ?? {
+    ledger,
+    time,
+    sessions: [session.id],
+    place: {},
+    onWaiting: () => undefined,
+  };
+  return yield* waitFor({
+    ...scope,
+    signals: [off, signal].filter((each) => each !== undefined),
+    check: () => condition() || undefined,
+    deadline,
+    atDeadline: () => false,
+    listen: review.changes.watch,
+    kind: "NewEvents",
+    need: 0,
+    missing: () => [],
+    // The simulator then lets the promise of a running action settle before time passes.
+    ...(review.table.acting.length > 0 && { isBusy: () => false }),
+  });
+}
