@@ -9,7 +9,7 @@ import { membersOf } from "../../runtime/event/session.ts";
 import type { Ledger } from "../../runtime/ledger/ledger.ts";
 import { Course } from "../../runtime/session/finish/course.ts";
 import { trace } from "../../runtime/session/finish/trace.ts";
-import { sessionOn } from "../../runtime/session/journal/erase.ts";
+import { sessionOn } from "../../runtime/session/journal/opened-session.ts";
 import { CausalPast } from "../../runtime/session/role/causal-past.ts";
 import { SharedChoices } from "../../runtime/session/role/choices.ts";
 import { Simulation, trialOf } from "../../runtime/simulator/index.ts";

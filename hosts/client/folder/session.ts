@@ -8,7 +8,7 @@ import type { Device } from "../../../runtime/event/device.ts";
 import type { ErasableSecrets } from "../../../runtime/event/erasable.ts";
 import { SessionHost } from "../../../runtime/session/host/session-host.ts";
 import type { Settlement } from "../../../runtime/session/host/settlement.ts";
-import { sessionOn } from "../../../runtime/session/journal/erase.ts";
+import { sessionOn } from "../../../runtime/session/journal/opened-session.ts";
 import { PRESETS } from "../../../runtime/session/journal/hosting.ts";
 import type { AnyProtocol } from "../../../runtime/session/parties/requirements.ts";
 import type { SignedEvent } from "../../../runtime/event/envelope.ts";

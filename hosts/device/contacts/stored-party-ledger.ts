@@ -2,7 +2,7 @@
 import { isSignedBy } from "../../../runtime/event/envelope.ts";
 import type { SignedEvent } from "../../../runtime/event/envelope.ts";
 import { readRecord, recordStep } from "../../../runtime/event/record.ts";
-import { sessionOn } from "../../../runtime/session/journal/erase.ts";
+import { sessionOn } from "../../../runtime/session/journal/opened-session.ts";
 import { PartyLedger } from "../../wire/ledger.ts";
 import { contactOf, parseCard } from "./card.ts";
 import type { Card, FromContact } from "./card.ts";

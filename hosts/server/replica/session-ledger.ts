@@ -7,7 +7,7 @@ import type { Ledger } from "../../../runtime/ledger/ledger.ts";
 import { recordsIn } from "../../../runtime/ledger/role-records.ts";
 import { abortCauseOf } from "../../../runtime/session/finish/abort-record.ts";
 import { areStepsOver } from "../../../runtime/session/finish/served.ts";
-import { sessionOn } from "../../../runtime/session/journal/erase.ts";
+import { sessionOn } from "../../../runtime/session/journal/opened-session.ts";
 import { CausalPast } from "../../../runtime/session/role/causal-past.ts";
 import { announce } from "../../../runtime/session/send/write.ts";
 import { countsOf, readEvents } from "../../wire/ledger.ts";

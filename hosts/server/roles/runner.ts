@@ -10,7 +10,7 @@ import { makeReceipt } from "../../../runtime/receipt/make.ts";
 import { lateRejection, serverEnd } from "../../../runtime/session/finish/served.ts";
 import type { Settlement } from "../../../runtime/session/host/settlement.ts";
 import { CULPRIT } from "../../../runtime/session/host/stall.ts";
-import { sessionOn } from "../../../runtime/session/journal/erase.ts";
+import { sessionOn } from "../../../runtime/session/journal/opened-session.ts";
 import { PRESETS } from "../../../runtime/session/journal/hosting.ts";
 import type { Hosting } from "../../../runtime/session/journal/hosting.ts";
 import { sharedRun } from "../../../runtime/session/journal/shared-run.ts";

@@ -4,7 +4,7 @@ import { present } from "../../../dsl/present.ts";
 import { callAuthor } from "../../../runtime/interpreter/instruction.ts";
 import type { Facts } from "../../../runtime/interpreter/instruction.ts";
 import { bindRoles, ownActions } from "../../../runtime/session/host/passed-actions.ts";
-import { sessionOn } from "../../../runtime/session/journal/erase.ts";
+import { sessionOn } from "../../../runtime/session/journal/opened-session.ts";
 import { loggableOrphan, withSecrets } from "../../../runtime/session/journal/orphan.ts";
 import type { Orphan } from "../../../runtime/session/journal/orphan.ts";
 import {

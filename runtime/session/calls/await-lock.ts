@@ -9,7 +9,7 @@ import type { Task } from "../../task.ts";
 import { abortWatch, checkBeforeRepeat } from "../../wait/aborts.ts";
 import type { SessionWait } from "../../wait/aborts.ts";
 import { waitFor } from "../../wait/watch.ts";
-import { sessionOn } from "../journal/erase.ts";
+import { sessionOn } from "../journal/opened-session.ts";
 import { sessionDuration } from "../role/duration.ts";
 import type { RoleEnv } from "../role/role-env.ts";
 import type { CriticalSection } from "./lock-gate.ts";

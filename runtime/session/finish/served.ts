@@ -10,7 +10,7 @@ import type { Ledger } from "../../ledger/ledger.ts";
 import { recordsIn } from "../../ledger/role-records.ts";
 import type { RoleEnd } from "../../ledger/role-records.ts";
 import type { AbortCause } from "../../wait/aborts.ts";
-import { sessionOn } from "../journal/erase.ts";
+import { sessionOn } from "../journal/opened-session.ts";
 import type { Hosting } from "../journal/hosting.ts";
 import type { ServerState } from "../journal/hosting.ts";
 import type { RoleEnv } from "../role/role-env.ts";

@@ -6,7 +6,7 @@ import type { Session } from "../../event/session.ts";
 import { getOrMake } from "../../get-or-make.ts";
 import type { Ledger } from "../../ledger/ledger.ts";
 import { recentSessions } from "../../ledger/live.ts";
-import { sessionOn } from "../journal/erase.ts";
+import { sessionOn } from "../journal/opened-session.ts";
 
 interface Callee {
   readonly session: Session;

@@ -4,7 +4,7 @@ import type { Stream } from "../../../dsl/projection/script.ts";
 import { idOf } from "../../event/session.ts";
 import type { Session } from "../../event/session.ts";
 import { decode, encode } from "../../value/cbor.ts";
-import { sessionOn } from "../journal/erase.ts";
+import { sessionOn } from "../journal/opened-session.ts";
 import type { RoleEnv } from "../role/role-env.ts";
 
 /** The fields of an origin that a segment copies or follows, as they were signed. */

@@ -11,7 +11,7 @@ import { EffectTable } from "../journal/effect-table.ts";
 import { recoverEffects } from "../journal/effect.ts";
 import { Effects } from "../journal/effects.ts";
 import type { TrackedRole } from "../journal/effects.ts";
-import { sessionOn } from "../journal/erase.ts";
+import { sessionOn } from "../journal/opened-session.ts";
 import { Journal, isStored } from "../journal/journal.ts";
 import { crashCountName, roleSecretName } from "../journal/secret.ts";
 import type { Owner } from "./owner.ts";

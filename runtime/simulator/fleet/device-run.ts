@@ -10,7 +10,7 @@ import type { PromptingRun, RunOptions } from "../../session/host/run.ts";
 import { SessionHost } from "../../session/host/session-host.ts";
 import { stalledError } from "../../session/host/stall.ts";
 import type { HostSettings } from "../../session/journal/hosting.ts";
-import { sessionOn } from "../../session/journal/erase.ts";
+import { sessionOn } from "../../session/journal/opened-session.ts";
 import { isOverFor } from "../../session/undo/erase.ts";
 import type { Orphan } from "../../session/journal/orphan.ts";
 import { sharedRun } from "../../session/journal/shared-run.ts";

@@ -4,7 +4,7 @@ import type { SignedEvent } from "../../event/envelope.ts";
 import type { Session } from "../../event/session.ts";
 import type { Predicate } from "../../ledger/filter.ts";
 import type { MemoryLedger } from "../../ledger/memory.ts";
-import { sessionOn } from "../../session/journal/erase.ts";
+import { sessionOn } from "../../session/journal/opened-session.ts";
 import type { Notice } from "../../session/observe/notices.ts";
 import type { Simulation } from "../world/simulation.ts";
 

@@ -3,7 +3,7 @@ import type { ProtocolError } from "../../../dsl/errors.ts";
 import { allNodes, changedBody } from "../../../dsl/projection/script.ts";
 import type { Script, ScriptBody, ScriptNode } from "../../../dsl/projection/script.ts";
 import { UNTIL_CANCELLED } from "../../../dsl/stream.ts";
-import { sessionOn } from "../../session/journal/erase.ts";
+import { sessionOn } from "../../session/journal/opened-session.ts";
 import type { RoleOptions } from "../../session/run/options.ts";
 import { endlessLoops } from "../../interpreter/endless.ts";
 import { anySignal } from "../../time/signals.ts";
