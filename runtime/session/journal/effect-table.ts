@@ -13,6 +13,7 @@ import {
   recordSettled,
   recordThrow,
   recoverEffects,
+  reportsLastThrow,
 } from "./effect.ts";
 import type { ActionCall, Effect } from "./effect.ts";
 import type { Effects } from "./effects.ts";
@@ -164,7 +165,10 @@ export class EffectTable {
     if (end.status === "answered" && earlier?.status === "answered")
       this.answered(call.key, end.answer);
     if (end.status !== "threw") return this.#update(call.key, { end });
-    if (earlier !== undefined) this.failed(call, end.error);
+    const mayHaveRun =
+      earlier?.status === "answered" ||
+      (earlier && reportsLastThrow(this.options.journal, call.key));
+    if (mayHaveRun === true) this.failed(call, end.error);
     else this.drop(call.key);
     // A restart must not take the action for one that it cut off.
     this.flushSoon();

@@ -76,7 +76,7 @@ const entryShape = v.object({
   undo: v.optional(v.string()),
   secrets: v.optional(v.array(v.array(v.string()))),
   blocks: v.optional(v.array(blockShape)),
-  threw: v.optional(v.object({})),
+  threw: v.optional(v.object({ isRepeat: v.boolean() })),
 });
 
 /** The key of the action that a journal entry is about. */
@@ -89,8 +89,14 @@ export function recordIntent(journal: Journal, { key, ...entry }: ActionCall): v
 }
 
 export function recordThrow(journal: Journal, { key, ...entry }: ActionCall): void {
-  // Release 0.3 requires the field `isRepeat`.
-  journal.record(EFFECT + key, JSON.stringify({ ...entry, threw: { isRepeat: true } }));
+  const threw = { isRepeat: reportsLastThrow(journal, key) };
+  journal.record(EFFECT + key, JSON.stringify({ ...entry, threw }));
+}
+
+/** False for attempts that began under release 0.3, which keep its answer: unless a crash cut one off, the last error is their only report. */
+export function reportsLastThrow(journal: Journal, key: string): boolean {
+  const entry = journal.recovered(EFFECT + key) ?? SETTLED;
+  return entry === SETTLED || v.parse(entryShape, JSON.parse(entry)).threw?.isRepeat !== false;
 }
 
 export function recordDiscard(journal: Journal, key: string, lostBlock = FAILED_CALL): void {
