@@ -63,19 +63,20 @@ export class InboxNotices {
   async #attempt(item: Item, { failures }: Notice): Promise<void> {
     const { replica, context, onChange } = this.#copy;
     const { time, reporter, store } = context;
-    let last: CallbackName = "actions";
+    const last: { name: CallbackName } = { name: "actions" };
     // A copy that has left memory starts nothing, because another takes over.
     const call: Call = async (name, callback) =>
-      this.#timers && this.#call(item, (last = name), callback);
+      this.#timers && this.#call(item, (last.name = name), callback);
     let next: Notice | undefined;
     this.#attempts += 1;
     try {
       if ("ticket" in item) await this.#unused.settle(item, call);
       else await call("onPrompt", () => this.#tellOpen(item));
     } catch (error) {
-      reporter.error(error, this.#unused.client);
+      const isUndo = "ticket" in item && last.name === "undo";
+      reporter.error(isUndo ? this.#unused.undoError(item, error) : error, this.#unused.client);
       const at = secondAfter(time, stallPause(nameOf(item), failures));
-      const cause = `${last} has failed for an answer that no prompt took, at '${item.step}': ${causeOf(error)}`;
+      const cause = `${last.name} has failed for an answer that no prompt took, at '${item.step}': ${causeOf(error)}`;
       next = { at, failures: failures + 1, ...("ticket" in item && { cause }) };
     }
     this.#attempts -= 1;

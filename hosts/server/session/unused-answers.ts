@@ -1,6 +1,7 @@
 /** Passes an answer that no prompt takes to its step's `undo`, or to `onOrphan`. The roles need not run for that. */
 import { ProtocolError } from "../../../dsl/errors.ts";
 import { present } from "../../../dsl/present.ts";
+import { printable } from "../../../runtime/event/show.ts";
 import { callAuthor } from "../../../runtime/interpreter/instruction.ts";
 import type { Facts } from "../../../runtime/interpreter/instruction.ts";
 import { bindRoles, ownActions } from "../../../runtime/session/host/passed-actions.ts";
@@ -63,6 +64,24 @@ export class UnusedAnswers {
     );
     if (isToUndo && step !== undefined && (await this.#undo(answer, step, call))) return;
     await call("onOrphan", () => this.#report(answer, step?.once ?? this.#isKnownOnce(answer)));
+  }
+
+  /** The error for `onError`, if the answer's `undo` has thrown. */
+  undoError(answer: StoredAnswer, cause: unknown): ProtocolError {
+    return new ProtocolError({
+      code: "Aborted",
+      reason: "Orphaned",
+      what: `the undo of a late answer failed, in ${this.#nameOf(answer)}`,
+      todo: "See this error's cause. Until the undo succeeds, it is called again, or the answer goes to onOrphan",
+      where: { protocol: this.#copy.context.served.name, role: answer.role, step: answer.step },
+      cause,
+    });
+  }
+
+  #nameOf({ key }: StoredAnswer): string {
+    const { replica, context } = this.#copy;
+    const session = `session ${JSON.stringify(replica.head.start?.id ?? context.id)}`;
+    return printable(key === undefined ? session : `${session} (key ${JSON.stringify(key)})`);
   }
 
   /** Whether the contract or the step's last prompt shows it to be `once`. */
@@ -141,7 +160,7 @@ export class UnusedAnswers {
     const error = new ProtocolError({
       code: "Aborted",
       reason: "Orphaned",
-      what: `session ${JSON.stringify(replica.head.start?.id ?? context.id)} has stored an answer that no prompt took`,
+      what: `${this.#nameOf(answer)} has stored an answer that no prompt took`,
       todo: "Settle it with its sender. This error's field orphan has the answer, and onOrphan gets those of sessions that have begun",
       where: { protocol: context.served.name, role: answer.role, step: answer.step },
     });

@@ -236,7 +236,7 @@ export function versionGone(protocol: string): Refusal {
     code: "Outdated",
     reason: "Declined",
     what: `the server has a session of a version of ${protocol} that it does not serve`,
-    todo: "Serve that version too with withVersions, or end the session with service.cancel",
+    todo: "Serve that version too with withVersions, or end the session with service.cancel, which then reports its side effects and undoes none",
     isTemporary: true,
   };
 }

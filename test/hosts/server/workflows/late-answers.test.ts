@@ -175,6 +175,11 @@ describe.each(["memory", "SQLite"] as const)("a payment on %s", (store) => {
     await pay("a");
     const [entry] = await office.service.list();
     expect(entry?.stalled?.cause).toMatch(/^undo has failed .*'Paid': the bank is down/);
+    expect(cluster.errors.at(-1)).toMatchObject({
+      reason: "Orphaned",
+      what: expect.stringContaining('session "s" (key "a")'),
+      cause: { message: "the bank is down" },
+    });
     expect(await office.service.retry("s")).toBe(true);
     await cluster.pass();
     undo.mockImplementation(down);
