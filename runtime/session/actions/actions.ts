@@ -318,26 +318,29 @@ export class Actions {
     }
   }
 
-  /** A payload that its schema refuses is a failure of the action, which a deployment can correct. */
-  *#stallIfInvalid(wanted: OpenCall, { value }: Answer, attempts: Attempts): Task<void> {
-    const { writes, label, action, once } = wanted.step;
-    if (writes === undefined || isForEmptyMessage(action)) return;
+  /** An answer that its schema refuses or that cannot be journalled is a failure of the action, which a deployment can correct. */
+  *#stallIfInvalid({ step, call }: OpenCall, { value }: Answer, attempts: Attempts): Task<void> {
+    const { writes, label, action, once } = step;
+    const { effects } = this.#env;
+    if (isForEmptyMessage(action)) return;
     try {
-      yield* encodePayload({ ...writes, label }, value, this.#env);
+      if (writes !== undefined) yield* encodePayload({ ...writes, label }, value, this.#env);
+      else if (once === true) this.#requirePlain(label, snapshotOf(value));
     } catch (error) {
-      this.#stall(wanted, attempts, error);
-      if (once === true)
-        this.#env.effects.setAside(this.#effectOf(wanted.step, wanted.call), value);
+      attempts.stall(error);
+      const row = effects.all.get(this.#keyOf(call));
+      if (row !== undefined) effects.setAside(row, value);
     }
   }
 
-  #stall(
-    { step, call }: Pick<OpenCall, "step" | "call">,
-    attempts: Attempts,
-    error: unknown,
-  ): void {
-    attempts.stall(error);
-    if (step.once === true) this.#env.effects.failed(this.#effectOf(step, call), error);
+  #requirePlain(label: string, snapshot: ReturnType<typeof snapshotOf>): void {
+    if (typeof snapshot === "string") return;
+    throw new ProtocolError({
+      code: "ActionFailed",
+      what: `the answer of a step with once: true cannot be journalled: ${snapshot.message}`,
+      todo: "Return plain data, without functions or class instances",
+      where: placeOf(this.#env, label),
+    });
   }
 
   /** `undefined` if the step is over, or `attempts` has scheduled another. */
@@ -521,7 +524,7 @@ export class Actions {
     const { isCommon } = step;
     const { effects } = this.#env;
     const effect = step.once === true ? this.#effectOf(step, call) : undefined;
-    if (effect !== undefined) effects.began(effect, this.#hooks.sessions);
+    const row = effect && effects.began(effect, this.#hooks.sessions);
     const use = new DeviceUse(this.#env, step.label);
     const run = this.#caller(step, call, use);
     const followed: typeof run =
@@ -531,10 +534,7 @@ export class Actions {
       followed,
       attempts?.limited(watch) ?? watch,
       (late) => {
-        // An overdue attempt has counted as failed. The next one has the same idempotency key.
-        if (isOverdue && effect && late.status === "answered")
-          effects.setAside(effect, late.answer);
-        if (isOverdue) return;
+        if (isOverdue) return row && effects.overdue(row, late, attempts?.isOpen === true);
         if (late.status === "answered") noteAnswered(this.#env, step, this.#keyOf(call), use);
         if (effect !== undefined || isCommon !== true)
           effects.late(effect ?? this.#effectOf(step, call), late, effect !== undefined);
@@ -542,12 +542,8 @@ export class Actions {
       onPending,
     );
     isOverdue = end.status === "over" && end.over === OVERDUE;
-    if (isOverdue && attempts !== undefined)
-      this.#stall(
-        { step, call },
-        attempts,
-        new Error("the action did not return within its step's time"),
-      );
+    if (isOverdue && row !== undefined) row.isOverdue = true;
+    if (isOverdue) attempts?.stall(new Error("the action did not return within its step's time"));
     // A role that has just failed keeps its first error.
     const isLost = end.status === "threw" && watch.signals.some(({ aborted }) => aborted);
     if (end.status === "threw" && !isLost && attempts?.retries(end.error) === true) {
@@ -604,14 +600,7 @@ export class Actions {
     const { journal } = this.#env.secret;
     const snapshot = snapshotOf(value);
     const isPlain = typeof snapshot === "string";
-    if (!isPlain && once === true) {
-      throw new ProtocolError({
-        code: "ActionFailed",
-        what: `the answer of a step with once: true cannot be journalled: ${snapshot.message}`,
-        todo: "Return plain data, without functions or class instances",
-        where: placeOf(this.#env, label),
-      });
-    }
+    if (once === true) this.#requirePlain(label, snapshot);
     const entry = isPlain
       ? snapshot
       : OPAQUE + toHex(labelled("aura/journal/opaque/v1", canonicalText(value)));

@@ -42,6 +42,8 @@ interface RetriedCall {
 }
 
 export class Attempts {
+  /** False once the call has ended, so that no attempt follows. */
+  isOpen = true;
   readonly #env: RoleEnv;
   readonly #call: RetriedCall;
   #state: State = { failures: 0, retryAt: 0 };
@@ -140,6 +142,7 @@ export class Attempts {
   }
 
   close(): void {
+    this.isOpen = false;
     this.#stall?.close();
   }
 

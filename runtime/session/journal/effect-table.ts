@@ -133,11 +133,17 @@ export class EffectTable {
     recordIntent(this.options.journal, call);
   }
 
-  /** @param sessions the step's session and its callers */
-  began(call: ActionCall, sessions: readonly string[]): void {
+  /**
+   * Returns the attempt's row, which replaces that of an earlier attempt.
+   *
+   * @param sessions the step's session and its callers
+   */
+  began(call: ActionCall, sessions: readonly string[]): Effect {
+    const effect = Object.assign(this.#add(call, true), { sessions });
     this.device.hasBegun = true;
     this.#intended.delete(call.key);
-    this.#running.add(Object.assign(this.#add(call, true), { sessions }));
+    this.#running.add(effect);
+    return effect;
   }
 
   /** The action threw, and may be called again. If it never answers, it is an orphan. */
@@ -147,15 +153,28 @@ export class EffectTable {
     this.#update(call.key, { end: { status: "threw", error }, isJournalled: true });
   }
 
-  /** An attempt that has counted as failed has an answer, which was overdue or invalid. The role does not use it, but `undo` may need it. */
-  setAside(call: ActionCall, answer: unknown): void {
-    const end = { status: "answered", answer } as const;
-    if (this.resumes) return this.late(call, end, true);
-    const effect = this.#rows.get(call.key);
-    if (effect === undefined || effect.end?.status === "answered") return;
-    effect.earlier = end;
-    effect.end &&= end;
-    this.answered(call.key, answer);
+  /** An attempt that has stalled its step has an answer, which was overdue or invalid. The role does not use it, but `undo` may need it. */
+  setAside(attempt: Effect, answer: unknown): void {
+    const { key } = attempt.call;
+    const effect = this.#rows.get(key);
+    if (effect === undefined || (effect !== attempt && effect.end?.status === "answered")) return;
+    effect.earlier = { status: "answered", answer };
+    this.answered(key, answer);
+    this.flushSoon();
+    if (effect === attempt || effect.end !== undefined)
+      this.#update(key, { end: effect.earlier, isJournalled: true });
+  }
+
+  /**
+   * An attempt has ended after it used up its step's time.
+   *
+   * @param isStepOpen whether the step may still be retried in this run
+   */
+  overdue(attempt: Effect, end: ActionEnd, isStepOpen: boolean): void {
+    if (this.has(attempt) && !isStepOpen) return this.late(attempt.call, end, true);
+    if (end.status === "answered") return this.setAside(attempt, end.answer);
+    if (end.status !== "threw" || !this.has(attempt)) return;
+    this.failed(attempt.call, end.error);
     this.flushSoon();
   }
 
@@ -227,8 +246,8 @@ export class EffectTable {
     this.#changed(discarded);
   }
 
-  /** A block has lost its race. Returns whether an action with an `undo` is still running in it. */
-  lose(block: BlockId): boolean {
+  /** A block has lost its race. Returns its actions with an `undo` that are still running. */
+  lose(block: BlockId): readonly Effect[] {
     const name = lostKey(block);
     const isInside = ({ blocks = [] }: ActionCall): boolean =>
       blocks.some((each) => lostKey(each) === name);
@@ -240,13 +259,13 @@ export class EffectTable {
       recordDiscard(this.options.journal, effect.call.key, name);
     }
     this.#changed(lost.toReversed());
-    return this.acting.some(({ call }) => isInside(call));
+    return this.acting.filter(({ call }) => isInside(call));
   }
 
-  /** The steps of lost blocks no longer wait for running actions. Those are undone when they answer. */
-  releaseLost(): void {
-    for (const effect of this.#running) effect.lostBlock = undefined;
-    this.#changed(this.running);
+  /** The earlier steps of a lost block or a failed call no longer wait for these running actions, which are undone when they answer. */
+  stopAwaiting(effects: readonly Effect[]): void {
+    for (const effect of effects) effect.use = "unused";
+    this.#changed(effects);
   }
 
   /** Journals the records that an effect depends on, in the form of `../undo/dependencies.ts`. The first entry stands. */
@@ -329,7 +348,10 @@ export class EffectTable {
   }
 
   #add(call: ActionCall, once: boolean): Effect {
-    const earlier = this.#rows.get(call.key)?.end;
+    const replaced = this.#rows.get(call.key);
+    if (replaced !== undefined) this.#running.delete(replaced);
+    const earlier: Effect["earlier"] =
+      replaced && (replaced.end ?? replaced.earlier ?? { status: "unknown" });
     const effect: Effect = {
       call,
       once,

@@ -52,6 +52,8 @@ export interface Effect {
   sessions?: readonly string[];
   /** The key of the block that has lost. */
   lostBlock?: string | undefined;
+  /** The attempt has used up its step's time and stalled the session, so it may never end. */
+  isOverdue?: true;
   /** A restart would recover the action's end. */
   isJournalled: boolean;
   /** The end of an earlier attempt, which may have succeeded. An answer stands until a later attempt gives another. */

@@ -51,7 +51,7 @@ import { perform, performReturn } from "./perform.ts";
 import type { Track } from "./perform.ts";
 import { requireRunnable } from "./preconditions.ts";
 import { outlivesTimeout, Race } from "./race.ts";
-import { closeStages, forgetCallee, openStages } from "./stages.ts";
+import { awaitActions, closeStages, forgetCallee, openStages } from "./stages.ts";
 import type { Stages } from "./stages.ts";
 import type { Breakpoint } from "./stepper.ts";
 import { StreamRun } from "./stream-run.ts";
@@ -384,9 +384,14 @@ function* runCallee(
 }
 
 /** Discards the side effects of an optional call that has failed. */
-function* continueWithout({ env }: Stages, callee: string): Task<InstructionResult> {
+function* continueWithout(stages: Stages, callee: string): Task<InstructionResult> {
+  const { effects } = stages.env;
+  awaitActions(
+    stages,
+    effects.acting.filter(({ sessions = [] }) => sessions.includes(callee)),
+  );
   try {
-    yield* env.effects.discard(callee);
+    yield* effects.discard(callee);
     return ABSENT;
   } catch (error) {
     if (error instanceof ProtocolError) return { kind: "Failed", error };

@@ -21,7 +21,6 @@ import type {
 import { turnIn } from "../../interpreter/turns.ts";
 import { sideBySide } from "../../task.ts";
 import type { Pause, Task } from "../../task.ts";
-import { epochsIn } from "../../time/durations.ts";
 import { Notifier } from "../../time/notifier.ts";
 import { nowOf } from "../../time/time-source.ts";
 import { abortWatch, checkBeforeRepeat } from "../../wait/aborts.ts";
@@ -29,7 +28,6 @@ import type { SessionWait } from "../../wait/aborts.ts";
 import { isDue, waitFor } from "../../wait/watch.ts";
 import type { Watch } from "../../wait/watch.ts";
 import { isServer } from "../finish/served.ts";
-import { ACTION_WITHIN } from "../journal/effects.ts";
 import { hasLost, lostKey } from "../journal/lost-blocks.ts";
 import { requiredOnServer } from "../role/overdue.ts";
 import { RaceBlock } from "../role/race-block.ts";
@@ -38,6 +36,7 @@ import { blockAt } from "../role/role-env.ts";
 import { awaitBacklog } from "../role/turns.ts";
 import type { Track } from "./perform.ts";
 import { RaceTurns } from "./race-turns.ts";
+import { awaitActions } from "./stages.ts";
 import type { Stages } from "./stages.ts";
 import { eventsOf, wantedBy } from "./stream-waits.ts";
 
@@ -272,16 +271,10 @@ export class Race {
 
   /** The journal's entry keeps a replay from running the block again, even if a crash has lost the record. */
   #lose({ block, wake }: Lane): void {
-    const {
-      env: { secret, effects, time },
-      stops,
-    } = this.#stages;
+    const { secret, effects } = this.#stages.env;
     secret.journal.record(lostKey(block.options.id), "");
     block.lose();
-    if (effects.lose(block.options.id))
-      stops.push(
-        time.at(time.epoch() + epochsIn(ACTION_WITHIN, time), () => effects.releaseLost()),
-      );
+    awaitActions(this.#stages, effects.lose(block.options.id));
     wake?.();
   }
 

@@ -3,6 +3,7 @@ import { rulesFor } from "../../compat/rules.ts";
 import { openedStep } from "../../event/record.ts";
 import { ownEnd } from "../../ledger/role-records.ts";
 import { SessionMonitor } from "../../monitor/monitor.ts";
+import { epochsIn } from "../../time/durations.ts";
 import { Describer } from "../../value/exact.ts";
 import { Actions } from "../actions/actions.ts";
 import { Views } from "../actions/views.ts";
@@ -14,7 +15,8 @@ import { EndRecords } from "../finish/end-records.ts";
 import { ResultCheck } from "../finish/result-check.ts";
 import { vetoesAgainst } from "../finish/veto.ts";
 import { journalledDeadlines } from "../journal/deadlines.ts";
-import { Effects } from "../journal/effects.ts";
+import type { Effect } from "../journal/effect.ts";
+import { ACTION_WITHIN, Effects } from "../journal/effects.ts";
 import { Readings } from "../journal/readings.ts";
 import { EffectTable } from "../journal/effect-table.ts";
 import type { RoleSecret } from "../journal/secret.ts";
@@ -178,6 +180,16 @@ export function closeStages(stages: Stages): void {
 export function forgetCallee({ callees }: Stages, callee: Stages): void {
   callees.splice(callees.indexOf(callee), 1);
   closeStages(callee);
+}
+
+/** Gives the running actions of a lost block or a failed call a while to answer, before the steps that precede them are undone. */
+export function awaitActions(
+  { env: { time, effects }, stops }: Stages,
+  running: readonly Effect[],
+): void {
+  if (running.length === 0) return;
+  const end = time.epoch() + epochsIn(ACTION_WITHIN, time);
+  stops.push(time.at(end, () => effects.stopAwaiting(running)));
 }
 
 function endEffects({ env, abort }: Stages): void {

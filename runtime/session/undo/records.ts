@@ -133,6 +133,7 @@ export class EffectRecords {
   #isBehindAction({ call: { key }, lostBlock }: Effect): boolean {
     const { conditions } = this;
     return this.#table.acting.some((other) => {
+      if (other.use === "unused") return false;
       if (lostBlock !== undefined) return other.lostBlock === lostBlock;
       const around = conditions.callsAround(other.call.key);
       return conditions.failedCalls(key).some((call) => around.includes(call));

@@ -42,9 +42,10 @@ export class EffectReporter {
   }
 
   /** Reports each running action once, as unknown. Its row stays, so that a later answer gets a fate too. */
-  reportRunning(): void {
-    const { running, device, isEndRecorded } = this.#table;
-    for (const effect of running.filter((each) => !this.#reportedRunning.has(each))) {
+  reportRunning(running = this.#table.running): void {
+    const { device, isEndRecorded } = this.#table;
+    for (const effect of running) {
+      if (this.#reportedRunning.has(effect)) continue;
       this.#reportedRunning.add(effect);
       // The next start finishes an action with an `undo` even if its role has ended.
       this.#deliver(

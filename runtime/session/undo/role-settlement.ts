@@ -148,7 +148,9 @@ export class RoleSettlement implements TrackedRole {
   }
 
   #changed(): void {
-    const { device, isEndRecorded } = this.#table;
+    const { device, isEndRecorded, running } = this.#table;
+    if (isEndRecorded)
+      this.#review.reporter.reportRunning(running.filter((each) => each.isOverdue));
     if (!this.#doubting && this.#doubts.effects.length > 0 && this.options.off?.aborted !== true)
       this.#doubting = this.inBackground(this.#doubts.awaitAll()).finally(
         () => (this.#doubting = undefined),

@@ -48,3 +48,20 @@ it.each([
   await devices.skip("1h");
   expect(reported()).toEqual([orphan]);
 });
+
+it("undoes the earlier steps although the call's last action never answers", async () => {
+  const undone: string[] = [];
+  const never = new Promise<never>(() => undefined);
+  const devices = fleet("agency", "hotel");
+  await devices.start(tryBooking, {
+    participants: { agency: "agency", hotel: "hotel" },
+    inputs: () => ({
+      book: (step: string) => (step === "Pay" ? never : step),
+      saw: () => never,
+      cancel: (step: string) => void undone.push(step),
+    }),
+    actionTimeout: 0,
+  });
+  await devices.skip("2m");
+  expect(undone).toEqual(["Room", "Hold"]);
+});

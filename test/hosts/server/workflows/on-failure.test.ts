@@ -117,7 +117,9 @@ describe("serve", () => {
         undefined,
         expect.any(Date),
       ]);
-      expect([bank.log, bank.keys.size, orphans, errors.length]).toEqual([
+      // A shutdown reports an action that still hangs, with `resumes`.
+      const final = orphans.filter(({ resumes }) => !resumes || fault !== "hangs");
+      expect([bank.log, bank.keys.size, final, errors.length]).toEqual([
         ["charge", "payout"],
         1,
         [],
