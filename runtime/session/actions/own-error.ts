@@ -35,16 +35,19 @@ export function rethrowOwn(cause: unknown): never {
   });
 }
 
+/** False for a `ProtocolError` that the runtime raised itself. */
+export function isOwnError(error: unknown): boolean {
+  if (!(error instanceof ProtocolError)) return true;
+  return [error, error.cause].some((each) => each instanceof ProtocolError && thrown.has(each));
+}
+
 /**
  * The error as another party may read it. A user's function, its answer or this device's storage can put private text
  * into an error, so those keep only their code and reason. Aborts, timeouts and verdicts are meant to be read.
  */
 export function concealed(error: ProtocolError): ProtocolError {
   const { code, reason } = error;
-  const isThrown = [error, error.cause].some(
-    (each) => each instanceof ProtocolError && thrown.has(each),
-  );
-  if (!isThrown && reason !== undefined && reason !== "ActionFailed") return error;
+  if (!isOwnError(error) && reason !== undefined && reason !== "ActionFailed") return error;
   return new ProtocolError({ code, reason, what: "its role failed", todo: "" });
 }
 

@@ -1,4 +1,4 @@
-/** Stalls one call of an action or of `save` until the operator retries it. The stall is journalled, so a replay stops there too. */
+/** Stalls one call of an action, `accept` or `save` until the operator retries it. The stall is journalled, so a replay stops there too. */
 import * as v from "valibot";
 import { ProtocolError } from "../../../dsl/errors.ts";
 import type { Task } from "../../task.ts";

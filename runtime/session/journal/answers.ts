@@ -2,6 +2,7 @@
 import { isPlainObject } from "../../value/plain.ts";
 import { restore, snapshotOf } from "../../value/snapshot.ts";
 import { fromWire } from "../../value/wire.ts";
+import { errorText, innerText } from "./cause.ts";
 import type { Journal } from "./journal.ts";
 
 /** Starts the key of an answer. The name is that of earlier releases, which kept one only for `undo`. */
@@ -11,6 +12,7 @@ export const SKIPPED = "skipped ";
 /** Of an answer that is not plain data, such as a database row, the fields that are. */
 const FIELDS = "answer fields ";
 const ERROR = "error ";
+const ERROR_CAUSE = "error cause ";
 const MAX_MESSAGE = 500;
 
 /** It is durable after the journal's next flush. */
@@ -42,13 +44,16 @@ export function keptAnswer(
   return { answer: isPlainObject(sent) && isPlainObject(fields) ? { ...sent, ...fields } : sent };
 }
 
-/** Keeps the message of a failed attempt's error. It is durable after the journal's next flush. */
+/** Keeps the message of a failed attempt's error, and the text of its cause. It is durable after the journal's next flush. */
 export function keepError(journal: Journal, key: string, error: unknown): void {
   const text: unknown = typeof error === "string" ? error : Reflect.get(Object(error), "message");
-  journal.record(ERROR + key, typeof text === "string" ? text.slice(0, MAX_MESSAGE) : "");
+  const message = typeof text === "string" ? text.slice(0, MAX_MESSAGE) : "";
+  journal.record(ERROR + key, message);
+  journal.record(ERROR_CAUSE + key, message === "" ? errorText(error) : innerText(error));
 }
 
 /** Stands for what the action threw in an earlier run. */
 export function keptError(journal: Journal, key: string): Error {
-  return new Error(journal.recovered(ERROR + key));
+  const cause = journal.recovered(ERROR_CAUSE + key) ?? "";
+  return new Error(journal.recovered(ERROR + key), cause === "" ? {} : { cause });
 }

@@ -1,12 +1,66 @@
 /** The text of an application's error, as it is stored for the operator. */
+import { ProtocolError } from "../../../dsl/errors.ts";
 import { printable } from "../../event/show.ts";
 
 const MAX_CAUSE_LENGTH = 500;
+const MAX_DEPTH = 4;
+const MAX_INNER_ERRORS = 3;
 
 export function causeOf(error: unknown): string {
-  const text: unknown = typeof error === "string" ? error : Reflect.get(Object(error), "message");
-  if (typeof text !== "string" || text === "") return "an error without a message";
-  return printable(text.slice(0, MAX_CAUSE_LENGTH)).replace(/\.$/, "");
+  return shown(errorText(error)) || "an error without a message";
+}
+
+function shown(text: string): string {
+  return printable(text).replace(/\.$/, "");
+}
+
+/** The error's message or code, and then those of the errors inside it. Other fields may be secret, and are not read. */
+export function errorText(error: unknown, outer: readonly unknown[] = []): string {
+  if (error === undefined || outer.length > MAX_DEPTH || outer.includes(error)) return "";
+  const own = messageOf(error).slice(0, MAX_CAUSE_LENGTH);
+  const inner = innerText(error, outer);
+  if (inner === "") return own;
+  // A long message, such as a failed query, leaves room for its cause.
+  const room = Math.max(MAX_CAUSE_LENGTH / 2, MAX_CAUSE_LENGTH - `: ${inner}`.length);
+  const start = withoutPasswords(own).slice(0, room).replace(/\.$/, "");
+  return (start === "" ? inner : `${start}: ${inner}`).slice(0, MAX_CAUSE_LENGTH);
+}
+
+/** The texts of the errors inside this one, except those that its message repeats. */
+export function innerText(error: unknown, outer: readonly unknown[] = []): string {
+  const own = shown(messageOf(error).slice(0, MAX_CAUSE_LENGTH));
+  const texts = innerErrors(error)
+    .map((each) => errorText(each, [...outer, error]))
+    .filter((text) => !own.includes(shown(text)));
+  return [...new Set(texts)].map(withoutPasswords).join("; ").slice(0, MAX_CAUSE_LENGTH);
+}
+
+function messageOf(error: unknown): string {
+  const message = typeof error === "string" ? error : fieldOf(error, "message");
+  if (typeof message === "string" && message !== "") return message;
+  return ["status", "statusCode", "code"]
+    .flatMap((name) => {
+      const value = fieldOf(error, name);
+      return typeof value === "string" || typeof value === "number" ? `${name} ${value}` : [];
+    })
+    .join(", ");
+}
+
+function innerErrors(error: unknown): readonly unknown[] {
+  // A `ProtocolError` keeps private text out of its message by putting it in its cause.
+  if (error instanceof ProtocolError) return [];
+  const errors = fieldOf(error, "errors");
+  const listed: readonly unknown[] = Array.isArray(errors) ? errors.slice(0, MAX_INNER_ERRORS) : [];
+  return [fieldOf(error, "cause"), fieldOf(error, "error"), ...listed];
+}
+
+/** A getter that throws counts as a missing field. */
+function fieldOf(error: unknown, name: string): unknown {
+  try {
+    return Reflect.get(Object(error), name);
+  } catch {
+    return undefined;
+  }
 }
 
 /** Stands in for an error of `actions`, `inputs` or `save` that the host has reported. Its `cause` is that error. */

@@ -18,6 +18,7 @@ import type { Task } from "../../task.ts";
 import { anySignal } from "../../time/signals.ts";
 import { awaited } from "../../value/parse.ts";
 import { repeatWithoutBlamed } from "../../wait/aborts.ts";
+import type { SessionWait } from "../../wait/aborts.ts";
 import { actionContext } from "../actions/action-context.ts";
 import { DeviceUse } from "../actions/device-use.ts";
 import { watchReads } from "../actions/reads.ts";
@@ -29,6 +30,7 @@ import { blockAt, placeOf } from "../role/role-env.ts";
 import type { RoleEnv } from "../role/role-env.ts";
 import { committedHashes } from "../send/computed-record.ts";
 import type { Hashes } from "../send/computed-record.ts";
+import { judgeOrStall } from "./accept-stall.ts";
 import { differentReading, fairVerdict, forPayload } from "./basis.ts";
 import { BranchCollector } from "./branch-collector.ts";
 import { asPin } from "./pins.ts";
@@ -36,10 +38,18 @@ import { withPublicReason } from "./sealed-verdict.ts";
 import { StepCollector } from "./step-collector.ts";
 import type { CollectorOptions, Reading } from "./step-collector.ts";
 
+interface CollectorsHooks {
+  readonly views: Views;
+  /** Given to `accept` functions. Fires when the role stops. */
+  readonly signal: AbortSignal;
+  readonly waitAt: (label: string) => SessionWait;
+}
+
 export class Collectors {
   readonly #env: RoleEnv;
   readonly #views: Views;
   readonly #signal: AbortSignal;
+  readonly #waitAt: CollectorsHooks["waitAt"];
   readonly #base: Collectors | undefined;
   readonly #byKey = new Map<string, StepCollector>();
   /** The same collectors, by the step and iteration that they read. */
@@ -61,15 +71,13 @@ export class Collectors {
   >();
   #changes = 0;
 
-  /**
-   * @param signal given to `accept` functions; fires when the role stops
-   * @param base in a segment of a stream, the collectors of the steps before the stream
-   */
-  constructor(env: RoleEnv, views: Views, signal: AbortSignal, base?: Collectors) {
+  /** @param base in a segment of a stream, the collectors of the steps before the stream */
+  constructor(env: RoleEnv, { views, signal, waitAt }: CollectorsHooks, base?: Collectors) {
     this.#base = base;
     this.#env = env;
     this.#views = views;
     this.#signal = signal;
+    this.#waitAt = waitAt;
   }
 
   /**
@@ -98,6 +106,8 @@ export class Collectors {
       parserOf: (event) => readings.at(event),
       judge: (payload, author, hash) =>
         this.#judge(this.#wanted.get(key) ?? wanted, payload, author, hash),
+      awaitVerdict: (hash, judge) =>
+        judgeOrStall(this.#env, { label: wanted.label, hash, judge, waitAt: this.#waitAt }),
       flush: () => this.#env.secret.journal.flush(),
       onChange: (changed) => this.#changed(changed),
     };
@@ -191,7 +201,7 @@ export class Collectors {
   *judgeRemaining(): Task<void> {
     for (const collector of this.#byKey.values()) {
       try {
-        yield* collector.judge();
+        yield* collector.judgeLate();
       } catch {
         // A late event that makes `accept` throw must not fail the session.
       }

@@ -8,6 +8,7 @@ import { dependsOnTiming, quorumOf } from "../../interpreter/wait-rule.ts";
 import type { EventsWait } from "../../interpreter/wait-rule.ts";
 import type { Task } from "../../task.ts";
 import type { Notices } from "../observe/notices.ts";
+import { mayStall } from "../role/overdue.ts";
 import type { RoleEnv } from "../role/role-env.ts";
 import { countedName } from "../role/role-env.ts";
 import type { Collectors } from "./collectors.ts";
@@ -50,7 +51,9 @@ export class Receiver {
     const key = this.#keyOf(wanted);
     const entry = this.#entry(key);
     const replayed =
-      entry && this.#isReached(entry) ? yield* sameEvents(collectors.of(wanted), entry) : undefined;
+      entry && this.#isReached(entry)
+        ? yield* sameEvents(this.#env, collectors.of(wanted), entry)
+        : undefined;
     if (replayed !== undefined) {
       notices.tell(wanted.label, { kind: "received", from: replayed.map(({ author }) => author) });
       return replayed;
@@ -76,7 +79,8 @@ export class Receiver {
     const found = this.#env.ledger.get(entry?.hashes[0] ?? "")?.iteration;
     const collector = isPerformed ? collectors.of(wanted) : collectors.ofLatest(wanted, found);
     yield* collector.judge();
-    const events = (entry && (yield* sameEvents(collector, entry))) ?? collector.accepted();
+    const events =
+      (entry && (yield* sameEvents(this.#env, collector, entry))) ?? collector.accepted();
     yield* this.#record(key, events);
     return events;
   }
@@ -106,8 +110,13 @@ export class Receiver {
 }
 
 /** The journalled events, if all of them still count. */
-function* sameEvents(collector: StepCollector, { hashes }: Entry): Task<Contributions | undefined> {
-  yield* collector.judge();
+function* sameEvents(
+  env: RoleEnv,
+  collector: StepCollector,
+  { hashes }: Entry,
+): Task<Contributions | undefined> {
+  // An event that came too late must not stall a step that the role has passed.
+  yield* collector.judge(({ hash }) => hashes.includes(hash) || !mayStall(env));
   const events = collector.accepted().filter(({ hash }) => hashes.includes(hash));
   return events.length === hashes.length ? events : undefined;
 }

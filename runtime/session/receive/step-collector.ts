@@ -45,6 +45,8 @@ export interface CollectorOptions {
   readonly read: Read;
   readonly parserOf?: (event: SignedEvent) => Parser;
   readonly judge: Judge;
+  /** Wraps each call of `judge` whose verdict the role needs. It may repeat a call that throws. */
+  readonly awaitVerdict?: (hash: string, judge: () => Awaitable<Verdict>) => Task<Verdict>;
   /** Makes new verdicts durable. */
   readonly flush?: () => Task<void>;
   /** Called when the accepted events or the blame may have changed. */
@@ -161,13 +163,25 @@ export class StepCollector {
   }
 
   /** Judges the pending events that are due. Returns whether there were any. */
-  *judge(isDue: (event: SignedEvent) => boolean = () => true): Task<boolean> {
+  judge(isDue: (event: SignedEvent) => boolean = () => true): Task<boolean> {
+    return this.#judgePending(isDue, this.#options.awaitVerdict);
+  }
+
+  /** Judges events that the role has continued without. They never stall it. */
+  judgeLate(): Task<boolean> {
+    return this.#judgePending(() => true);
+  }
+
+  *#judgePending(
+    isDue: (event: SignedEvent) => boolean,
+    awaitVerdict?: CollectorOptions["awaitVerdict"],
+  ): Task<boolean> {
     if (this.#pending.size === 0) return false;
     const { ledger, session } = this.#options;
     let isNew = false;
     for (const event of ledger.ordered(session, [...this.#pending.values()])) {
       if (!this.#isNext(event) || !isDue(event)) continue;
-      const judged = yield* this.#judge(event);
+      const judged = yield* this.#judge(event, awaitVerdict);
       // Events may have been admitted or retracted while `accept` ran.
       if (!this.#isNext(event)) continue;
       this.#pending.delete(event.hash);
@@ -282,7 +296,7 @@ export class StepCollector {
       .map(([device, { evidence }]) => ({ device, reason: "Equivocation", evidence }));
   }
 
-  *#judge(signed: SignedEvent): Task<Judged> {
+  *#judge(signed: SignedEvent, awaitVerdict: CollectorOptions["awaitVerdict"]): Task<Judged> {
     const { author, type, payload } = signed;
     const { event, read, judge, monitor } = this.#options;
     const refused = (reason: string, detail: string): Judged => {
@@ -308,7 +322,9 @@ export class StepCollector {
       const { code, what, evidence } = conformance.violation;
       return { event: signed, verdict: rejected(code, what), value, evidence };
     }
-    return { event: signed, verdict: yield* settled(judge(value, author, signed.hash)), value };
+    const run = (): Awaitable<Verdict> => judge(value, author, signed.hash);
+    const verdict = yield* awaitVerdict?.(signed.hash, run) ?? settled(run());
+    return { event: signed, verdict, value };
   }
 }
 

@@ -18,12 +18,15 @@ import { withParsedParams } from "../../origin/params.ts";
 import { aMoment, settled, sideBySide } from "../../task.ts";
 import type { Task } from "../../task.ts";
 import { mayVary } from "../../value/varying.ts";
+import { isOwnError } from "../actions/own-error.ts";
 import { callOver } from "../actions/step-over.ts";
+import { isRefusal } from "../actions/step-stall.ts";
 import { calledSession } from "../calls/called-session.ts";
 import type { CallPlan } from "../calls/calls.ts";
 import { explainTimeout } from "../calls/params-mismatch.ts";
 import { Effects } from "../journal/effects.ts";
 import { eraseRole } from "../undo/erase.ts";
+import { tellError } from "../journal/orphan.ts";
 import { PARAMS, Readings, shareAdopted } from "../journal/readings.ts";
 import { replaysFirst } from "../journal/resume-rules.ts";
 import { beginSecret, nestedSecret } from "../journal/secret.ts";
@@ -379,8 +382,19 @@ function* runCallee(
     if (!onAbort || id === undefined || !isOwn || stages.abort.aborts().decided)
       return { kind: "Failed", error };
     journal.record(key, "absent");
+    reportFault(stages, error);
     return yield* continueWithout(stages, id);
   }
+}
+
+/** With `onFailure: "stall"`, reports that this role's own code has failed an optional call. A peer reports its own failure. */
+function reportFault({ env }: Stages, error: ProtocolError): void {
+  if (env.hosting.settings.onFailure !== "stall" || isRefusal(error)) return;
+  const { code, cause, detail } = error;
+  // A timeout between two attempts has the last error as its cause. The cause of a cancellation is its reason.
+  const hasCause = cause !== undefined && cause !== detail;
+  if (hasCause || code === "ActionFailed" || isOwnError(error))
+    tellError(error, env.effects.device.options);
 }
 
 /** Discards the side effects of an optional call that has failed. */

@@ -76,7 +76,11 @@ export function openStages(
   const stopped = new AbortController();
   const base = env.session.segment && caller;
   const views = new Views();
-  const collectors = new Collectors(env, views, stopped.signal, base?.collectors);
+  const collectors: Collectors = new Collectors(
+    env,
+    { views, signal: stopped.signal, waitAt: (label) => abort.waitAt(label) },
+    base?.collectors,
+  );
   const notices = new Notices(env, { observe, collectors, onWaiting: () => drafts?.wake() });
   const records = new EndRecords(env);
   const confirmation = new Confirmation(env);

@@ -1,0 +1,42 @@
+/** With `onFailure: "stall"`, an `accept` that throws stalls the session. The operator's retry checks the message again. */
+import type { Awaitable, Verdict } from "../../../dsl/action.ts";
+import { settled } from "../../task.ts";
+import type { Task } from "../../task.ts";
+import { abortWatch } from "../../wait/aborts.ts";
+import type { SessionWait } from "../../wait/aborts.ts";
+import { isOwnError } from "../actions/own-error.ts";
+import { StepStall, hasStalled, isRefusal } from "../actions/step-stall.ts";
+import { causeOf } from "../journal/cause.ts";
+import { mayStall } from "../role/overdue.ts";
+import type { RoleEnv } from "../role/role-env.ts";
+
+interface Check {
+  readonly label: string;
+  /** The hash of the message. */
+  readonly hash: string;
+  readonly judge: () => Awaitable<Verdict>;
+  readonly waitAt: (label: string) => SessionWait;
+}
+
+/** @throws ProtocolError if the session ends during a stall */
+export function* judgeOrStall(env: RoleEnv, { label, hash, judge, waitAt }: Check): Task<Verdict> {
+  const key = `accept ${env.session.id} ${hash}`;
+  if (!mayStall(env) && !hasStalled(env, key)) return yield* settled(judge());
+  const stall = new StepStall(env, key, label);
+  for (;;) {
+    try {
+      if (stall.isWaiting) yield* stall.awaitRetry(abortWatch(waitAt(label)));
+    } finally {
+      stall.close();
+    }
+    const since = env.time.epoch();
+    try {
+      return yield* settled(judge());
+    } catch (error) {
+      const { signals, aborts } = waitAt(label);
+      const isOver = signals.some(({ aborted }) => aborted) || aborts().decided;
+      if (isOver || !isOwnError(error) || isRefusal(error)) throw error;
+      stall.begin({ attempts: stall.attempts + 1, cause: causeOf(error), since }, error);
+    }
+  }
+}
