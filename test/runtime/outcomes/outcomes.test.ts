@@ -219,7 +219,7 @@ it.each([
   expect(runs.bob.latest()?.kind).toBe(kind);
 });
 
-it("shows a simulated server no undo that a client passes, as a real one sees none", async () => {
+it("tells a simulated server of an undo that a client passes, as a greeting tells a real one", async () => {
   const { log, charge } = bankAccount();
   const options = {
     server: "app",
@@ -227,13 +227,10 @@ it("shows a simulated server no undo that a client passes, as a real one sees no
     actions: { buyer: { Pay: charge }, seller: { Ship: soldOut } },
   };
   const devices = fleet("ann", "bob", "app");
-  await expect(devices.play(swap, options)).rejects.toMatchObject({ reason: "CompletedElsewhere" });
+  await expect(devices.play(swap, options)).rejects.toMatchObject({ reason: "ActionFailed" });
   const { runs } = await devices.start(swap, options);
   await devices.skip("1h");
-  expect([log, runs.ann.errors]).toMatchObject([
-    ["charge", "charge"],
-    [{ reason: "CompletedElsewhere" }],
-  ]);
+  expect([log, runs.ann.errors]).toMatchObject([["charge", "refund", "charge", "refund"], []]);
 });
 
 it("reports the answer of an action that was repeated for an undo, if that keeps failing", async () => {
