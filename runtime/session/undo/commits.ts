@@ -68,7 +68,7 @@ export class Commits {
   readonly #pending = new Map<SignedEvent, Clock>();
   readonly #unsubscribe: () => void;
   #state: State;
-  /** The devices that may still commit. Unless it is empty, it is valid only until the next event. */
+  /** The devices that may still commit. Set by `catchUp`, and final once it is empty. */
   #missing: readonly string[] | undefined;
 
   constructor(owner: Owner, effects: EffectTable, terms: Terms, onChange: () => void) {
@@ -79,7 +79,6 @@ export class Commits {
     this.#state = { ...START, ...readEntry(journal.recovered(STATE) ?? "{}") };
     this.#scan();
     this.#unsubscribe = ledger.subscribe((event) => {
-      if (this.#missing?.length !== 0) this.#missing = undefined;
       this.#take(event);
       if (this.#count() || effects.hasStopped) onChange();
     });
@@ -151,9 +150,10 @@ export class Commits {
    */
   catchUp(): void {
     const { hasStopped, all, options } = this.#effects;
-    if (!hasStopped || all.size === 0 || this.#missing !== undefined) return;
+    if (!hasStopped || all.size === 0 || this.#missing?.length === 0) return;
     this.#missing = awaitedCommitters(this.#witness(), options.role, this.#terms.points);
     if (this.#missing.length === 0) this.#scan();
+    else this.#count();
   }
 
   /** Ends the wait for further commit points, without the missing devices. */
