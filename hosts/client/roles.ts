@@ -16,8 +16,11 @@ import type { Notice } from "../../runtime/session/observe/notices.ts";
 import type { Progress } from "../../runtime/session/observe/progress.ts";
 import type { SessionRun } from "../../runtime/session/host/run.ts";
 import { isSending } from "../../runtime/session/observe/activity.ts";
+import { Notifier } from "../../runtime/time/notifier.ts";
 import { nowOf } from "../../runtime/time/time-source.ts";
 import { waitUntil } from "../../runtime/time/wait-until.ts";
+import { countedBack } from "../../runtime/wait/stall-periods.ts";
+import type { StallPeriod } from "../../runtime/wait/stall-periods.ts";
 import { PartyLedger } from "../wire/ledger.ts";
 import { secondAfter } from "../wire/seconds.ts";
 import type { ClientOptions } from "./options.ts";
@@ -62,7 +65,9 @@ export class ClientRoles {
   /** When a connection last began with events that the server lacked, and how many had been written by then. */
   #lateDelivery = { at: -Infinity, offered: 0 };
   /** The server's latest report of a stall, on this client's clock. */
-  #stall = { at: -Infinity, isOngoing: false };
+  #stall = { at: -Infinity, isOngoing: false, isPaused: false };
+  #stallPeriods: readonly StallPeriod[] = [];
+  readonly #pauses = new Notifier();
 
   constructor(given: ClientRolesOptions) {
     const { protocol, version, options, roster, device, link, stored, off, isOffline } = given;
@@ -94,7 +99,12 @@ export class ClientRoles {
       onError: options.onError,
       off,
       backlog: {
-        watch: link.backlog.watch,
+        watch: (wake) => {
+          const stops = [link.backlog.watch(wake), this.#pauses.watch(wake)];
+          return () => stops.forEach((stop) => stop());
+        },
+        isStalled: () => this.#stall.isPaused,
+        stallPeriods: () => this.#stallPeriods,
         lateDelivery: () => this.#lateDelivery.at,
         lastStall: () =>
           this.#stall.isOngoing && !isOffline() ? nowOf(options.time) : this.#stall.at,
@@ -162,9 +172,13 @@ export class ClientRoles {
     this.#lateDelivery = { at: nowOf(options.time), offered };
   }
 
-  noteStall(stall: Frame<"events">["stall"] = Infinity): void {
-    const age = stall === "now" ? 0 : stall;
-    this.#stall = { at: nowOf(this.#options.options.time) - age, isOngoing: stall === "now" };
+  noteStalls(frame: Frame<"events">): void {
+    const { stall = Infinity, isPaused = false, stallAges = [] } = frame;
+    const now = nowOf(this.#options.options.time);
+    const wasPaused = this.#stall.isPaused;
+    this.#stall = { at: stall === "now" ? now : now - stall, isOngoing: stall === "now", isPaused };
+    this.#stallPeriods = countedBack(stallAges, now);
+    if (isPaused !== wasPaused) this.#pauses.notify();
   }
 
   /** Drops the old segments of streams, once the server has this client's events in them. */

@@ -41,6 +41,12 @@ const frame = v.union([
     isOver: flag,
     /** From a server with `onFailure: "stall"`: a step is stalled or may stall now, or else the seconds since the last stall. Version 0.3 ignores it. */
     stall: v.optional(v.union([v.literal("now"), have])),
+    /** From such a server: a step is stalled, so the session's time stands still. */
+    isPaused: flag,
+    /** From such a server: each `StallPeriod`, in seconds before now. */
+    stallAges: v.optional(
+      v.array(v.pipe(v.tuple([v.number(), v.number(), v.number()]), v.readonly())),
+    ),
   }),
   v.object({
     type: v.literal("hello"),

@@ -1,6 +1,7 @@
 /** The events that a device's relay or server holds for it, and that it has not applied yet. */
 import type { SessionState } from "../account/sessions.ts";
 import type { Lateness } from "./lateness.ts";
+import type { StallPeriod } from "./stall-periods.ts";
 
 export type BacklogScope = Pick<SessionState, "id" | "participants">;
 
@@ -12,8 +13,10 @@ export interface Backlog {
   watch(wake: () => void): () => void;
   /** On a server: whether an answer that was stored before this deadline has yet to become a message. */
   readonly holds?: (deadline: number) => boolean;
-  /** @internal On a server: whether a failed step waits for the operator. No timer fires meanwhile. */
+  /** @internal Whether a failed step of the server waits for the operator. No timer fires meanwhile. */
   readonly isStalled?: () => boolean;
+  /** @internal The stalls that have ended. */
+  readonly stallPeriods?: () => readonly StallPeriod[];
   /** @internal On a server: the time in which its roles were not run. */
   readonly lateness?: Lateness;
   /** On a client: when it last sent events that had waited for a connection, or `-Infinity`. */

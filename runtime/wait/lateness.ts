@@ -4,7 +4,7 @@
  */
 import { Notifier } from "../time/notifier.ts";
 import type { TimeSource } from "../time/time-source.ts";
-import { extendedBy, withOutage } from "./outages.ts";
+import { withOutage } from "./outages.ts";
 import type { Outage } from "./outages.ts";
 
 /** The messages that a wait is for, or that a prompt leads to. */
@@ -13,8 +13,8 @@ export interface Awaited {
   readonly labels: readonly string[];
   /** The epoch at which the wait began or the prompt opened, also if that was before a restart. */
   readonly since: number;
-  /** If set, only these periods extend the wait. */
-  readonly periods?: () => readonly Outage[];
+  /** Set for a sleep, and for a wait that involves a client. Stalls extend those, but lateness does not. */
+  readonly ignoresLateness?: true;
   /** Called at the deadline. Returns true if an action of the server is at fault and has been stalled, so that the wait continues. */
   readonly stallAuthor?: () => boolean;
   /** Set with `stallAuthor` if a timeout would fail the waiting role. */
@@ -69,17 +69,18 @@ export class Lateness {
   }
 
   /** A wait for the answer to an open prompt is extended only by the outages before that prompt opened. */
-  extended(deadline: number, { session, labels, since, periods }: Awaited): number {
-    if (periods !== undefined) return extendedBy(periods(), deadline, since);
+  outagesFor({ session, labels, since }: Awaited): readonly Outage[] {
     const { outages } = this;
-    if (outages.length === 0) return deadline;
+    if (outages.length === 0) return outages;
     const openings = [...this.#prompts]
       .filter(([prompt, end]) => prompt.session === session && since < end)
       .flatMap(([prompt]) =>
         prompt.labels.some((each) => labels.includes(each)) ? prompt.since : [],
       );
     const until = openings.length === 0 ? Infinity : Math.max(...openings);
-    return extendedBy(outages, deadline, since, until);
+    return outages
+      .filter(([from]) => from < until)
+      .map(([from, to]) => [from, Math.min(to, until)]);
   }
 
   /** Registers an open prompt, and returns how to close it. The waits for one that has expired get no further time. */

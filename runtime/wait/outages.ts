@@ -16,16 +16,11 @@ export function withOutage(outages: readonly Outage[], [from, to]: Outage): read
   return all.length > MAX_OUTAGES ? withoutShortest(all) : all;
 }
 
-/** The deadline of a wait whose time stands still during the outages between `since` and `until`. */
-export function extendedBy(
-  outages: readonly Outage[],
-  deadline: number,
-  since: number,
-  until = Infinity,
-): number {
+/** The deadline of a wait whose time stands still during the outages after `since`. */
+export function extendedBy(outages: readonly Outage[], deadline: number, since: number): number {
   return outages.reduce((end, [from, to]) => {
     const start = Math.max(from, Math.floor(since));
-    return start < Math.floor(end) ? end + Math.max(0, Math.min(to, until) - start) : end;
+    return start < Math.floor(end) ? end + Math.max(0, to - start) : end;
   }, deadline);
 }
 

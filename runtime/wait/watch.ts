@@ -5,7 +5,8 @@ import type { Task, WakeCondition } from "../task.ts";
 import { nowOf } from "../time/time-source.ts";
 import type { DueOrder, TimeSource } from "../time/time-source.ts";
 import type { Backlog } from "./backlog.ts";
-import type { Awaited } from "./lateness.ts";
+import type { Awaited, Lateness } from "./lateness.ts";
+import { afterStalls, stalledTime } from "./stall-periods.ts";
 
 /** What wakes every wait of a role. */
 export interface WaitScope {
@@ -28,7 +29,7 @@ export interface Watch<Answer, Late> extends WaitScope {
   readonly check: () => Answer | undefined;
   /** The end of the wait in epochs, or `Infinity`. Events that arrive at that moment still count. */
   readonly deadline: number;
-  /** Set for a wait between a server's roles. The server's lateness extends its deadline. */
+  /** Set if stalls or the server's lateness extend the deadline. */
   readonly awaited?: Awaited | undefined;
   readonly atDeadline: () => Late;
   readonly order?: DueOrder;
@@ -57,8 +58,9 @@ export function* waitFor<Answer, Late>(watch: Watch<Answer, Late>): Task<Answer 
   let isHeld = false;
   let wakeUp = (): void => undefined;
   let disarm = (): void => undefined;
-  // A change of the backlog alone is no news for observers.
+  // A change of the backlog alone is no news for observers, unless a stall has moved the deadline.
   let isNews = true;
+  let toldStalled = 0;
   const wake = (): void => {
     changes += 1;
     wakeUp();
@@ -68,7 +70,7 @@ export function* waitFor<Answer, Late>(watch: Watch<Answer, Late>): Task<Answer 
     isNews = true;
     wake();
   });
-  const unfollow = watch.awaited && lateness?.watch(wake);
+  const unfollow = latenessOf(watch) && lateness?.watch(wake);
   const since = time.epoch();
   const condition = (): WakeCondition => conditionOf(watch, since);
   const until = (resume: () => void): void => {
@@ -77,7 +79,8 @@ export function* waitFor<Answer, Late>(watch: Watch<Answer, Late>): Task<Answer 
       resume();
     };
     const isTimed = deadline !== Infinity && !isHeld;
-    if (isTimed) removeTimer ??= lateness?.addTimer(() => endOf(watch), watch.awaited);
+    if (isTimed)
+      removeTimer ??= lateness?.addTimer(() => endOf(watch), latenessOf(watch) && watch.awaited);
     const cancel = isTimed ? time.at(endOf(watch), wakeUp, order ?? "deadline") : () => undefined;
     disarm = () => {
       wakeUp = () => undefined;
@@ -97,7 +100,9 @@ export function* waitFor<Answer, Late>(watch: Watch<Answer, Late>): Task<Answer 
       // The backlog's end wakes a wait that is past its deadline.
       isHeld =
         watch.backlog?.isStalled?.() === true || (nowOf(time) >= endOf(watch) && isHeldBack(watch));
-      const mustTell = isNews;
+      const stalled = stalledTime(watch.backlog?.stallPeriods?.() ?? []);
+      const mustTell = isNews || stalled !== toldStalled;
+      toldStalled = stalled;
       isNews = false;
       if (mustTell) onWaiting(condition);
       const calls = watch.call && [watch.call];
@@ -124,9 +129,20 @@ export function isDue(watch: Timing): boolean {
   );
 }
 
-/** The deadline, extended by the server's lateness. */
-export function endOf({ deadline, awaited, backlog }: Omit<Timing, "time">): number {
-  return (awaited && backlog?.lateness?.extended(deadline, awaited)) ?? deadline;
+/** The deadline, extended by stalls and by the server's lateness. */
+export function endOf(timing: Omit<Timing, "time">): number {
+  const { deadline, awaited, backlog } = timing;
+  if (awaited === undefined) return deadline;
+  const outages = latenessOf(timing)?.outagesFor(awaited);
+  return afterStalls(backlog?.stallPeriods?.() ?? [], deadline, awaited.since, outages);
+}
+
+/** The server's lateness, if it extends this wait. */
+export function latenessOf({
+  awaited,
+  backlog,
+}: Pick<Timing, "awaited" | "backlog">): Lateness | undefined {
+  return awaited === undefined || awaited.ignoresLateness ? undefined : backlog?.lateness;
 }
 
 type Timing = Pick<Watch<unknown, unknown>, "time" | "deadline" | "awaited" | "backlog">;

@@ -101,7 +101,7 @@ function onEvents(seat: ClientSeat, frame: Frame<"events">): void {
   // A party writes the opening itself before it admits any event, so that no other can open another session.
   if (roles?.party.session === undefined) roles?.start();
   link.receive(frame);
-  roles?.noteStall(frame.stall);
+  roles?.noteStalls(frame);
   link.received = (frame.from ?? link.received) + frame.events.length;
   if (frame.events.length > 0 && roles?.party.receiveBytes(frame.events) !== true)
     throw invalidMessage("event");

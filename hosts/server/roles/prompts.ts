@@ -19,6 +19,7 @@ import {
   pendingAnswers,
   takesAnswers,
   withClosedCalls,
+  withDeadlines,
   withPrompt,
   withTaken,
   withUnused,
@@ -71,7 +72,12 @@ export class SessionPrompts {
     const stored = openPrompts(draft);
     const live = this.#live();
     const isSame = stored.length === live.size && stored.every(({ call }) => live.has(call));
-    return !isSame || pendingAnswers(draft).length > 0 || this.#stranded().length > 0;
+    return (
+      !isSame ||
+      this.#postponed().size > 0 ||
+      pendingAnswers(draft).length > 0 ||
+      this.#stranded().length > 0
+    );
   }
 
   /** An answer that was stored before a deadline counts, however late its role runs. So that deadline waits for it. */
@@ -97,6 +103,8 @@ export class SessionPrompts {
     const closed = this.#storedCalls().filter((call) => !live.has(call));
     if (closed.length > 0) this.#change((inbox) => withClosedCalls(inbox, closed));
     for (const [call, prompt] of this.#unstored()) this.#store(call, prompt);
+    const postponed = this.#postponed();
+    if (postponed.size > 0) this.#change((inbox) => withDeadlines(inbox, postponed));
     const stranded = this.#stranded();
     if (stranded.length > 0)
       this.#change((inbox) => withUnused(inbox, ({ ticket }) => stranded.includes(ticket)));
@@ -125,6 +133,20 @@ export class SessionPrompts {
     if (off.aborted) return;
     const cancel = context.time.at(to + HOLD_SECONDS, () => (this.release(), onChange()));
     this.#held = { from, to, cancel };
+  }
+
+  /** The new deadlines of the stored prompts that a stall has postponed, by call. */
+  #postponed(): ReadonlyMap<string, number> {
+    const live = this.#live();
+    return new Map(
+      openPrompts(this.#scope.replica.draft).flatMap(({ id, call, deadline = Infinity }) => {
+        const prompt = live.get(call);
+        const last = prompt && questionOf(prompt)?.env.timeline.stalls.periods.at(-1);
+        if (last === undefined || last[2] < secondOf(id)) return [];
+        const current = (prompt?.deadline ?? 0) / 1000;
+        return current > deadline ? [[call, current] as const] : [];
+      }),
+    );
   }
 
   /** The tickets of the early answers whose steps can no longer be asked. */

@@ -303,9 +303,9 @@ export class RoleRunner {
   }
 
   #stalls(activity: Activity): PlayingRoles["stalls"] {
-    const { failures, retries } = this.#shared.timeline.stalls;
+    const { failures, retries, isStalled } = this.#shared.timeline.stalls;
     const isUnknown = isSending(activity) || this.#parties.some((party) => party.isReplaying);
-    return isUnknown ? undefined : { failures, retries };
+    return isUnknown ? undefined : { failures, retries, isStalled };
   }
 
   #pauses(): readonly Pause[] {

@@ -3,6 +3,7 @@ import { WebSocket } from "ws";
 import { present } from "../../../dsl/present.ts";
 import type { SignedEvent } from "../../../runtime/event/envelope.ts";
 import type { TimeSource } from "../../../runtime/time/time-source.ts";
+import { countedBack, stalledTime } from "../../../runtime/wait/stall-periods.ts";
 import type { LinkBacklog } from "../../wire/link-backlog.ts";
 import { Link } from "../../wire/link.ts";
 import { refuse } from "../state/refusals.ts";
@@ -10,7 +11,7 @@ import type { Refusal } from "../state/refusals.ts";
 import { FINISHED, readFrame, writeFrame } from "../../wire/web-frames.ts";
 import type { Frame } from "../../wire/web-frames.ts";
 import type { Ending, Head } from "../state/head.ts";
-import type { LastStall } from "../state/stall.ts";
+import type { StallStatus } from "../state/stall.ts";
 
 export interface ClientLinkOptions {
   readonly id: string;
@@ -35,7 +36,7 @@ export interface Progress {
   readonly roster: () => Frame<"roster"> | undefined;
   readonly isDone: boolean;
   readonly isOver: boolean;
-  readonly lastStall: LastStall;
+  readonly stalls: StallStatus;
   readonly dropped: Head["dropped"];
 }
 
@@ -57,7 +58,7 @@ export class ClientLink {
   #storedBytes = 0;
   #hasRoster = false;
   #isOver = false;
-  #lastStall: LastStall;
+  #stalls: StallStatus = { isPaused: false, periods: [] };
 
   constructor(options: ClientLinkOptions) {
     this.#options = options;
@@ -102,7 +103,7 @@ export class ClientLink {
 
   update(
     events: readonly SignedEvent[],
-    { roster, isDone, isOver, dropped, lastStall }: Progress,
+    { roster, isDone, isOver, dropped, stalls }: Progress,
   ): void {
     const [{ id }, link] = [this.#options, this.#link];
     const frame = this.#hasRoster || !this.isConnected ? undefined : roster();
@@ -127,10 +128,14 @@ export class ClientLink {
     link.offer(added.filter(({ author }) => author !== id));
     if (isDone && !link.isDone) link.finish();
     const isAwaited = link.isPeerDone || this.#options.isStored;
-    const isNews = isOver !== this.#isOver || lastStall !== this.#lastStall;
+    const isNews =
+      isOver !== this.#isOver ||
+      stalls.last !== this.#stalls.last ||
+      stalls.isPaused !== this.#stalls.isPaused ||
+      stalledTime(stalls.periods) !== stalledTime(this.#stalls.periods);
     if ((own.length > 0 && isAwaited) || isNews) link.flush();
     this.#isOver = isOver;
-    this.#lastStall = lastStall;
+    this.#stalls = stalls;
   }
 
   /** @param isComplete whether the client gets its outstanding events first */
@@ -150,11 +155,17 @@ export class ClientLink {
   }
 
   /** The client's clock may differ, so it is told the age of a stall. */
-  #status(): Pick<Frame<"events">, "isOver" | "stall"> {
-    const last = this.#lastStall;
-    const stall =
-      typeof last === "number" ? Math.max(0, Math.floor(this.#options.time.epoch() - last)) : last;
-    return present({ isOver: this.#isOver || undefined, stall });
+  #status(): Pick<Frame<"events">, "isOver" | "stall" | "isPaused" | "stallAges"> {
+    const { last, isPaused, periods } = this.#stalls;
+    const now = this.#options.time.epoch();
+    const stallAges = periods.length === 0 ? undefined : countedBack(periods, now);
+    const stall = typeof last === "number" ? Math.max(0, Math.floor(now - last)) : last;
+    return present({
+      isOver: this.#isOver || undefined,
+      stall,
+      isPaused: isPaused || undefined,
+      stallAges,
+    });
   }
 
   #send(frame: Frame): void {

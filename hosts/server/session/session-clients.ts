@@ -11,7 +11,7 @@ import { partiesOf } from "../state/gathering.ts";
 import { ownerTag } from "../state/owner.ts";
 import { ENDLESS_SECONDS, RESUME_SECONDS } from "../../wire/web-frames.ts";
 import type { Frame } from "../../wire/web-frames.ts";
-import { lastStallOf } from "../state/stall.ts";
+import { stallStatusOf } from "../state/stall.ts";
 import { ClientLink } from "./client-link.ts";
 import type { Progress } from "./client-link.ts";
 import type { SessionContext } from "../replica/session-context.ts";
@@ -193,7 +193,7 @@ export class SessionClients {
           ? undefined
           : { type: "roster", parties: partiesOf(head, publicKey), params: fromHex(params) },
       isDone,
-      lastStall: lastStallOf(head, this.#options.context.settings.onFailure === "stall"),
+      stalls: stallStatusOf(head, this.#options.context.settings.onFailure === "stall"),
       dropped: head.dropped,
       isOver: isDone && room !== undefined && seats.every(hasFinished),
     };

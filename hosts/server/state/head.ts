@@ -4,6 +4,7 @@ import type { UnusedAnswer } from "../../../runtime/session/undo/unused-answer.t
 import type { StepFailure } from "../../../runtime/session/journal/stalls.ts";
 import type { Attempt } from "../../../runtime/task.ts";
 import type { Outage } from "../../../runtime/wait/outages.ts";
+import type { StallPeriod } from "../../../runtime/wait/stall-periods.ts";
 import { SERVER } from "../../wire/roles.ts";
 import type { Ending } from "./refusals.ts";
 import type { TurnSet } from "./turn-set.ts";
@@ -82,8 +83,10 @@ export interface Head {
   readonly failures?: readonly StepFailure[] | undefined;
   /** How often `service.retry` has released such steps. */
   readonly retries?: number | undefined;
+  /** The session's time stands still. Unlike `failures`, this outlasts a retry until the roles have moved their deadlines. */
+  readonly isPaused?: true | undefined;
   /** As `Stalls.periods`. */
-  readonly stallPeriods?: readonly Outage[] | undefined;
+  readonly stallPeriods?: readonly StallPeriod[] | undefined;
   /** A stalled session was cancelled. Its steps are undone if its actions can be had now, or they are only reported. */
   readonly lastTry?: "undo" | "report" | undefined;
 }
@@ -334,8 +337,8 @@ export function madeDue(head: Head, now: number): Head {
 }
 
 /** Whether a timer of the roles has ended since they last ran. */
-export function isOverdue({ waits = [], failures }: Head, now: number): boolean {
-  return failures === undefined && waits.some(({ deadline }) => deadline < now);
+export function isOverdue({ waits = [], isPaused }: Head, now: number): boolean {
+  return isPaused !== true && waits.some(({ deadline }) => deadline < now);
 }
 
 export function assigneeAt({ start }: Head, { party, role }: Slot): Assignee | undefined {

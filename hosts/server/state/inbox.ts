@@ -225,6 +225,15 @@ export function withPrompt(
   };
 }
 
+/** @param deadlines by the prompts' calls */
+export function withDeadlines(inbox: Inbox, deadlines: ReadonlyMap<string, number>): Inbox {
+  const prompts = inbox.prompts.map((prompt) => ({
+    ...prompt,
+    deadline: deadlines.get(prompt.call) ?? prompt.deadline,
+  }));
+  return { ...inbox, prompts };
+}
+
 /** Takes back prompts that nobody has seen, so that they can open again. */
 export function withoutUnseen(inbox: Inbox, unseen: readonly StoredPrompt[]): Inbox {
   const asked = inbox.asked.flatMap((slot) => {

@@ -4,6 +4,7 @@ import type { StepFailure } from "../../../runtime/session/journal/stalls.ts";
 import type { Activity } from "../../../runtime/session/observe/activity.ts";
 import type { Attempt } from "../../../runtime/task.ts";
 import type { Outage } from "../../../runtime/wait/outages.ts";
+import type { StallPeriod } from "../../../runtime/wait/stall-periods.ts";
 import type { Ending, Head, Wait } from "./head.ts";
 
 export interface Report {
@@ -55,9 +56,13 @@ export interface PlayingRoles extends Effects {
   readonly hang: string | undefined;
   /** The stalled steps, and the count of retries that the roles have seen. Absent until they have replayed and paused. */
   readonly stalls?:
-    | { readonly failures: readonly StepFailure[]; readonly retries: number }
+    | {
+        readonly failures: readonly StepFailure[];
+        readonly retries: number;
+        readonly isStalled: boolean;
+      }
     | undefined;
-  readonly stallPeriods?: readonly Outage[];
+  readonly stallPeriods?: readonly StallPeriod[];
   /** The lead has completed, and only members of a family still run. */
   readonly hasLeadCompleted: boolean;
 }

@@ -4,10 +4,11 @@ import type { StepFailure } from "../../../runtime/session/journal/stalls.ts";
 import { versionFor } from "../../../runtime/session/open/versions.ts";
 import type { AnyProtocol } from "../../../runtime/session/parties/requirements.ts";
 import { sameValue } from "../../../runtime/value/canonical.ts";
+import type { StallPeriod } from "../../../runtime/wait/stall-periods.ts";
 import type { Frame } from "../../wire/web-frames.ts";
 import { isOpen, madeDue } from "./head.ts";
 import type { Change, Head, Stall } from "./head.ts";
-import { failedReport } from "./inbox.ts";
+import { failedReport, takesAnswers } from "./inbox.ts";
 import type { FailedRoles, PlayingRoles } from "./report.ts";
 
 /** One crash is routine. After two, the sessions that were running spread out, so that only the culprit has a third. */
@@ -35,14 +36,20 @@ export function storedStall(head: Head): Stall | undefined {
   return head.stall ?? (isOpen(head) ? head.failures?.[0] : undefined) ?? failedReport(head);
 }
 
-/** `now`, or the second at which the session's last stall ended. */
-export type LastStall = "now" | number | undefined;
+/** What the clients' deadlines depend on. */
+export interface StallStatus {
+  /** `now`, or the second at which the session's last stall ended. */
+  readonly last?: "now" | number | undefined;
+  readonly isPaused: boolean;
+  readonly periods: readonly StallPeriod[];
+}
 
-/** For the clients' deadlines. An action that hangs stalls only when they pass, so one that runs or is due counts too. */
-export function lastStallOf(head: Head, stallsOnFailure: boolean): LastStall {
+/** An action that hangs stalls only when a deadline passes, so one that runs or is due counts as `now` too. */
+export function stallStatusOf(head: Head, stallsOnFailure: boolean): StallStatus {
   const { failures, stall, wake, running = [], stallPeriods = [] } = head;
   const mayStall = stallsOnFailure && (stall !== undefined || running.length > 0 || wake === 0);
-  return failures !== undefined || mayStall ? "now" : stallPeriods.at(-1)?.[1];
+  const last = failures !== undefined || mayStall ? "now" : stallPeriods.at(-1)?.[2];
+  return { last, isPaused: head.isPaused === true && takesAnswers(head), periods: stallPeriods };
 }
 
 /** Records the roles' stalled steps, unless a retry or a cancellation has outdated their report. */
@@ -52,8 +59,9 @@ export function withFailures(given: Head, { stalls, stallPeriods = [] }: Playing
     : { ...given, stallPeriods };
   if (stalls?.retries !== (head.retries ?? 0) || head.ending !== undefined) return head;
   const { failures } = stalls;
-  if (sameValue(failures, head.failures ?? [])) return head;
-  return { ...head, failures: failures.length === 0 ? undefined : failures };
+  const isPaused = stalls.isStalled || undefined;
+  if (isPaused === head.isPaused && sameValue(failures, head.failures ?? [])) return head;
+  return { ...head, isPaused, failures: failures.length === 0 ? undefined : failures };
 }
 
 /** The steps that this write has stalled. */

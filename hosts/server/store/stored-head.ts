@@ -186,7 +186,8 @@ const head = v.object({
     v.array(v.object({ step: v.string(), attempts: v.number(), cause: v.string() })),
   ),
   retries: v.optional(v.number()),
-  stallPeriods: v.optional(v.array(v.tuple([v.number(), v.number()]))),
+  isPaused: v.optional(v.literal(true)),
+  stallPeriods: v.optional(v.array(v.tuple([v.number(), v.number(), v.number()]))),
   lastTry: v.optional(v.picklist(["undo", "report"])),
 });
 

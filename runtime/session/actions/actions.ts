@@ -51,6 +51,7 @@ import { rerunAction } from "./rerun.ts";
 import type { Needs } from "./rerun.ts";
 import { isSingleCall, needsRerun, noteAnswered, warnOfRepeat } from "./single-call.ts";
 import { callOver, isCallOver, isStepOver, needsTallies } from "./step-over.ts";
+import { awaitEarlierStall } from "./step-stall.ts";
 
 type Compute = Extract<Instruction, { readonly kind: "Compute" }>;
 
@@ -476,6 +477,8 @@ export class Actions {
     const { once, facts, turns, to } = step;
     const key = this.#keyOf(call);
     if (once === true) env.secret.requireJournal();
+    const watch = (): Watch<unknown, unknown> => this.#watch({ step, call, state, isWritten });
+    if (!(yield* awaitEarlierStall(env, key, step.label, watch))) return undefined;
     yield* this.#awaitTurn(step, call);
     if (!(yield* this.#mayStart(step, state))) return undefined;
     if (needsTallies(env, step)) this.#hooks.requestTallies();
@@ -486,7 +489,7 @@ export class Actions {
       state,
       key,
       wait: () => this.#hooks.waitAt(step.label),
-      watch: this.#watch({ step, call, state, isWritten }),
+      watch: watch(),
       idempotencyKey: idempotencyKeyOf(env, call, false),
       context: (signal) => actionContext(env, { facts, turns, call }, signal, present({ to })),
       keep: (answer, journalled) => {

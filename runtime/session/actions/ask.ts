@@ -9,6 +9,7 @@ import { nowOf } from "../../time/time-source.ts";
 import { mutableCopy } from "../../value/plain.ts";
 import { fire } from "../../wait/fire.ts";
 import type { Awaited } from "../../wait/lateness.ts";
+import { stalledTime } from "../../wait/stall-periods.ts";
 import { endOf, isDue, waitFor } from "../../wait/watch.ts";
 import type { Progress } from "../observe/progress.ts";
 import { blockAt, placeOf } from "../role/role-env.ts";
@@ -114,6 +115,16 @@ export function deadlineOf(question: Question): Prompt["deadline"] {
   return epoch === Infinity ? undefined : Math.floor(epoch * epochMs);
 }
 
+/** The deadline of an open prompt, which only a stall moves. */
+function movingDeadline(question: Question): () => Prompt["deadline"] {
+  const stalled = (): number => stalledTime(question.env.backlog?.stallPeriods?.() ?? []);
+  let known = { stalled: stalled(), deadline: deadlineOf(question) };
+  return () => {
+    if (known.stalled !== stalled()) known = { stalled: stalled(), deadline: deadlineOf(question) };
+    return known.deadline;
+  };
+}
+
 function overOf(over: unknown): { readonly over: unknown } | undefined {
   return over === undefined ? undefined : { over };
 }
@@ -140,11 +151,14 @@ class OpenPrompt {
     const { path: [role = env.script.role, ...calls] = [], params } = step.action;
     const { signal } = this.#closing;
     const given = context(() => signal);
+    const deadline = movingDeadline(this.#question);
     const prompt = Object.freeze({
       step: [...calls, step.label].join("."),
       role,
       context: Object.freeze(params === undefined ? given : Object.assign(given, { params })),
-      deadline: deadlineOf(this.#question),
+      get deadline() {
+        return deadline();
+      },
       signal,
       answer: (value: unknown) => progress.answering(() => this.#answer(value)),
     });

@@ -120,7 +120,7 @@ export class Attempts {
     const { check } = watch;
     // A copy would read the deadline, which journals it.
     return Object.assign(watch, {
-      check: () => check() ?? (stall.overdueSince === undefined ? undefined : OVERDUE),
+      check: () => check() ?? (stall.isOverdue ? OVERDUE : undefined),
     });
   }
 

@@ -19,7 +19,7 @@ import { scriptFacts } from "../../interpreter/script-facts.ts";
 import { turnIn } from "../../interpreter/turns.ts";
 import { calledScripts, nodesWithin } from "../../monitor/local-types.ts";
 import { nowOf } from "../../time/time-source.ts";
-import { endOf } from "../../wait/watch.ts";
+import { endOf, latenessOf } from "../../wait/watch.ts";
 import { awaitedOnServer } from "../role/awaited.ts";
 import { nodesOf } from "../role/computed.ts";
 import type { RoleEnv } from "../role/role-env.ts";
@@ -204,7 +204,7 @@ export function endOfWait(
   const author = "from" in wait ? (wait.from ?? peer) : peer;
   const awaited = awaitedOnServer(env, [peer, author], start, [wait.label ?? ""]);
   // The ledger does not show which outages have counted against an omitted message.
-  const lateness = start > heard && awaited ? env.backlog?.lateness : undefined;
+  const lateness = start > heard ? latenessOf({ awaited, backlog: env.backlog }) : undefined;
   const running = lateness?.endOfWait(session.id, wait.label ?? "");
   return running ?? endOf({ deadline, awaited, backlog: env.backlog });
 }

@@ -10,16 +10,34 @@ import type { RoleEnv } from "../role/role-env.ts";
 
 const PREFIX = "stall ";
 const RETRIED = "retried";
-/** `waiting` has the session's count of retries at the stall, and the epoch from which no deadline counts. */
+/** `waiting` has the session's count of retries at the stall, and the epochs of the first attempt and of the stall. */
 const entryShape = v.object({
   attempts: v.number(),
-  waiting: v.optional(v.object({ cause: v.string(), retries: v.number(), since: v.number() })),
+  waiting: v.optional(
+    v.object({ cause: v.string(), retries: v.number(), since: v.number(), at: v.number() }),
+  ),
 });
 type Entry = v.InferOutput<typeof entryShape>;
 
 /** Whether the call has stalled in an earlier run. It waits for its retry even if the option has been removed since. */
 export function hasStalled({ secret }: RoleEnv, key: string): boolean {
   return secret.journal.recovered(PREFIX + key) !== undefined;
+}
+
+/** For a stalled action that a deployment has replaced with `ask`. Returns false if the step ends before the retry. */
+export function* awaitEarlierStall(
+  env: RoleEnv,
+  key: string,
+  step: string,
+  needed: () => Watch<unknown, unknown>,
+): Task<boolean> {
+  if (!hasStalled(env, key)) return true;
+  const stall = new StepStall(env, key, step);
+  try {
+    return yield* stall.awaitRetry(needed());
+  } finally {
+    stall.close();
+  }
 }
 
 /** Whether the application has thrown this to end the session. */
@@ -54,10 +72,9 @@ export class StepStall {
     return this.#entry.waiting !== undefined;
   }
 
-  /** If the action has used up its step's time, the epoch at which that time began. */
-  get overdueSince(): number | undefined {
-    const state = this.#env.timeline.stalls.stateOf(this.#work);
-    return state?.status === "overdue" ? state.since : undefined;
+  /** Whether the action has used up its step's time. */
+  get isOverdue(): boolean {
+    return this.#env.timeline.stalls.stateOf(this.#work)?.status === "overdue";
   }
 
   /** From now on, a deadline that the action misses makes it overdue. */
@@ -68,9 +85,9 @@ export class StepStall {
   /** @param since when the first attempt began. A retry gets back the time since then */
   begin(failure: { attempts: number; cause: string; since: number }, thrown: unknown): void {
     const { stalls } = this.#env.timeline;
-    const { attempts, cause } = failure;
-    const since = Math.min(failure.since, this.overdueSince ?? Infinity);
-    this.#record({ attempts, waiting: { cause, since, retries: stalls.retries } });
+    const { attempts, cause, since } = failure;
+    const at = this.#env.time.epoch();
+    this.#record({ attempts, waiting: { cause, since, at, retries: stalls.retries } });
     stalls.onStall?.({ step: this.#step, attempts, cause }, thrown);
   }
 
@@ -87,6 +104,8 @@ export class StepStall {
     const isRetried = (): boolean => timeline.stalls.retries > waiting.retries;
     const failure = { step: this.#step, attempts, cause: waiting.cause };
     const endOutage = backlog?.lateness?.begin(waiting.since);
+    const addPeriod = (): void =>
+      timeline.stalls.addPeriod([Math.floor(waiting.since), waiting.at, time.epoch()]);
     try {
       timeline.stalls.set(this.#work, { status: "stalled", failure, retries: waiting.retries });
       yield* secret.journal.flush();
@@ -100,12 +119,14 @@ export class StepStall {
       });
       if (end instanceof ProtocolError) throw end;
       if (end !== RETRIED) return false;
+      // The host stores the period with this entry, after which no replay finds the stall.
+      addPeriod();
       this.#record({ attempts });
       yield* secret.journal.flush();
       return true;
     } finally {
       endOutage?.();
-      timeline.stalls.addPeriod([Math.floor(waiting.since), time.epoch()]);
+      addPeriod();
       this.watchDeadlines();
     }
   }

@@ -1,11 +1,11 @@
 /**
  * The actions and the `save` that can stall one session on a server with `onFailure: "stall"`. While one of them is
- * stalled, no timer of the server's roles fires. Messages, answers and aborts still take effect.
+ * stalled, no timer of the session fires. Messages, answers and aborts still take effect.
  */
 import type { Script } from "../../../dsl/projection/script.ts";
 import { Notifier } from "../../time/notifier.ts";
-import { withOutage } from "../../wait/outages.ts";
-import type { Outage } from "../../wait/outages.ts";
+import { withStallPeriod } from "../../wait/stall-periods.ts";
+import type { StallPeriod } from "../../wait/stall-periods.ts";
 
 export interface StepFailure {
   /** The step's label, or `"save"`. */
@@ -21,10 +21,10 @@ export interface Work {
   readonly path: readonly { readonly script: Script; readonly label: string }[];
 }
 
-/** An `overdue` action has used up the time that began at `since`, and is about to stall. */
+/** An `overdue` action has used up its step's time, and is about to stall. */
 type WorkState =
   | { readonly status: "running" }
-  | { readonly status: "overdue"; readonly since: number }
+  | { readonly status: "overdue" }
   | { readonly status: "stalled"; readonly failure: StepFailure; readonly retries: number };
 
 export class Stalls {
@@ -32,8 +32,8 @@ export class Stalls {
   readonly watch: Notifier["watch"] = this.#changes.watch;
   /** Set by the host. Called when a step stalls, and not when a replay finds it stalled. */
   onStall: ((failure: StepFailure, thrown: unknown) => void) | undefined;
-  /** From the first attempt of each stalled step to the end of its stall. The host stores them. */
-  periods: readonly Outage[] = [];
+  /** The stalls that have ended. The host stores them. */
+  periods: readonly StallPeriod[] = [];
   readonly #states = new Map<Work, WorkState>();
   #retries = 0;
 
@@ -65,8 +65,8 @@ export class Stalls {
     return [...this.#states.keys()];
   }
 
-  addPeriod(period: Outage): void {
-    this.periods = withOutage(this.periods, period);
+  addPeriod(period: StallPeriod): void {
+    this.periods = withStallPeriod(this.periods, period);
     this.#changes.notify();
   }
 

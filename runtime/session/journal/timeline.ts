@@ -139,7 +139,8 @@ export class Timeline {
       ...host,
       ...(host?.of && { of: host.of.bind(host) }),
       isUnread: () => host?.isUnread() === true,
-      isStalled: () => this.stalls.isStalled && this.#isRunning(),
+      isStalled: () => (host?.isStalled?.() ?? this.stalls.isStalled) && this.#isRunning(),
+      stallPeriods: host?.stallPeriods ?? (() => this.stalls.periods),
       holds: (deadline) => host?.holds?.(deadline) === true || this.#holdsTimer(deadline),
       watch: (wake) => {
         const stops = [this.#changes.watch(wake), host?.watch(wake)];

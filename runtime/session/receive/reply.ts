@@ -1,10 +1,10 @@
 /**
  * Postpones a client's deadline. A wait counts from the delivery of a message that waited for a connection, because
- * nobody could reply before. A required wait also outlasts a stall of the server, which its timeout would undo.
+ * nobody could reply before. A required wait also outlasts an action of the server that may yet stall.
  */
 import type { Task } from "../../task.ts";
 import { nowOf } from "../../time/time-source.ts";
-import { waitFor } from "../../wait/watch.ts";
+import { endOf, waitFor } from "../../wait/watch.ts";
 import type { Watch } from "../../wait/watch.ts";
 import type { RoleEnv } from "../role/role-env.ts";
 
@@ -27,15 +27,23 @@ export function* awaitReply<End>(
   const lateDelivery = backlog?.lateDelivery;
   if (lateDelivery === undefined) return yield* waitFor(watchUntil(deadline));
   const lastStall = isRequired === true && within > 0 ? backlog?.lastStall : undefined;
-  const postponed = (until: number): number =>
-    Math.max(lateDelivery(), lastStall && nowOf(time) >= until ? lastStall() : -Infinity) + within;
-  for (let until = deadline; ; until = keepDeadline(slot, postponed(until), "replace")) {
+  const postponed = (watch: Watch<End, End>): number => {
+    const isOver = nowOf(time) >= endOf(watch) && backlog?.isStalled?.() !== true;
+    return Math.max(lateDelivery(), lastStall && isOver ? lastStall() : -Infinity) + within;
+  };
+  // A postponed wait begins again, so earlier stalls do not extend it.
+  const restarted = (until: number): Watch<End, End> => {
     const watch = watchUntil(until);
-    const check = (): End | typeof POSTPONED | undefined =>
-      postponed(until) > until
-        ? (watchUntil(postponed(until)).check() ?? POSTPONED)
-        : watch.check();
+    return { ...watch, awaited: watch.awaited && { ...watch.awaited, since: until - within } };
+  };
+  for (let watch = watchUntil(deadline); ;) {
+    let until = deadline;
+    const check = (): End | typeof POSTPONED | undefined => {
+      until = postponed(watch);
+      return until > endOf(watch) ? (restarted(until).check() ?? POSTPONED) : watch.check();
+    };
     const end = yield* waitFor({ ...watch, check });
     if (end !== POSTPONED) return end;
+    watch = restarted(keepDeadline(slot, until, "replace"));
   }
 }

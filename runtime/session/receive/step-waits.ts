@@ -13,8 +13,8 @@ import { endOf, waitFor } from "../../wait/watch.ts";
 import type { Watch } from "../../wait/watch.ts";
 import { lostKey } from "../journal/lost-blocks.ts";
 import type { Notices } from "../observe/notices.ts";
-import { awaitedOnServer } from "../role/awaited.ts";
-import { contributedOnServer, pausedByStalls, requiredOnServer } from "../role/overdue.ts";
+import { awaitedOnServer, pausedByStalls } from "../role/awaited.ts";
+import { contributedOnServer, requiredOnServer } from "../role/overdue.ts";
 import type { RaceBlock } from "../role/race-block.ts";
 import { receiversOf } from "../role/receivers.ts";
 import type { RoleEnv } from "../role/role-env.ts";
@@ -158,7 +158,7 @@ export class StepWaits {
     const deadline = yield* secret.pause(name, start + epochs);
     const isOver = secret.journal.recovered(`slept ${name}`) !== undefined;
     const block = blockAt(this.#env, label);
-    const awaited = block && pausedByStalls(this.#env, deadline - epochs);
+    const awaited = pausedByStalls(this.#env, deadline - epochs);
     // After a restart the clock may have gone back. A member who has left since the sleep's end has not vetoed.
     if (!isOver || nowOf(time) < deadline)
       yield* this.#sleepUntil(label, { deadline, awaited }, isOver ? undefined : veto);

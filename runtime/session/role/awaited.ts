@@ -1,10 +1,10 @@
-/** Marks the waits whose deadlines the server's lateness extends. */
+/** Marks the waits whose deadlines stalls and the server's lateness extend. */
 import { membersOf } from "../../event/session.ts";
 import type { Awaited } from "../../wait/lateness.ts";
 import type { RoleEnv } from "./role-env.ts";
 
 /**
- * Returns `undefined` unless a server plays both this role and all of `peers`.
+ * Lateness extends the wait only if a server plays both this role and all of `peers`.
  *
  * @param since the epoch at which the wait began
  */
@@ -19,5 +19,15 @@ export function awaitedOnServer(
   );
   return isOwn === true && Number.isFinite(since)
     ? { session: session.id, labels, since }
+    : pausedByStalls({ session }, since);
+}
+
+/** For a timer that only stalls extend. */
+export function pausedByStalls(
+  { session }: Pick<RoleEnv, "session">,
+  since: number,
+): Awaited | undefined {
+  return Number.isFinite(since)
+    ? { session: session.id, labels: [], since, ignoresLateness: true }
     : undefined;
 }

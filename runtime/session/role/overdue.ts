@@ -24,16 +24,6 @@ export function pathOf({ script, call }: RoleEnv, label: string): Work["path"] {
   return [...(call?.from ? pathOf(call.from.env, call.from.label) : []), { script, label }];
 }
 
-/** For a race's timer or a wait for a client. The server's lateness does not extend those, but a stalled step does. */
-export function pausedByStalls(
-  { hosting, session, timeline }: RoleEnv,
-  since: number,
-): Awaited | undefined {
-  const { stalls } = timeline;
-  if (hosting.settings.onFailure !== "stall" || !Number.isFinite(since)) return undefined;
-  return { session: session.id, labels: [], since, periods: () => stalls.periods };
-}
-
 /** As `awaitedOnServer`, for a wait that fails unless the role `from` performs one of these steps. */
 export function requiredOnServer(
   env: RoleEnv,
@@ -42,8 +32,7 @@ export function requiredOnServer(
   labels: readonly string[],
 ): Awaited | undefined {
   const awaited = awaitedOnServer(env, [from], since, labels);
-  if (awaited === undefined) return pausedByStalls(env, since);
-  if (!mayStall(env)) return awaited;
+  if (awaited === undefined || awaited.ignoresLateness || !mayStall(env)) return awaited;
   const stallAuthor = (): boolean => {
     const { stalls } = env.timeline;
     const late = stalls.all.filter((work) =>
@@ -51,7 +40,7 @@ export function requiredOnServer(
     );
     // The wait must also outlast an action that answers at this very moment.
     if (late.length > 0) env.backlog?.lateness?.begin(since)();
-    for (const work of late) stalls.set(work, { status: "overdue", since });
+    for (const work of late) stalls.set(work, { status: "overdue" });
     return late.length > 0;
   };
   return { ...awaited, stallAuthor, isRequired: true };
@@ -63,7 +52,7 @@ export function contributedOnServer(
   label: string,
   awaited: Awaited | undefined,
 ): Awaited | undefined {
-  if (awaited === undefined || !mayStall(env)) return awaited;
+  if (awaited === undefined || awaited.ignoresLateness || !mayStall(env)) return awaited;
   const stallAuthor = (): boolean =>
     (env.backlog?.lateness?.waitsFor(env.session.id, label) ?? []).some(
       (wait) => wait.isRequired === true && wait.stallAuthor?.() === true,

@@ -58,6 +58,7 @@ export interface DeviceRunOptions {
   /** Runs a call of the test between two states of rest. */
   readonly command: (work: () => boolean) => Promise<boolean>;
   readonly onChange: () => void;
+  readonly onStallChange: () => void;
   /** A client has cancelled after its roles completed, so no record says that it has left. */
   readonly onLeave: () => void;
 }
@@ -82,6 +83,8 @@ export class DeviceRun {
     retries: 0,
     periods: [],
   };
+  /** On a server: whether a step is stalled, also while the server is stopped or replays. */
+  isPaused = false;
   /** It was stopped at a prompt, which its next process shows again. */
   #hadPrompt = false;
   /** For a server that has stopped: its outages, and from when its roles could have acted. */
@@ -123,12 +126,16 @@ export class DeviceRun {
     return this.#readers > 0 && !this.#off.signal.aborted;
   }
 
+  get stallPeriods(): Stalls["periods"] {
+    return this.#stalls.periods;
+  }
+
   /** On a server: its clients' `Backlog.lastStall`. */
   get lastStall(): number {
     const stalls = this.#host?.hosting.shared?.timeline.stalls;
     const { failures, periods } = this.#stalls;
     const isOngoing = failures.length > 0 || (stalls?.all.length ?? 0) > 0;
-    return isOngoing ? this.device.time.epoch() : (periods.at(-1)?.[1] ?? -Infinity);
+    return isOngoing ? this.device.time.epoch() : (periods.at(-1)?.[2] ?? -Infinity);
   }
 
   /** Call for each process of the device. */
@@ -196,6 +203,11 @@ export class DeviceRun {
         "Correct the cause and call retry on the server's run, or undo the session with cancel";
       this.#errors.push(stalledError({ protocol, session, step, attempts, why, todo, cause }));
     };
+    stalls.watch(() => {
+      if (this.#stalls !== stalls) return;
+      this.isPaused = stalls.isStalled;
+      this.#options.onStallChange();
+    });
     this.#stalls = stalls;
     return shared;
   }

@@ -108,6 +108,7 @@ export class FleetWorld {
       const begun = await this.#simulation.open(trial);
       const { session, server, threshold } = begun;
       const isOffline = (id: string): boolean => !this.#isConnected(id, session.id);
+      const stallChanges = new Notifier();
       const common = {
         protocol,
         begun,
@@ -115,10 +116,10 @@ export class FleetWorld {
         isOffline,
         group: new SimulatedGroup(threshold),
         onChange: this.#time.wake,
+        onStallChange: () => stallChanges.notify(),
         command: (work: () => boolean) => this.#time.command(work),
       };
-      const lastStall = (): number =>
-        runs.find((run) => run.device.id === server)?.lastStall ?? -Infinity;
+      const serverRun = (): DeviceRun | undefined => runs.find((run) => run.device.id === server);
       const runs: readonly DeviceRun[] = devices.map((device) => {
         const { id } = device;
         const isClient = server !== undefined && id !== server;
@@ -127,10 +128,11 @@ export class FleetWorld {
         return new DeviceRun(device, {
           ...common,
           onFailure: isClient ? undefined : options.onFailure,
-          backlog: isClient ? { ...this.#backlogOf(id, session.id), lastStall } : undefined,
+          backlog: isClient
+            ? withStalls(this.#backlogOf(id, session.id), serverRun, stallChanges)
+            : undefined,
           onLeave: () => {
-            if (runs.length === 2 && !isOffline(id))
-              runs.find((run) => run.device.id === server)?.loseClient();
+            if (runs.length === 2 && !isOffline(id)) serverRun()?.loseClient();
           },
           joining: { actions, ...saving, ...present({ confirmWithin }) },
         });
@@ -215,4 +217,22 @@ export class FleetWorld {
       (id) => this.#simulation.device(id).state === "on" && !this.#offline.has(id),
     );
   }
+}
+
+/** Adds what a client knows of its server's stalls. */
+function withStalls(
+  backlog: Backlog,
+  server: () => DeviceRun | undefined,
+  changes: Notifier,
+): Backlog {
+  return {
+    ...backlog,
+    lastStall: () => server()?.lastStall ?? -Infinity,
+    isStalled: () => server()?.isPaused === true,
+    stallPeriods: () => server()?.stallPeriods ?? [],
+    watch: (wake) => {
+      const stops = [backlog.watch(wake), changes.watch(wake)];
+      return () => stops.forEach((stop) => stop());
+    },
+  };
 }

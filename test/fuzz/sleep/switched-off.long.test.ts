@@ -21,7 +21,7 @@ it.each([
   },
   {
     rule: "the server's lateness counts against no deadline between its roles",
-    switchOff: () => vi.spyOn(Lateness.prototype, "extended").mockImplementation((end) => end),
+    switchOff: () => vi.spyOn(Lateness.prototype, "outagesFor").mockReturnValue([]),
     seed: 3,
     forms: ["late", "fleet late"],
   },

@@ -42,8 +42,8 @@ it.each([
   const lateness = new Lateness(virtualClock({ start: 200 }), ["server"], [[100, 200]]);
   const wait = { session: "s", labels: ["Approve"], since: 0 };
   const close = lateness.addPrompt({ ...wait, since: 50 });
-  expect(lateness.extended(150, wait)).toBe(150);
-  expect(lateness.extended(150, { ...wait, labels: ["Remind"] })).toBe(250);
+  expect(extendedBy(lateness.outagesFor(wait), 150, 0)).toBe(150);
+  expect(extendedBy(lateness.outagesFor({ ...wait, labels: ["Remind"] }), 150, 0)).toBe(250);
   close(end);
-  expect(lateness.extended(150, wait)).toBe(after);
+  expect(extendedBy(lateness.outagesFor(wait), 150, 0)).toBe(after);
 });

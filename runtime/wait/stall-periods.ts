@@ -1,0 +1,54 @@
+/** A session's time stands still during a stall, for all its roles alike. So no role gets ahead of the stalled one. */
+import { extendedBy, withOutage } from "./outages.ts";
+import type { Outage } from "./outages.ts";
+
+/** The whole epochs of a step's first attempt, of its stall and of the stall's end. A list is sorted and has no overlaps. */
+export type StallPeriod = readonly [from: number, stalledAt: number, to: number];
+
+/** Each write of the session repeats the list. */
+const MAX_PERIODS = 16;
+
+/** Adds the period that has ended last. Steps that were stalled at the same time share one. */
+export function withStallPeriod(
+  periods: readonly StallPeriod[],
+  added: StallPeriod,
+): readonly StallPeriod[] {
+  const before = periods.filter((period) => period[2] < added[1]);
+  const joined = [...periods.slice(before.length), added];
+  const from = Math.max(Math.min(...joined.flat()), before.at(-1)?.[2] ?? -Infinity);
+  const stalledAt = Math.min(...joined.map(([, at]) => at));
+  const all: readonly StallPeriod[] = [...before, [from, stalledAt, Math.max(...joined.flat())]];
+  const [first, second, ...rest] = all;
+  if (all.length <= MAX_PERIODS || first === undefined || second === undefined) return all;
+  // A timer that spans the two oldest keeps all its time.
+  const length = first[2] - first[0];
+  return [[second[0] - length, second[1] - length, second[2]], ...rest];
+}
+
+export function stalledTime(periods: readonly StallPeriod[]): number {
+  return periods.reduce((sum, [from, , to]) => sum + to - from, 0);
+}
+
+/** Turns epochs into ages, or ages into epochs, for a client whose clock may differ. */
+export function countedBack(periods: readonly StallPeriod[], now: number): StallPeriod[] {
+  const back = (time: number): number => Math.floor(now) - time;
+  return periods.map(([from, stalledAt, to]) => [back(from), back(stalledAt), back(to)]);
+}
+
+/**
+ * The end of a timer that began at `since`. One that began during the failed attempts gets the whole period, because the
+ * retry takes the stalled role back to the first attempt.
+ *
+ * @param outages further time that does not count against this timer
+ */
+export function afterStalls(
+  periods: readonly StallPeriod[],
+  deadline: number,
+  since: number,
+  outages: readonly Outage[] = [],
+): number {
+  const start = Math.floor(since);
+  const around = periods.find(([from, at, to]) => from < start && start <= at && start < to);
+  const pauses = periods.reduce((all, [from, , to]) => withOutage(all, [from, to]), outages);
+  return extendedBy(pauses, deadline + (around ? start - around[0] : 0), since);
+}
