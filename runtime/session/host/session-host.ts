@@ -21,6 +21,7 @@ import type { Pause, Task } from "../../task.ts";
 import { epochsOf } from "../../time/durations.ts";
 import { anySignal } from "../../time/signals.ts";
 import type { TimeSource } from "../../time/time-source.ts";
+import { waitUntil } from "../../time/wait-until.ts";
 import type { Backlog } from "../../wait/backlog.ts";
 import { redacted } from "../../value/loggable.ts";
 import { Siblings } from "../finish/siblings.ts";
@@ -141,7 +142,9 @@ export class SessionHost {
       // A derived signal: Node warns of a leak when one signal has many listeners.
       ...(off === undefined ? {} : { off: anySignal([off]) }),
     };
-    const open = own.filter((script) => !this.#isSettled(session, script));
+    const open = this.#effects.isJoinable(session.id)
+      ? await this.#rolesToRejoin(session, own)
+      : own;
     const roleOptions = open.map((script) => ({ ...common, session, script, scripts, inputs }));
     const endings = await Promise.allSettled(
       roleOptions.map((role) => {
@@ -271,13 +274,22 @@ export class SessionHost {
       : bindRoles(scripts, roles, actions);
   }
 
-  /** In a session that is joined again for its `undo`: whether this role has completed and erased its journal, so that it cannot be replayed. */
-  #isSettled(session: Session, script: Script): boolean {
-    return (
-      this.#effects.isJoinable(session.id) &&
-      this.#effects.rolesOf(session.id, script.role).length === 0 &&
-      ownEnd({ ...this.options, session, script }).isCompleted
+  /**
+   * For a session that is joined again for its `undo`. The journals of its other roles are settled without a run, which
+   * would report their orphans twice. So such a role runs only to record its end, and after those reports.
+   */
+  async #rolesToRejoin(session: Session, own: readonly Script[]): Promise<readonly Script[]> {
+    const effects = this.#effects;
+    if (own.length > 1) await this.settlement.settleIfOver(session.id);
+    const open = own.filter(
+      (script) =>
+        effects.rolesOf(session.id, script.role).some(({ hasUndo }) => hasUndo) ||
+        !ownEnd({ ...this.options, session, script }).hasEnded,
     );
+    const isReporting = ({ role }: Script): boolean =>
+      effects.rolesOf(session.id, role).some(({ isBusy }) => isBusy);
+    await waitUntil(() => !open.some(isReporting), effects.changes);
+    return open.length === 0 ? own : open;
   }
 
   #requireFreeRole({ id: session, protocol, participants }: Session): void {
