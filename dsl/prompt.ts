@@ -9,6 +9,7 @@ export interface Prompt<
   Context = unknown,
   Answer = unknown,
   Role extends string = string,
+  Branch extends string = string,
 > {
   /** The step's label. Inside a call it follows the call's label, as in `"Pay.Bill"`. */
   readonly step: Step;
@@ -16,6 +17,8 @@ export interface Prompt<
   readonly role: Role;
   /** What an action would get at this step. Its `idempotencyKey` identifies the prompt, also after a restart. */
   readonly context: Context;
+  /** Of a choice: the branches that it takes as an answer. A loop's last iteration lacks those that would exceed `atMost`. */
+  readonly branches?: readonly Branch[];
   /**
    * When the first peer may stop waiting, in milliseconds like `Date.now()`. A restart does not move it. It is
    * `undefined` if no peer waits for this role's next message and the session does not expire.
@@ -68,15 +71,26 @@ type OptionalPrompt<Entry, Role extends string, Step extends string> = Entry ext
       : PromptsAmong<Entry, Role, `${Step}.`>;
 
 /** The answer for an empty message. It takes any value, so that it does not restrict the answers of a union of prompts. */
-type Ignored = void | {} | null;
+export type Ignored = void | {} | null;
 
 type PromptAt<Entry, Role extends string, Step extends string> = [
   Extract<Entry, CallableFunction>,
 ] extends [never]
   ? PromptsAmong<Entry, Role, `${Step}.`>
   : Entry extends { readonly run: (context: infer Context) => infer Returned }
-    ? Prompt<Step, Context, Exclude<Returned, Promise<unknown>>, Role>
+    ? StepPrompt<Step, Context, Exclude<Returned, Promise<unknown>>, Role>
     : never;
+
+type StepPrompt<
+  Step extends string,
+  Context,
+  Answer,
+  Role extends string,
+> = Step extends `${string} | ${string}`
+  ? Prompt<Step, Context, Answer, Role, Answer & string> & {
+      readonly branches: readonly (Answer & string)[];
+    }
+  : Prompt<Step, Context, Answer, Role>;
 
 /** By label, the values that the roles of the option `actions` may come to know. */
 export type ValuesIn<Actions> = unknown extends Actions

@@ -17,7 +17,7 @@ export interface Target {
   readonly turn?: number | undefined;
 }
 
-type Place = Pick<InterpreterState, "script" | "frames" | "facts" | "turns" | "latest">;
+export type Place = Pick<InterpreterState, "script" | "frames" | "facts" | "turns" | "latest">;
 
 /**
  * Whether a role can still be asked for this step. It may not know yet that another branch was taken, so a message is also
@@ -54,7 +54,7 @@ function mayReach({ state, inner, block }: Position, target: Target): boolean {
   if (node === undefined) return false;
   const place = { ...state, facts: {} };
   if (inner.length === 0)
-    return isTarget(node, place, target) || search(visit(node, place, NEXT), target);
+    return isTarget(node, place, target) || search(placesAfter(node, place), target);
   const [label, ...path] = target.path;
   const isInside =
     node.instruction === "RunSubProtocol"
@@ -79,13 +79,23 @@ function search(starts: readonly Place[], target: Target): boolean {
     const keys = getOrMake(seen, node, () => new Set<string>());
     if (keys.has(key)) continue;
     keys.add(key);
-    // A member's wait for a collect belongs to the step of its own contribution.
-    const isUnderWay = node.instruction === "AwaitThreshold" && latest?.step === node.label;
-    const here = isStep(node) && !isUnderWay ? arrivedAt(place, node.label ?? "") : place;
+    const here = placeAt(node, place);
     if (isTarget(node, here, target)) return true;
-    queue.push(...visit(node, here, NEXT));
+    queue.push(...placesAfter(node, here));
   }
   return false;
+}
+
+/** The place with its iterations counted, once the role has come to its node. */
+export function placeAt(node: ScriptNode, place: Place): Place {
+  // A member's wait for a collect belongs to the step of its own contribution.
+  const isUnderWay = node.instruction === "AwaitThreshold" && place.latest?.step === node.label;
+  return isStep(node) && !isUnderWay ? arrivedAt(place, node.label ?? "") : place;
+}
+
+/** For a choice, one place for each branch, in order. */
+export function placesAfter(node: ScriptNode, place: Place): readonly Place[] {
+  return visit(node, place, NEXT);
 }
 
 function isTarget(node: ScriptNode, place: Place, target: Target): boolean {

@@ -1,5 +1,6 @@
 /** Turns the call of an action into a prompt, and waits for a valid answer. */
 import { ProtocolError } from "../../../dsl/errors.ts";
+import { present } from "../../../dsl/present.ts";
 import type { Prompt } from "../../../dsl/prompt.ts";
 import { acrossCopies } from "../../../dsl/across-copies.ts";
 import { turnIn } from "../../interpreter/turns.ts";
@@ -14,7 +15,7 @@ import { endOf, isDue, waitFor } from "../../wait/watch.ts";
 import type { Progress } from "../observe/progress.ts";
 import { blockAt, placeOf } from "../role/role-env.ts";
 import type { Question } from "./asking.ts";
-import { checkAnswer } from "./check-answer.ts";
+import { branchesAt, checkAnswer } from "./check-answer.ts";
 import type { ValidAnswer } from "./check-answer.ts";
 import { laterDeadlines } from "./later-deadlines.ts";
 import { nextMessages, peersDeadline } from "./peers-deadline.ts";
@@ -156,6 +157,7 @@ class OpenPrompt {
       step: [...calls, step.label].join("."),
       role,
       context: Object.freeze(params === undefined ? given : Object.assign(given, { params })),
+      ...present({ branches: branchesAt(this.#question) }),
       get deadline() {
         return deadline();
       },

@@ -7,6 +7,7 @@ import type { AnswerIssue, ErrorPlace } from "../../../dsl/errors.ts";
 import type { AnyEvent, PayloadSchema, SchemaIssue } from "../../../dsl/event.ts";
 import { addressedStep } from "../../event/addressed.ts";
 import { nodeOf } from "../../interpreter/frames.ts";
+import { openBranches } from "../../interpreter/open-branches.ts";
 import { settled } from "../../task.ts";
 import type { Task } from "../../task.ts";
 import { parseTask } from "../../value/parse.ts";
@@ -33,6 +34,8 @@ export interface ValidAnswer {
 export interface Expected {
   readonly writes?: { readonly event: AnyEvent; readonly isSealed: boolean };
   readonly branches?: readonly string[];
+  /** The `branches` that may be taken now. By default, all. */
+  readonly open?: readonly string[] | undefined;
 }
 
 /** In characters. A schema may drop most of a webhook's body, and a `local` step has none. */
@@ -78,8 +81,19 @@ export function* checkAnswer(question: Question, answer: unknown): Task<ValidAns
     return { answer, stored: wire, value: new EncodedPayload(wire) };
   }
   const node = nodeOf(state.frames);
-  if (node?.instruction === "Branch") requireBranch(Object.keys(node.branches), answer, where);
+  if (node?.instruction === "Branch")
+    requireBranch(
+      { branches: Object.keys(node.branches), open: branchesAt(question) },
+      answer,
+      where,
+    );
   return { answer, stored: answer, value: restore(requireSnapshot(answer, where)) };
+}
+
+/** The `branches` of a prompt. */
+export function branchesAt({ step, state }: Question): readonly string[] | undefined {
+  if (step.purpose !== "branch") return undefined;
+  return Object.freeze(openBranches(state, state.session).map(({ name }) => name));
 }
 
 function* takeAccepted(question: Question, { value, reading }: CheckedAnswer): Task<ValidAnswer> {
@@ -104,10 +118,11 @@ function* takeAccepted(question: Question, { value, reading }: CheckedAnswer): T
 
 /** The same check, for an answer that is stored until its role runs. */
 export function* acceptAnswer(
-  { writes, branches }: Expected,
+  expected: Expected,
   answer: unknown,
   where: ErrorPlace,
 ): Task<CheckedAnswer> {
+  const { writes, branches } = expected;
   const snapshot = requireSnapshot(answer, where);
   if (snapshot.length > MAX_SNAPSHOT)
     throw refusal(
@@ -115,7 +130,7 @@ export function* acceptAnswer(
       "the answer is over 1 MiB",
       "Store it elsewhere, and answer with its name",
     );
-  if (branches !== undefined) requireBranch(branches, answer, where);
+  if (branches !== undefined) requireBranch(expected, answer, where);
   if (writes === undefined) return { value: snapshot };
   const payload = payloadOf(writes.event, answer, where);
   const wire = yield* withIssues(encodeAlone(writes, payload, where), writes.event, answer, where);
@@ -127,10 +142,15 @@ export function* acceptAnswer(
   return { value: snapshot, reading: requireSnapshot({ wire, entry }, where) };
 }
 
-/** An empty message drops the answer, but `false` must not pass for consent to send it. */
 function payloadOf(event: AnyEvent, answer: unknown, where: ErrorPlace): unknown {
   if (!isEmptyEvent(event)) return answer;
-  if (answer !== false) return {};
+  refuseFalse(answer, where);
+  return {};
+}
+
+/** An empty message drops the answer, but `false` must not pass for consent to send it. */
+function refuseFalse(answer: unknown, where: ErrorPlace): void {
+  if (answer !== false) return;
   const todo = "Leave the prompt unanswered to decline, or give the step a schema";
   throw refusal(where, "the message is empty, so it cannot say false", todo);
 }
@@ -151,9 +171,32 @@ function* withIssues(
   }
 }
 
-function requireBranch(branches: readonly string[], answer: unknown, where: ErrorPlace): void {
-  if (branches.some((branch) => branch === answer)) return;
-  throw refusal(where, "the answer names no branch", `Answer with one of: ${branches.join(", ")}`);
+function requireBranch(
+  { branches = [], open = branches }: Expected,
+  answer: unknown,
+  where: ErrorPlace,
+): void {
+  if (open.some((branch) => branch === answer)) return;
+  const named = branches.find((branch) => branch === answer);
+  if (named !== undefined) throw closedBranch(named, open, where);
+  throw refusal(where, "the answer names no branch", `Answer with one of: ${open.join(", ")}`);
+}
+
+export function closedBranch(
+  name: string,
+  open: readonly string[],
+  where: ErrorPlace,
+): ProtocolError {
+  const what = `the branch '${name}' is not open: it would exceed its loop's atMost`;
+  return refusal(where, what, `Answer with one of the prompt's branches: ${open.join(", ")}`);
+}
+
+/** For a branch whose first step is no prompt. */
+export function requireNoValue(isEmpty: boolean, answer: unknown, where: ErrorPlace): void {
+  if (isEmpty) return refuseFalse(answer, where);
+  if (answer === undefined) return;
+  const what = "the branch's first step has a function, so it takes no value";
+  throw refusal(where, what, "Pass undefined as the value, or pass ask as the step's action");
 }
 
 function requireSnapshot(answer: unknown, where: ErrorPlace): string {
