@@ -3,7 +3,11 @@ import { ProtocolError } from "../../../dsl/errors.ts";
 import type { ErrorPlace } from "../../../dsl/errors.ts";
 import { labelled, toHex } from "../../../runtime/crypto/hash.ts";
 import { systemEntropy as random } from "../../../runtime/crypto/system-entropy.ts";
-import { acceptAnswer } from "../../../runtime/session/actions/check-answer.ts";
+import {
+  acceptAnswer,
+  closedBranch,
+  requireNoValue,
+} from "../../../runtime/session/actions/check-answer.ts";
 import type { CheckedAnswer } from "../../../runtime/session/actions/check-answer.ts";
 import { versionsOf } from "../../../runtime/session/open/versions.ts";
 import type { AnyProtocol } from "../../../runtime/session/parties/requirements.ts";
@@ -22,11 +26,15 @@ import { versionGone } from "../state/refusals.ts";
 import { askedSteps } from "../options/asked-steps.ts";
 import type { ServerSession } from "../session/server-session.ts";
 import type { ServedSessions } from "../registry/served-sessions.ts";
+import { branchSteps, branchesOf, lacksRoutes, routeTo } from "../state/choices.ts";
 import { assigneeAt, ownParties } from "../state/head.ts";
 import type { Slot, StoredPrompt } from "../state/head.ts";
 import {
   MAX_EARLY_ANSWERS,
+  askedAt,
   isRefused,
+  labelOf,
+  mayChoose,
   openPrompts,
   takesAnswers,
   targetOf,
@@ -35,7 +43,6 @@ import type { Objection, Reply } from "../state/inbox.ts";
 import { ownershipOf } from "../state/owner.ts";
 
 interface Request extends Omit<Reply, "slots"> {
-  readonly step: string;
   readonly value: unknown;
   /** Empty for a user who is nobody, as in a request without a login. */
   readonly owner: string | undefined;
@@ -71,7 +78,11 @@ const OBJECTIONS = {
     what: `${MAX_EARLY_ANSWERS} answers, or 4 MiB of them, already wait for the session's prompts, undo or onOrphan`,
     todo: "Send this one again later",
   },
-} as const satisfies Record<Objection, unknown>;
+  unrouted: {
+    what: "an earlier release stored the choice's prompt, and its role cannot run now",
+    todo: "Answer the choice itself, or answer again when the session is not stalled",
+  },
+} as const satisfies Record<Objection | "unrouted", unknown>;
 
 export async function answerPrompt(
   sessions: ServedSessions,
@@ -117,18 +128,22 @@ async function offer(session: ServerSession, request: Request): Promise<Attempt 
   const guess = targetOf(session.head, reply, at);
   // The prompt may be about to follow from the previous answer, or to close with a timer that has ended.
   if (session.isOverdue || guess === "closed" || guess === "late") await session.rested();
+  if (typeof guess === "object" && "call" in guess && lacksRoutes(guess)) await session.wake();
   if (!session.isResident) return undefined;
   const found = targetOf(session.head, reply, at);
   if (found === "repeat") return { stored: Promise.resolve(isStored()) };
   const [slot] = reply.slots;
-  const isEffect = found === "late" && slot !== undefined && (await session.mayBeOnce(slot));
+  const isEffect =
+    found === "late" && slot !== undefined && (await mayBeEffect(session, protocol, slot));
   const target = isEffect ? slot : found;
   if (typeof target === "string") throw objection(target, where);
-  const accepted = { ...reply, ...(await checked(protocol, target, request.value)), at };
+  const accepted = { ...reply, ...(await checked(protocol, target, request)), at };
   const storing = isEffect ? session.answerLate(slot, accepted) : session.answer(accepted);
   const judged = storing.then((outcome) => {
     // An answer that has become late meanwhile is offered again, as such.
     if (outcome === undefined || outcome === "late") return false;
+    // Another call has taken the choice, so the step's own prompt may be about to open.
+    if (outcome === "closed" && target.step !== request.step) return false;
     if (outcome !== "stored") throw objection(outcome, where);
     // The call that this one repeats may have been refused after all.
     return isStored();
@@ -136,6 +151,18 @@ async function offer(session: ServerSession, request: Request): Promise<Attempt 
   // The caller attaches its handler a moment later.
   judged.catch(() => undefined);
   return { stored: judged };
+}
+
+/** The answer to a step without a prompt only names a branch. */
+async function mayBeEffect(
+  session: ServerSession,
+  protocol: AnyProtocol,
+  slot: Slot,
+): Promise<boolean> {
+  const { head, context } = session;
+  const hasPrompt =
+    askedAt(head, slot) !== undefined || context.askedOf(protocol, slot.role).includes(slot.step);
+  return hasPrompt && session.mayBeOnce(slot);
 }
 
 /** The version that checks the answer. A payment can arrive after its ended session's version has been dropped. */
@@ -153,15 +180,18 @@ function versionFor({ head, context }: ServerSession, { step, key }: Request): A
 function slotsFor(
   { head, context }: ServerSession,
   protocol: AnyProtocol,
-  { step, owner }: Request,
+  request: Request,
 ): readonly Slot[] {
+  const { step, owner } = request;
   const all = ownParties(head).flatMap(({ id: party, roles }) =>
     roles.flatMap((role) =>
       context.askedOf(protocol, role).map((each) => ({ party, role, step: each })),
     ),
   );
   // A prompt may be older than a deployment that has given its step a function.
-  const slots = [...all, ...openPrompts(head)].filter((slot) => slot.step === step);
+  const slots = [...all, ...openPrompts(head)].filter(
+    (slot) => slot.step === step || (mayChoose(request) && branchSteps(slot.step).includes(step)),
+  );
   const [first] = slots;
   if (first === undefined) throw neverAsked(context.served, step, all);
   const own = slots.filter((slot) => assigneeAt(head, slot)?.owner === owner);
@@ -195,8 +225,25 @@ function neverAsked(served: AnyProtocol, step: string, asked: readonly Slot[]): 
     : new ProtocolError({ code: "InvalidInput", ...fault });
 }
 
-/** An early answer must fit one of the schemas that its step may have. */
 async function checked(
+  protocol: AnyProtocol,
+  target: Slot | StoredPrompt,
+  { step, value }: Request,
+): Promise<CheckedAnswer> {
+  if (!("call" in target) || target.step === step) return fitted(protocol, target, value);
+  const { party, role } = target;
+  const where = { protocol: protocol.name, role, step };
+  if (lacksRoutes(target)) throw objection("unrouted", where);
+  const route = routeTo(target, step);
+  if (route === undefined)
+    throw closedBranch(labelOf({ party, role, step }), branchesOf(target) ?? [], where);
+  if (route.payload === "asked") return fitted(protocol, { party, role, step }, value);
+  requireNoValue(route.payload === "empty", value, where);
+  return drive(acceptAnswer({}, undefined, where));
+}
+
+/** An early answer must fit one of the schemas that its step may have. */
+async function fitted(
   { name, scripts }: AnyProtocol,
   target: Slot | StoredPrompt,
   value: unknown,
@@ -205,10 +252,13 @@ async function checked(
   const script = scripts[role];
   const all = (script && askedSteps(script).get(step)) ?? [];
   const own = "form" in target ? all[target.form] : undefined;
+  const open = "call" in target ? branchesOf(target) : undefined;
   let failure: unknown;
   for (const expected of own === undefined ? all : [own])
     try {
-      const accepted = await drive(acceptAnswer(expected, value, { protocol: name, role, step }));
+      const accepted = await drive(
+        acceptAnswer({ ...expected, open }, value, { protocol: name, role, step }),
+      );
       // One schema's reading says nothing about the others, of which the prompt may have one.
       return own === undefined && all.length > 1 ? { value: accepted.value } : accepted;
     } catch (error) {
@@ -217,6 +267,6 @@ async function checked(
   throw failure;
 }
 
-function objection(name: Objection, where: ErrorPlace): ProtocolError {
+function objection(name: keyof typeof OBJECTIONS, where: ErrorPlace): ProtocolError {
   return new ProtocolError({ code: "InvalidState", ...OBJECTIONS[name], where });
 }

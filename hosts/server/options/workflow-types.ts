@@ -1,6 +1,6 @@
 /** The types of a service whose sessions the application starts, answers and lists. */
 import type { ProtocolError } from "../../../dsl/errors.ts";
-import type { Prompt, PromptsIn } from "../../../dsl/prompt.ts";
+import type { Ignored, Prompt, PromptsIn } from "../../../dsl/prompt.ts";
 
 /** A prompt of a role on the server, as plain data. */
 export interface ServedPrompt<
@@ -8,6 +8,7 @@ export interface ServedPrompt<
   Context = unknown,
   Role extends string = string,
   User = unknown,
+  Branch extends string = string,
 > {
   /** The session's id, for `service.answer`. */
   readonly id: string;
@@ -21,6 +22,8 @@ export interface ServedPrompt<
    * out, and `onError` is told.
    */
   readonly context: Context;
+  /** Of a choice: the branches that are open. A loop's last iteration lacks those that would exceed `atMost`. */
+  readonly branches?: readonly Branch[];
   /** When the first peer may stop waiting, in milliseconds like `Date.now()`. */
   readonly deadline: number | undefined;
   /** The role's user, if `service.start` has named one. */
@@ -35,12 +38,32 @@ type Served<Asked, User, Only = string> =
   Asked extends Prompt<infer Step, infer Context, infer _Answer, infer Role>
     ? [string extends Role ? Role : Role & Only] extends [never]
       ? never
-      : ServedPrompt<Step, unknown extends Context ? unknown : Omit<Context, Unstored>, Role, User>
+      : Asked extends { readonly branches: readonly (infer Branch extends string)[] }
+        ? ServedPrompt<Step, Stored<Context>, Role, User, Branch> & {
+            readonly branches: readonly Branch[];
+          }
+        : ServedPrompt<Step, Stored<Context>, Role, User>
     : never;
+
+type Stored<Context> = unknown extends Context ? unknown : Omit<Context, Unstored>;
 
 type Unstored = "device" | "entropy" | "signal" | "account" | "epoch" | "cast";
 
 type StepsOf<Asked> = Asked extends { readonly step: infer Step } ? Step : never;
+
+/** The prompts, and a stand-in for each branch whose first step has none. */
+type Answerable<Asked> = Asked | BarePrompt<Exclude<BranchSteps<Asked>, StepsOf<Asked>>>;
+
+type BarePrompt<Step> = Step extends string ? Prompt<Step, unknown, Ignored> : never;
+
+type BranchSteps<Asked> = Asked extends {
+  readonly step: infer Step;
+  readonly branches: readonly (infer Branch extends string)[];
+}
+  ? `${CallsOf<Step>}${Branch}`
+  : never;
+
+type CallsOf<Step> = Step extends `${infer Call}.${infer Rest}` ? `${Call}.${CallsOf<Rest>}` : "";
 
 type StepsWithoutValue<Asked> =
   Asked extends Prompt<infer Step, unknown, infer Value>
@@ -158,17 +181,19 @@ export interface Workflows<Given, Who, Result, Asked, User> {
     filter?: PromptFilter<Role>,
   ): Promise<readonly Served<Asked, User, Role>[]>;
   /** Answers a prompt that takes no value, such as that of an empty message. */
-  answer(id: string, step: StepsWithoutValue<Asked>): Promise<void>;
+  answer(id: string, step: StepsWithoutValue<Answerable<Asked>>): Promise<void>;
   /**
    * Answers a prompt, and resolves once the answer is stored. `step` can be any `string`, and `value` can be `unknown`.
+   * While a choice is open, the step of a branch takes the choice and that branch's first message, or neither. With a
+   * `key`, it does so only if it has the choice's `promptId`.
    *
    * @throws ProtocolError `NotAdmitted` for another user than the role's; `InvalidInput` with `issues` for an invalid
    *   value; `InvalidState` if the step is not open, with the reason `TooLate` if the prompt of a keyed answer is over
    */
   answer<Step extends string, Value>(
     id: string,
-    step: KnownStep<Asked, Step>,
-    value: CheckedValue<Asked, Step, Value>,
+    step: KnownStep<Answerable<Asked>, Step>,
+    value: CheckedValue<Answerable<Asked>, Step, Value>,
     options?: AnswerOptions,
   ): Promise<void>;
   /**

@@ -9,23 +9,28 @@ import { fieldOf } from "../../../runtime/session/host/passed-actions.ts";
 import { isSending } from "../../../runtime/session/observe/activity.ts";
 import type { Activity } from "../../../runtime/session/observe/activity.ts";
 import { nowOf } from "../../../runtime/time/time-source.ts";
+import { sameValue } from "../../../runtime/value/canonical.ts";
 import { snapshotOf } from "../../../runtime/value/snapshot.ts";
 import type { Lateness } from "../../../runtime/wait/lateness.ts";
-import type { Inbox, StoredAnswer } from "../state/head.ts";
+import { leadsTo } from "../state/choices.ts";
+import type { Inbox, Route, StoredAnswer, StoredPrompt } from "../state/head.ts";
 import {
   holderChange,
   isEarly,
+  isFollowing,
   openPrompts,
   pendingAnswers,
   takesAnswers,
+  withAmendments,
   withClosedCalls,
-  withDeadlines,
   withPrompt,
   withTaken,
   withUnused,
 } from "../state/inbox.ts";
+import type { Amendment } from "../state/inbox.ts";
 import { placeAt, secondOf } from "../state/lists.ts";
 import { askedSteps } from "../options/asked-steps.ts";
+import { routesOf } from "./branch-routes.ts";
 import { RolePositions } from "./positions.ts";
 import type { RunScope } from "./run-scope.ts";
 
@@ -42,6 +47,7 @@ export class SessionPrompts {
   readonly #lateness: Lateness;
   readonly #open: () => readonly Prompt[];
   readonly #calls = new WeakMap<Prompt, string>();
+  readonly #routes = new WeakMap<Prompt, readonly Route[] | undefined>();
   /** The tickets of the answers that a role is taking. */
   readonly #delivering = new Set<string>();
   /** From the earliest answer that was taken since the roles were last idle, to the moment at which the last was. */
@@ -74,7 +80,7 @@ export class SessionPrompts {
     const isSame = stored.length === live.size && stored.every(({ call }) => live.has(call));
     return (
       !isSame ||
-      this.#postponed().size > 0 ||
+      this.#amendments().size > 0 ||
       pendingAnswers(draft).length > 0 ||
       this.#stranded().length > 0
     );
@@ -87,7 +93,9 @@ export class SessionPrompts {
     if (!takesAnswers(draft)) return false;
     // A prompt that has just opened may take an early answer.
     const answers =
-      this.#unstored().length > 0 ? (draft.inbox?.answers ?? []) : pendingAnswers(draft);
+      this.#unstored().length > 0
+        ? (draft.inbox?.answers ?? [])
+        : pendingAnswers(draft).filter((answer) => !isFollowing(answer));
     return answers.some(({ at }) => at <= deadline) || (from <= deadline && deadline <= to);
   }
 
@@ -103,9 +111,9 @@ export class SessionPrompts {
     const closed = this.#storedCalls().filter((call) => !live.has(call));
     if (closed.length > 0) this.#change((inbox) => withClosedCalls(inbox, closed));
     for (const [call, prompt] of this.#unstored()) this.#store(call, prompt);
-    const postponed = this.#postponed();
-    if (postponed.size > 0) this.#change((inbox) => withDeadlines(inbox, postponed));
-    const stranded = this.#stranded();
+    const amendments = this.#amendments();
+    if (amendments.size > 0) this.#change((inbox) => withAmendments(inbox, amendments));
+    const stranded = [...this.#stranded(), ...this.#cutOff(activity)];
     if (stranded.length > 0)
       this.#change((inbox) => withUnused(inbox, ({ ticket }) => stranded.includes(ticket)));
     if (activity === "idle") this.release();
@@ -135,18 +143,40 @@ export class SessionPrompts {
     this.#held = { from, to, cancel };
   }
 
-  /** The new deadlines of the stored prompts that a stall has postponed, by call. */
-  #postponed(): ReadonlyMap<string, number> {
+  /** By call, the deadlines that a stall has postponed, and the routes that a deployment or an upgrade has changed. */
+  #amendments(): ReadonlyMap<string, Amendment> {
     const live = this.#live();
     return new Map(
-      openPrompts(this.#scope.replica.draft).flatMap(({ id, call, deadline = Infinity }) => {
-        const prompt = live.get(call);
-        const last = prompt && questionOf(prompt)?.env.timeline.stalls.periods.at(-1);
-        if (last === undefined || last[2] < secondOf(id)) return [];
-        const current = (prompt?.deadline ?? 0) / 1000;
-        return current > deadline ? [[call, current] as const] : [];
+      openPrompts(this.#scope.replica.draft).flatMap((stored) => {
+        const prompt = live.get(stored.call);
+        if (prompt === undefined) return [];
+        const [deadline, routes] = [deadlineAfterStall(stored, prompt), this.#routesOf(prompt)];
+        const isSame = deadline === stored.deadline && sameValue(routes, stored.routes);
+        return isSame ? [] : [[stored.call, { deadline, routes }] as const];
       }),
     );
+  }
+
+  #routesOf(prompt: Prompt): readonly Route[] | undefined {
+    const question = questionOf(prompt);
+    return getOrMake(this.#routes, prompt, () => question && routesOf(question));
+  }
+
+  /** The tickets of the answers whose role has taken the choice before them, but has not come to their prompt. */
+  #cutOff(activity: Activity): readonly string[] {
+    const { draft } = this.#scope.replica;
+    const pending = pendingAnswers(draft);
+    return pending
+      .filter(
+        (answer) => isFollowing(answer) && !pending.some(({ ticket }) => ticket === answer.follows),
+      )
+      .filter(
+        (answer) =>
+          activity === "idle" ||
+          !this.positions.mayBeAsked(answer) ||
+          openPrompts(draft).some((prompt) => leadsTo(prompt, answer)),
+      )
+      .map(({ ticket }) => ticket);
   }
 
   /** The tickets of the early answers whose steps can no longer be asked. */
@@ -198,6 +228,7 @@ export class SessionPrompts {
       turn: turnOf(prompt),
       once: question?.step.once === true,
       form: forms.findIndex(({ writes }) => writes?.event === event),
+      routes: this.#routesOf(prompt),
       deadline: deadline === undefined ? undefined : deadline / 1000,
       notice: settings.onPrompt && { at: 0, failures: 0 },
     };
@@ -249,6 +280,12 @@ export class SessionPrompts {
       () => end((inbox) => withUnused(inbox, (each) => each.ticket === ticket)),
     );
   }
+}
+
+function deadlineAfterStall({ id, deadline }: StoredPrompt, prompt: Prompt): number | undefined {
+  const last = questionOf(prompt)?.env.timeline.stalls.periods.at(-1);
+  if (deadline === undefined || last === undefined || last[2] < secondOf(id)) return deadline;
+  return Math.max(deadline, (prompt.deadline ?? 0) / 1000);
 }
 
 function turnOf({ context }: Prompt): number | undefined {

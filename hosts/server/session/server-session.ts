@@ -23,7 +23,7 @@ import { hasLeft, isOverdue, withSeat } from "../state/head.ts";
 import type { Ending, Head, Seat, Slot } from "../state/head.ts";
 import { labelOf, wasCompletedBy03 } from "../state/inbox.ts";
 import type { CheckedReply, Objection } from "../state/inbox.ts";
-import { claimed, dueTime, isHolder, withLease } from "../state/lease.ts";
+import { claimed, dueTime, isHolder, needingRoles, withLease } from "../state/lease.ts";
 import type { Refusal } from "../state/refusals.ts";
 import {
   answered,
@@ -174,6 +174,12 @@ export class ServerSession {
     const driver = this.#driver;
     driver.onChange();
     return driver.until((report) => isAtRest(report, nowOf(time)), secondAfter(time, REST_SECONDS));
+  }
+
+  /** Runs the roles, so that they bring the stored prompts up to date. */
+  async wake(): Promise<void> {
+    this.#replica.update((head) => needingRoles(head, this.#now()));
+    if (await this.#replica.flushed()) await this.rested();
   }
 
   /** Seats a client in the room. */

@@ -160,6 +160,8 @@ export interface StoredPrompt extends Slot {
   readonly call: string;
   /** Which of the steps with this label it is. */
   readonly form: number;
+  /** Of a choice: the ways into its open branches. Version 0.4 did not store them. */
+  readonly routes?: readonly Route[] | undefined;
   readonly isRepeated: boolean;
   readonly deadline?: number | undefined;
   /** Each field's name, and its position in `values`. */
@@ -168,11 +170,21 @@ export interface StoredPrompt extends Slot {
   readonly notice?: Notice | undefined;
 }
 
+/** From a choice to the first message of a branch. */
+export interface Route {
+  /** The choice's own, and those of the choices with which the branch begins. The last `branch` labels the message. */
+  readonly decisions: readonly { readonly choice: string; readonly branch: string }[];
+  /** Whether the message has a prompt, has no value, or gets it from a function. An abort is `empty`. */
+  readonly payload: "asked" | "empty" | "computed";
+}
+
 export interface StoredAnswer extends Slot, UnusedAnswer {
   /** A hash of its user, step and key. Without a key it is random, and tells a call whether its own write took effect. */
   readonly ticket: string;
   /** The `call` of the prompt that it answers. Absent while the answer is early. */
   readonly call?: string | undefined;
+  /** The ticket of a choice's answer that came in the same call. This answer is only for the prompt that follows that one. */
+  readonly follows?: string | undefined;
   /** A snapshot. */
   readonly value: string;
   /** The schema's reading of the value, if it may judge differently after a wake. */

@@ -3,12 +3,14 @@
  * lease's holder opens and closes prompts.
  */
 import { fateOfUnused } from "../../../runtime/session/undo/unused-answer.ts";
+import { leadsTo } from "./choices.ts";
 import { hasLeft, isOpen, isOverdue } from "./head.ts";
 import type { AskedSlot, Head, Inbox, Slot, Stall, StoredAnswer, StoredPrompt } from "./head.ts";
 import { hasTurn, withTurn, withoutTurn } from "./turn-set.ts";
 
 /** A call of `service.answer`, by a user who may answer at these slots. */
 export interface Reply {
+  readonly step: string;
   readonly slots: readonly Slot[];
   readonly ticket: string;
   readonly key: string | undefined;
@@ -62,13 +64,23 @@ export function pendingAnswers({ inbox = EMPTY_INBOX }: Head): readonly StoredAn
   return inbox.answers.filter(isPending);
 }
 
-export function isPending({ call, notice }: StoredAnswer): boolean {
-  return call !== undefined && notice === undefined;
+export function isPending({ call, follows, notice }: StoredAnswer): boolean {
+  return (call ?? follows) !== undefined && notice === undefined;
 }
 
 /** Whether the answer waits for a prompt. */
-export function isEarly({ call, notice }: StoredAnswer): boolean {
-  return (call ?? notice) === undefined;
+export function isEarly({ call, follows, notice }: StoredAnswer): boolean {
+  return (call ?? follows ?? notice) === undefined;
+}
+
+/** Whether the answer came with that of a choice, and its own prompt is still to open. */
+export function isFollowing(answer: StoredAnswer): boolean {
+  return isPending(answer) && answer.call === undefined;
+}
+
+/** Whether a reply may answer the choice before its step. A key alone keeps it early, whenever it arrives. */
+export function mayChoose({ key, promptId }: Pick<Reply, "key" | "promptId">): boolean {
+  return key === undefined || promptId !== undefined;
 }
 
 export function isRefused({ inbox }: Head, ticket: string): boolean {
@@ -119,7 +131,7 @@ export function abandoned(answer: StoredAnswer): StoredAnswer {
   return { ...answer, unused: "abandoned", notice: { ...notice, at: 0 } };
 }
 
-/** The prompt that a reply answers, or the slot at which it waits for one. */
+/** The prompt that a reply answers, which may be that of the choice before its step, or the slot at which it waits for one. */
 export function targetOf(
   head: Head,
   { slots, ticket, key, promptId, turn }: Reply,
@@ -130,23 +142,29 @@ export function targetOf(
   if (inbox.tickets.includes(ticket)) return "repeat";
   if (!takesAnswers(head)) return over("ended");
   if (slots.every(({ party }) => hasLeft(head, party))) return over("left");
-  const open = openPrompts(head, now).filter(
-    (prompt) => slots.some(isAt(prompt)) && fitsTurn(prompt, turn),
-  );
+  const inTurn = openPrompts(head, now).filter((prompt) => fitsTurn(prompt, turn));
+  const own = inTurn.filter((prompt) => slots.some(isAt(prompt)));
+  const isChoice = (slot: Slot): boolean =>
+    mayChoose({ key, promptId }) && slots.some((each) => leadsTo(slot, each));
+  const choices = inTurn.filter(isChoice);
+  const open = own.length > 0 ? own : choices;
   const [first] = open;
   const asked = inbox.asked.filter((last) => slots.some(isAt(last)));
+  const isRepeated = first?.isRepeated === true || (own.length === 0 && asked.length > 0);
   if (promptId !== undefined) {
     const isWrong =
-      asked.length === 0 ||
-      first?.isRepeated === false ||
+      (asked.length === 0 && !inbox.asked.some(isChoice)) ||
+      (first !== undefined && !isRepeated) ||
       openPrompts(head, now).some(({ id }) => id === promptId);
-    return open.find(({ id }) => id === promptId) ?? (isWrong ? "closed" : over("closed"));
+    const named = [...own, ...choices].find(({ id }) => id === promptId);
+    return named ?? (isWrong ? "closed" : over("closed"));
   }
   if (open.length > 1) return "unnamed";
   const isPast = asked.some((last) => (last.turn ?? 0) >= (turn ?? Infinity));
   if (first === undefined && isPast) return over("closed");
   if (key !== undefined) return first ?? (hasRoom(inbox) ? (slots[0] ?? "closed") : "full");
-  return first?.isRepeated === true && turn === undefined ? "unnamed" : (first ?? "closed");
+  if (first === undefined) return "closed";
+  return isRepeated && turn === undefined ? "unnamed" : first;
 }
 
 export function hasRoom({ answers }: Inbox): boolean {
@@ -191,7 +209,7 @@ export function withoutAnswer(inbox: Inbox, ticket: string): Inbox {
 }
 
 /**
- * The oldest early answer takes the prompt, which then never opens.
+ * The answer that came with the choice before it, or else the oldest early one, takes the prompt, which then never opens.
  *
  * @param fields of the context, as snapshots
  */
@@ -208,9 +226,10 @@ export function withPrompt(
     ...inbox.asked.filter((slot) => !isAt(prompt)(slot)),
     { party, role, step, turn, taken, once },
   ];
-  const early = inbox.answers.find(
-    (answer) => isEarly(answer) && isAt(prompt)(answer) && fitsTurn(prompt, answer.turn),
-  );
+  const waiting = inbox.answers.filter(isAt(prompt));
+  const early =
+    waiting.find(isFollowing) ??
+    waiting.find((answer) => isEarly(answer) && fitsTurn(prompt, answer.turn));
   if (early !== undefined) {
     const answers = inbox.answers.map((each) => (each === early ? { ...each, call } : each));
     return { ...inbox, asked, answers };
@@ -225,12 +244,12 @@ export function withPrompt(
   };
 }
 
-/** @param deadlines by the prompts' calls */
-export function withDeadlines(inbox: Inbox, deadlines: ReadonlyMap<string, number>): Inbox {
-  const prompts = inbox.prompts.map((prompt) => ({
-    ...prompt,
-    deadline: deadlines.get(prompt.call) ?? prompt.deadline,
-  }));
+/** The fields of a stored prompt that its running role can correct. */
+export type Amendment = Pick<StoredPrompt, "deadline" | "routes">;
+
+/** @param amendments by the prompts' calls */
+export function withAmendments(inbox: Inbox, amendments: ReadonlyMap<string, Amendment>): Inbox {
+  const prompts = inbox.prompts.map((prompt) => ({ ...prompt, ...amendments.get(prompt.call) }));
   return { ...inbox, prompts };
 }
 
@@ -264,14 +283,17 @@ function withMissed(inbox: Inbox, isClosed: (prompt: StoredPrompt) => boolean): 
   return { ...withoutPrompts(inbox, isClosed), missed };
 }
 
-/** These answers are to be undone or reported, because no role will take them. */
-export function withUnused(inbox: Inbox, isUnused: (answer: StoredAnswer) => boolean): Inbox {
+/** These answers are to be undone or reported, because no role will take them. A choice's is replaced by the one that follows it. */
+export function withUnused(inbox: Inbox, isLost: (answer: StoredAnswer) => boolean): Inbox {
+  const isUnused = (answer: StoredAnswer): boolean =>
+    isLost(answer) ||
+    inbox.answers.some((each) => each.ticket === answer.follows && isUnused(each));
   const others = { ...inbox, answers: inbox.answers.filter((answer) => !isUnused(answer)) };
-  const answers = inbox.answers.map((answer) =>
-    isUnused(answer) && answer.notice === undefined
-      ? asUnused(answer, isEarly(answer) && hasAnswer(others, answer))
-      : answer,
-  );
+  const answers = inbox.answers.flatMap((answer) => {
+    if (!isUnused(answer) || answer.notice !== undefined) return answer;
+    if (inbox.answers.some(({ follows }) => follows === answer.ticket)) return [];
+    return asUnused(answer, isEarly(answer) && hasAnswer(others, answer));
+  });
   return { ...inbox, answers };
 }
 

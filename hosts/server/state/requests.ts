@@ -1,7 +1,8 @@
 /** The changes that the application and the clients ask for. Any process may make them. */
+import { answersAlong, routeTo } from "./choices.ts";
 import { gathered } from "./gathering.ts";
 import { hasLeft, HOLDER_SECONDS, isOpen, isOverdue, withEnding, withSeat } from "./head.ts";
-import type { Departure, Ending, Head, Slot } from "./head.ts";
+import type { Departure, Ending, Head, Slot, StoredPrompt } from "./head.ts";
 import {
   EMPTY_INBOX,
   abandoned,
@@ -32,6 +33,7 @@ export function answered(head: Head, reply: CheckedReply): Head | Objection {
   const { ticket, key, promptId, turn, value, reading, at } = reply;
   const target = targetOf(head, reply, at);
   if (typeof target === "string") return target === "repeat" ? head : target;
+  if ("call" in target && target.step !== reply.step) return chosen(head, target, reply);
   const { party, role, step } = target;
   const call = "call" in target ? target.call : undefined;
   const isUnbound = key !== undefined && (promptId ?? turn) === undefined;
@@ -39,6 +41,18 @@ export function answered(head: Head, reply: CheckedReply): Head | Objection {
   const answer = { party, role, step, turn, ticket, key, call, value, reading, at, mayWait };
   const next = { ...head, inbox: withAnswer(head.inbox ?? EMPTY_INBOX, answer) };
   return needingRoles(next, at);
+}
+
+/** For a reply to the first message of one of the prompt's branches. */
+function chosen(head: Head, prompt: StoredPrompt, reply: CheckedReply): Head | Objection {
+  const { step, ticket, key, value, reading, at } = reply;
+  const route = routeTo(prompt, step);
+  if (route === undefined) return "closed";
+  const answers = answersAlong(prompt, route, { step, ticket, key, value, reading, at });
+  return needingRoles(
+    { ...head, inbox: answers.reduce(withAnswer, head.inbox ?? EMPTY_INBOX) },
+    at,
+  );
 }
 
 /** For a `late` reply to a `once` step. */

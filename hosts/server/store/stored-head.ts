@@ -78,6 +78,10 @@ const slot = {
   turn: v.optional(v.number()),
 };
 const notice = v.optional(v.object({ at: v.number(), failures: v.number(), cause: text }));
+const route = v.object({
+  decisions: v.array(v.object({ choice: v.string(), branch: v.string() })),
+  payload: v.picklist(["asked", "empty", "computed"]),
+});
 const inbox = v.object({
   serial: v.number(),
   prompts: v.array(
@@ -86,6 +90,7 @@ const inbox = v.object({
       id: v.string(),
       call: v.string(),
       form: v.number(),
+      routes: v.optional(v.array(route)),
       isRepeated: v.boolean(),
       deadline: time,
       context: v.array(v.tuple([v.string(), v.number()])),
@@ -99,6 +104,7 @@ const inbox = v.object({
       ticket: v.string(),
       key: text,
       call: text,
+      follows: text,
       value: v.string(),
       at: v.number(),
       reading: text,
