@@ -19,6 +19,7 @@ import { Handshakes } from "./admission/handshakes.ts";
 import { forgetLostKey, forgetSession } from "./api/forget.ts";
 import { leaveSession } from "./api/leave.ts";
 import { listActive, listPrompts, listSessions } from "./api/list.ts";
+import { reassignRoles } from "./api/reassign.ts";
 import { resultOf } from "./api/result.ts";
 import { startSession } from "./api/start.ts";
 import type { ServedPrompt } from "./options/workflow-types.ts";
@@ -65,7 +66,7 @@ export type {
 
 /** How long `close` waits, after its deadline, for the callbacks and the messages that report what was cut off. */
 const REPORT_SECONDS = 2;
-/** How long `start`, `answer`, `leave` and `forget` wait for a store that fails. */
+/** How long `start`, `answer`, `leave`, `reassign` and `forget` wait for a store that fails. */
 const STORE_SECONDS = 20;
 
 /**
@@ -184,6 +185,10 @@ class ProtocolService implements WorkflowService {
 
   leave(id: unknown, options: unknown = {}): Promise<void> {
     return this.#inTime("leave", leaveSession(this.#sessions, id, options));
+  }
+
+  reassign(id: unknown, options: unknown): Promise<void> {
+    return this.#inTime("reassignment", reassignRoles(this.#sessions, id, options));
   }
 
   result(id: unknown, options: unknown = {}): Promise<unknown> {

@@ -27,7 +27,7 @@ import {
   ownParties,
 } from "./state/head.ts";
 import type { Head, Seat, Stall, StoredPrompt, Wait } from "./state/head.ts";
-import { labelOf, openPrompts } from "./state/inbox.ts";
+import { labelOf, openPrompts, promptIdOf } from "./state/inbox.ts";
 import { failureCause, outcomeOf } from "./state/outcome.ts";
 import type { ServedPrompt, SessionDetails } from "./options/workflow-types.ts";
 
@@ -143,7 +143,7 @@ export function shownPrompt(
     head.digest !== served.digest && !step.includes(".") ? served.versions : undefined;
   return {
     id: head.start?.id ?? id,
-    promptId: prompt.id,
+    promptId: promptIdOf(prompt),
     role,
     step,
     context: versions ? { ...context, params: versions.paramsFor(params, params) } : context,

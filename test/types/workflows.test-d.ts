@@ -181,6 +181,11 @@ export function generic<Params, Who extends Participants, Result, U>(
   return serve(protocol, options);
 }
 
+// A reassignment names both users, and the new one has the service's type.
+expectType<Promise<void>>(claims.reassign(id, { from: "max", to: mia }));
+expectError(claims.reassign(id, { from: mia, to: "max" }));
+expectError(claims.reassign(id, { to: mia }));
+
 // Only a user can leave.
 expectType<Promise<void>>(claims.leave(id, { user: mia, reason: "no" }));
 expectError(claims.leave(id, { reason: "no" }));

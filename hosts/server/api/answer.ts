@@ -36,16 +36,18 @@ import {
   labelOf,
   mayChoose,
   openPrompts,
+  storedIdOf,
   takesAnswers,
   targetOf,
 } from "../state/inbox.ts";
 import type { Objection, Reply } from "../state/inbox.ts";
 import { ownershipOf } from "../state/owner.ts";
+import { firstOwnerAt } from "../state/reassignments.ts";
 
-interface Request extends Omit<Reply, "slots"> {
+interface Request extends Omit<Reply, "slots" | "ticket"> {
   readonly value: unknown;
-  /** Empty for a user who is nobody, as in a request without a login. */
-  readonly owner: string | undefined;
+  /** The ticket, unless the request has a key. */
+  readonly nonce: Uint8Array;
 }
 
 /** False if the answer must be offered again, as when the session has left memory first. */
@@ -55,6 +57,11 @@ interface Attempt {
 
 const SHOW_PROMPTS = "Show the user what service.prompts has now";
 const OBJECTIONS = {
+  reassigned: {
+    code: "NotAdmitted",
+    what: "the role has just been reassigned to another user",
+    todo: SHOW_PROMPTS,
+  },
   ended: {
     what: "the session takes no more answers",
     todo: "See service.result for how it has ended",
@@ -93,17 +100,16 @@ export async function answerPrompt(
   const [id, step] = [requireText("session's id", given.id), requireText("step", given.step)];
   const { key: name, turn } = fields;
   const key = optionalText("key", Number.isSafeInteger(name) ? String(name) : name);
-  const promptId = optionalText("promptId", fields["promptId"]);
+  const shownId = optionalText("promptId", fields["promptId"]);
+  const promptId = shownId && storedIdOf(shownId);
   if (turn !== undefined && (typeof turn !== "number" || !Number.isSafeInteger(turn) || turn < 0))
     throw invalidArgument(
       "the option turn is invalid",
       "Pass the number in an action's context.turn",
     );
   const owner = "user" in fields ? (ownershipOf(fields["user"]).owner ?? "") : undefined;
-  const hash =
-    key === undefined ? random(12) : labelled("aura/web/answer/v1", owner ?? "", step, key);
-  const ticket = toHex(hash.subarray(0, 12));
-  const request = { step, value: mutableCopy(given.value), owner, ticket, key, promptId, turn };
+  const nonce = random(12);
+  const request = { step, value: mutableCopy(given.value), owner, nonce, key, promptId, turn };
   for (let isFirst = true; ; isFirst = false) {
     const attempt = await sessions
       .lookUp(id, (rowId) => sessions.use(rowId, (session) => offer(session, request)))
@@ -117,13 +123,14 @@ export async function answerPrompt(
 async function offer(session: ServerSession, request: Request): Promise<Attempt | undefined> {
   const { served, time } = session.context;
   const where = { protocol: served.name, step: request.step };
+  const ticket = ticketOf(session, request);
   const isStored = (): boolean => {
-    if (isRefused(session.head, request.ticket)) throw objection("late", where);
-    return session.head.inbox?.tickets.includes(request.ticket) === true;
+    if (isRefused(session.head, ticket)) throw objection("late", where);
+    return session.head.inbox?.tickets.includes(ticket) === true;
   };
   if (isStored()) return { stored: Promise.resolve(true) };
   const protocol = versionFor(session, request);
-  const reply = { ...request, slots: slotsFor(session, protocol, request) };
+  const reply = { ...request, ticket, slots: slotsFor(session, protocol, request) };
   const at = time.epoch();
   const guess = targetOf(session.head, reply, at);
   // The prompt may be about to follow from the previous answer, or to close with a timer that has ended.
@@ -151,6 +158,21 @@ async function offer(session: ServerSession, request: Request): Promise<Attempt 
   // The caller attaches its handler a moment later.
   judged.catch(() => undefined);
   return { stored: judged };
+}
+
+/** A key belongs to the role's first user, so that a webhook's repeat counts once, whichever of the role's users it names. */
+function ticketOf({ head, context }: ServerSession, request: Request): string {
+  const { step, owner = "", key, nonce } = request;
+  if (key === undefined) return toHex(nonce);
+  const { protocol = context.served, askedOf } = context;
+  const { start, reassignments = [] } = head;
+  const tenure = [...(start?.users ?? []), ...reassignments.toReversed()].find(
+    (each) =>
+      each.owner === owner &&
+      askedOf(protocol, each.role).some((asked) => [asked, ...branchSteps(asked)].includes(step)),
+  );
+  const first = tenure === undefined ? owner : firstOwnerAt(head, tenure);
+  return toHex(labelled("aura/web/answer/v1", first, step, key).subarray(0, 12));
 }
 
 /** The answer to a step without a prompt only names a branch. */
@@ -203,7 +225,7 @@ function slotsFor(
       ? `only the role's user may answer, and this is ${(owner ?? "") === "" ? "no user that the server can compare" : "another user"}`
       : "the role has no user in this session, so no user may answer for it",
     todo: hasUser
-      ? "Pass as user the one whom service.start has named for the role"
+      ? "Pass as user the one whom service.start or service.reassign has named for the role"
       : "Name one in service.start. Or check the caller yourself, as for a webhook, and leave the option user out",
     where: { protocol: protocol.name, step, role: first.role },
   });

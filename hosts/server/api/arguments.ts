@@ -8,7 +8,7 @@ import { COMPARABLE_USER, idFault, ownershipOf } from "../state/owner.ts";
 const MAX_SHOWN = 80;
 const MAX_REASON_LENGTH = 1000;
 
-export type WritingMethod = "start" | "answer" | "leave" | "deletion";
+export type WritingMethod = "start" | "answer" | "leave" | "reassignment" | "deletion";
 
 export function invalidArgument(what: string, todo: string): ProtocolError {
   return new ProtocolError({ code: "InvalidInput", what, todo });

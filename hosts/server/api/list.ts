@@ -14,7 +14,7 @@ import type { ServiceContext } from "../options/context.ts";
 import { detailsOf, shownPrompt } from "../views.ts";
 import type { ServedSessions } from "../registry/served-sessions.ts";
 import { assigneeAt, hasLeft, isOpen } from "../state/head.ts";
-import { openPrompts } from "../state/inbox.ts";
+import { openPrompts, storedIdOf } from "../state/inbox.ts";
 import { ownersOf, promptList, sessionList, sessionPlace } from "../state/lists.ts";
 import type { HeadRow } from "../store/session-row.ts";
 import type { ServedPrompt } from "../options/workflow-types.ts";
@@ -37,7 +37,8 @@ export async function listPrompts(
   const { served, time } = context;
   const fields = fieldsOf("prompts", given, [...COMMON, "role"]);
   const [filter, role] = [filterOf(fields), optionalText("role", fields["role"])];
-  const { id, owner, limit, after = "" } = filter;
+  const { id, owner, limit } = filter;
+  const after = storedIdOf(filter.after ?? "");
   if (role !== undefined && !versionsOf(served).some(({ roles }) => Object.hasOwn(roles, role)))
     throw invalidArgument(
       `the protocol has no role ${quoted(role)}`,
@@ -55,7 +56,8 @@ export async function listPrompts(
       .filter((prompt) => owner === undefined || assigneeAt(head, prompt)?.owner === owner)
       .toSorted((one, other) => (one.id < other.id ? -1 : 1))
       .map((prompt) => shownPrompt(context, rowId, head, prompt));
-  if (id === undefined) return collect(sessions, promptList(owner, role), filter, promptsOf);
+  if (id === undefined)
+    return collect(sessions, promptList(owner, role), { limit, after }, promptsOf);
   const row = await find(sessions, id);
   return row === undefined ? [] : promptsOf(row).slice(0, limit);
 }

@@ -25,6 +25,7 @@ import type { ServiceContext } from "../options/context.ts";
 import type { ServedSessions } from "../registry/served-sessions.ts";
 import type { Assignee, Head, Room, Start } from "../state/head.ts";
 import { storedUser } from "../state/owner.ts";
+import { firstOwnerAt } from "../state/reassignments.ts";
 import { MAX_PARTIES, sizesOf } from "../state/room-sizes.ts";
 import { memberKey } from "../store/server-keys.ts";
 import type { ServerKey } from "../store/server-keys.ts";
@@ -66,7 +67,7 @@ async function attempt(
   isRepeated: boolean,
 ): Promise<boolean> {
   const id = startedId(request.id);
-  const earlier = (await sessions.store.head(id))?.head.start;
+  const earlier = startOf((await sessions.store.head(id))?.head);
   if (earlier !== undefined) return requireSame(context, earlier, request).then(() => true);
   if ((await sessions.lookUpMade(request.id, (rowId) => sessions.store.head(rowId))) !== undefined)
     throw invalidArgument("the server has given this id to another session", "Pass another id");
@@ -82,6 +83,13 @@ async function attempt(
   });
   if (outcome === "full") throw new ProtocolError(TOO_MANY_SESSIONS);
   return outcome?.stored ?? false;
+}
+
+/** With the owners that the first call has named. */
+function startOf(head: Head | undefined): Start | undefined {
+  if (head?.start === undefined) return undefined;
+  const users = head.start.users.map((user) => ({ ...user, owner: firstOwnerAt(head, user) }));
+  return { ...head.start, users };
 }
 
 /** A member vetoes by leaving. Without a single role on the server, its first member decides the outcome, and must stay. */
@@ -171,7 +179,7 @@ async function roomOf(
   return rest.length === 0 ? undefined : { name, sizes, params, deadline };
 }
 
-/** A quorum can be larger than its family, and the users cannot change later. */
+/** A quorum can be larger than its family, which cannot grow later. */
 function requireFeasible({ served }: ServiceContext, start: Start, room: Room | undefined): void {
   const { name: protocol, digest, roles, scripts } = served;
   const parties = Object.keys(roles).flatMap((role) => {

@@ -12,7 +12,7 @@ export interface ServedPrompt<
 > {
   /** The session's id, for `service.answer`. */
   readonly id: string;
-  /** Names this prompt. A form that passes it to `service.answer` can answer no other. */
+  /** Names this prompt. A form that passes it to `service.answer` can answer no other. A reassignment gives it a new id, and the old one stays valid. */
   readonly promptId: string;
   readonly role: Role;
   /** The step's label. Inside a call it follows the call's label, as in `"Pay.Bill"`. */
@@ -26,7 +26,7 @@ export interface ServedPrompt<
   readonly branches?: readonly Branch[];
   /** When the first peer may stop waiting, in milliseconds like `Date.now()`. */
   readonly deadline: number | undefined;
-  /** The role's user, if `service.start` has named one. */
+  /** The role's current user, if `service.start` has named one. */
   readonly user?: User;
 }
 
@@ -155,7 +155,7 @@ export interface SessionFilter extends Filter {
 export interface SessionDetails<Params, Who, Result, User> {
   /** Also `undefined` until a session that a client begins has its params. */
   readonly params: Params;
-  /** Those of `service.start`. */
+  /** Those of `service.start`, or of the latest `service.reassign`. */
   readonly users: UsersByRole<Who, User>;
   readonly endedAt?: Date;
   readonly result?: Result;
@@ -207,6 +207,14 @@ export interface Workflows<Given, Who, Result, Asked, User> {
     id: string,
     options: { readonly user: unknown; readonly reason?: string | undefined },
   ): Promise<void>;
+  /**
+   * Gives all of a user's roles on the server, in this session, to another user, with their open prompts. Resolves once
+   * that is stored. A repeat does nothing.
+   *
+   * @throws ProtocolError `NotAdmitted` if `from` has no role on the server; `InvalidInput` if `to` is already in one of
+   *   its families; `InvalidState` if the session has ended, or `from` has left it
+   */
+  reassign(id: string, users: { readonly from: unknown; readonly to: User }): Promise<void>;
   /**
    * The session's result, now or when it ends. Rejects with its error. `signal` ends only this wait. It is
    * `InvalidState` if the result is not plain data, or the server has no role.

@@ -29,6 +29,7 @@ import {
 } from "../state/inbox.ts";
 import type { Amendment } from "../state/inbox.ts";
 import { placeAt, secondOf } from "../state/lists.ts";
+import { awaitsHandOver, handedOver, hasOpenTenure, leftBehind } from "../state/reassignments.ts";
 import { askedSteps } from "../options/asked-steps.ts";
 import { routesOf } from "./branch-routes.ts";
 import { RolePositions } from "./positions.ts";
@@ -82,6 +83,8 @@ export class SessionPrompts {
       !isSame ||
       this.#amendments().size > 0 ||
       pendingAnswers(draft).length > 0 ||
+      hasOpenTenure(draft) ||
+      leftBehind(draft).length > 0 ||
       this.#stranded().length > 0
     );
   }
@@ -105,19 +108,22 @@ export class SessionPrompts {
    * @param until answers that came later are not delivered yet
    */
   update(activity: Activity, until: number): void {
-    const { replica, context } = this.#scope;
+    const { replica, context, events, off } = this.#scope;
     if (!takesAnswers(replica.draft) || activity === "advancing") return;
     const live = this.#live();
     const closed = this.#storedCalls().filter((call) => !live.has(call));
     if (closed.length > 0) this.#change((inbox) => withClosedCalls(inbox, closed));
+    this.#giveUp(leftBehind(replica.draft));
     for (const [call, prompt] of this.#unstored()) this.#store(call, prompt);
     const amendments = this.#amendments();
     if (amendments.size > 0) this.#change((inbox) => withAmendments(inbox, amendments));
-    const stranded = [...this.#stranded(), ...this.#cutOff(activity)];
-    if (stranded.length > 0)
-      this.#change((inbox) => withUnused(inbox, ({ ticket }) => stranded.includes(ticket)));
+    this.#giveUp([...this.#stranded(), ...this.#cutOff(activity)]);
     if (activity === "idle") this.release();
-    const pending = pendingAnswers(replica.draft).filter(({ at }) => at <= until);
+    if (hasOpenTenure(replica.draft) && !isSending(activity) && !off.aborted)
+      replica.update(handedOver(replica.draft, events.counts));
+    const pending = pendingAnswers(replica.draft).filter(
+      (answer) => answer.at <= until && !awaitsHandOver(replica.draft, answer),
+    );
     // In a race the earlier answer must win, so they are delivered one at a time.
     const isOrdered =
       pending.length > 1 && Object.values(context.protocol?.scripts ?? {}).some(hasRace);
@@ -208,6 +214,11 @@ export class SessionPrompts {
   #change(change: (inbox: Inbox) => Inbox): void {
     const { replica, off } = this.#scope;
     if (!off.aborted) replica.update(holderChange(replica.draft, change));
+  }
+
+  #giveUp(tickets: readonly string[]): void {
+    if (tickets.length > 0)
+      this.#change((inbox) => withUnused(inbox, ({ ticket }) => tickets.includes(ticket)));
   }
 
   #store(call: string, prompt: Prompt): void {

@@ -67,6 +67,8 @@ export class RoleRunner {
   readonly #endOutage: () => void;
   #state: RunState = { stage: "playing" };
   #cancelTimer: (() => void) | undefined;
+  /** How many reassignments the callbacks' argument shows. */
+  #reassignments = 0;
 
   /** Starts the roles. */
   constructor(copy: SessionCopy, clients: Backlog) {
@@ -155,6 +157,7 @@ export class RoleRunner {
 
   /** Stores the roles' prompts, and gives them the answers and departures in the head. Call it under a valid lease. */
   exchange(): void {
+    this.#followUsers();
     this.#shared.timeline.stalls.retries = this.#scope.replica.head.retries ?? 0;
     if (this.#state.stage === "playing" && !this.#parties.some((party) => party.isReplaying)) {
       this.#endOutage();
@@ -213,6 +216,17 @@ export class RoleRunner {
     this.#backlog.lateness.stopProbing();
     fire(this.#off);
     fire(this.#abandoning);
+  }
+
+  /** The application's actions hold on to the argument of `actions`, so a reassignment changes it in place. */
+  #followUsers(): void {
+    const { context, replica, ledger, client } = this.#scope;
+    const { length } = replica.head.reassignments ?? [];
+    if (client === undefined || length === this.#reassignments) return;
+    this.#reassignments = length;
+    const { user, users } = clientOf(context, replica.head, ledger) ?? client;
+    Object.assign(client, { user });
+    Object.assign(client.users ?? {}, users);
   }
 
   async #play(): Promise<void> {

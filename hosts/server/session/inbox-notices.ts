@@ -7,7 +7,7 @@ import { loggable } from "../../../runtime/value/loggable.ts";
 import { Callbacks } from "../../../runtime/wait/callbacks.ts";
 import { secondAfter } from "../../wire/seconds.ts";
 import type { Inbox, Notice, Slot, StoredAnswer, StoredPrompt } from "../state/head.ts";
-import { abandoned, holderChange, openPrompts, withoutAnswer } from "../state/inbox.ts";
+import { abandoned, holderChange, openPrompts, promptIdOf, withoutAnswer } from "../state/inbox.ts";
 import type { SessionCopy } from "../roles/run-scope.ts";
 import { shownPrompt } from "../views.ts";
 import { UnusedAnswers } from "./unused-answers.ts";
@@ -120,13 +120,15 @@ export class InboxNotices {
 }
 
 function nameOf(item: Item): string {
-  return "ticket" in item ? item.ticket : item.id;
+  return "ticket" in item ? item.ticket : promptIdOf(item);
 }
 
 /** An answer that has been undone or reported is dropped. */
 function withNotice(inbox: Inbox, item: Item, notice: Notice | undefined, givesUp: boolean): Inbox {
   if (!("ticket" in item)) {
-    const prompts = inbox.prompts.map((each) => (each.id === item.id ? { ...each, notice } : each));
+    const prompts = inbox.prompts.map((each) =>
+      nameOf(each) === nameOf(item) ? { ...each, notice } : each,
+    );
     return { ...inbox, prompts };
   }
   if (notice === undefined) return withoutAnswer(inbox, item.ticket);

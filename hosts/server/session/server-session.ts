@@ -19,11 +19,13 @@ import type { Obstacle } from "../state/deletion.ts";
 import { neededTime } from "../state/due-times.ts";
 import { entered, gathered, reclaimed } from "../state/gathering.ts";
 import type { Entrant } from "../state/gathering.ts";
-import { hasLeft, isOverdue, withSeat } from "../state/head.ts";
+import { assigneeAt, hasLeft, isOverdue, withSeat } from "../state/head.ts";
 import type { Ending, Head, Seat, Slot } from "../state/head.ts";
 import { labelOf, wasCompletedBy03 } from "../state/inbox.ts";
 import type { CheckedReply, Objection } from "../state/inbox.ts";
 import { claimed, dueTime, isHolder, needingRoles, withLease } from "../state/lease.ts";
+import { reassigned } from "../state/reassignments.ts";
+import type { Hindrance, Transfer } from "../state/reassignments.ts";
 import type { Refusal } from "../state/refusals.ts";
 import {
   answered,
@@ -256,10 +258,26 @@ export class ServerSession {
     const added = parties.flatMap((party) =>
       this.#driver.events.hasEnded(party) ? [] : { party, why, at },
     );
-    this.#replica.update((head) => withDepartures(head, added, at));
+    const users = this.head.start?.users ?? [];
+    // A reassignment that is stored first gives the member to a user who has not left.
+    const isKept = (head: Head, party: string): boolean =>
+      users.every((user) => user.party !== party || assigneeAt(head, user)?.owner === user.owner);
+    this.#replica.update((head) =>
+      withDepartures(
+        head,
+        added.filter(({ party }) => isKept(head, party)),
+        at,
+      ),
+    );
     if (!(await this.#replica.flushed())) return undefined;
     await this.rested();
     return parties.some((party) => hasLeft(this.head, party));
+  }
+
+  async reassign(users: Omit<Transfer, "at">): Promise<"stored" | Hindrance | undefined> {
+    const transfer = { ...users, at: this.#now() };
+    const hindrance = this.#attempt<Hindrance>((head) => reassigned(head, transfer));
+    return (await this.#storedAndRested()) ? (hindrance() ?? "stored") : undefined;
   }
 
   /** Resolves with whether the session was stalled. */

@@ -18,9 +18,9 @@ import type { AnsweredStep } from "../../../runtime/session/undo/unused-answer.t
 import { restore } from "../../../runtime/value/snapshot.ts";
 import { askedSecrets } from "../options/asked-steps.ts";
 import type { SessionCopy } from "../roles/run-scope.ts";
-import { assigneeAt } from "../state/head.ts";
 import type { Slot, StoredAnswer } from "../state/head.ts";
 import { askedAt, isRefused, labelOf } from "../state/inbox.ts";
+import { senderOf } from "../state/reassignments.ts";
 import { clientOf } from "../views.ts";
 import type { Client } from "../views.ts";
 
@@ -152,8 +152,8 @@ export class UnusedAnswers {
     const [{ replica, context, events }, { client }] = [this.#copy, this];
     const { onOrphan } = context.settings;
     const session = client && sessionOn(events.ledger, client.session);
-    const assignee = assigneeAt(replica.head, answer);
-    const user = assignee === undefined ? client?.user : restore(assignee.user);
+    const sender = senderOf(replica.head, answer);
+    const user = sender === undefined ? client?.user : restore(sender);
     const orphan = this.#orphan(answer, once);
     if (onOrphan !== undefined && client !== undefined && session !== undefined)
       return onOrphan(loggableOrphan(orphan, { user, session }), client);

@@ -21,6 +21,8 @@ export interface Head {
   readonly serverRoles: readonly string[];
   readonly start?: Start | undefined;
   readonly inbox?: Inbox | undefined;
+  /** The oldest first. */
+  readonly reassignments?: readonly Reassignment[] | undefined;
   readonly departures?: readonly Departure[] | undefined;
   /** A snapshot of what the server's roles have returned, if it is kept. */
   readonly result?: string | undefined;
@@ -98,6 +100,7 @@ export interface Start {
   readonly params: string;
   /** A hash of the params as they were passed. */
   readonly fingerprint: string;
+  /** With the reassignments applied. */
   readonly users: readonly Assignee[];
 }
 
@@ -112,6 +115,21 @@ export interface Assignee {
   readonly party?: string | undefined;
   /** Of a party other than `"server"`. */
   readonly key?: string | undefined;
+}
+
+/** A role, or one member of a family. */
+export type Seating = Pick<Assignee, "party" | "role">;
+
+/** The end of a user's tenure of one role on the server. `owner` and `user` are that former user's. */
+export interface Reassignment extends Pick<Assignee, "role" | "owner" | "user"> {
+  readonly party: string;
+  /** The owner of the next user. */
+  readonly to: string;
+  readonly at: number;
+  /** Of the role's answers that were in the inbox then. */
+  readonly tickets: readonly string[];
+  /** How many events each party had once the role had sent those answers. Absent until then. */
+  readonly counts?: Readonly<Record<string, number>> | undefined;
 }
 
 /** A member on the server whose user has called `service.leave`. */
@@ -154,8 +172,10 @@ export interface Slot {
 }
 
 export interface StoredPrompt extends Slot {
-  /** Its `promptId`, and its place in the lists. */
+  /** Its place in the lists, and its `promptId` until it moves. */
   readonly id: string;
+  /** How often it has been reassigned. */
+  readonly moves?: number | undefined;
   /** Its idempotency key, which is the same in every replay. */
   readonly call: string;
   /** Which of the steps with this label it is. */
@@ -353,7 +373,7 @@ export function isOverdue({ waits = [], isPaused }: Head, now: number): boolean 
   return isPaused !== true && waits.some(({ deadline }) => deadline < now);
 }
 
-export function assigneeAt({ start }: Head, { party, role }: Slot): Assignee | undefined {
+export function assigneeAt({ start }: Head, { party, role }: Seating): Assignee | undefined {
   return start?.users.find((user) => user.party === party && user.role === role);
 }
 

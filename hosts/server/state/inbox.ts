@@ -4,7 +4,7 @@
  */
 import { fateOfUnused } from "../../../runtime/session/undo/unused-answer.ts";
 import { leadsTo } from "./choices.ts";
-import { hasLeft, isOpen, isOverdue } from "./head.ts";
+import { assigneeAt, hasLeft, isOpen, isOverdue } from "./head.ts";
 import type { AskedSlot, Head, Inbox, Slot, Stall, StoredAnswer, StoredPrompt } from "./head.ts";
 import { hasTurn, withTurn, withoutTurn } from "./turn-set.ts";
 
@@ -12,6 +12,8 @@ import { hasTurn, withTurn, withoutTurn } from "./turn-set.ts";
 export interface Reply {
   readonly step: string;
   readonly slots: readonly Slot[];
+  /** Empty for a user who is nobody, as in a request without a login. */
+  readonly owner: string | undefined;
   readonly ticket: string;
   readonly key: string | undefined;
   readonly promptId: string | undefined;
@@ -22,7 +24,7 @@ export interface Reply {
 export type CheckedReply = Reply & Pick<StoredAnswer, "value" | "reading" | "at">;
 
 /** Why a reply is not taken. An `unnamed` one could be meant for another prompt of its step. A `late` one has a key, and its prompt is over. */
-export type Objection = "ended" | "left" | "closed" | "late" | "unnamed" | "full";
+export type Objection = "reassigned" | "ended" | "left" | "closed" | "late" | "unnamed" | "full";
 
 export const EMPTY_INBOX: Inbox = {
   serial: 0,
@@ -134,12 +136,13 @@ export function abandoned(answer: StoredAnswer): StoredAnswer {
 /** The prompt that a reply answers, which may be that of the choice before its step, or the slot at which it waits for one. */
 export function targetOf(
   head: Head,
-  { slots, ticket, key, promptId, turn }: Reply,
+  { slots, owner, ticket, key, promptId, turn }: Reply,
   now: number,
 ): StoredPrompt | Slot | Objection | "repeat" {
   const { inbox = EMPTY_INBOX } = head;
   const over = (objection: Objection): Objection => (key === undefined ? objection : "late");
   if (inbox.tickets.includes(ticket)) return "repeat";
+  if (slots.some((slot) => assigneeAt(head, slot)?.owner !== owner)) return "reassigned";
   if (!takesAnswers(head)) return over("ended");
   if (slots.every(({ party }) => hasLeft(head, party))) return over("left");
   const inTurn = openPrompts(head, now).filter((prompt) => fitsTurn(prompt, turn));
@@ -347,6 +350,16 @@ export function holderChange(draft: Head, change: (inbox: Inbox) => Inbox): (hea
     const { inbox = EMPTY_INBOX } = head;
     return inbox.serial >= serial ? head : { ...head, inbox: { ...change(inbox), serial } };
   };
+}
+
+/** An application drops repeats of `onPrompt` by this id, so each user of a prompt gets another. */
+export function promptIdOf({ id, moves }: StoredPrompt): string {
+  return moves === undefined ? id : `${id}~${moves}`;
+}
+
+/** The stored `id` of the prompt that has, or had, this `promptId`. */
+export function storedIdOf(promptId: string): string {
+  return promptId.replace(/~\d+$/, "");
 }
 
 /** A step without the calls that it is in, as a wait names it. */

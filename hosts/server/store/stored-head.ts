@@ -11,8 +11,7 @@ import { isAt, isPending } from "../state/inbox.ts";
 import { ownershipOf } from "../state/owner.ts";
 import { REFUSAL_CODES } from "../../wire/web-frames.ts";
 
-/** Only workflows get version 2. Version 0.2 can run any other session, beside this release or after a rollback. */
-const VERSION = 2;
+const VERSION = 3;
 
 const [text, time, flag] = [
   v.optional(v.string()),
@@ -71,6 +70,16 @@ const start = v.object({
     }),
   ),
 });
+const reassignment = v.object({
+  party: v.string(),
+  role: v.string(),
+  owner: v.string(),
+  user: v.string(),
+  to: v.string(),
+  at: v.number(),
+  tickets: names,
+  counts: v.optional(counts),
+});
 const slot = {
   party: v.string(),
   role: v.string(),
@@ -88,6 +97,7 @@ const inbox = v.object({
     v.object({
       ...slot,
       id: v.string(),
+      moves: v.optional(v.number()),
       call: v.string(),
       form: v.number(),
       routes: v.optional(v.array(route)),
@@ -142,6 +152,7 @@ const head = v.object({
   serverRoles: names,
   start: v.optional(start),
   inbox: v.optional(inbox),
+  reassignments: v.optional(v.array(reassignment)),
   departures: v.optional(v.array(v.object({ party: v.string(), why: v.string(), at: v.number() }))),
   result: text,
   isCompleted: flag,
@@ -198,7 +209,13 @@ const head = v.object({
 });
 
 export function encodeHead(value: Head): Uint8Array {
-  return utf8ToBytes(JSON.stringify({ version: isWorkflow(value) ? VERSION : 1, ...value }));
+  return utf8ToBytes(JSON.stringify({ version: versionOf(value), ...value }));
+}
+
+/** The lowest that holds the head, so that earlier releases can run the other sessions, beside this one or after a rollback. */
+function versionOf(value: Head): number {
+  if (value.reassignments !== undefined) return VERSION;
+  return isWorkflow(value) ? 2 : 1;
 }
 
 /** @throws ProtocolError `Outdated` for the head of a newer release */

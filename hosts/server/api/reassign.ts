@@ -1,0 +1,62 @@
+/** `service.reassign`: gives a user's roles on the server, in one session, to another user. */
+import { ProtocolError } from "../../../dsl/errors.ts";
+import type { ProtocolErrorInit } from "../../../dsl/errors.ts";
+import { afterWrite, fieldsOf, requireOwner, requireText, unknownSession } from "./arguments.ts";
+import type { ServedSessions } from "../registry/served-sessions.ts";
+import { storedUser } from "../state/owner.ts";
+import { MAX_REASSIGNMENTS } from "../state/reassignments.ts";
+import type { Hindrance } from "../state/reassignments.ts";
+
+const HINDRANCES: Readonly<Record<Hindrance, ProtocolErrorInit>> = {
+  stranger: {
+    code: "NotAdmitted",
+    what: "the user in from has no role that the server plays in this session",
+    todo: "Pass one of the users in service.list({ id }). A role that a client plays cannot be reassigned",
+  },
+  ended: {
+    code: "InvalidState",
+    what: "the server's roles have ended, so they cannot be reassigned",
+    todo: "See service.result for how the session has ended",
+  },
+  left: {
+    code: "InvalidState",
+    what: "the user in from has left the session, and nobody can resume that member's part",
+    todo: "Let the other members go on, or call service.cancel. Next time, reassign in place of leaving",
+  },
+  member: {
+    code: "InvalidInput",
+    what: "the user in to is already a member of the same family, and would count twice",
+    todo: "Pass a user who is not in that family, or call service.leave for the user in from",
+  },
+  full: {
+    code: "InvalidState",
+    reason: "LimitExceeded",
+    what: `a session's roles can be reassigned at most ${MAX_REASSIGNMENTS} times`,
+    todo: "Start a new session. If a role changes hands this often, name a team as its user",
+  },
+};
+
+export async function reassignRoles(
+  sessions: ServedSessions,
+  givenId: unknown,
+  options: unknown,
+): Promise<void> {
+  const fields = fieldsOf("reassign", options, ["from", "to"]);
+  const id = requireText("session's id", givenId);
+  const from = requireOwner("the user in from", fields["from"]);
+  const name = "the user in to";
+  const to = { owner: requireOwner(name, fields["to"]), user: storedUser(fields["to"], name) };
+  let mayBeStored = false;
+  const outcome = await sessions
+    .lookUp(id, (rowId) =>
+      sessions.use(rowId, (session) => {
+        mayBeStored = true;
+        return session.reassign({ from, to });
+      }),
+    )
+    .catch((error: unknown) =>
+      Promise.reject(mayBeStored ? afterWrite("reassignment", error) : error),
+    );
+  if (outcome === undefined) throw unknownSession(id);
+  if (outcome !== "stored") throw new ProtocolError(HINDRANCES[outcome]);
+}

@@ -1,0 +1,139 @@
+/** Moves a user's roles to another user, and tells who had a role before. `start.users` always has the current users. */
+import { assigneeAt, hasLeft } from "./head.ts";
+import type { Assignee, Head, Inbox, Reassignment, Seating, StoredAnswer } from "./head.ts";
+import { EMPTY_INBOX, isEarly, pendingAnswers, takesAnswers } from "./inbox.ts";
+import { needingRoles } from "./lease.ts";
+
+/** A call of `service.reassign`. */
+export interface Transfer {
+  /** An owner. */
+  readonly from: string;
+  readonly to: Pick<Assignee, "owner" | "user">;
+  readonly at: number;
+}
+
+/** Why no role moves. A `stranger` has none on the server, and a `member` is in one of the families already. */
+export type Hindrance = "stranger" | "ended" | "left" | "member" | "full";
+
+/** Each write of the session repeats them. */
+export const MAX_REASSIGNMENTS = 1000;
+
+/** A repeat changes nothing. */
+export function reassigned(head: Head, { from, to, at }: Transfer): Head | Hindrance {
+  const { start, inbox = EMPTY_INBOX, reassignments = [], isOpened } = head;
+  const own = (start?.users ?? []).flatMap(({ party, ...user }) =>
+    party !== undefined && user.owner === from ? { ...user, party } : [],
+  );
+  const moved = own.filter(({ party }) => !hasLeft(head, party));
+  const last = reassignments.findLast(({ owner }) => owner === from);
+  if (moved.length === 0 && last?.to === to.owner) return head;
+  if (start === undefined || own.length === 0) return "stranger";
+  if (!takesAnswers(head)) return "ended";
+  if (moved.length === 0) return "left";
+  if (from === to.owner) return head;
+  if (
+    start.users.some(
+      (user) => user.owner === to.owner && moved.some(({ role }) => role === user.role),
+    )
+  )
+    return "member";
+  if (reassignments.length + moved.length > MAX_REASSIGNMENTS) return "full";
+  const isMoved = (seating: Seating): boolean => moved.some(isSeatedAt(seating));
+  const added = moved.map(({ party, role, owner, user }) => {
+    const tickets = inbox.answers.filter(isSeatedAt({ party, role })).map(({ ticket }) => ticket);
+    return {
+      party,
+      role,
+      owner,
+      user,
+      to: to.owner,
+      at,
+      tickets,
+      counts: isOpened === true ? undefined : {},
+    };
+  });
+  const next = {
+    ...head,
+    start: {
+      ...start,
+      users: start.users.map((user) => (isMoved(user) ? { ...user, ...to } : user)),
+    },
+    inbox: forNextUser(inbox, isMoved),
+    reassignments: [...reassignments, ...added],
+  };
+  return needingRoles(next, at);
+}
+
+/** `onPrompt` tells the next user of the open prompts. */
+function forNextUser(inbox: Inbox, isMoved: (seating: Seating) => boolean): Inbox {
+  const prompts = inbox.prompts.map((prompt) =>
+    isMoved(prompt)
+      ? { ...prompt, moves: (prompt.moves ?? 0) + 1, notice: { at: 0, failures: 0 } }
+      : prompt,
+  );
+  return { ...inbox, prompts };
+}
+
+/** The tickets of former users' early answers. Only the lease's holder may give them up, since its role may be taking one. */
+export function leftBehind({ inbox = EMPTY_INBOX, reassignments = [] }: Head): readonly string[] {
+  const former = new Set(reassignments.flatMap(({ tickets }) => tickets));
+  return inbox.answers.filter(isEarly).flatMap(({ ticket }) => (former.has(ticket) ? ticket : []));
+}
+
+/** Whether a role has yet to send the messages of a former user. */
+export function hasOpenTenure({ reassignments = [] }: Head): boolean {
+  return reassignments.some(({ counts }) => counts === undefined);
+}
+
+/** Whether the answer must wait until its role has sent the messages of a former user. */
+export function awaitsHandOver(head: Head, answer: StoredAnswer): boolean {
+  const next = reassignmentsAt(head, answer).find(({ counts }) => counts === undefined);
+  return next?.tickets.includes(answer.ticket) === false;
+}
+
+/**
+ * For the lease's holder, while no role is sending: ends the tenures whose answers the roles have all taken.
+ *
+ * @param draft the head that the roles have seen
+ */
+export function handedOver(
+  draft: Head,
+  counts: Readonly<Record<string, number>>,
+): (head: Head) => Head {
+  const pending = new Set(pendingAnswers(draft).map(({ ticket }) => ticket));
+  const due = (draft.reassignments ?? []).map(
+    (each) => each.counts === undefined && !each.tickets.some((ticket) => pending.has(ticket)),
+  );
+  return (head) => {
+    if (!due.includes(true)) return head;
+    const reassignments = head.reassignments?.map((each, index) =>
+      due[index] === true ? { ...each, counts: each.counts ?? counts } : each,
+    );
+    return { ...head, reassignments };
+  };
+}
+
+/** The role's former users, the earliest first. */
+export function reassignmentsAt(
+  { reassignments = [] }: Head,
+  seating: Seating,
+): readonly Reassignment[] {
+  return reassignments.filter(isSeatedAt(seating));
+}
+
+/** The owner whom `service.start` has named for this role. */
+export function firstOwnerAt(head: Head, seating: Seating & Pick<Assignee, "owner">): string {
+  return (reassignmentsAt(head, seating)[0] ?? seating).owner;
+}
+
+/** A snapshot of the user who has given the answer. */
+export function senderOf(head: Head, answer: StoredAnswer): string | undefined {
+  const former = reassignmentsAt(head, answer).find(({ tickets }) =>
+    tickets.includes(answer.ticket),
+  );
+  return (former ?? assigneeAt(head, answer))?.user;
+}
+
+function isSeatedAt({ party, role }: Seating): (other: Seating) => boolean {
+  return (other) => other.party === party && other.role === role;
+}
