@@ -13,7 +13,7 @@ import { checkBeforeRepeat } from "../../wait/aborts.ts";
 import { receiversOf } from "../role/receivers.ts";
 import type { Receiver } from "../role/receivers.ts";
 import type { RoleEnv } from "../role/role-env.ts";
-import { isRequested, tallyStep } from "../send/tally.ts";
+import { hasTally, isRequested } from "../send/tally.ts";
 import { isAsk } from "./asking.ts";
 
 type Compute = Extract<Instruction, { readonly kind: "Compute" }>;
@@ -131,14 +131,4 @@ function playersOf({ session: { participants } }: RoleEnv): readonly Receiver[] 
 
 function endOf({ ledger, session }: RoleEnv, { role, device }: Receiver): RoleEnd {
   return recordsIn(ledger, session.id).endOf(role, device);
-}
-
-function hasTally(
-  { ledger, session }: RoleEnv,
-  { role, device }: Receiver,
-  label: string,
-  iteration: number,
-): boolean {
-  const step = tallyStep(role, label);
-  return ledger.events({ session: session.id, step, iteration, authors: [device] }).length > 0;
 }

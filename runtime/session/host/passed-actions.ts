@@ -234,7 +234,7 @@ function withCheck(node: ScriptNode, own: AnyAccept | undefined): ScriptNode {
       : andThen(callAuthor(shared, ...given), (verdict: Verdict) =>
           verdict.accepted ? own(...given) : verdict,
         );
-  return changed(node, { accept, given: undefined });
+  return changed(node, { accept, given: undefined, isPrivatelyChecked: true });
 }
 
 function changed(node: ScriptNode, fields: object): ScriptNode {

@@ -21,6 +21,7 @@ import type { RoleEnv } from "../role/role-env.ts";
 import { blockAt, countedName } from "../role/role-env.ts";
 import { slotKey } from "./collectors.ts";
 import type { Collectors } from "./collectors.ts";
+import { contributionWatch, stillCollecting } from "./private-checks.ts";
 import { quorumWatch } from "./quorum.ts";
 import type { Contributions, QuorumWait } from "./quorum.ts";
 import { awaitReply } from "./reply.ts";
@@ -220,7 +221,7 @@ export class StepWaits {
     }
     const quorum = this.quorumWait(wait);
     this.#deadlines.set(slotKey(wait.wanted), quorum.deadline);
-    return quorumWatch(quorum);
+    return contributionWatch(this.#env, wait.wanted, quorum);
   }
 
   /** Whether the collect that this device is about to contribute to has its quorum already. */
@@ -228,7 +229,7 @@ export class StepWaits {
     if (wait === undefined) return false;
     const collector = this.#hooks.collectors.of(wait.wanted);
     yield* collector.judge();
-    return collector.count >= wait.count;
+    return collector.count >= wait.count && stillCollecting(this.#env, wait.wanted).length === 0;
   }
 
   /** Call when a wait has ended with these events. */

@@ -10,7 +10,9 @@ import type {
 import type { EventsWait } from "../../interpreter/wait-rule.ts";
 import type { Position } from "../../interpreter/position.ts";
 import type { Task } from "../../task.ts";
+import { nowOf } from "../../time/time-source.ts";
 import { complete, finalAbort } from "../finish/complete.ts";
+import { awaitCollectors, owesTally } from "../receive/private-checks.ts";
 import type { Contributions } from "../receive/quorum.ts";
 import type { RaceBlock } from "../role/race-block.ts";
 import { send } from "../send/send.ts";
@@ -80,8 +82,19 @@ function* receive(stages: Stages, wait: EventsWait): Task<Contributions> {
   const [{ env, receiver }, { label, iteration }] = [stages, wait.wanted];
   const events = yield* receiver.receive(wait);
   stages.waits.ended(wait, events);
-  if ((wait.kind === "AwaitThreshold" || wait.onTimeout !== undefined) && isRequested(env))
+  const isCollect = wait.kind === "AwaitThreshold";
+  const isAsked = (isCollect || wait.onTimeout !== undefined) && isRequested(env);
+  if (isAsked || (isCollect && owesTally(env, label)))
     writeNote(stages, tallyStep(env.script.role, label), iteration, events);
+  return events;
+}
+
+function* collect(stages: Stages, wait: EventsWait, state?: InterpreterState): Task<Contributions> {
+  const { env, abort } = stages;
+  const since = nowOf(env.time);
+  const events = yield* receive(stages, wait);
+  if (state !== undefined)
+    yield* awaitCollectors(env, { wait, state, since }, () => abort.waitAt(wait.wanted.label));
   return events;
 }
 
@@ -120,7 +133,7 @@ function* dispatch(
       }
       return { kind: "Event", event: (yield* receive(stages, instruction))[0] };
     case "AwaitThreshold":
-      return { kind: "CollectedEvents", events: yield* receive(stages, instruction) };
+      return { kind: "CollectedEvents", events: yield* collect(stages, instruction, state) };
     case "CheckForEvent": {
       const events = yield* receiver.check(instruction);
       return instruction.collected === true

@@ -2,11 +2,13 @@
  * The records by which a role with side effects learns whether its optional messages were counted. The causal past cannot
  * show that: it also holds the events that arrived after a wait was over.
  *
- * All are `SessionComputed` records, which the monitor allows at any point. A session has none unless a role asks.
+ * All are `SessionComputed` records, which the monitor allows at any point. A session has none unless a role asks,
+ * or collects with a passed `accept` (`receive/private-checks.ts`).
  */
 import type { Contribution } from "../../../dsl/action.ts";
 import { SessionComputed } from "../../event/computed.ts";
 import { ownEnd } from "../../ledger/role-records.ts";
+import type { Receiver } from "../role/receivers.ts";
 import type { RoleEnv } from "../role/role-env.ts";
 import type { EventWriter } from "./write.ts";
 
@@ -25,6 +27,16 @@ export function tallyStep(role: string, label = "all"): string {
 
 export function isRequested({ ledger, session }: RoleEnv): boolean {
   return ledger.events({ session: session.id, step: REQUEST }).length > 0;
+}
+
+export function hasTally(
+  { ledger, session }: RoleEnv,
+  { role, device }: Receiver,
+  label: string,
+  iteration: number,
+): boolean {
+  const step = tallyStep(role, label);
+  return ledger.events({ session: session.id, step, iteration, authors: [device] }).length > 0;
 }
 
 /** Writes nothing after the role's end. */

@@ -1,0 +1,148 @@
+/**
+ * A collector's passed `accept` can leave out a contribution that the other roles count, so their own quorum does not show
+ * that the step is over. Such a collector lists these steps in a record when it starts, and writes a tally after each.
+ */
+import type { Script } from "../../../dsl/projection/script.ts";
+import { isComputedPayload, SessionComputed } from "../../event/computed.ts";
+import { membersOf } from "../../event/session.ts";
+import { leading, nodeAfter } from "../../interpreter/frames.ts";
+import type { InterpreterState, Wanted } from "../../interpreter/instruction.ts";
+import { scriptFacts } from "../../interpreter/script-facts.ts";
+import type { EventsWait } from "../../interpreter/wait-rule.ts";
+import { mayReadComputed } from "../../ledger/format-support.ts";
+import { ownEnd, recordsIn } from "../../ledger/role-records.ts";
+import type { Task } from "../../task.ts";
+import { abortWatch } from "../../wait/aborts.ts";
+import type { SessionWait } from "../../wait/aborts.ts";
+import { waitFor } from "../../wait/watch.ts";
+import type { Watch } from "../../wait/watch.ts";
+import type { Receiver } from "../role/receivers.ts";
+import type { RoleEnv } from "../role/role-env.ts";
+import { hasTally, tallyStep } from "../send/tally.ts";
+import type { EventWriter } from "../send/write.ts";
+import { quorumWatch } from "./quorum.ts";
+import type { QuorumWait } from "./quorum.ts";
+
+/** The record's name among a role's tallies. A label begins with a capital letter, so none can be the same. */
+const CHECKS = "checks";
+
+/** Call when the outermost role starts. The record covers its calls, which other roles may enter long before it does. */
+export function announceChecks(env: RoleEnv, writer: EventWriter): void {
+  const { ledger, session, script, device } = env;
+  const checked = checkedSteps(script);
+  if (checked.length === 0 || ownEnd(env).hasEnded) return;
+  const step = tallyStep(script.role, CHECKS);
+  const isWritten = ledger.events({ session: session.id, step, authors: [device.id] }).length > 0;
+  const players = Object.values(session.participants).flat();
+  if (isWritten || !players.every((each) => mayReadComputed(ledger, each))) return;
+  const wire = { hashes: Object.fromEntries(checked) };
+  writer.writeStep({ label: step, step, iteration: 0, event: SessionComputed, wire });
+}
+
+/** The quorums of other roles that have a passed `accept`: each one's path, such as `Stay.Bid`, and the role that collects there. */
+function checkedSteps(script: Script, prefix = ""): readonly (readonly [string, string])[] {
+  return scriptFacts(script).nodes.flatMap((node) => {
+    if (node.instruction === "RunSubProtocol")
+      return checkedSteps(node.script, `${prefix}${node.label}.`);
+    const isQuorum = node.instruction === "AwaitThreshold" && node.atLeast !== "all";
+    return isQuorum && "isPrivatelyChecked" in node && node.from !== script.role
+      ? [[prefix + node.label, script.role] as const]
+      : [];
+  });
+}
+
+/** The collectors that have announced a passed `accept` for this step. */
+function checkersOf(env: RoleEnv, label: string): readonly Receiver[] {
+  let [root, path] = [env, label];
+  for (let from = env.call?.from; from !== undefined; from = root.call?.from)
+    [root, path] = [from.env, `${from.label}.${path}`];
+  const { id, segment, participants } = root.session;
+  return Object.keys(participants)
+    .flatMap((role) =>
+      env.ledger.events({ session: segment?.of ?? id, step: tallyStep(role, CHECKS) }),
+    )
+    .flatMap(({ author, payload }) => {
+      const role = isComputedPayload(payload) ? payload.hashes[path] : undefined;
+      const plays = role !== undefined && Object.hasOwn(env.session.participants, role);
+      return plays && membersOf(env.session.participants, role).includes(author)
+        ? [{ role, device: author }]
+        : [];
+    });
+}
+
+/** Whether other roles wait for this role's tally of the step. */
+export function owesTally(env: RoleEnv, label: string): boolean {
+  return checkersOf(env, label).some(
+    ({ role, device }) => role === env.script.role && device === env.device.id,
+  );
+}
+
+/** The collectors of other roles that may still need contributions, whatever this role has counted. */
+export function stillCollecting(env: RoleEnv, { label, iteration }: Wanted): readonly Receiver[] {
+  return checkersOf(env, label).filter(
+    (each) =>
+      each.role !== env.script.role &&
+      !hasTally(env, each, label, iteration) &&
+      !recordsIn(env.ledger, env.session.id).endOf(each.role, each.device).hasEnded,
+  );
+}
+
+/** Ends when a member's contribution is no longer needed. */
+export function contributionWatch(
+  env: RoleEnv,
+  wanted: Wanted,
+  quorum: QuorumWait,
+): Watch<unknown, unknown> {
+  const watch = quorumWatch(quorum);
+  const isMet = (): boolean => quorum.collector.count >= quorum.need;
+  const isNeeded = (): boolean =>
+    stillCollecting(env, wanted).length > 0 && !quorum.scope.aborts().decided;
+  return {
+    ...watch,
+    check: () => (isMet() && isNeeded() ? undefined : watch.check()),
+    atDeadline: () => (isMet() ? watch.check() : watch.atDeadline()),
+  };
+}
+
+interface Collected {
+  readonly wait: EventsWait;
+  readonly state: InterpreterState;
+  /** When this role began to wait for the contributions. */
+  readonly since: number;
+}
+
+/**
+ * Keeps a role in the step while a collector whose message it awaits next is still there. Otherwise the deadline of that
+ * message would run while the collector waits for further members.
+ */
+export function* awaitCollectors(
+  env: RoleEnv,
+  { wait: { wanted, within }, state, since }: Collected,
+  waitAt: () => SessionWait,
+): Task<void> {
+  const missing = (): readonly string[] =>
+    stillCollecting(env, wanted)
+      .filter(({ role }) => awaitsNext(state, role))
+      .map(({ device }) => device);
+  if (missing().length === 0) return;
+  const scope = waitAt();
+  yield* waitFor({
+    ...abortWatch(scope),
+    check: () => missing().length === 0 || scope.aborts().decided || undefined,
+    deadline: env.keepDeadline(`tally ${wanted.label} ${wanted.iteration}`, since + within),
+    atDeadline: () => true,
+    kind: "EventMatching",
+    need: 1,
+    missing,
+    onWaiting: scope.onWaiting,
+  });
+}
+
+function awaitsNext({ frames }: InterpreterState, role: string): boolean {
+  const next = nodeAfter(frames);
+  const firsts = next === undefined ? [] : leading([next]);
+  return (
+    firsts.length > 0 &&
+    firsts.every((node) => node.instruction === "AwaitEvent" && node.from === role)
+  );
+}
