@@ -8,7 +8,7 @@ const rulingShape = v.strictObject({ block: v.string() });
 /** Names the block that has ended first. A race has one slot for it, so two winners are an equivocation. */
 export const RaceWon = event("RaceWon", rulingShape, "device");
 
-/** The block has timed out, and can no longer win. */
+/** The block has timed out, or a message of it did not count. It can no longer win. */
 export const RaceLost = event("RaceLost", rulingShape, "device");
 
 /** @param race its label, such as `"Arrived || Cancel"` */

@@ -31,6 +31,8 @@ export interface Aborts {
 export interface SessionWait extends WaitScope {
   /** @param isOptional whether the wait can continue without the awaited role */
   readonly aborts: (isOptional?: boolean) => Aborts;
+  /** Whether the step is in a block of a race, also through a call. */
+  readonly isInRace?: boolean;
 }
 
 /** Advice after a failure without blame. A role cannot know its peers' side effects, so no advice is simply to repeat a session. */

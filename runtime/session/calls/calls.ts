@@ -31,6 +31,12 @@ export interface OpenCallee {
 
 export type RunCallee = (plan: CallPlan) => Task<InstructionResult>;
 
+/** The result of an optional call that has failed. */
+export const ABSENT = { kind: "SubProtocol", result: undefined, isAbsent: true } as const;
+
+/** The same, if it failed because a message did not count. */
+export const UNCOUNTED = { ...ABSENT, isUncounted: true } as const;
+
 export class Calls {
   readonly locks: SessionLocks;
   readonly sealedParams: SealedParams;

@@ -185,6 +185,7 @@ export class RoleAbort {
       aborts: (isOptional) => this.aborts(from, isOptional),
       onWaiting: (condition) => this.#hooks.notices.waiting(condition),
       place: placeOf(env, label),
+      isInRace: block !== undefined,
     };
   }
 }

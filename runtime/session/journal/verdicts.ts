@@ -11,14 +11,26 @@ export function wasAccepted(journal: Journal, hash: string): boolean {
   return journal.recovered(`accepted ${hash}`) !== undefined;
 }
 
-/** Passes the verdict on. It is durable after the journal's next flush. */
+/** Whether an earlier run left the event uncounted in a race. */
+export function wasUncounted(journal: Journal, hash: string): boolean {
+  return journal.recovered(`uncounted ${hash}`) !== undefined;
+}
+
+/**
+ * Passes the verdict on. It is durable after the journal's next flush.
+ *
+ * @param isInRace whether the session outlives an uncounted event that it needs, so that a replay comes to it again
+ */
 export function lastingVerdict(
   journal: Journal,
   hash: string,
   answer: Awaitable<Verdict>,
+  isInRace: boolean,
 ): Awaitable<Verdict> {
   return andThen(answer, (verdict) => {
     if (verdict.accepted) journal.record(`accepted ${hash}`, "");
+    else if (isInRace && verdict.reason === undefined && !("differs" in verdict))
+      journal.record(`uncounted ${hash}`, "");
     return verdict;
   });
 }

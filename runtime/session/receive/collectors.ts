@@ -1,5 +1,5 @@
 /** A role's collectors: one for each iteration of each step that it waits for. */
-import { accepted, rejected } from "../../../dsl/action.ts";
+import { accepted, rejected, uncounted } from "../../../dsl/action.ts";
 import type { AnyAccept, Awaitable, Contribution, Verdict } from "../../../dsl/action.ts";
 import { ProtocolError } from "../../../dsl/errors.ts";
 import type { Blame } from "../../../dsl/errors.ts";
@@ -25,7 +25,7 @@ import { watchReads } from "../actions/reads.ts";
 import { rerunCheck } from "../actions/rerun.ts";
 import type { Views } from "../actions/views.ts";
 import { replayOf } from "../journal/replay.ts";
-import { lastingVerdict, pureChecks, wasAccepted } from "../journal/verdicts.ts";
+import { lastingVerdict, pureChecks, wasAccepted, wasUncounted } from "../journal/verdicts.ts";
 import { blockAt, placeOf } from "../role/role-env.ts";
 import type { RoleEnv } from "../role/role-env.ts";
 import { committedHashes } from "../send/computed-record.ts";
@@ -312,10 +312,13 @@ export class Collectors {
       );
     if (hash === undefined || pureChecks.has(accept)) return run();
     const { journal } = env.secret;
-    const replay = wasAccepted(journal, hash) ? replayOf(env.secret) : undefined;
-    if (replay === undefined) return lastingVerdict(journal, hash, run());
-    const stops = [this.#signal, ...(blockAt(env, label)?.signals ?? [])];
-    return andThen(rerunCheck({ env, replay, label, use }, run, stops), () => accepted);
+    const block = blockAt(env, label);
+    const isAccepted = wasAccepted(journal, hash);
+    const replay = isAccepted || wasUncounted(journal, hash) ? replayOf(env.secret) : undefined;
+    if (replay === undefined) return lastingVerdict(journal, hash, run(), block !== undefined);
+    const stops = [this.#signal, ...(block?.signals ?? [])];
+    const rerun = rerunCheck({ env, replay, label, use }, run, stops);
+    return andThen(rerun, () => (isAccepted ? accepted : uncounted));
   }
 
   #accept(

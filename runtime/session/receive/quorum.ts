@@ -2,7 +2,7 @@
 import type { Contribution } from "../../../dsl/action.ts";
 import { ProtocolError } from "../../../dsl/errors.ts";
 import { waitStatus } from "../../interpreter/wait-rule.ts";
-import type { Quorum } from "../../interpreter/wait-rule.ts";
+import type { Quorum, Tally } from "../../interpreter/wait-rule.ts";
 import type { Task } from "../../task.ts";
 import {
   abortedError,
@@ -72,7 +72,7 @@ function endBelowQuorum(wait: QuorumWait): QuorumEnd | undefined {
   if (equivocation !== undefined) return equivocation;
   const { faulty, uncounted } = notCounted(wait);
   const tally = { counted: collector.count, declined: uncounted.size, absent: faulty.size };
-  if (!isOptional && waitStatus(wait, tally) === "short") return tooFew(wait);
+  if (!isOptional && waitStatus(wait, tally) === "short") return tooFew(wait, tally);
   // Peers with the same deadline may have aborted a moment earlier.
   if (!isOptional && isDue({ time, deadline, awaited, backlog })) return timedOut(wait);
   const aborts = scope.aborts(isOptional);
@@ -80,9 +80,17 @@ function endBelowQuorum(wait: QuorumWait): QuorumEnd | undefined {
   const isSilent = (device: string): boolean =>
     !faulty.has(device) && !uncounted.has(device) && !collector.has(device);
   const left = aborts.left.filter((device) => authors.includes(device) && isSilent(device));
-  if (waitStatus(wait, { ...tally, absent: faulty.size + left.length }) === "open")
-    return undefined;
-  return isOptional ? collector.accepted() : abortedError(aborts, place, collector.blamed());
+  const withLeft = { ...tally, absent: faulty.size + left.length };
+  if (waitStatus(wait, withLeft) === "open") return undefined;
+  if (isOptional) return collector.accepted();
+  return onlyLosesBlock(wait, withLeft)
+    ? tooFew(wait, withLeft)
+    : abortedError(aborts, place, collector.blamed());
+}
+
+/** In a race, an uncounted event is like one that never comes: the session fails only if the wait would be over without it. */
+function onlyLosesBlock(wait: QuorumWait, tally: Tally): boolean {
+  return wait.scope.isInRace === true && waitStatus(wait, { ...tally, declined: 0 }) === "open";
 }
 
 /** The awaited authors whose events do not count. With `only`, the collector also sees the rest of the family. */
@@ -100,10 +108,10 @@ function missingFrom({ authors, collector }: QuorumWait): readonly string[] {
   return authors.filter((author) => !collector.has(author));
 }
 
-function tooFew(wait: QuorumWait): ProtocolError {
+function tooFew(wait: QuorumWait, tally: Tally): ProtocolError {
   const { authors, need, collector, scope } = wait;
-  const { faulty, uncounted } = notCounted(wait);
-  const able = authors.length - faulty.size - uncounted.size;
+  const { uncounted } = notCounted(wait);
+  const able = authors.length - tally.absent - tally.declined;
   const few = `only ${able} of ${authors.length} devices can still contribute, and ${need} are needed`;
   const { explanation, differs = false, isSealed = false } = collector.explanation ?? {};
   const note = explanation === undefined ? "" : ` (${explanation})`;
@@ -118,7 +126,9 @@ function tooFew(wait: QuorumWait): ProtocolError {
     ? (["Disagreement", "Disagreement", computeAlike] as const)
     : (["Aborted", "NoQuorum", checkBeforeRepeat] as const);
   const [code, reason, todo] =
-    blamed.length === 0 ? withoutBlame : (["Rejected", "Rejected", repeatWithoutBlamed] as const);
+    blamed.length === 0 || onlyLosesBlock(wait, tally)
+      ? withoutBlame
+      : (["Rejected", "Rejected", repeatWithoutBlamed] as const);
   return new ProtocolError({ code, reason, what, todo: todo + local, where: scope.place, blamed });
 }
 

@@ -15,8 +15,8 @@ interface RaceBlockOptions {
   readonly isArbiter: boolean;
   /** Waits until the block may go on. */
   readonly awaitTurn: (occasion: Occasion) => Task<void>;
-  /** Suspends the block after a timeout. Returns true if it wins all the same, or the arbiter sends an awaited event after all. */
-  readonly suspend: (timeout: ProtocolError, awaited?: readonly Wanted[]) => Task<boolean>;
+  /** Suspends the block after a timeout or an uncounted message. Returns true if it wins all the same, or the arbiter sends an awaited event after all. */
+  readonly suspend: (failure: ProtocolError, awaited?: readonly Wanted[]) => Task<boolean>;
 }
 
 export class RaceBlock {

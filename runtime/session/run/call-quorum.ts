@@ -12,7 +12,7 @@ import { abortedError } from "../../wait/aborts.ts";
 import { awaitReply } from "../receive/reply.ts";
 import type { ReplyLimit } from "../receive/reply.ts";
 import { requiredOnServer } from "../role/overdue.ts";
-import { placeOf } from "../role/role-env.ts";
+import { blockAt, placeOf } from "../role/role-env.ts";
 import type { MemberCall } from "./member-call.ts";
 import type { Stages } from "./stages.ts";
 
@@ -141,7 +141,13 @@ function tooFew(
   const todo = `Check the devices of '${family}', or lower atLeast`;
   if (within === undefined) {
     const what = `${needed}, and too many have failed`;
-    return new ProtocolError({ code: "Aborted", reason: "Failed", what, todo, where, missing });
+    // In a race, a session whose message did not count is like one that never ends.
+    const able = calls.filter(
+      (call) => call.end === undefined || call.isCompleted || call.isUncounted,
+    );
+    const isRefused = able.length >= need && able.some((call) => call.isUncounted);
+    const reason = isRefused && blockAt(stages.env, node.label) ? "NoQuorum" : "Failed";
+    return new ProtocolError({ code: "Aborted", reason, what, todo, where, missing });
   }
   const what = `${needed}, and those with ${missing.join(", ")} did not within ${within} epochs`;
   return new ProtocolError({ code: "Timeout", what, todo, where, missing });

@@ -3,6 +3,7 @@ import { ProtocolError } from "../../../dsl/errors.ts";
 import type { Script } from "../../../dsl/projection/script.ts";
 import { scriptUnder, scriptsUnder } from "../../compat/scripts.ts";
 import { openedStep } from "../../event/record.ts";
+import { isUncounted } from "../../interpreter/block-loss.ts";
 import type {
   Ending,
   InstructionResult,
@@ -22,6 +23,7 @@ import { isOwnError } from "../actions/own-error.ts";
 import { callOver } from "../actions/step-over.ts";
 import { isRefusal } from "../actions/step-stall.ts";
 import { calledSession } from "../calls/called-session.ts";
+import { ABSENT, UNCOUNTED } from "../calls/calls.ts";
 import type { CallPlan } from "../calls/calls.ts";
 import { explainTimeout } from "../calls/params-mismatch.ts";
 import { Effects } from "../journal/effects.ts";
@@ -33,6 +35,7 @@ import { beginSecret, nestedSecret } from "../journal/secret.ts";
 import type { RoleSecret } from "../journal/secret.ts";
 
 import { sharedRun } from "../journal/shared-run.ts";
+import { announceChecks } from "../receive/private-checks.ts";
 import { blockAt, placeOf } from "../role/role-env.ts";
 import { lastEpoch } from "../role/written.ts";
 import { isSealed } from "../sealing/offers.ts";
@@ -53,7 +56,7 @@ import type { Outcome } from "./outcome-type.ts";
 import { perform, performReturn } from "./perform.ts";
 import type { Track } from "./perform.ts";
 import { requireRunnable } from "./preconditions.ts";
-import { outlivesTimeout, Race } from "./race.ts";
+import { outlivesFailure, Race } from "./race.ts";
 import { awaitActions, closeStages, forgetCallee, openStages } from "./stages.ts";
 import type { Stages } from "./stages.ts";
 import type { Breakpoint } from "./stepper.ts";
@@ -194,7 +197,7 @@ function* play(
 }
 
 /** Aborts the role if this device's clock or sealing key does not fit the session, and starts the expiry timer. */
-function* prepare({ options, env, abort, caller, stops }: Stages): Task<void> {
+function* prepare({ options, env, abort, caller, stops, writer }: Stages): Task<void> {
   const { session, script, scripts, device } = env;
   const all = [script, ...Object.values(scripts)];
   const mismatch =
@@ -202,6 +205,7 @@ function* prepare({ options, env, abort, caller, stops }: Stages): Task<void> {
   if (mismatch !== undefined) throw abort.abort(mismatch);
   stops.push(abortAtExpiry(abort));
   if (caller !== undefined) return;
+  if (abort.failure === undefined) announceChecks(env, writer);
   // A role without sealed steps takes part even if the opener has not seen its latest key.
   const refusal = isSealed([script]) ? yield* missingSealingKey(session, device) : undefined;
   if (refusal !== undefined) throw abort.abort(refusal);
@@ -243,7 +247,7 @@ function* runSteps(
       "result" in guarded
         ? guarded.result
         : yield* syncAtPause(journal, runRequest(stages, guarded.request, state, track));
-    if (block !== undefined && (yield* outlivesTimeout(stages, block, instruction, result)))
+    if (block !== undefined && (yield* outlivesFailure(stages, block, instruction, result)))
       continue;
     stages.views.record(step);
     const { progress } = stages.options;
@@ -316,15 +320,13 @@ function* runCall(
     const isCollector = plan.member !== undefined && plan.member.family !== state.script.role;
     const playing = { thread: own, position: isCollector ? undefined : position?.enter() };
     const result = yield* runCallee(stages, plan, turnIn(state), playing);
-    if (own !== undefined && result !== ABSENT) thread?.join(own.past);
+    if (own !== undefined && !("isAbsent" in result)) thread?.join(own.past);
     return result;
   };
   if (node?.instruction !== "RunSubProtocol" || (node.each ?? node.inputs) === undefined)
     return yield* run(call);
   return yield* runWithOptions({ stages, node, state }, call, run);
 }
-
-const ABSENT = { kind: "SubProtocol", result: undefined, isAbsent: true } as const;
 
 /** Runs a nested choreography in a session of its own. */
 function* runCallee(
@@ -338,7 +340,8 @@ function* runCallee(
   const { journal } = env.secret;
   // On replay the callee might succeed, with events that came too late the first time.
   const key = `call ${env.session.id} ${call.label} ${call.iteration}${member ? ` ${member.id}` : ""}`;
-  if (journal.recovered(key) !== undefined) return ABSENT;
+  const earlier = journal.recovered(key);
+  if (earlier !== undefined) return earlier === "uncounted" ? UNCOUNTED : ABSENT;
   let id: string | undefined;
   try {
     const callee = yield* calls.callee(call, calledSession(env, call));
@@ -381,9 +384,9 @@ function* runCallee(
     const isOwn = error === thrown && (error.code !== "Storage" || error.reason === "ActionFailed");
     if (!onAbort || id === undefined || !isOwn || stages.abort.aborts().decided)
       return { kind: "Failed", error };
-    journal.record(key, "absent");
+    journal.record(key, isUncounted(error) ? "uncounted" : "absent");
     reportFault(stages, error);
-    return yield* continueWithout(stages, id);
+    return yield* continueWithout(stages, id, isUncounted(error) ? UNCOUNTED : ABSENT);
   }
 }
 
@@ -398,7 +401,11 @@ function reportFault({ env }: Stages, error: ProtocolError): void {
 }
 
 /** Discards the side effects of an optional call that has failed. */
-function* continueWithout(stages: Stages, callee: string): Task<InstructionResult> {
+function* continueWithout(
+  stages: Stages,
+  callee: string,
+  absent: InstructionResult,
+): Task<InstructionResult> {
   const { effects } = stages.env;
   awaitActions(
     stages,
@@ -406,7 +413,7 @@ function* continueWithout(stages: Stages, callee: string): Task<InstructionResul
   );
   try {
     yield* effects.discard(callee);
-    return ABSENT;
+    return absent;
   } catch (error) {
     if (error instanceof ProtocolError) return { kind: "Failed", error };
     throw error;

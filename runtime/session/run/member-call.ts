@@ -46,6 +46,10 @@ export class MemberCall {
     return this.end?.kind === "SubProtocol" && !("isAbsent" in this.end) && !this.#isOverruled;
   }
 
+  get isUncounted(): boolean {
+    return this.end !== undefined && "isUncounted" in this.end;
+  }
+
   get hasJoined(): boolean {
     if (this.#callee === undefined) return false;
     const { ledger, session } = this.#callee.env;

@@ -1,5 +1,5 @@
 /**
- * Runs a role's blocks of a race. Only the arbiter decides: it records each block that times out, and the first that ends.
+ * Runs a role's blocks of a race. Only the arbiter decides: it records each block that fails, and the first that ends.
  * Every role stops the other blocks as soon as it has such a record, and leaves once it has finished its part of the winner.
  */
 import { ProtocolError } from "../../../dsl/errors.ts";
@@ -8,6 +8,7 @@ import { isRaceNode } from "../../../dsl/projection/race-node.ts";
 import { blockIn, blocksOf, lostStep, RaceLost, RaceWon, wonStep } from "../../event/race.ts";
 import { membersOf } from "../../event/session.ts";
 import { delaysOf } from "../../interpreter/amount.ts";
+import { isUncounted, losesBlock } from "../../interpreter/block-loss.ts";
 import { isEndless } from "../../interpreter/endless.ts";
 import type {
   Ending,
@@ -23,7 +24,7 @@ import { sideBySide } from "../../task.ts";
 import type { Pause, Task } from "../../task.ts";
 import { Notifier } from "../../time/notifier.ts";
 import { nowOf } from "../../time/time-source.ts";
-import { abortWatch, checkBeforeRepeat } from "../../wait/aborts.ts";
+import { abortWatch } from "../../wait/aborts.ts";
 import type { SessionWait } from "../../wait/aborts.ts";
 import { isDue, waitFor } from "../../wait/watch.ts";
 import type { Watch } from "../../wait/watch.ts";
@@ -35,6 +36,7 @@ import type { Occasion } from "../role/race-block.ts";
 import { blockAt } from "../role/role-env.ts";
 import { awaitBacklog } from "../role/turns.ts";
 import type { Track } from "./perform.ts";
+import { allBlocksLost, arbiterSilent } from "./race-error.ts";
 import { RaceTurns } from "./race-turns.ts";
 import { awaitActions } from "./stages.ts";
 import type { Stages } from "./stages.ts";
@@ -48,7 +50,9 @@ interface Lane extends Track {
   readonly block: RaceBlock;
   /** The role's steps in it. */
   readonly labels: readonly string[];
-  timeout?: ProtocolError | undefined;
+  /** Set while this role's part is suspended. */
+  failure?: ProtocolError | undefined;
+  uncounted?: string | undefined;
   end?: InterpreterState;
   /** Resumes its task, which then stops if the block has lost. */
   wake?: (() => void) | undefined;
@@ -60,15 +64,14 @@ const RECORD_WITHIN = 60;
 /** Epochs for a record that is under way. A step often fails because its block has lost, which must not end the session. */
 const ABORT_DELAY = 2;
 
-/** Suspends a block whose step has timed out. Returns true if the wait is to be repeated. */
-export function* outlivesTimeout(
+/** Suspends a block whose step has timed out, or whose messages did not count. Returns true if the wait is to be repeated. */
+export function* outlivesFailure(
   { abort }: Stages,
   block: RaceBlock,
   instruction: Instruction,
   result: InstructionResult,
 ): Task<boolean> {
-  if (result.kind !== "Failed" || result.error.reason !== "Timeout" || abort.aborts().decided)
-    return false;
+  if (result.kind !== "Failed" || !losesBlock(result.error) || abort.aborts().decided) return false;
   const awaited =
     "wanted" in instruction
       ? [instruction.wanted]
@@ -124,8 +127,9 @@ export class Race {
     const tasks = this.#lanes.flatMap((lane) => {
       const first = firsts[own.indexOf(lane.name)];
       for (const label of lane.labels) env.blocks.set(label, lane.block);
-      if (env.secret.journal.recovered(lostKey(lane.block.options.id)) !== undefined)
-        this.#lose(lane);
+      const lost = env.secret.journal.recovered(lostKey(lane.block.options.id));
+      if (lost !== "") lane.uncounted = lost;
+      if (lost !== undefined) this.#lose(lane);
       return first === undefined
         ? []
         : [this.#play(lane, this.#endInTurn(lane, runSteps(first, lane)))];
@@ -152,7 +156,7 @@ export class Race {
       outer: blockAt(env, node.label),
       isArbiter: this.#turns !== undefined,
       awaitTurn: (occasion) => this.#awaitTurn(lane, occasion),
-      suspend: (timeout, awaited = []) => this.#suspend(lane, timeout, awaited),
+      suspend: (failure, awaited = []) => this.#suspend(lane, failure, awaited),
     });
     const labels = allNodes(node.blocks[name] ?? []).flatMap((each) =>
       isRaceNode(each) ? [each.label, wonStep(each.label)] : (each.label ?? []),
@@ -237,24 +241,25 @@ export class Race {
 
   /**
    * The arbiter may have got in time what this role has not, and it keeps the deadlines of its own messages. A winner's
-   * timeout is that of the block around it.
+   * failure is that of the block around it.
    */
-  *#suspend(lane: Lane, timeout: ProtocolError, awaited: readonly Wanted[]): Task<boolean> {
+  *#suspend(lane: Lane, failure: ProtocolError, awaited: readonly Wanted[]): Task<boolean> {
     if (lane === this.#winner)
-      return this.#outer !== undefined && (yield* this.#outer.options.suspend(timeout, awaited));
+      return this.#outer !== undefined && (yield* this.#outer.options.suspend(failure, awaited));
     const { env } = this.#stages;
     const hasCome = (): boolean =>
       awaited
         .filter(({ from }) => from === this.#race.node.first)
         .some((wanted) => eventsOf(env, wanted).some((event) => env.past.isComplete(event)));
     const hadCome = hasCome();
-    lane.timeout = timeout;
+    lane.failure = failure;
+    lane.uncounted = isUncounted(failure) ? (failure.where.step ?? lane.name) : undefined;
     this.#changes.notify();
     const end = yield* waitFor({
       ...this.#watch(() => lane === this.#winner || (!hadCome && hasCome())),
       isPassive: true,
     });
-    lane.timeout = undefined;
+    [lane.failure, lane.uncounted] = [undefined, undefined];
     this.#changes.notify();
     return end === true;
   }
@@ -270,9 +275,9 @@ export class Race {
   }
 
   /** The journal's entry keeps a replay from running the block again, even if a crash has lost the record. */
-  #lose({ block, wake }: Lane): void {
+  #lose({ block, wake, uncounted = "" }: Lane): void {
     const { secret, effects } = this.#stages.env;
-    secret.journal.record(lostKey(block.options.id), "");
+    secret.journal.record(lostKey(block.options.id), uncounted);
     block.lose();
     awaitActions(this.#stages, effects.lose(block.options.id));
     wake?.();
@@ -285,9 +290,9 @@ export class Race {
       while (
         !(yield* this.#turns === undefined ? this.#awaitRecord() : this.#arbitrate(this.#turns))
       ) {
-        const timeout = this.#timeout();
-        if (this.#outer === undefined || !(yield* this.#outer.options.suspend(timeout)))
-          throw timeout;
+        const failure = this.#failure();
+        if (this.#outer === undefined || !(yield* this.#outer.options.suspend(failure)))
+          throw failure;
       }
       const within = RECORD_WITHIN * (env.session.pace ?? 1);
       const [event] = yield* waits.record({ kind: "AwaitEvent", wanted, within }, node.label);
@@ -295,7 +300,7 @@ export class Race {
       const winner = blockIn(event?.payload) ?? "";
       this.#readRecords();
       this.#winner = this.#lanes.find(({ name, block }) => name === winner && !block.isLost);
-      if (this.#winner === undefined) throw this.#timeout();
+      if (this.#winner === undefined) throw this.#failure();
       const stopped = this.#lanes.flatMap(({ block, labels }) => (block.isLost ? labels : []));
       notices.tell(node.label, { kind: "received", from: [this.#arbiter], winner, stopped });
       this.#changes.notify();
@@ -305,7 +310,7 @@ export class Race {
     }
   }
 
-  /** Returns false if every block has timed out. */
+  /** Returns false if every block has lost. */
   *#arbitrate(turns: RaceTurns): Task<boolean> {
     while (!this.#isRecorded()) {
       if (this.#earliest() !== undefined) yield* turns.awaitRest();
@@ -316,18 +321,26 @@ export class Race {
         winner ? lane !== winner : !open.includes(lane),
       );
       for (const lane of losers) if (!lane.block.isLost) this.#lose(lane);
+      if (open.length === 0 && this.#abortsWithCause()) return false;
       for (const lane of winner ? [winner] : losers) yield* this.#record(lane);
       if (winner !== undefined) break;
       if (open.length === 0) return false;
       yield* this.#await(
-        () => open.some(({ end, timeout }) => end ?? timeout) || this.#isRecorded(),
+        () => open.some(({ end, failure }) => end ?? failure) || this.#isRecorded(),
         { isPassive: true },
       );
     }
     return true;
   }
 
-  /** Whether timeouts have left only streams without an exit. The arbiter has a step in every other block. */
+  /** A record of a loss gives no cause, so the last one would let the other roles report a timeout before the abort arrives. */
+  #abortsWithCause(): boolean {
+    return (
+      this.#outer === undefined && this.#lanes.some(({ uncounted }) => uncounted !== undefined)
+    );
+  }
+
+  /** Whether losses have left only streams without an exit. The arbiter has a step in every other block. */
   #isHopeless(): boolean {
     const bodies = this.#open().map(({ name }) => this.#race.node.blocks[name]);
     return (
@@ -355,7 +368,7 @@ export class Race {
     if (!block.isLost) stages.notices.tell(label, { kind: "wrote", event: event.name });
   }
 
-  /** Returns false if every block has timed out, or the arbiter is silent for longer than the open ones can take. */
+  /** Returns false if every block has lost, or the arbiter is silent for longer than the open ones can take. */
   *#awaitRecord(): Task<boolean> {
     const { time, keepDeadline, call, minDeadline = 0 } = this.#stages.env;
     const {
@@ -386,30 +399,19 @@ export class Race {
   /** The blocks that can still win, as far as this role knows. */
   #open(): readonly Lane[] {
     this.#readRecords();
-    return this.#lanes.filter(({ block, timeout }) => !block.isLost && timeout === undefined);
+    return this.#lanes.filter(({ block, failure }) => !block.isLost && failure === undefined);
   }
 
   #isRecorded(): boolean {
     return eventsOf(this.#stages.env, this.#race.wanted).length > 0;
   }
 
-  #timeout(): ProtocolError {
-    const errors = this.#lanes.flatMap(({ timeout }) => timeout ?? []);
-    const isSilent = this.#open().length > 0;
-    const missing = isSilent
-      ? [this.#arbiter]
-      : [...new Set(errors.flatMap((error) => error.missing))];
-    const what = isSilent
-      ? "the race's arbiter has not named a winner in time"
-      : "every block of the race has timed out";
-    return new ProtocolError({
-      code: "Timeout",
-      what: missing.length === 0 ? what : `${what}; not heard from: ${missing.join(", ")}`,
-      todo: checkBeforeRepeat,
-      where: this.#wait.place,
-      missing,
-      cause: errors[0],
-    });
+  #failure(): ProtocolError {
+    const { place } = this.#wait;
+    const isSilent = this.#turns === undefined && this.#open().length > 0;
+    return isSilent
+      ? arbiterSilent(this.#arbiter, this.#lanes, place)
+      : allBlocksLost(this.#lanes, place);
   }
 
   /**

@@ -1,7 +1,10 @@
 import { describe, expect, it, vi } from "vitest";
+import { accepted, uncounted } from "../../../../dsl/index.ts";
 import { ask } from "../../../../hosts/server/index.ts";
 import { approval } from "../../../contracts/races/generated/approval.protocol.ts";
 import { invoice } from "../../../contracts/races/generated/invoice.protocol.ts";
+import { crew } from "../../../contracts/refusals/generated/crew.protocol.ts";
+import { trip } from "../../../contracts/refusals/generated/trip.protocol.ts";
 import type { StoreName } from "../cluster.ts";
 import { usePostgres } from "../cluster.ts";
 import { ALL_STORES, DAY, officeOf, refused } from "./office.ts";
@@ -46,6 +49,43 @@ describe.each(ALL_STORES)("a race on %s", (store, test) => {
     expect([await office.steps(), await office.service.result("taxi")]).toEqual([[], false]);
     await refused(office.service.answer("taxi", "Answer", true), "InvalidState");
     expect([Remind, onPrompt, onOrphan].map(({ mock }) => mock.calls.length)).toEqual([1, 2, 0]);
+  });
+
+  test("undoes an uncounted message once, and goes on after a restart", async () => {
+    const undo = vi.fn<() => void>();
+    const actions = {
+      dispatch: { Cancel: { accept: () => uncounted }, Fare: () => "full" },
+      rider: { Arrived: ask, Cancel: { run: ask, undo } },
+    };
+    const office = await officeOf(store, trip, { actions });
+    await office.service.start({ id: "trip" });
+    await office.cluster.pass();
+    await office.service.answer("trip", "Cancel", "too late");
+    expect([await office.steps(), undo.mock.calls.length]).toEqual([["Arrived"], 1]);
+    await office.restart({}, trip, 600);
+    await office.service.answer("trip", "Arrived", "here");
+    await office.cluster.pass(5);
+    expect([await office.service.result("trip"), undo.mock.calls.length]).toEqual(["full", 1]);
+  });
+});
+
+describe.each(ALL_STORES)("a quorum with a passed accept on %s", (store, test) => {
+  test("keeps the other prompts open until enough answers count", async () => {
+    const accept = (eta: number) => (eta < 10 ? accepted : uncounted);
+    const actions = { dispatch: { Take: { accept }, Assign: ask }, driver: { Take: ask } };
+    const office = await officeOf(store, crew, { actions });
+    const [w, x, y, z] = [{ id: "w" }, { id: "x" }, { id: "y" }, { id: "z" }];
+    await office.service.start({ id: "job", users: { driver: [w, x, y, z] } });
+    await office.cluster.pass();
+    await office.service.answer("job", "Take", 45, { user: w });
+    await office.service.answer("job", "Take", 3, { user: x });
+    await office.restart({}, crew, 60);
+    expect(await office.steps()).toEqual(["Take", "Take"]);
+    await office.service.answer("job", "Take", 4, { user: y });
+    expect(await office.steps()).toEqual(["Assign"]);
+    await office.service.answer("job", "Assign", 2);
+    await office.cluster.pass(5);
+    expect(await office.service.result("job")).toBe(2);
   });
 });
 
