@@ -36,7 +36,9 @@ export interface OpenPrompt extends Task {
   readonly context: string;
   /** In seconds. */
   readonly deadline: number;
-  readonly answer: (value: unknown) => Promise<void>;
+  readonly branches: readonly string[] | undefined;
+  /** Only `service.answer` takes the step of a branch. */
+  readonly answer: (value: unknown, step?: string) => Promise<void>;
 }
 
 interface Job extends Task {
@@ -161,7 +163,9 @@ export class Application {
     this.#notified.add(idempotencyKey);
   }
 
-  opened(prompt: Pick<Prompt, "step" | "context" | "deadline" | "answer">): OpenPrompt {
+  opened(
+    prompt: Pick<Prompt, "step" | "context" | "deadline" | "branches" | "answer">,
+  ): OpenPrompt {
     const action = this.story.actions.find(({ label }) => label === prompt.step);
     if (action === undefined) throw new Error(`the story has no step ${prompt.step}`);
     const context = prompt.context as Context;
@@ -170,6 +174,7 @@ export class Application {
       ...taskOf(action, context),
       context: knownIn(this.story, action, context),
       deadline: (prompt.deadline ?? Infinity) / 1000,
+      branches: prompt.branches,
       answer: prompt.answer,
     };
   }
@@ -187,6 +192,15 @@ export class Application {
     const { branches, place } = action;
     if (branches === undefined) return { from: name };
     return branches[place.isInLoop === true ? turn : Number(this.story.seed % 3 === 0)];
+  }
+
+  /** The first message of the branch that the choice takes, if a person gives it. */
+  messageAfter(choice: Task): Task | undefined {
+    const { call } = choice.action.place;
+    const label = (call === undefined ? "" : `${call}.`) + String(this.answerTo(choice));
+    const action = this.story.actions.find((each) => each.label === label);
+    if (action?.kind !== "prompt") return undefined;
+    return taskOf(action, { self: "", turn: choice.turn, idempotencyKey: choice.key });
   }
 
   /** Records each call, except the repeat of a call that a crash may have kept from being stored. */

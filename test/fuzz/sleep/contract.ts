@@ -21,8 +21,10 @@ export interface Step {
   readonly once: boolean;
   readonly isOptional?: boolean;
   readonly isLocal?: boolean;
-  /** The branches of a choice. In a loop, the first one repeats. */
+  /** The branches of a choice. */
   readonly branches?: readonly string[];
+  /** The choice's first branch repeats its loop. */
+  readonly repeats?: boolean;
   readonly place: Place;
 }
 
@@ -184,7 +186,8 @@ class ContractWriter {
   #branches(place: Place, by: string, blocks: readonly Part[]): Part {
     const branches = blocks.map(({ label }) => label);
     const label = branches.join(" | ");
-    this.#add({ label, by, once: false, branches, place });
+    const repeats = blocks[0]?.code.includes(".again(") === true;
+    this.#add({ label, by, once: false, branches, repeats, place });
     return {
       ...part("choice", label, `by: "${by}", branches: ${bodies(blocks)}`),
       notation: `{ ${blocks.map(({ notation }) => notation).join(" | ")} }`,

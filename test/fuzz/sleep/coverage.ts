@@ -13,6 +13,8 @@ const MOVES: readonly Move["kind"][] = [
   "finish",
   "cancel",
   "leave",
+  "reassign",
+  "branch answer",
   "reload",
   "close",
   "reopen",
@@ -39,6 +41,13 @@ const SITUATIONS: Readonly<Record<string, Situation>> = {
   "a choice": (round) =>
     begins(round, ({ branches, place }) => branches !== undefined && place.isInLoop !== true),
   "a second iteration": (round) => mentions(round, "'("),
+  "a loop's last choice": ({ prompts }) => prompts.some(({ branches }) => branches?.length === 1),
+  "a member's reassignment": ({ move }) => move.kind === "reassign" && move.who.startsWith("guest"),
+  "a reassignment in a race": ({ move, prompts }) =>
+    move.kind === "reassign" && prompts.some(({ action }) => isRacing(action)),
+  "a long outage at a reassignment": (round) => isLate(round) && round.move.kind === "reassign",
+  "a crash at an answer to a branch": ({ move, notes }) =>
+    move.kind === "branch answer" && notes.some((note) => note.startsWith("crashed")),
   "a call": (round) => begins(round, ({ place }) => place.call !== undefined),
   "a family on the server": ({ prompts }) =>
     prompts.some(({ action, user }) => action.by === FAMILY && user !== undefined),

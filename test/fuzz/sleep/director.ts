@@ -29,6 +29,8 @@ class Director {
   readonly #begun = new Set<string>();
   /** By idempotency key, how many waits each task has seen. */
   readonly #waits = new Map<string, number>();
+  /** By former user, the next one. */
+  readonly #deputies = new Map<string, string>();
   #lastKeyed: KeyedAnswer | undefined;
 
   constructor(play: Play) {
@@ -42,6 +44,7 @@ class Director {
     for (let move: Move = { kind: "begin" }; play.rounds.length < MAX_ROUNDS; move = this.#next()) {
       if ("answer" in move) this.#lastKeyed = move.answer;
       if (move.kind === "close") this.#closedPages.set(move.who, play.stage.now() - play.downtime);
+      if (move.kind === "reassign") this.#deputies.set(move.who, move.to);
       if (move.kind === "reopen") this.#closedPages.delete(move.who);
       await make(move);
       const { facts, prompts, jobs } = await play.rest(move);
@@ -86,8 +89,13 @@ class Director {
 
   #answer(task: OpenPrompt): Move {
     const { action, user } = task;
-    if (user === undefined || this.#chance.happens(0.5)) return { kind: "answer", task };
+    if (user === undefined) return { kind: "answer", task };
     const { app } = this.#play;
+    const isPlain = this.#chance.happens(0.5);
+    const takesBoth = app.story.answersBranches === true && action.branches !== undefined;
+    const message = takesBoth ? app.messageAfter(task) : undefined;
+    if (message !== undefined) return { kind: "branch answer", task, message };
+    if (isPlain) return { kind: "answer", task };
     const answer = {
       step: action.label,
       user,
@@ -100,7 +108,14 @@ class Director {
   /** Returns nothing while the incident is not possible. */
   #moveOf({ kind, who }: Incident): Move | undefined {
     const { app, prompts } = this.#play;
-    if (kind === "repeated answer") return this.#lastKeyed && { kind, answer: this.#lastKeyed };
+    const last = this.#lastKeyed;
+    if (kind === "repeated answer")
+      return last && { kind, answer: { ...last, user: this.#current(last.user) } };
+    if (kind === "reassign") {
+      const from = this.#current(who);
+      const isAsked = prompts.some(({ user }) => user === from);
+      return isAsked ? { kind, who: from, to: `${from}+` } : undefined;
+    }
     if (kind === "early answer")
       return this.#unprompted(kind, ({ label }) => !this.#begun.has(label));
     if (kind === "late answer")
@@ -117,7 +132,14 @@ class Director {
       this.#play.downtime === 0
     )
       return undefined;
-    return app.ended.has(who) || this.#closedPages.has(who) ? undefined : { kind, who };
+    if (app.ended.has(who) || this.#closedPages.has(who)) return undefined;
+    return { kind, who: kind === "leave" ? this.#current(who) : who };
+  }
+
+  /** Who has this user's roles now. */
+  #current(user: string): string {
+    const next = this.#deputies.get(user);
+    return next === undefined ? user : this.#current(next);
   }
 
   #unprompted(
@@ -130,6 +152,9 @@ class Director {
       .filter(({ by }) => by !== FAMILY && clientOf(app.story, by) === undefined);
     if (stage.post === undefined || steps.length === 0) return undefined;
     const step = pick(this.#chance, steps).label;
-    return { kind, answer: { step, user: SERVER, key: kind, value: { from: `${step}:${kind}` } } };
+    return {
+      kind,
+      answer: { step, user: this.#current(SERVER), key: kind, value: { from: `${step}:${kind}` } },
+    };
   }
 }

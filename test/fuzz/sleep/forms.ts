@@ -100,7 +100,7 @@ async function late(turn: Turn<Stage>): Promise<void> {
 
 export function needsServer(play: Play, move: Move): boolean {
   if ("who" in move) return !play.stage.clients.includes(move.who);
-  if (move.kind !== "answer") return "answer" in move;
+  if (move.kind !== "answer") return "answer" in move || move.kind === "branch answer";
   return !play.isOnClient(move.task.action);
 }
 

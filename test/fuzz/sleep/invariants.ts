@@ -46,9 +46,44 @@ const INVARIANTS: Readonly<Record<string, Invariant>> = {
     endOf(facts, SERVER) !== "Timeout" || play.stage.clients.length > 0 || hasExpiredTask(play),
 };
 
-export function violation(play: Play): string | undefined {
+/** These also hold in the resident play, with which the other forms are compared. */
+export const PROMPT_INVARIANTS: Readonly<Record<string, Invariant>> = {
+  "a reassignment moves the user's prompts, for good": (_, { rounds }) =>
+    rounds.every(({ move }, index) => {
+      if (move.kind !== "reassign") return true;
+      const later = rounds.slice(index).flatMap(({ prompts }) => prompts);
+      const own = rounds[index - 1]?.prompts.filter(({ user }) => user === move.who) ?? [];
+      const kept = rounds[index]?.prompts.filter(({ key }) => own.some((each) => each.key === key));
+      return (
+        later.every(({ user }) => user !== move.who) &&
+        kept?.every(({ user }) => user === move.to) === true
+      );
+    }),
+
+  "a message that came with its choice has no prompt": (_, { rounds }) =>
+    rounds.every(
+      ({ move, prompts }) =>
+        move.kind !== "branch answer" || prompts.every(({ name }) => name !== move.message.name),
+    ),
+
+  "a choice offers all branches, but in a loop's last iteration not the one that repeats": (
+    _,
+    { rounds },
+  ) =>
+    rounds
+      .flatMap(({ prompts }) => prompts)
+      .every(
+        ({ action, turn, branches }) =>
+          branches?.join() === action.branches?.slice(action.repeats === true ? turn : 0).join(),
+      ),
+};
+
+export function violation(
+  play: Play,
+  invariants = { ...INVARIANTS, ...PROMPT_INVARIANTS },
+): string | undefined {
   const facts = play.rounds.flatMap((round) => round.facts);
-  const [rule] = Object.entries(INVARIANTS).find(([, holds]) => !holds(facts, play)) ?? [];
+  const [rule] = Object.entries(invariants).find(([, holds]) => !holds(facts, play)) ?? [];
   return rule === undefined ? undefined : `it is not true that ${rule}`;
 }
 

@@ -81,7 +81,11 @@ export class Play<On extends Stage = Stage> {
     else if (move.kind === "answer") {
       const prompt = await this.#find(move.task.name);
       this.#reply(prompt?.answer(app.answerTo(prompt)));
-    } else if (move.kind === "cancel") this.#reply(stage.cancel(move.who));
+    } else if (move.kind === "branch answer") {
+      const prompt = await this.#find(move.task.name);
+      this.#reply(prompt?.answer(app.answerTo(move.message), move.message.action.label));
+    } else if (move.kind === "reassign") this.#reply(stage.reassign?.(move.who, move.to));
+    else if (move.kind === "cancel") this.#reply(stage.cancel(move.who));
     else if (move.kind === "leave") this.#reply(stage.leave(move.who));
     else if ("who" in move) {
       if (move.kind !== "reopen") await stage.stop(move.who);

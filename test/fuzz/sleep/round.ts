@@ -8,6 +8,9 @@ export type Move =
   // `wait` lets time pass until something happens. `end` shows that nothing more does.
   | { readonly kind: "begin" | "wait" | "end" }
   | { readonly kind: "answer" | "finish"; readonly task: Task; readonly isUnwanted?: true }
+  /** It answers a choice, and the first message of its branch. */
+  | { readonly kind: "branch answer"; readonly task: Task; readonly message: Task }
+  | { readonly kind: "reassign"; readonly who: string; readonly to: string }
   | { readonly kind: "cancel" | "leave" | "reload" | "close" | "reopen"; readonly who: string }
   | {
       readonly kind: "keyed answer" | "early answer" | "repeated answer" | "late answer";
@@ -45,7 +48,9 @@ export function outcomeOf({ facts, prompts }: Round): string {
       .filter((fact) => !isUntimed(fact))
       .toSorted((a, b) => order(a).localeCompare(order(b)))
       .map(factText),
-    ...prompts.map(({ name }) => `${name} is open`),
+    ...prompts.map(
+      ({ name, user }) => `${name} is open${user === undefined ? "" : ` for ${user}`}`,
+    ),
   ].join(", ");
 }
 

@@ -7,6 +7,7 @@ import { difference } from "./difference.ts";
 import { direct } from "./director.ts";
 import { FLEET_FORMS, SERVED_FORMS } from "./forms.ts";
 import type { Form } from "./forms.ts";
+import { PROMPT_INVARIANTS, violation } from "./invariants.ts";
 import { playOverdue } from "./overdue.ts";
 import { Play } from "./play.ts";
 import { roundText } from "./round.ts";
@@ -85,11 +86,13 @@ async function* onHost<On extends Stage>(
   const chosen = Object.entries(forms).filter(([name]) => names.includes(name));
   if (chosen.length === 0) return;
   const [resident] = await perform("resident", direct);
-  if (resident.rounds.at(-1)?.move.kind !== "end") {
+  const hasEnded = resident.rounds.at(-1)?.move.kind === "end";
+  const fault = hasEnded ? violation(resident, PROMPT_INVARIANTS) : "it does not end";
+  if (fault !== undefined) {
     yield {
       story,
       form: "resident",
-      failure: `it does not end\n${historyOf(resident)}`,
+      failure: `${fault}\n${historyOf(resident)}`,
       coverage: [],
     };
     return;

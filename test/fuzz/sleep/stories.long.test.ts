@@ -7,7 +7,7 @@ import { seedOfRun, sized } from "../../seed.ts";
 import { seedsFrom } from "../hosts/run.ts";
 import { COVERAGE } from "./coverage.ts";
 import { FORMS, playAll } from "./run.ts";
-import { randomStory } from "./story.ts";
+import { randomStory, withDeputies } from "./story.ts";
 
 /** A test holds on to its servers until it ends. */
 const PER_TEST = 100;
@@ -25,7 +25,10 @@ it.for(offsets)(
   { timeout: 1e9 },
   async (offset) => {
     expect(FORMS).toEqual(expect.arrayContaining([...forms]));
-    const stories = seeds.slice(offset, offset + PER_TEST).map(randomStory);
+    const stories = seeds
+      .slice(offset, offset + PER_TEST)
+      .map(randomStory)
+      .map(withDeputies);
     const { failed, covered } = await playAll(stories, forms);
     expect(failed).toEqual([]);
     if (isSample && forms === FORMS)

@@ -23,6 +23,7 @@ export interface Incident {
   readonly kind:
     | "cancel"
     | "leave"
+    | "reassign"
     | "reload"
     | "close"
     | "early answer"
@@ -40,6 +41,8 @@ export interface Story {
   readonly clients: Readonly<Record<string, readonly string[]>>;
   readonly actions: readonly Action[];
   readonly incidents: readonly Incident[];
+  /** A person on the server answers a choice together with its branch's first message. */
+  readonly answersBranches?: boolean;
   /** The behaviour of a finished job without `once` when a replay calls it again. */
   readonly onReplay: "repeats" | "differs" | "throws" | "hangs";
 }
@@ -69,6 +72,32 @@ export function randomStory(seed: number): Story {
     incidents: randomIncidents(chance, actions, hasClient),
     onReplay: pick(chance, ["repeats", "differs", "throws"]),
   };
+}
+
+/** The story with reassignments and answers to branches. Their draws leave the rest of a seed's story as it is. */
+export function withDeputies(story: Story): Story {
+  const chance = new Chance(story.seed, "sleep", "deputies");
+  const answersBranches = chance.happens(0.6);
+  const asked = story.actions.flatMap(({ label, branches }) =>
+    answersBranches && branches !== undefined ? [label, ...branches] : [],
+  );
+  const actions = story.actions.map((each) =>
+    asked.includes(each.label) && !each.kind.endsWith("state") ? asPrompt(each) : each,
+  );
+  const prompts = actions.filter(
+    ({ kind, by }) => kind === "prompt" && clientOf(story, by) === undefined,
+  );
+  const count = prompts.length === 0 ? 0 : pick(chance, [0, 1, 1, 2]);
+  const reassignments = Array.from({ length: count }, (): Incident => {
+    const { by, label } = pick(chance, prompts);
+    return { kind: "reassign", who: by === FAMILY ? pick(chance, MEMBERS) : SERVER, at: label };
+  });
+  const incidents = [...story.incidents, ...reassignments];
+  return { ...story, actions, incidents, answersBranches };
+}
+
+function asPrompt({ pause: _pause, throws: _throws, ...action }: Action): Action {
+  return { ...action, kind: "prompt" };
 }
 
 function randomAction(chance: Chance, step: Step): Action {

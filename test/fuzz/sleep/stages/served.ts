@@ -121,6 +121,10 @@ export class ServiceStage implements Stage {
     return this.#request(() => this.service.answer(ROOM, step, value, { user, key }));
   }
 
+  reassign(from: string, to: string): Promise<void> {
+    return this.#request(() => this.service.reassign(ROOM, { from, to }));
+  }
+
   async cancel(who: string): Promise<void> {
     if (who === SERVER) await this.#request(() => this.service.cancel(ROOM));
     else this.#pages.get(who)?.run.cancel();
@@ -185,9 +189,9 @@ export class ServiceStage implements Stage {
 
   /** After a crash, a person submits the form again only if its prompt is still open. */
   #opened(prompt: ServedPrompt): OpenPrompt {
-    const { step, promptId } = prompt;
+    const { promptId } = prompt;
     const user = String(prompt.user);
-    const answer = (value: unknown): Promise<void> => {
+    const answer = (value: unknown, step = prompt.step): Promise<void> => {
       const { service } = this;
       return this.#request(async () => {
         const open = service === this.service ? [prompt] : await this.service.prompts({ id: ROOM });

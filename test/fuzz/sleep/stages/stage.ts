@@ -20,8 +20,9 @@ export interface Stage {
   pass(seconds: number, until?: () => boolean): Promise<void>;
   begin(): Promise<void>;
   prompts(): Promise<readonly OpenPrompt[]>;
-  /** Only `serve` has keyed answers. */
+  /** Only `serve` has keyed answers and reassignments. */
   post?(answer: KeyedAnswer): Promise<void>;
+  reassign?(from: string, to: string): Promise<void>;
   cancel(who: string): Promise<unknown>;
   leave(member: string): Promise<unknown>;
   /** Kills the server, or closes a client's page. */
