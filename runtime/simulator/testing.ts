@@ -117,10 +117,10 @@ export interface Fleet {
     >;
   }>;
   /**
-   * Moves the time of the started sessions by a duration, or by seconds, with all that happens meanwhile. Time starts
-   * at 0, in 1970. The call does not return while a stream runs without any wait.
+   * Moves the time of the started sessions by a duration, by seconds or to a date, with all that happens meanwhile. Time starts
+   * at 0, in 1970, so skip to a date before `start` if the contract has dates. The call does not return while a stream runs without any wait.
    */
-  readonly skip: (duration: number | Duration) => Promise<void>;
+  readonly skip: (duration: number | Duration | Date) => Promise<void>;
   /** Ends a device's process, as closing its page does. Its storage stays. */
   readonly stop: (device: string) => Promise<void>;
   /** Stops a device, unless it is stopped, and starts it again. Its runs resume, with new prompts. */
@@ -144,7 +144,7 @@ export function fleet(...devices: readonly string[]): Record<keyof Fleet, unknow
     start: async (protocol: AnyProtocol, options: AnyStart) => ({
       runs: await world().start(protocol, options),
     }),
-    skip: (duration: number | Duration) => world().skip(duration),
+    skip: (duration: number | Duration | Date) => world().skip(duration),
     stop: (id: string) => world().stop(id),
     restart: (id: string) => world().restart(id),
     offline: (id: string) => world().setOnline(id, false),

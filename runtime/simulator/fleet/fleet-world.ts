@@ -1,4 +1,5 @@
 /** The devices of `fleet.start`. They run as in production, on a clock that the test moves. */
+import { ProtocolError } from "../../../dsl/errors.ts";
 import type { Awaitable } from "../../../dsl/action.ts";
 import type { Duration } from "../../../dsl/duration.ts";
 import { present } from "../../../dsl/present.ts";
@@ -145,10 +146,10 @@ export class FleetWorld {
     });
   }
 
-  async skip(duration: number | Duration): Promise<void> {
-    await this.#time.skip(
-      duration === 0 ? 0 : epochsOf("the duration of skip", duration, virtualClock()),
-    );
+  async skip(duration: number | Duration | Date): Promise<void> {
+    if (duration instanceof Date) return this.#time.skip((now) => epochAt(duration, now));
+    const epochs = duration === 0 ? 0 : epochsOf("the duration of skip", duration, virtualClock());
+    return this.#time.skip((now) => now + epochs);
   }
 
   stop(id: string): Promise<void> {
@@ -217,6 +218,16 @@ export class FleetWorld {
       (id) => this.#simulation.device(id).state === "on" && !this.#offline.has(id),
     );
   }
+}
+
+function epochAt(date: Date, now: number): number {
+  const epoch = Math.ceil(date.getTime() / 1000);
+  if (epoch >= now) return epoch;
+  throw new ProtocolError({
+    code: "InvalidInput",
+    what: Number.isNaN(epoch) ? "skip got an invalid date" : "skip cannot move time back",
+    todo: `Pass a date from ${new Date(now * 1000).toISOString()}`,
+  });
 }
 
 /** Adds what a client knows of its server's stalls. */

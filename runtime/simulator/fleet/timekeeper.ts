@@ -68,10 +68,11 @@ export class Timekeeper {
     return done;
   }
 
-  skip(epochs: number): Promise<void> {
+  /** @param endFrom gives the epoch to move to, once the earlier commands are done */
+  skip(endFrom: (now: number) => number): Promise<void> {
     const { scheduler } = this.#options;
     return this.command(async () => {
-      const end = scheduler.epoch + epochs;
+      const end = endFrom(scheduler.epoch);
       await this.#advance(() => true, end);
       scheduler.advanceTo(end);
     });
