@@ -1,5 +1,6 @@
 /** The rule that only the source shows: what everyone computes is the same everywhere. */
 import type { SourceFile } from "ts-morph";
+import { isDated } from "../dsl/dates.ts";
 import { allSteps, ownerOf } from "../dsl/global.ts";
 import type { GlobalStep, Steps } from "../dsl/global.ts";
 import { agreedBy, knowledgeIn } from "../dsl/knowledge.ts";
@@ -37,7 +38,11 @@ export function checkActions(
   return allSteps(global.steps).flatMap((step) => {
     const given = givenTo(step, before.get(step) ?? new Map(), Object.keys(global.roles));
     const all = [
-      ...commonCode(step).map((code) => ({ code, given, todo })),
+      ...commonCode(step).map((code) => ({
+        code,
+        given: isDated(step) && code === step.until ? ofDate(given) : given,
+        todo,
+      })),
       ...amountsIn(step).map((code) => ({ code, given: ofAmounts, todo: todoOfAmount })),
     ];
     return all.flatMap(({ code, given: known, todo: usual }): readonly SourceProblem[] => {
@@ -77,6 +82,17 @@ function amountsIn(step: GlobalStep<SourceCode>): readonly SourceCode[] {
 
 /** The functions of a step that run on all devices, which go on from what they give. */
 export function commonCode(step: GlobalStep<SourceCode>): readonly SourceCode[] {
+  return [...sharedFunctions(step), ...(isDated(step) ? [step.until] : [])];
+}
+
+/** A date belongs to no call of an action, and a monitor computes it too. */
+function ofDate(given: ReadonlySet<string>): ReadonlySet<string> {
+  return new Set(
+    [...given].filter((name) => !["session", "idempotencyKey", "cast"].includes(name)),
+  );
+}
+
+function sharedFunctions(step: GlobalStep<SourceCode>): readonly SourceCode[] {
   switch (step.verb) {
     case "broadcast":
       return step.only === undefined ? [] : [step.only];

@@ -10,12 +10,34 @@ import type { Risk } from "./risks.ts";
 export function deadlineRisks(global: GlobalType<SourceCode>): readonly Risk[] {
   const lags = lagsIn(global);
   return allSteps(global.steps).flatMap((step): Risk | [] => {
-    const [worst] = lags
-      .filter(({ path, step: at }) => (path.length > 1 ? path[0] === step.label : at === step))
+    const own = lags.filter(({ path, step: at }) =>
+      path.length > 1 ? path[0] === step.label : at === step,
+    );
+    const [dated] = own.flatMap(beforeDate);
+    if (dated !== undefined) return { code: "AURA1632", step, ...dated };
+    const [worst] = own
       .flatMap((lag) => shortWaits(lag, lags))
       .toSorted((a, b) => b.behind - a.behind);
     return worst === undefined ? [] : { code: "AURA1632", step, ...wordsFor(worst) };
   });
+}
+
+function hasOwnWithin({ step }: StepLag): boolean {
+  return (step.isHeadWithin ?? step.until ?? step.interrupts) === undefined;
+}
+
+/** No length is enough to outlast a date. A callee gets its own warnings for its own dates. */
+function beforeDate(lag: StepLag): readonly Pick<Risk, "what" | "todo">[] {
+  const { path, author, dates } = lag;
+  const name = `'${path.join(".")}'`;
+  return [...(hasOwnWithin(lag) ? dates : [])].flatMap(([role, all]) =>
+    all
+      .filter((date) => path.length === 1 || !date.startsWith(`${path[0]}.`))
+      .map((date) => ({
+        what: `'${role}' begins to wait for ${name} while '${author}' may still be waiting for the date of '${date.replace(/ .*/, "")}', so its within can end first`,
+        todo: `Use the head's within for ${name}, which allows for earlier dates, or give it an until`,
+      })),
+  );
 }
 
 interface ShortWait {
@@ -27,7 +49,7 @@ interface ShortWait {
 
 function shortWaits(lag: StepLag, all: readonly StepLag[]): readonly ShortWait[] {
   const within = numberOf(lag.step.within);
-  if ("isHeadWithin" in lag.step || within === undefined) return [];
+  if (!hasOwnWithin(lag) || within === undefined) return [];
   return [...lag.behind].flatMap(([role, behind]) => {
     const cause = behind > within ? causeOf(lag, role, all) : undefined;
     return cause === undefined ? [] : { lag, role, behind, cause };

@@ -1,5 +1,5 @@
 /** The rule that only the source shows: a role counts the turns that it is told of, and no others. */
-import type { ProjectedNode } from "../dsl/projection/local.ts";
+import { datesOf } from "../dsl/dates.ts";
 import type { SourceLocation } from "../dsl/errors.ts";
 import { knowledgeIn, knownTo } from "../dsl/knowledge.ts";
 import { allNodes } from "../dsl/projection/script.ts";
@@ -18,6 +18,7 @@ export function checkTurns({
   body,
 }: ProjectedRole<SourceChoreography>): readonly SourceProblem[] {
   const recursions = recursionsOf(global, body);
+  const dates = datesOf(global);
   const told = toldTo(role, global);
   // What everyone computes is in the script of every role: at the first it is judged.
   const isFirst = role === Object.keys(global.roles)[0];
@@ -26,32 +27,35 @@ export function checkTurns({
     const innermost = recursions.findLast(({ steps }) => steps.includes(step));
     if (innermost === undefined) return [];
     const { label, atMost, last = [], agreed = [] } = innermost;
-    return countingIn(node).flatMap(({ name, place, isCommon }): readonly SourceProblem[] => {
-      const problem = (what: string, todo: string) => {
-        const where = { protocol: global.name, role, step, places: [place] as const };
-        return [{ code: "AURA1808" as const, what, todo, ...where }];
-      };
-      if (atMost === undefined) {
+    const until = "until" in node ? dates[node.until]?.until : undefined;
+    return countingIn({ ...node, until }).flatMap(
+      ({ name, place, isCommon }): readonly SourceProblem[] => {
+        const problem = (what: string, todo: string) => {
+          const where = { protocol: global.name, role, step, places: [place] as const };
+          return [{ code: "AURA1808" as const, what, todo, ...where }];
+        };
+        if (atMost === undefined) {
+          return problem(
+            `'${role}' does not observe every iteration of 'rec ${label}', but this reads '${name}'`,
+            `Send '${role}' an event in each iteration, or do not read '${name}'`,
+          );
+        }
+        if (name !== "last") return [];
+        const unknown = last.find((each) => !told.has(each));
+        if (unknown !== undefined) {
+          return problem(
+            `'${role}' is not told '${unknown}', which last names, and this reads 'last'`,
+            `Tell '${role}' too, or do without 'last'`,
+          );
+        }
+        const view = isCommon && isFirst ? last.find((each) => !agreed.includes(each)) : undefined;
+        if (view === undefined) return [];
         return problem(
-          `'${role}' does not observe every iteration of 'rec ${label}', but this reads '${name}'`,
-          `Send '${role}' an event in each iteration, or do not read '${name}'`,
+          `devices may hold different versions of '${view}', which last names, and everyone computes this from 'last'`,
+          `Let one role broadcast a value computed from '${view}', and name that in last`,
         );
-      }
-      if (name !== "last") return [];
-      const unknown = last.find((each) => !told.has(each));
-      if (unknown !== undefined) {
-        return problem(
-          `'${role}' is not told '${unknown}', which last names, and this reads 'last'`,
-          `Tell '${role}' too, or do without 'last'`,
-        );
-      }
-      const view = isCommon && isFirst ? last.find((each) => !agreed.includes(each)) : undefined;
-      if (view === undefined) return [];
-      return problem(
-        `devices may hold different versions of '${view}', which last names, and everyone computes this from 'last'`,
-        `Let one role broadcast a value computed from '${view}', and name that in last`,
-      );
-    });
+      },
+    );
   });
 }
 
@@ -73,7 +77,7 @@ interface Counting {
 const commonOptions: ReadonlySet<string> = new Set(["action", "decide", "params"]);
 
 /** Where the functions of `node` read the turn, or the one before. */
-function countingIn(node: ProjectedNode<SourceCode>): readonly Counting[] {
+function countingIn(node: object): readonly Counting[] {
   return Object.entries<unknown>({ ...node }).flatMap(([option, code]) => {
     if (!isCode(code) || option === "event" || option === "choreography") return [];
     // A check is given the payload first.
@@ -81,7 +85,8 @@ function countingIn(node: ProjectedNode<SourceCode>): readonly Counting[] {
     return ["turn", "last"].flatMap((name) => {
       const found = reads.names.get(name);
       const isCommon =
-        option === "only" || option === "toOnly" || ("given" in node && commonOptions.has(option));
+        ["only", "toOnly", "until"].includes(option) ||
+        ("given" in node && commonOptions.has(option));
       return found === undefined ? [] : [{ name, place: placeOfNode(found), isCommon }];
     });
   });

@@ -33,7 +33,17 @@ export type Delay<Leaf> =
   | { readonly product: readonly Delay<Leaf>[] }
   | { readonly max: readonly Delay<Leaf>[] }
   /** The amount's largest value in the first `turns` iterations. */
-  | { readonly largest: Leaf; readonly turns: Delay<Leaf> };
+  | { readonly largest: Leaf; readonly turns: Delay<Leaf> }
+  | DateDelay<Leaf>;
+
+/** The author can reach the step this long after a date, whenever the receiver began to wait. It is never part of a sum. */
+export interface DateDelay<Leaf> {
+  /** A name in the script's `dates`. */
+  readonly date: string;
+  /** The date is that of an earlier iteration of this loop. */
+  readonly earlier?: string;
+  readonly plus: Delay<Leaf>;
+}
 
 /**
  * Whether an author can have written `amount` for a whole number from `least`: what the name of a

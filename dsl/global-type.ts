@@ -80,6 +80,8 @@ interface Writers<Ones, Families> {
   readonly payload: Ones;
   readonly accept: Ones;
   readonly within: Ones;
+  readonly until: Ones;
+  readonly interrupts: Ones;
   readonly onTimeout: Ones;
   readonly to: Ones;
   readonly sealed: Ones;
@@ -104,6 +106,8 @@ interface Supplied<Defaults extends string> {
   readonly to: "to";
   readonly atLeast: "atLeast";
   readonly within: "within";
+  readonly until: "until" | "within";
+  readonly interrupts: "interrupts" | "within";
   readonly onTimeout: "onTimeout";
   readonly event: "event" | "payload";
   readonly schema: "schema" | "payload";

@@ -15,9 +15,14 @@ interface Communication<Code> {
   readonly label: string;
   readonly by: string;
   readonly event: Code;
+  /** 0 with `until` or `interrupts`. */
   readonly within: AmountCode<Code>;
   /** `within` is the head's, and counts from when the author can act. */
   readonly isHeadWithin?: true;
+  /** Computes the date of the deadline. */
+  readonly until?: Code;
+  /** The message begins a block of a race, and is open for as long as another block is. */
+  readonly interrupts?: true;
   /** Whether a wait that reaches its deadline goes on without the event. */
   readonly onTimeout?: "absent";
   readonly accept?: Code;
@@ -95,7 +100,10 @@ export interface Wait<Code> {
   readonly label: string;
   /** A role's name, or `"everyone"`. */
   readonly at: string;
+  /** 0 with `until`. */
   readonly epochs: AmountCode<Code>;
+  /** Computes the date at which the sleep ends. */
+  readonly until?: Code;
   /** The family of which `atLeast` members end the session by leaving it meanwhile. */
   readonly vetoedBy?: string;
   readonly atLeast?: AmountCode<Code>;

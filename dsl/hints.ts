@@ -62,4 +62,6 @@ interface Synonyms {
   readonly quorum: "atLeast";
   readonly max: "atMost";
   readonly commit: "commits";
+  readonly date: "until";
+  readonly interrupt: "interrupts";
 }

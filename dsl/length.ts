@@ -2,9 +2,18 @@
  * How long a choreography can take at most, in epochs from when all have begun it: each wait goes on
  * to its deadline. What depends on parameters stays a formula, with their names in it.
  */
-import { amountText, numberOf } from "./code.ts";
-import type { AmountCode, EventStep, GlobalStep, GlobalType, Rec, Steps } from "./global.ts";
-import { isEventStep, partsOf } from "./global.ts";
+import { amountText, numberOf, sameCode } from "./code.ts";
+import type {
+  AmountCode,
+  Branch,
+  EventStep,
+  GlobalStep,
+  GlobalType,
+  Rec,
+  Steps,
+} from "./global.ts";
+import { allSteps, isEventStep, partsOf } from "./global.ts";
+import { isInterrupting } from "./races.ts";
 import { UNTIL_CANCELLED } from "./stream.ts";
 
 /** A sum: how often each product of names is in it; `""` is the number alone. */
@@ -20,6 +29,7 @@ interface Ways {
   readonly over: Sum;
 }
 
+const UNTIL = "time until";
 const none: Sum = new Map();
 const nowhere: Ways = Object.freeze({ on: undefined, back: new Map(), over: none });
 
@@ -41,6 +51,20 @@ export function lengthUntil(
 /** Whether a length counts the iterations of a stream, so that it is no bound. */
 export function isUnbounded(length: string): boolean {
   return length.split(" ").some((term) => Number(term) >= UNTIL_CANCELLED - 1);
+}
+
+/** Whether the steps can take longer than this span, for some values of the params. */
+export function canOutlast(steps: Steps<unknown>, span: AmountCode<unknown>): boolean {
+  const { on = none, over } = waysThrough(steps, false);
+  const sameAs = (step: GlobalStep<unknown>): boolean =>
+    "within" in step && sameCode(step.within, span);
+  const label = allSteps(steps).find(sameAs)?.label;
+  const limit = amountOf(span, `within of '${label}'`);
+  return [...larger(on, over)].some(([name, count]) => count > (limit.get(name) ?? 0));
+}
+
+export function hasDate(length: string): boolean {
+  return length.includes(UNTIL);
 }
 
 /** The steps that a run takes which comes to `target`: of a recursion, all turns before that one, too. */
@@ -75,8 +99,8 @@ function isCompared(roles: GlobalType<unknown>["roles"]): boolean {
   return Object.keys(roles).length > 2 || Object.values(roles).includes("many");
 }
 
-function waysThrough(steps: Steps<unknown>, compared: boolean): Ways {
-  let on: Sum | undefined = none;
+function waysThrough(steps: Steps<unknown>, compared: boolean, since: Sum = none): Ways {
+  let on: Sum | undefined = since;
   let ends = nowhere;
   for (const step of steps) {
     if (on === undefined) break;
@@ -93,16 +117,14 @@ function waysOf(step: GlobalStep<unknown>, compared: boolean): Ways {
   if (isEventStep(step)) return waitsFor(step, compared);
   switch (step.verb) {
     case "wait":
-      return { ...nowhere, on: amountOf(step.epochs, `epochs of '${step.label}'`) };
+      return { ...nowhere, on: dateOf(step) ?? amountOf(step.epochs, `epochs of '${step.label}'`) };
     case "abort":
       return { ...nowhere, over: amountOf(step.within, "within of abort") };
     case "again":
       return { ...nowhere, back: new Map([[step.label, none]]) };
     case "choice":
     case "parallel":
-      return partsOf(step)
-        .map(({ steps }) => waysThrough(steps, compared))
-        .reduce(either, nowhere);
+      return inParts(partsOf(step), compared);
     case "rec":
       return turnsOf(step, compared);
     case "call":
@@ -114,9 +136,24 @@ function waysOf(step: GlobalStep<unknown>, compared: boolean): Ways {
   }
 }
 
+/** An interrupt can come at the last moment of the other blocks. */
+function inParts(parts: readonly Branch<unknown>[], compared: boolean): Ways {
+  const through = (interrupts: boolean, since: Sum): Ways =>
+    parts
+      .filter((part) => isInterrupting(part) === interrupts)
+      .map(({ steps }) => waysThrough(steps, compared, since))
+      .reduce(either, nowhere);
+  const others = through(false, none);
+  return either(others, through(true, larger(others.on ?? none, others.over)));
+}
+
+function dateOf(step: GlobalStep<unknown>): Sum | undefined {
+  return "until" in step ? new Map([[`${UNTIL} '${step.label}'`, 1]]) : undefined;
+}
+
 /** The others may be heard of what they counted until `within` after it. */
 function waitsFor(step: EventStep<unknown>, compared: boolean): Ways {
-  const within = amountOf(step.within, `within of '${step.label}'`);
+  const within = dateOf(step) ?? amountOf(step.within, `within of '${step.label}'`);
   if ("failover" in step) {
     // The vote can take twice as long again, and its outcome is confirmed like any agreed event.
     const voted = times(within, new Map([["", 3]]));

@@ -1,9 +1,24 @@
 /** Queries about races. They are not in `global.ts`, whose exports are all public. */
-import type { GlobalStep, Race } from "./global.ts";
+import type { Branch, GlobalStep, Race } from "./global.ts";
 import { everyone } from "./role.ts";
 
 export function isRace<Code>(step: GlobalStep<Code>): step is Race<Code> {
   return step.verb === "parallel" && step.first !== undefined;
+}
+
+/** The block's first step, or at a choice the first of each branch. */
+export function openingSteps<Code>({ steps: [first] }: Branch<Code>): readonly GlobalStep<Code>[] {
+  if (first === undefined) return [];
+  return first.verb === "choice" ? first.branches.flatMap(openingSteps) : [first];
+}
+
+/** The messages with `interrupts` that the block begins with. */
+export function interruptsOf<Code>(block: Branch<Code>): readonly GlobalStep<Code>[] {
+  return openingSteps(block).filter((step) => "interrupts" in step);
+}
+
+export function isInterrupting(block: Branch<unknown>): boolean {
+  return interruptsOf(block).length > 0;
 }
 
 /** @param inside the loops whose `again` is not a step of the role */

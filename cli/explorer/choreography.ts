@@ -19,12 +19,12 @@ import type { Branch, GlobalStep } from "../../dsl/global.ts";
 import { isRace, rolesIn } from "../../dsl/races.ts";
 import { knowledgeIn } from "../../dsl/knowledge.ts";
 import type { KnownWhere } from "../../dsl/knowledge.ts";
-import { isUnbounded, lengthOf, lengthUntil } from "../../dsl/length.ts";
+import { hasDate, isUnbounded, lengthOf, lengthUntil } from "../../dsl/length.ts";
 import type { ProjectedBody } from "../../dsl/projection/local.ts";
 import { strideOf } from "../../dsl/projection/race.ts";
 import { commentOn } from "./comments.ts";
 import type { Detail, Explored, Finding, ShownStep } from "./model.ts";
-import { sentenceOf, timeSpan } from "./words.ts";
+import { sentenceOf, timeSpan, untilText } from "./words.ts";
 
 type Step = GlobalStep<SourceCode>;
 
@@ -220,7 +220,11 @@ function ruleOf({ accept }: EventStep): string | undefined {
 }
 
 function patience(step: EventStep, isRaced: boolean): string {
-  const after = `after ${timeSpan(step.within)}`;
+  if (step.interrupts === true) return "only when the other blocks of its race have timed out";
+  const after =
+    step.until === undefined
+      ? `after ${timeSpan(step.within)}`
+      : `it is open ${untilText(step.until)}`;
   if ("failover" in step) return `${after}; a majority can then continue without it`;
   return canBeMissing(step)
     ? `${after}; the session continues without it`
@@ -236,6 +240,7 @@ function callPatience(step: Step): string | undefined {
 
 function latest(sum: string | undefined): string | undefined {
   if (sum === undefined) return undefined;
+  if (hasDate(sum)) return "depends on a date";
   return isUnbounded(sum) ? "no limit, because of a stream" : `${timeSpan(sum)} after the start`;
 }
 

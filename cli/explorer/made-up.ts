@@ -8,11 +8,19 @@ import { secondsOf } from "../../dsl/duration.ts";
 
 /** The script without its author's functions: they would need parameters and inputs. */
 export function madeUp(written: Script): Script {
-  const { params: _, ...script } = written;
+  const { params: _, dates: _dates, ...script } = written;
   return {
     ...script,
-    steps: changedBody(script.steps, (body) => body.map(emptied).map(withEmptyUndo)),
+    steps: changedBody(script.steps, (body) => body.map(undated).map(emptied).map(withEmptyUndo)),
   };
+}
+
+/** A length in the place of a date. */
+function undated(node: ScriptNode): ScriptNode {
+  if (!("until" in node)) return node;
+  const { until: _, ...step } = node;
+  if (step.instruction === "WaitEpochs") return { ...step, epochs: 5 };
+  return step.within === undefined ? step : { ...step, within: 10 };
 }
 
 function emptied(node: ScriptNode): ScriptNode {

@@ -25,7 +25,7 @@ export function sentenceOf(step: GlobalStep<unknown>, kinds: Kinds): string {
         ? "everyone computes the same value"
         : `${the(step.at)} computes it`;
     case "wait":
-      return `${the(step.at)} sleeps for ${timeSpan(step.epochs)}${vetoed(step)}`;
+      return `${the(step.at)} sleeps ${step.until === undefined ? `for ${timeSpan(step.epochs)}` : untilText(step.until)}${vetoed(step)}`;
     case "check":
       return `${the(step.at)} checks for ${step.of} without waiting`;
     case "choice":
@@ -81,6 +81,11 @@ export function timeSpan(amount: unknown): string {
   const text = amountText(amount);
   if (secondsOf(amount) !== undefined) return text;
   return /^\d+$/.test(text) ? durationText(Number(text)) : `${text} seconds`;
+}
+
+/** A date by the expression that its function returns, as in `until params.checkIn`. */
+export function untilText(until: unknown): string {
+  return `until ${amountText(until).replace(/^\([^()]*\) => (?!\{)/, "")}`;
 }
 
 function vetoed({

@@ -49,7 +49,14 @@ function structureOfStep(step: GlobalStep<SourceCode>, code: CodeForms): Tree {
         ...(step.at === everyone ? [code.action(step.action)] : []),
       ];
     case "wait":
-      return [step.verb, step.label, step.at, code.option(step.epochs), ...vetoOf(step, code)];
+      return [
+        step.verb,
+        step.label,
+        step.at,
+        code.option(step.epochs),
+        ...vetoOf(step, code),
+        ...dateOf(step, code),
+      ];
     case "check":
       return [step.verb, step.label, step.at, step.of];
     case "choice":
@@ -137,7 +144,16 @@ function marksOf(step: EventStep<SourceCode>, code: CodeForms): readonly Tree[] 
     ...(step.verb === "send" && step.toOnly ? ["toOnly", code.option(step.toOnly)] : []),
     ...("failover" in step ? ["failover"] : []),
     ...(step.commits ? ["commits"] : []),
+    ...(step.interrupts ? ["interrupts"] : []),
+    ...dateOf(step, code),
   ];
+}
+
+function dateOf(
+  { until }: EventStep<SourceCode> | Wait<SourceCode>,
+  code: CodeForms,
+): readonly Tree[] {
+  return until === undefined ? [] : ["until", code.action(until)];
 }
 
 /** `inputs` is one role's code, and so is left out. */

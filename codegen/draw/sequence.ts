@@ -32,30 +32,35 @@ function drawStep<Code>(step: GlobalStep<Code>, kinds: Kinds): readonly string[]
       return arrows(
         step.by,
         roles,
-        `${step.label}${mark(step.onTimeout)}${pinned(step)}${voted(step)}${selected(step)}${undone(step)}${committing(step)}`,
+        `${step.label}${mark(step.onTimeout)}${pinned(step)}${voted(step)}${selected(step)}${timed(step)}${undone(step)}${committing(step)}`,
         kinds,
       );
     case "send":
       return arrows(
         step.by,
         [step.to],
-        `${step.label}${mark(step.onTimeout)}${addressed(step)}${sealed(step)}${selected(step)}${undone(step)}${committing(step)}`,
+        `${step.label}${mark(step.onTimeout)}${addressed(step)}${sealed(step)}${selected(step)}${timed(step)}${undone(step)}${committing(step)}`,
       );
     case "collect":
       return arrows(
         step.by,
         roles,
-        `${step.label}*${mark(step.onTimeout)} ${quorum(step)}${undone(step)}`,
+        `${step.label}*${mark(step.onTimeout)} ${quorum(step)}${timed(step)}${undone(step)}`,
         kinds,
       );
     case "distribute": {
-      const text = `${step.label}*${mark(step.onTimeout)} ${quorum(step)}${sealed(step)}${undone(step)}`;
+      const text = `${step.label}*${mark(step.onTimeout)} ${quorum(step)}${sealed(step)}${timed(step)}${undone(step)}`;
       return arrows(step.by, [step.to], text, kinds);
     }
     case "local":
       return [noteOver(at(step.at, roles), `${step.label}${undone(step)}`)];
     case "wait":
-      return [noteOver(at(step.at, roles), `${step.label} (sleep${unlessVetoed(step)})`)];
+      return [
+        noteOver(
+          at(step.at, roles),
+          `${step.label} (sleep${"until" in step ? " until a date" : ""}${unlessVetoed(step)})`,
+        ),
+      ];
     case "check":
       return [noteOver(at(step.at, roles), `${step.label} (is ${step.of} there?)`)];
     case "choice": {
@@ -175,6 +180,17 @@ function voted({ failover }: { readonly failover?: true }): string {
 
 function selected({ only }: { readonly only?: unknown }): string {
   return only === undefined ? "" : " (from one member)";
+}
+
+function timed({
+  until,
+  interrupts,
+}: {
+  readonly until?: unknown;
+  readonly interrupts?: true;
+}): string {
+  if (interrupts === true) return " (interrupts)";
+  return until === undefined ? "" : " (until a date)";
 }
 
 function undone({ undo }: { readonly undo?: unknown }): string {

@@ -96,8 +96,10 @@ function readStep(call: CallExpression, reading: Reading): GlobalStep<SourceCode
       const at = readPlace(options, "at", reading);
       const vetoedBy = options.has("vetoedBy") ? { vetoedBy: options.text("vetoedBy") } : {};
       const atLeast = options.has("atLeast") ? { atLeast: options.amount("atLeast") } : {};
-      const epochs = options.amount("epochs");
-      return { verb, label: labelOf(call), at, epochs, ...vetoedBy, ...atLeast };
+      const length = options.has("until")
+        ? { epochs: 0, until: readUntil(options) }
+        : { epochs: options.amount("epochs") };
+      return { verb, label: labelOf(call), at, ...length, ...vetoedBy, ...atLeast };
     }
     case "check": {
       const options = stepOptions(call);
@@ -288,8 +290,18 @@ function readWait(options: Options, reading: Reading) {
 }
 
 function readWithin(options: Options, { defaults: { within } }: Reading) {
+  if (options.has("until")) return { within: 0, until: readUntil(options) };
+  if (readMark(options, "interrupts")) return { within: 0, interrupts: true as const };
   if (options.has("within") || within === undefined) return { within: options.amount("within") };
   return { within, isHeadWithin: true as const };
+}
+
+function readUntil(options: Options): SourceCode {
+  const value = options.value("until");
+  if (!Node.isLiteralExpression(value) && !Node.isNewExpression(value))
+    return options.code("until");
+  const todo = "Write a function, such as ({ params }) => params.checkIn";
+  throw refuse(value, "the option 'until' is not a function", todo, "AURA1020");
 }
 
 function readBound(options: Options): AmountCode<SourceCode> {

@@ -7,10 +7,13 @@ import type { Written } from "./layout.ts";
 export function writtenDelay(delay: unknown): Written {
   if (isCode(delay) || typeof delay !== "object" || delay === null) return sourceOf(delay);
   if (Array.isArray(delay)) return { values: delay.map(writtenDelay) };
-  const nameOf = (name: string): string => (name.includes(" ") ? quoted(name) : name);
   return {
-    fields: Object.entries(delay).map(([name, part]) => [nameOf(name), writtenDelay(part)]),
+    fields: Object.entries(delay).map(([name, part]) => [writtenName(name), writtenDelay(part)]),
   };
+}
+
+export function writtenName(name: string): string {
+  return name.includes(" ") ? quoted(name) : name;
 }
 
 /** The pieces of code in a field of an instruction, however deep. */

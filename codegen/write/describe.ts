@@ -4,6 +4,7 @@ import { allSteps } from "../../dsl/global.ts";
 import type { GlobalStep } from "../../dsl/global.ts";
 import { everyone } from "../../dsl/index.ts";
 import type { ProjectedCall, ProjectedNode } from "../../dsl/projection/local.ts";
+import type { Timing } from "../../dsl/projection/script.ts";
 import type { SourceCode } from "../read/source.ts";
 import { UNTIL_CANCELLED } from "../../dsl/stream.ts";
 
@@ -25,13 +26,13 @@ export function describeNode(node: ProjectedNode<SourceCode>, steps: StepsByLabe
     case "WriteToLedger":
       return `${node.label}: ${turn(node.only)}write to the ledger${pinned(node.pins)}, for ${receiver(node, steps)}${voted(node)}${node.commits ? "; a commit point" : ""}.`;
     case "AwaitEvent":
-      return `${node.label}: ${node.toOnly ? "if this device is selected, " : ""}wait for ${node.only ? "one of " : ""}${node.from}${pinned(node.pins, " to say")}${orGoOn(node.onTimeout)}${voted(node)}.`;
+      return `${node.label}: ${node.toOnly ? "if this device is selected, " : ""}wait for ${node.only ? "one of " : ""}${node.from}${pinned(node.pins, " to say")}${howLong(node)}${orGoOn(node.onTimeout)}${voted(node)}.`;
     case "AwaitThreshold":
-      return `${node.label}: wait for ${amountText(node.atLeast)} of ${node.from}${orGoOn(node.onTimeout)}.`;
+      return `${node.label}: wait for ${amountText(node.atLeast)} of ${node.from}${howLong(node)}${orGoOn(node.onTimeout)}.`;
     case "Compute":
       return `${node.label}: compute${combined(node.label, steps)}.`;
     case "WaitEpochs":
-      return `${node.label}: sleep${unlessVetoed(node)}.`;
+      return `${node.label}: sleep${howLong(node)}${unlessVetoed(node)}.`;
     case "CheckForEvent":
       return `${node.label}: look for ${node.of}, without waiting.`;
     case "Branch":
@@ -57,6 +58,11 @@ export function describeNode(node: ProjectedNode<SourceCode>, steps: StepsByLabe
     case "Return":
       return node.label === undefined ? "The end." : `The result is ${node.label}.`;
   }
+}
+
+function howLong({ until, interrupts }: Timing): string {
+  if (interrupts === true) return " while another block can end";
+  return until === undefined ? "" : " until its date";
 }
 
 function turn(only: SourceCode | undefined): string {

@@ -9,6 +9,7 @@ import { protocolsModule } from "../read/modules.ts";
 import { ownEvents } from "../read/own-events.ts";
 import { generatedFolder, valuesModule } from "../read/source.ts";
 import type { CalleeScripts, ImportedName, ProjectedRole } from "../read/source.ts";
+import { namesInDates } from "./dates.ts";
 import { namesOf } from "./instructions.ts";
 import type { NameOfScript } from "./instructions.ts";
 import { fitsLine } from "./layout.ts";
@@ -144,7 +145,13 @@ export function ownNames(
   const bounds = recursionsOf(global, body).flatMap(({ atMost }) =>
     typeof atMost === "object" ? atMost.names : [],
   );
-  return [...global.abort.names, ...namesOf(body), ...bounds, ...(params?.names ?? [])];
+  return [
+    ...global.abort.names,
+    ...namesOf(body),
+    ...bounds,
+    ...namesInDates(global),
+    ...(params?.names ?? []),
+  ];
 }
 
 /** The schema by which a script parses its params. Built-in protocols only validate theirs. */

@@ -11,6 +11,7 @@ import type { Role } from "./role-code.ts";
 import { outlinesFile } from "../script-names.ts";
 import { quoted } from "../source-text.ts";
 import { withCopies } from "./copies.ts";
+import { printDates } from "./dates.ts";
 import { stepsByLabel } from "./describe.ts";
 import { capitalized, freeName, nameScripts, ownNames, printPlaced, typeName } from "./imports.ts";
 import { runsOf, writeBody } from "./instructions.ts";
@@ -37,12 +38,13 @@ export function printOutlines(choreography: SourceChoreography, roles: readonly 
   const type = `Outlines<${quoted(choreography.instance?.declaredName ?? global.name)}, ${roles.map(({ role }) => quoted(role)).join(" | ")}>`;
   const value = printValue({ fields }, "", 0);
   const hasFunction = /=>|\bfunction\b/.test(value);
+  const dates = printDates(global);
   const imports = [
     ...callees.names,
     typeName("Outlines", languageModule),
-    ...(hasFunction
-      ? [typeName("AmountsOf", languageModule), typeName(exportName, "", source)]
-      : []),
+    ...(hasFunction ? [typeName("AmountsOf", languageModule)] : []),
+    ...(dates === undefined ? [] : [typeName("ScriptOf", languageModule)]),
+    ...(hasFunction || dates !== undefined ? [typeName(exportName, "", source)] : []),
   ];
   const copies = withCopies(own, choreography, [head, all, ...imports.map(({ local }) => local)]);
   const typed = hasFunction ? `${value} as const satisfies AmountsOf<typeof ${source}>` : value;
@@ -56,6 +58,11 @@ export function printOutlines(choreography: SourceChoreography, roles: readonly 
     ...versionLines(choreography),
     ...(params === undefined ? [] : [`  params: ${indented(params.text, "  ")},`]),
     `  abort: ${indented(global.abort.text, "  ")},`,
+    ...(dates === undefined
+      ? []
+      : [
+          `  dates: ${dates} satisfies ScriptOf<typeof ${source}, ${quoted(roles[0]?.role ?? "")}>["dates"],`,
+        ]),
     "  outline: true,",
     "} as const;",
     "",

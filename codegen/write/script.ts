@@ -7,6 +7,7 @@ import { carriedLegacyDigest, legacyDigestOf } from "../digest/legacy.ts";
 import { isBuiltIn } from "../reach/resolve.ts";
 import type { SourceChoreography } from "../read/choreography.ts";
 import type { ImportedName, ProjectedRole } from "../read/source.ts";
+import { printDates } from "./dates.ts";
 import { stepsByLabel } from "./describe.ts";
 import {
   expected,
@@ -73,6 +74,7 @@ export function scriptParts(
   const steps = writeBody(body, stepsByLabel(global.steps), scripts.nameOf);
   const recursions = writeRecursions(recursionsOf(global, body));
   const streams = writeStreams(streamsOf(global, role));
+  const dates = printDates(global);
   const lines = [
     `interface ${expected} extends ScriptOf<typeof ${exportName}, "${role}"> {}`,
     "",
@@ -91,6 +93,7 @@ export function scriptParts(
     ...(streams.items.length === 0
       ? []
       : [`  streams: ${printValue(streams, "  ", "streams: ,".length)},`]),
+    ...(dates === undefined ? [] : [`  dates: ${dates},`]),
     `} as const satisfies ActionsOf<${expected}>;`,
     ...(binding === role ? [] : [`export { ${binding} as ${role} };`]),
     "",

@@ -2,6 +2,7 @@
 import { checkGlobal } from "../check/check.ts";
 import {
   boundedStream,
+  deadlineFault,
   eventWithSchema,
   lacking,
   pinWithEvent,
@@ -138,11 +139,17 @@ function completed(verb: string, label: string, given: StepOptions, within: unkn
   if (verb === "local") return { action: passedAction, ...options };
   if (verb === "choice") return { decide: passedAction, ...options };
   if ("first" in options && within !== undefined) return { ...options, margin: within };
-  const isTimed = within === undefined || options["within"] !== undefined;
-  const timed = isTimed ? options : { ...options, within, isHeadWithin: true };
+  if (verb === "wait") return "until" in options ? { ...options, epochs: 0 } : options;
+  const timed = withDeadline(options, within);
   if (!eventVerbs.has(verb)) return verb === "abort" ? timed : options;
   const isEmpty = schema === undefined && options["event"] === undefined;
   return { event: { name: label }, payload: isEmpty ? () => ({}) : passedAction, ...timed };
+}
+
+function withDeadline(options: StepOptions, ofHead: unknown): StepOptions {
+  if ("until" in options || "interrupts" in options) return { ...options, within: 0 };
+  if (ofHead === undefined || options["within"] !== undefined) return options;
+  return { ...options, within: ofHead, isHeadWithin: true };
 }
 
 /** What is wrong with a step that leaves out a function that no role can pass, or a type that its function needs. */
@@ -193,6 +200,8 @@ const communication = [
   "schema",
   "payload",
   "within",
+  "until",
+  "interrupts",
   "onTimeout",
   "accept",
   "once",
@@ -214,7 +223,7 @@ const optionNames: Readonly<Record<Verb, readonly string[]>> = Object.freeze({
   collect: [...communication, "atLeast"],
   distribute: [...communication, "to", "atLeast", "sealed"],
   local: ["at", "action", "result", "combines", "unblinds", "once", "undo", "retry"],
-  wait: ["at", "epochs", "vetoedBy", "atLeast"],
+  wait: ["at", "epochs", "until", "vetoedBy", "atLeast"],
   check: ["at", "of"],
   choice: ["by", "only", "decide", "branches", "retry"],
   rec: ["atMost", "until", "last"],
@@ -237,11 +246,11 @@ export function optionFault(
   if (given.includes("schema") && (given.includes("event") || given.includes("pins"))) {
     return { ...eventWithSchema, option: "schema" };
   }
-  if (given.includes("until") && given.includes("atMost"))
+  if (verb === "rec" && given.includes("until") && given.includes("atMost"))
     return { ...boundedStream, option: "until" };
   const names = Object.entries(optionNames).find(([name]) => name === verb)?.[1] ?? [];
   const option = given.find((name) => !names.includes(name));
-  if (option === undefined) return undefined;
+  if (option === undefined) return deadlineFault(given);
   const what = `'${option}' is not an option of ${verb}`;
   return { what, todo: `Use ${names.join(", ")}`, option };
 }

@@ -61,6 +61,7 @@ import type {
   BroadcastOptions,
   CheckOptions,
   CollectOptions,
+  DateOptions,
   DistributeOptions,
   EventOptions,
   GatherOptions,
@@ -132,7 +133,7 @@ export interface Chain<
         : never,
     options: WithOptions<Given> &
       UnknownOptions<"broadcast", Given extends OptionNames["broadcast"] ? never : Given> &
-      BroadcastOptions<H, Rest, Facts, By, E, S, Pins> &
+      BroadcastOptions<H, Rest, Facts, By, E, S, Pins, Given> &
       H["span"],
   ): L extends Rest["told"]
     ? "only" extends Given
@@ -246,7 +247,7 @@ export interface Chain<
         : never,
     options: WithOptions<Given> &
       UnknownOptions<"collect", Given extends OptionNames["collect"] ? never : Given> &
-      CollectOptions<H, Rest, Facts, By, E, S, Count> &
+      CollectOptions<H, Rest, Facts, By, E, S, Count, Given> &
       H["span"],
   ): L extends Rest["star"]
     ? Chain<
@@ -352,7 +353,7 @@ export interface Chain<
    * Sleeps. It ends early with an error if the session is aborted or vetoed meanwhile.
    *
    * @param label the next step of the session type
-   * @param options the role, the duration, and the family that can veto
+   * @param options the role, the duration or the date, and the family that can veto
    */
   wait<
     const At extends H["all"] & Rest["by"],
@@ -362,19 +363,20 @@ export interface Chain<
     const Count extends H["amount"] = 1,
     const L = Rest["label"],
   >(
-    label: "at" | "epochs" extends Given
+    label: "at" | ("until" extends Given ? never : "epochs") extends Given
       ? Rest["step"] | (L & null)
       : LabelIfLacking<"wait", Given, Rest["label"]>,
     options: OptionsOf<"wait", OptionNames["wait"], Given> &
       HasAt &
-      WaitOptions<At, Span, By, Count>,
+      WaitOptions<At, Span, By, Count> &
+      DateOptions<H, Facts, Given>,
   ): L extends Rest["step"]
     ? Chain<
         H,
         Rest["next"],
         Facts,
         Views,
-        Snoc<Steps, WaitStep<L, At, Span, By, Count>>,
+        Snoc<Steps, WaitStep<L, At, "until" extends Given ? 0 : Span, By, Count>>,
         Declared,
         Open
       >

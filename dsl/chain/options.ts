@@ -1,6 +1,6 @@
 /** The options of the verbs. */
 import type { Accept, Awaitable, Collected, View, ViewMark } from "../action.ts";
-import type { Lacking } from "../check/needed.ts";
+import type { DeadlineFaultOr, Lacking } from "../check/needed.ts";
 import type { AnyEvent, InputOf, PayloadOf } from "../event.ts";
 import type { AnyFacts, HeadType, OfPin } from "../global-type.ts";
 import type { UnknownOption, WrittenAs } from "../hints.ts";
@@ -9,6 +9,7 @@ import type { Everyone } from "../role.ts";
 import type { Carried, ClearEvent, SchemaSecrecy, Unsealed } from "../secret.ts";
 import type { SessionRest } from "../session/expect-type.ts";
 import type { Halted } from "./halted.ts";
+import type { Interrupts } from "./race.ts";
 
 /**
  * What an action of role `R` is given. Named, as what follows: the compiler instantiates a type
@@ -72,6 +73,16 @@ export interface EventOptions<
    */
   readonly onTimeout?: Rest["late"];
   /**
+   * In place of `within`: computes the date of the deadline from the params and agreed values. If that has passed, the
+   * step times out at once.
+   */
+  readonly until?: Until<H, Facts, Given>;
+  /**
+   * For the first message of a race's block, such as a cancellation. It has no deadline of its own: it stays open
+   * while another block can end, and does not keep the race open.
+   */
+  readonly interrupts?: Interrupts<Rest, Given>;
+  /**
    * Each receiver's check of an event. Only an `accepted` event counts; `rejected(…)` also blames its author, and
    * `uncounted` does not.
    */
@@ -86,6 +97,7 @@ export interface BroadcastOptions<
   E extends AnyEvent,
   S,
   Pins,
+  Given,
 > {
   /** The role or family that sends the event. */
   readonly by: By;
@@ -128,6 +140,16 @@ export interface BroadcastOptions<
    */
   readonly onTimeout?: Rest["late"];
   /**
+   * In place of `within`: computes the date of the deadline from the params and agreed values. If that has passed, the
+   * step times out at once.
+   */
+  readonly until?: Until<H, Facts, Given>;
+  /**
+   * For the first message of a race's block, such as a cancellation. It has no deadline of its own: it stays open
+   * while another block can end, and does not keep the race open.
+   */
+  readonly interrupts?: Interrupts<Rest, Given>;
+  /**
    * Each receiver's check of an event. Only an `accepted` event counts; `rejected(…)` also blames its author, and
    * `uncounted` does not.
    */
@@ -145,6 +167,10 @@ type Commits<By, Families, Late> = [By] extends [Families]
 /** What everyone computes from, who writes a step. */
 type NamingContext<H extends HeadType, Facts extends AnyFacts> = H["common"] &
   AgreedOf<Facts[Everyone]>;
+
+type Until<H extends HeadType, Facts extends AnyFacts, Given> = (
+  context: Omit<H["common"], "session" | "idempotencyKey" | "cast"> & AgreedOf<Facts[Everyone]>,
+) => DeadlineFaultOr<"until", Given, Date>;
 
 /** The facts of which no device may hold another version. */
 type AgreedOf<Facts> = {
@@ -208,6 +234,7 @@ export interface CollectOptions<
   E extends AnyEvent,
   S,
   Count,
+  Given,
 > {
   /** The family whose members each send an event. */
   readonly by: By;
@@ -238,6 +265,16 @@ export interface CollectOptions<
    */
   readonly onTimeout?: Rest["late"];
   /**
+   * In place of `within`: computes the date of the deadline from the params and agreed values. If that has passed, the
+   * step times out at once.
+   */
+  readonly until?: Until<H, Facts, Given>;
+  /**
+   * For the first message of a race's block, such as a cancellation. It has no deadline of its own: it stays open
+   * while another block can end, and does not keep the race open.
+   */
+  readonly interrupts?: Interrupts<Rest, Given>;
+  /**
    * Each receiver's check of an event. Only an `accepted` event counts; `rejected(…)` also blames its author, and
    * `uncounted` does not.
    */
@@ -265,6 +302,8 @@ type EventOption =
   | "payload"
   | "accept"
   | "within"
+  | "until"
+  | "interrupts"
   | "onTimeout"
   | "once"
   | "undo"
@@ -301,7 +340,7 @@ export interface OptionNames {
   readonly collect: EventOption | "atLeast";
   readonly distribute: EventOption | "to" | "atLeast" | "sealed";
   readonly local: "at" | "action" | "result" | "combines" | "unblinds" | "once" | "undo" | "retry";
-  readonly wait: "at" | "epochs" | "vetoedBy" | "atLeast";
+  readonly wait: "at" | "epochs" | "until" | "vetoedBy" | "atLeast";
   readonly check: "at" | "of";
   readonly choice: "by" | "only" | "decide" | "branches" | "retry";
   readonly rec: "atMost" | "until" | "last";
@@ -397,6 +436,15 @@ export interface WaitOptions<At, Span, By, Count> {
 }
 
 type CountOfNobody = "atLeast counts vetoes, and nobody has one. Name their family in vetoedBy";
+
+/** Of `wait`, beside. */
+export interface DateOptions<H extends HeadType, Facts extends AnyFacts, Given> {
+  /**
+   * In place of `epochs`: computes the date at which the sleep ends, from the params and agreed values. If that has
+   * passed, it ends at once.
+   */
+  readonly until?: Until<H, Facts, Given>;
+}
 
 export interface CheckOptions<At, Of> {
   /** The role that looks for the event. */

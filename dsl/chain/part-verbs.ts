@@ -55,7 +55,7 @@ import type {
   StepsIn,
   ViewsIn,
 } from "./parts.ts";
-import type { RacedLabels, RaceLabel, RaceOptions } from "./race.ts";
+import type { BlockStart, RacedLabels, RaceLabel, RaceOptions } from "./race.ts";
 
 type DecideContext<
   H extends HeadType,
@@ -83,9 +83,10 @@ type Parts<
   Declared,
   Open extends string,
   B,
+  Mark = unknown,
 > = {
   readonly [K in keyof B]: K extends PartLabels<P>
-    ? (chain: PartChain<H, PartRest<P, K, By>, Facts, Views, Declared, Open>) => B[K]
+    ? (chain: PartChain<H, PartRest<P, K, By> & Mark, Facts, Views, Declared, Open>) => B[K]
     : (chain: Halted) => `the session has no branch '${K & string}' here`;
 };
 
@@ -230,7 +231,8 @@ export interface ChoiceVerb<
           Views,
           Declared,
           Open,
-          B
+          B,
+          Rest extends BlockStart ? BlockStart : unknown
         > &
           PartNames<Rest["parts"]> &
           Named<Names>
@@ -343,7 +345,17 @@ export interface ParallelVerb<
     const First extends string = never,
   >(
     label: ParallelLabel<Rest, B, L, [First] extends [H["ones"]] ? First : string>,
-    blocks: Parts<H, Facts, Rest["parts"], string, Views, Declared, Open, B> & {
+    blocks: Parts<
+      H,
+      Facts,
+      Rest["parts"],
+      string,
+      Views,
+      Declared,
+      Open,
+      B,
+      Rest["form"] extends "race" ? BlockStart : unknown
+    > & {
       readonly [K in Names]: unknown;
     },
     options?: RaceOptions<unknown extends B ? First | H["ones"] : H["ones"]>,

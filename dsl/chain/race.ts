@@ -1,5 +1,6 @@
 /** Type level: the rules of races, which `check/races.ts` applies by value. */
-import type { SimpleStep, Snoc } from "../global-type.ts";
+import type { DeadlineFaultOr } from "../check/needed.ts";
+import type { Nil, SimpleStep, Snoc } from "../global-type.ts";
 import type { ActsIn } from "../projection/project-type.ts";
 import type { SessionRest } from "../session/expect-type.ts";
 import type { BodiesOf, CommitLabels } from "./commits.ts";
@@ -21,7 +22,7 @@ export type RaceLabel<
   ? [First] extends [never]
     ? `the race '${L}' has no arbiter: pass { first: ROLE } after the blocks`
     : FaultOr<
-        Unseen<B, First>,
+        Unseen<B, First> | InterruptFault<B, L, First>,
         FaultOr<Committing<StepsIn<B[keyof B]>> | Locking<DeclaredIn<B[keyof B]>>, L>
       >
   : [First] extends [never]
@@ -32,6 +33,58 @@ export type RaceLabel<
 export type RacedLabels<Declared> = {
   readonly [L in keyof Declared & string as `~raced ${L}`]: true;
 };
+
+/** Marks the step that a race's block begins with. */
+export interface BlockStart {
+  readonly isBlockStart: true;
+}
+
+/** The value of the option `interrupts`, or why the step cannot have it. */
+export type Interrupts<Rest, Given> = Rest extends BlockStart
+  ? DeadlineFaultOr<"interrupts", Given, true>
+  : "only the first message of a race's block can interrupt: leave interrupts out";
+
+type InterruptFault<B, L extends string, First extends string> = false extends {
+  readonly [K in keyof B]: [Interrupting<Openings<StepsIn<B[K]>>>] extends [never] ? false : true;
+}[keyof B]
+  ? { readonly [K in keyof B]: BlockFault<Openings<StepsIn<B[K]>>, First> }[keyof B]
+  : `every block of '${L}' interrupts, so nothing keeps the race open: leave interrupts out of one`;
+
+/** The list that ends in the first step, or at a choice one for each branch. */
+type Openings<Steps> =
+  Steps extends Snoc<infer Init, infer Step>
+    ? Init extends Nil
+      ? Step extends { readonly verb: "choice" }
+        ? Openings<BodiesOf<Step>>
+        : Steps
+      : Openings<Init>
+    : never;
+
+type Interrupting<Opening> = Opening extends { readonly beside: infer Given }
+  ? "interrupts" extends Given
+    ? Opening
+    : never
+  : never;
+
+type BlockFault<All, First extends string> = [Interrupting<All>] extends [never]
+  ? never
+  : OpeningFault<All, First>;
+
+type OpeningFault<Opening, First extends string> = Opening extends {
+  readonly last: infer Step extends { readonly label: string };
+}
+  ? [Interrupting<Opening>] extends [never]
+    ? `'${Step["label"]}' does not interrupt, although another branch of its choice does: give it interrupts: true too`
+    : UnseenInterrupt<Step, First>
+  : never;
+
+type UnseenInterrupt<Step, First extends string> = string extends First
+  ? never
+  : Step extends { readonly label: infer L extends string }
+    ? ActsIn<Step, First, never> extends true
+      ? never
+      : `'${First}' cannot see '${L}', which interrupts its race: send it to '${First}', or broadcast it`
+    : never;
 
 type FaultOr<Fault, Else> = [Fault] extends [never] ? Else : Fault;
 

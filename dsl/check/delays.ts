@@ -13,13 +13,13 @@ export function checkDelays<Code>(
   return allSteps(steps).flatMap((step) => {
     const found = unknown.find(({ path }) => path[0] === step.label);
     if (found === undefined || !("isHeadWithin" in step || "callee" in step)) return [];
-    const { path, role } = found;
+    const { path, role, span } = found;
     const name = `'${path.at(-1)}'${path.length > 1 ? ` in '${step.label}'` : ""}`;
     const what = `'${role}' cannot tell when the author of ${name} can act, so the head's within has no start`;
     return problemAt<Code>(step, {
       code: "AURA1607",
       what,
-      todo: `Give ${name} its own within`,
+      todo: `Give ${name} its own ${span.dates.length > 0 ? "until, or tell its receivers when the call is over" : "within"}`,
       role,
     });
   });

@@ -261,7 +261,7 @@ class TimeWalk<Code> {
     played: Played,
     author = ownerOf(step) ?? "",
   ): void {
-    if ("isHeadWithin" in step) return;
+    if ("isHeadWithin" in step || "until" in step || "interrupts" in step) return;
     const spans = "failover" in step ? FAILOVER_SPANS : 1;
     const written = numberOf(step.within);
     const within = written === undefined ? undefined : spans * written;

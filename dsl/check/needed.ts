@@ -14,7 +14,7 @@ const ofEvent = {
 /** As the sentence names them. A step that the session marks with '?' says so itself, too. */
 const needed = {
   local: "at, and action or result",
-  wait: "at and epochs",
+  wait: "at, and epochs or until",
   check: "at and of",
   choice: "by and branches",
   rec: "either atMost or until: 'cancelled'",
@@ -41,6 +41,14 @@ const required: Readonly<Record<string, readonly string[]>> = {
   acquire: ["lock", "choreography", "roles", "params"],
   release: ["lock", "choreography", "roles", "params"],
   abort: ["by", "reason", "within"],
+};
+
+/** The options that can take the place of a required one. */
+const substitutes: Readonly<Record<string, readonly string[]>> = {
+  action: ["result"],
+  atMost: ["until"],
+  epochs: ["until"],
+  within: ["until", "interrupts"],
 };
 
 const what = "an option is missing";
@@ -71,6 +79,46 @@ export const boundedStream = Object.freeze({
   todo: "Leave atMost out, or until",
 });
 
+/** The options that `until` and `interrupts` exclude, and why. */
+const exclusive = {
+  until: {
+    within: "until takes the place of within",
+    epochs: "until takes the place of epochs",
+    failover: "a failover vote needs the length of within, not a date",
+  },
+  interrupts: {
+    within: "an interrupt has no deadline of its own",
+    until: "an interrupt has no deadline of its own",
+    onTimeout: "an interrupt never times out, so it cannot be optional",
+  },
+} as const;
+
+type Exclusive = typeof exclusive;
+
+/** What is wrong if a step has `until` or `interrupts` beside an option that it excludes. */
+export function deadlineFault(
+  given: readonly string[],
+): { readonly what: string; readonly todo: string; readonly option: string } | undefined {
+  return Object.entries(exclusive)
+    .filter(([option]) => given.includes(option))
+    .flatMap(([option, others]) =>
+      Object.entries(others)
+        .filter(([other]) => given.includes(other))
+        .map(([other, why]) => ({ what: why, todo: `Leave out ${other} or ${option}`, option })),
+    )[0];
+}
+
+/** Type level: the same as one sentence, or `Else`. */
+export type DeadlineFaultOr<Option extends keyof Exclusive, Given, Else> = [
+  Given & keyof Exclusive[Option],
+] extends [never]
+  ? Else
+  : Exclusion<Exclusive[Option], Given, Option>;
+
+type Exclusion<Reasons, Other, Option extends string> = Other extends keyof Reasons & string
+  ? `${Reasons[Other] & string}: leave out ${Other} or ${Option}`
+  : never;
+
 /** What is wrong where a step at `everyone` has an `undo`, and what to do. */
 export const sharedUndo = Object.freeze({
   what: "what everyone computes has no side effect to undo",
@@ -89,8 +137,7 @@ export function missingOption(verb: string, given: readonly string[]): string | 
   const has = (name: string): boolean => given.includes(name);
   if (has("payload") && !has("event") && !has("schema")) return "payload";
   return entryOf(required, verb)?.find(
-    (name) =>
-      !has(name) && !(name === "action" && has("result")) && !(name === "atMost" && has("until")),
+    (name) => !has(name) && entryOf(substitutes, name)?.some(has) !== true,
   );
 }
 

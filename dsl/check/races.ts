@@ -1,7 +1,7 @@
 /** The rules of races: one arbiter sees each block end, and any block can be stopped. */
 import { allSteps, calleesIn, goesOn, partsOf, roleKind } from "../global.ts";
 import type { GlobalStep, GlobalType, Parallel, Race, Steps } from "../global.ts";
-import { isRace, takesPart } from "../races.ts";
+import { interruptsOf, isInterrupting, isRace, openingSteps, takesPart } from "../races.ts";
 import { strideOf } from "../projection/race.ts";
 import { problemAt } from "./problem.ts";
 import type { Fault, Problem } from "./problem.ts";
@@ -39,10 +39,11 @@ export const raceRules = Object.freeze({
   },
   AURA1324: {
     rule: "warning",
-    title: "A block of a race outlasts the waits in the others.",
+    title: "The first message of a block stays open while the other blocks run.",
     explanation:
-      "A block that times out loses. With a short within in the head, a payment that races with " +
-      "a wait of three days could not be made after a minute. Give the step its own within.",
+      "A block that times out loses. With a within of a minute in the head, a player could not " +
+      "resign after the first minute of a game. Give the message interrupts: true, or a within " +
+      "of its own if it is meant to close earlier.",
   },
   AURA1325: {
     rule: "warning",
@@ -51,6 +52,30 @@ export const raceRules = Object.freeze({
       "An optional step ends at its deadline without a value, so a Cancel that nobody sends " +
       "would win. Remove the '?' and onTimeout. If the block is meant to go on without the step, " +
       "write // @allow AURA1325 in its options.",
+  },
+  AURA1326: {
+    rule: "race",
+    title: "An interrupt begins a block of a race, and the arbiter sees it.",
+    explanation:
+      "A message with interrupts: true stays open while another block can end, and does not keep " +
+      "the race open. So it is the first step of its block, outside any loop, and the arbiter " +
+      "sends or receives it. If the block begins with a choice, every branch begins with one.",
+  },
+  AURA1327: {
+    rule: "race",
+    title: "A race has a block that does not interrupt.",
+    explanation:
+      "An interrupt has no deadline of its own, so a race of interrupts would time out at once. " +
+      "Add a block with a wait, or give one of the messages a deadline.",
+  },
+  AURA1328: {
+    rule: "warning",
+    title: "A long deadline does not keep a race open after its other blocks have timed out.",
+    explanation:
+      "A race lasts until all its blocks have timed out. A Cancel with a within of 30 days keeps " +
+      "a booking open for that long, although the host has missed its one day to accept. Write " +
+      "interrupts: true instead. If the message is meant to outlast the other blocks, write " +
+      "// @allow AURA1328 in its options.",
   },
 } as const);
 
@@ -73,11 +98,54 @@ export function checkRaces<Code>(global: GlobalType<Code>): readonly Problem<Cod
     .filter(({ first }) => roleKind(first, global) === "one");
   const problems = races.flatMap((race) => [
     ...unseen(race),
+    ...unusableInterrupts(race),
     ...unstoppable(race),
     ...readOutside(race, steps),
   ]);
   // A step in nested races is reported once.
-  return [...new Map(problems.map((problem) => [problem.at, problem])).values()];
+  return [
+    ...new Map(problems.map((problem) => [problem.at, problem])).values(),
+    ...misplacedInterrupts(steps),
+  ];
+}
+
+function misplacedInterrupts<Code>(steps: Steps<Code>): readonly Problem<Code>[] {
+  const all = allSteps(steps);
+  const firsts = all.filter(isRace).flatMap(({ blocks }) => blocks.flatMap(interruptsOf));
+  return all
+    .filter((step) => "interrupts" in step && !firsts.includes(step))
+    .map((step) =>
+      problemAt(step, {
+        code: "AURA1326",
+        what: "only the first message of a race's block can interrupt",
+        todo: "Leave interrupts out",
+      }),
+    );
+}
+
+function unusableInterrupts<Code>(race: Race<Code>): readonly Problem<Code>[] {
+  const { label, first: role, blocks } = race;
+  if (blocks.every(isInterrupting)) {
+    const what = `every block of '${label}' interrupts, so nothing keeps the race open`;
+    return [problemAt(race, { code: "AURA1327", what, todo: "Leave interrupts out of one" })];
+  }
+  return blocks
+    .filter(isInterrupting)
+    .flatMap(openingSteps)
+    .flatMap((step) => {
+      const [what, todo] =
+        "interrupts" in step
+          ? [
+              `'${role}' cannot see '${step.label}', which interrupts its race`,
+              `Send it to '${role}', or broadcast it`,
+            ]
+          : [
+              `'${step.label}' does not interrupt, although another branch of its choice does`,
+              "Give it interrupts: true too",
+            ];
+      const isUsable = "interrupts" in step && takesPart([step], role, []);
+      return isUsable ? [] : problemAt(step, { code: "AURA1326", what, todo, also: [race] });
+    });
 }
 
 function unseen<Code>(race: Race<Code>): readonly Problem<Code>[] {

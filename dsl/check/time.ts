@@ -12,7 +12,7 @@ export const timeRules = Object.freeze({
     title: "Every wait has a deadline.",
     explanation:
       "Without one, a role would wait forever for an offline device. Set within on a message, " +
-      "or epochs on a wait step.",
+      "or epochs on a wait step. Both can take until instead, which computes a date.",
   },
   AURA1602: {
     rule: "C11",
@@ -91,6 +91,7 @@ export function timeFaults<Code>(step: GlobalStep<Code>): readonly Fault<Code>[]
   if (span === undefined) {
     return [{ code: "AURA1601", ...lacking(step.verb, "within") }, ...reasonFaults(step)];
   }
+  if ("until" in step || "interrupts" in step) return [];
   const length = numberOf(span);
   if (typeof span === "string" && isMisspeltDuration(span)) {
     const what = `'${step.label}' waits "${span}", which is not a duration`;

@@ -2,6 +2,7 @@
  * The head's `within` counts from when a step's author can act, but a receiver can only count from when it begins to
  * wait. So its wait is longer by a delay: a bound on how much later than itself the author can reach the step.
  */
+import { isDated } from "../dates.ts";
 import {
   allSteps,
   calleesIn,
@@ -22,12 +23,13 @@ import type {
   Rec,
   Steps,
 } from "../global.ts";
-import { isRace, rolesIn } from "../races.ts";
+import { interruptsOf, isInterrupting, isRace, rolesIn } from "../races.ts";
+import { UNTIL_CANCELLED } from "../stream.ts";
 import { Drift } from "./drift.ts";
 import { afterEvent, afterFailure } from "./event.ts";
 import type { Timed } from "./event.ts";
 import { driftInLoop } from "./loop.ts";
-import { inLoop, spanOf, unnamed } from "./scope.ts";
+import { inLoop, loopKey, spanOf, unnamed, untilDate } from "./scope.ts";
 import type { Scope } from "./scope.ts";
 import { Span } from "./span.ts";
 
@@ -57,6 +59,8 @@ export interface StepLag {
   readonly isInLoop: boolean;
   /** By receiver, what the literal amounts come to, in epochs of one second. */
   readonly behind: ReadonlyMap<string, number>;
+  /** By receiver, the dates that the author may still be waiting for. */
+  readonly dates: ReadonlyMap<string, readonly string[]>;
 }
 
 /** Where the walk is. */
@@ -71,13 +75,17 @@ interface Frame<Code> {
   readonly exits: Map<string, Apart<Code>>;
   /** The players of that call. */
   readonly failing?: readonly string[];
+  /** In a block of a race: how long the blocks that do not interrupt can last. */
+  readonly interruptible?: Time<Code>;
   /** Absent while a loop's bound is being sought. */
   readonly found: Map<string, StepDelay<Code>> | undefined;
   /** Is filled along with `found`. */
   readonly lags?: StepLag[];
 }
 
-const [FAILED, ABORTED, START] = ["(failed)", "(aborted)", "(start)"];
+const [FAILED, ABORTED] = ["(failed)", "(aborted)"];
+/** Roles that take no step, by which the length of a race's blocks is measured. */
+const [START, BLOCKS_START] = ["(start)", "(start of the blocks)"];
 
 /** Epochs that an arbiter has for its record if the head has no `within`. */
 const RACE_MARGIN = 60;
@@ -101,7 +109,7 @@ function scopeOf<Code>(steps: Steps<Code>): Scope<Code> {
     allSteps(steps).flatMap((step) => Object.values<unknown>({ ...step })),
   );
   const isOwn = (amount: unknown): amount is AmountCode<Code> => own.has(amount);
-  return { calls: [], turns: 1, isOwn, ids: new Map() };
+  return { calls: [], steps, loops: [], turns: 1, isOwn, ids: new Map() };
 }
 
 class DelayWalk<Code> {
@@ -152,7 +160,7 @@ class DelayWalk<Code> {
   #delayAt(path: readonly string[], role: string): Time<Code> {
     const key = keyOf(path, role);
     const own = this.#known.get(key)?.span ?? Span.of(0);
-    return own.plus(this.#inherited.get(key)?.(path, role) ?? Span.of(0));
+    return withDelay(own, this.#inherited.get(key)?.(path, role) ?? Span.of(0));
   }
 
   /** `undefined` where no way leads to the end of the steps. */
@@ -177,12 +185,16 @@ class DelayWalk<Code> {
     switch (step.verb) {
       case "wait": {
         const asleep = playing(rolesAt(step.at, [...frame.players.keys()]), frame);
-        return drift.sleep(asleep, spanOf(step.epochs, frame.scope));
+        return drift.sleep(asleep, lengthOf(step, step.epochs, frame));
       }
       case "rec":
         return this.#turns(step, drift, frame);
       case "again":
-        leave(frame, step.label, drift);
+        leave(
+          frame,
+          step.label,
+          drift.map((_a, _b, span) => span.nextIteration(loopKey(step.label, frame.scope))),
+        );
         // The loop fails here if it has no iteration left.
         if (frame.failing !== undefined) leave(frame, FAILED, drift);
         return undefined;
@@ -234,11 +246,14 @@ class DelayWalk<Code> {
       this.#need({ path, role, span: drift.behind(author, role) }, frame);
     if (frame.lags !== undefined && frame.found !== undefined && step.verb !== "abort") {
       const behind = new Map(receivers.map((role) => [role, drift.behind(author, role).literal()]));
-      frame.lags.push({ step, path, author, behind, isInLoop: frame.scope.turns !== 1 });
+      const dates = new Map(
+        receivers.map((role) => [role, drift.behind(author, role).dates.map(({ key }) => key)]),
+      );
+      frame.lags.push({ step, path, author, behind, dates, isInLoop: frame.scope.turns !== 1 });
     }
-    const within = spanOf(step.within, frame.scope);
+    const within = lengthOf(step, step.within, frame);
     const patience = (role: string): Time<Code> =>
-      receivers.includes(role) ? within.plus(this.#delayAt(path, role)) : within;
+      receivers.includes(role) ? withDelay(within, this.#delayAt(path, role)) : within;
     const timed = { step, author, receivers, within, patience };
     if (frame.failing !== undefined)
       leave(frame, FAILED, afterFailure(drift, timed, frame.failing));
@@ -262,9 +277,10 @@ class DelayWalk<Code> {
   }
 
   /** Any block may win, and the arbiter's record follows it. Each role waits for that as long as the block can take. */
-  #raced(race: Race<unknown>, drift: Apart<Code>, frame: Frame<Code>): Apart<Code> | undefined {
+  #raced(race: Race<unknown>, drift: Apart<Code>, outer: Frame<Code>): Apart<Code> | undefined {
     const { label, first: by, blocks, margin = RACE_MARGIN } = race;
-    const [author = by] = playing([by], frame);
+    const [author = by] = playing([by], outer);
+    const frame = { ...outer, interruptible: this.#interruptible(race, author, drift, outer) };
     const receivers = playing(
       rolesIn(race, [...frame.players.keys()]).filter((role) => role !== by),
       frame,
@@ -295,8 +311,36 @@ class DelayWalk<Code> {
       .reduce<Apart<Code> | undefined>((all, end) => afterEvent(end, record).or(all), undefined);
   }
 
+  /** How long the receivers of a race's interrupts can wait for them: until the other blocks have ended or aborted. */
+  #interruptible(
+    { blocks }: Race<unknown>,
+    arbiter: string,
+    drift: Apart<Code>,
+    frame: Frame<Code>,
+  ): Time<Code> {
+    const others = blocks.filter((block) => !isInterrupting(block));
+    if (others.length === blocks.length) return Span.of(0);
+    const lead = blocks
+      .flatMap(interruptsOf)
+      .filter(isEventStep)
+      .flatMap((step) => playing(receiversOf(step, [...frame.players.keys()]), frame))
+      .reduce<Time<Code>>((most, role) => most.max(drift.behind(arbiter, role)), Span.of(0));
+    return others.reduce<Time<Code>>((longest, { steps }) => {
+      const exits: Frame<Code>["exits"] = new Map();
+      const end = this.#sequence(steps, drift.withCopy(arbiter, BLOCKS_START), {
+        ...frame,
+        exits,
+        found: undefined,
+      });
+      const last = end?.or(exits.get(ABORTED)) ?? exits.get(ABORTED);
+      return longest.max(
+        lead.plus(last?.behind(arbiter, BLOCKS_START) ?? Span.of(UNTIL_CANCELLED)),
+      );
+    }, Span.of(0));
+  }
+
   #turns(rec: Rec<unknown>, drift: Apart<Code>, frame: Frame<Code>): Apart<Code> | undefined {
-    const inner = { ...frame, scope: inLoop(rec.atMost, frame.scope) };
+    const inner = { ...frame, scope: inLoop(rec, frame.scope) };
     const start = driftInLoop(drift.elsewhere(), {
       key: [...frame.path, rec.label].join(" "),
       atMost: Span.of(inner.scope.turns),
@@ -312,7 +356,12 @@ class DelayWalk<Code> {
   }
 
   #called(step: Calling, drift: Apart<Code>, frame: Frame<Code>): Apart<Code> | undefined {
-    const scope = { ...frame.scope, calls: [...frame.scope.calls, step.label], turns: 1 };
+    const scope = {
+      ...frame.scope,
+      calls: [...frame.scope.calls, step.label],
+      steps: step.callee.steps,
+      turns: 1,
+    };
     const own = this.#callees.get(step) ?? new DelayWalk<Code>().run(step.callee, scope);
     this.#callees.set(step, own);
     const players = new Map(
@@ -351,6 +400,21 @@ class DelayWalk<Code> {
     );
     return collected.or(after?.elsewhere());
   }
+}
+
+/** How long a sleep or a message can take. */
+function lengthOf<Code>(
+  step: GlobalStep<unknown>,
+  amount: unknown,
+  { scope, interruptible }: Frame<Code>,
+): Time<Code> {
+  if (isDated(step)) return untilDate(step, scope);
+  return ("interrupts" in step ? interruptible : undefined) ?? spanOf(amount, scope);
+}
+
+/** Both lengthen one wait, so each also follows the other's dates. */
+function withDelay<Code>(span: Time<Code>, delay: Time<Code>): Time<Code> {
+  return delay.dates.length === 0 ? span.plus(delay) : delay.plus(span).max(span.plus(delay));
 }
 
 function leave<Code>({ exits }: Frame<Code>, exit: string, drift: Apart<Code>): void {

@@ -71,8 +71,10 @@ export class Drift<Leaf> {
 
   sleep(roles: readonly string[], length: Span<Leaf>): Drift<Leaf> {
     return this.map((a, b, span) => {
-      if (roles.includes(a) === roles.includes(b)) return span;
-      return roles.includes(a) ? span.plus(length) : span.minus(length);
+      if (!roles.includes(a)) return roles.includes(b) ? span.minus(length) : span;
+      const later = span.plus(length);
+      if (!roles.includes(b)) return later;
+      return later.dates.length === 0 ? span : later.minus(length);
     });
   }
 

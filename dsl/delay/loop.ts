@@ -24,7 +24,9 @@ export function driftInLoop<Leaf>(first: Drift<Leaf>, loop: Loop<Leaf>): Drift<L
     if (growing.length === 0) break;
     if (turn === 1) second = next;
     if (turn >= settled) {
-      const base = next.map((a, b, span) => (has(growing, a, b) ? second.behind(a, b) : span));
+      const base = next.map((a, b, span) =>
+        has(growing, a, b) ? second.behind(a, b).withDatesOf(span) : span,
+      );
       return extrapolated(base, growing, loop);
     }
     start = next;

@@ -1,13 +1,19 @@
 /** The amounts of a choreography as spans, depending on the loop and the call that they stand in. */
 import { codeKey, numberOf } from "../code.ts";
+import { dateName } from "../dates.ts";
+import type { DatedStep } from "../dates.ts";
 import { secondsOf } from "../duration.ts";
-import type { AmountCode } from "../global.ts";
+import type { AmountCode, Rec, Steps } from "../global.ts";
 import { Span } from "./span.ts";
 import type { Factor } from "./span.ts";
 
 export interface Scope<Code> {
   /** Labels of the calls that lead here from the choreography whose scripts are written. */
   readonly calls: readonly string[];
+  /** The steps of the choreography or callee that is walked here. */
+  readonly steps: Steps<unknown>;
+  /** The keys of the loops around this place, the outermost first. Outside a callee, a key is the loop's label. */
+  readonly loops: readonly string[];
   /** The bound of the innermost loop. */
   readonly turns: number | Factor<AmountCode<Code>>;
   /** The amounts of the choreography itself, as opposed to those of its callees. */
@@ -28,9 +34,29 @@ export function spanOf<Code>(amount: unknown, scope: Scope<Code>): Span<AmountCo
   return Span.of(factorOf(amount, scope));
 }
 
-export function inLoop<Code>(atMost: unknown, scope: Scope<Code>): Scope<Code> {
+export function untilDate<Code>(
+  step: DatedStep<unknown>,
+  { calls, steps, loops }: Scope<Code>,
+): Span<AmountCode<Code>> {
+  const name = dateName(step, steps);
+  return Span.until({
+    key: [...calls, name].join("."),
+    loops,
+    ...(calls.length === 0 && { name }),
+  });
+}
+
+export function loopKey(label: string, { calls }: Pick<Scope<unknown>, "calls">): string {
+  return [...calls, label].join(".");
+}
+
+export function inLoop<Code>({ label, atMost }: Rec<unknown>, scope: Scope<Code>): Scope<Code> {
   const bound = factorOf(atMost, scope);
-  return { ...scope, turns: typeof bound === "number" ? bound : (bound.elsewhere ?? bound) };
+  return {
+    ...scope,
+    loops: [...scope.loops, loopKey(label, scope)],
+    turns: typeof bound === "number" ? bound : (bound.elsewhere ?? bound),
+  };
 }
 
 function factorOf<Code>(amount: unknown, scope: Scope<Code>): number | Factor<AmountCode<Code>> {

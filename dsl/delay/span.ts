@@ -1,8 +1,12 @@
 /**
  * Lengths of time that are known only when a session starts: the largest of a few sums, whose terms are products of
  * amounts. No amount is negative. Each operation gives the exact result or an upper bound of it.
+ *
+ * A span can also last until some time after a date. That part does not depend on when the span begins, so time that
+ * follows it adds to it, but time before it does not, and a receiver's own delays take nothing off it.
  */
 import type { Delay } from "../amount.ts";
+import { present } from "../present.ts";
 
 /** An amount other than a literal number. */
 export interface Factor<Leaf> {
@@ -25,13 +29,35 @@ interface Term<Leaf> {
 /** By the keys of each term's factors. */
 type Sum<Leaf> = ReadonlyMap<string, Term<Leaf>>;
 
+/** The date of a step with `until`. */
+export interface DateMark {
+  readonly key: string;
+  /** Its name in a script. A caller's script has none for a callee's date. */
+  readonly name?: string;
+  /** The keys of the loops around the step, the outermost first. */
+  readonly loops: readonly string[];
+  /** It is the date of an earlier iteration of the loop with this key. */
+  readonly earlier?: string;
+}
+
+type AfterDate<Leaf> = readonly [date: DateMark, span: Span<Leaf>];
+
 /** More sums than this are replaced by one that bounds them all. */
 const MAX_SUMS = 6;
 
 export class Span<Leaf> {
   readonly #sums: readonly Sum<Leaf>[];
+  /** Each date once. */
+  readonly #dates: readonly AfterDate<Leaf>[];
 
-  private constructor(sums: readonly Sum<Leaf>[]) {
+  private constructor(sums: readonly Sum<Leaf>[], dates: readonly AfterDate<Leaf>[] = []) {
+    this.#dates = dates.reduce<readonly AfterDate<Leaf>[]>(
+      (found, [date, span]) => [
+        ...found.filter(([other]) => !isSameDate(date, other)),
+        [date, span.max(after(found, date) ?? span)],
+      ],
+      [],
+    );
     const kept = sums.reduce<readonly Sum<Leaf>[]>(
       (found, sum) =>
         found.some((other) => isAtMost(sum, other))
@@ -48,16 +74,60 @@ export class Span<Leaf> {
     return new Span([sumOf([term])]);
   }
 
-  plus(other: Span<Leaf>): Span<Leaf> {
-    return new Span(this.#sums.flatMap((a) => other.#sums.map((b) => combined(a, b, 1))));
+  static until<Leaf>(date: DateMark): Span<Leaf> {
+    return new Span<Leaf>([new Map()], [[date, Span.of(0)]]);
   }
 
+  get dates(): readonly DateMark[] {
+    return this.#dates.map(([date]) => date);
+  }
+
+  /** This span, and then the other. */
+  plus(other: Span<Leaf>): Span<Leaf> {
+    return new Span(
+      this.#sums.flatMap((a) => other.#sums.map((b) => combined(a, b, 1))),
+      [
+        ...this.#dates.map(([date, span]) => [date, span.max(span.plus(other.undated()))] as const),
+        ...other.#dates,
+      ],
+    );
+  }
+
+  /** A date that both spans wait for cancels out. */
   minus(other: Span<Leaf>): Span<Leaf> {
     const closest = (a: Sum<Leaf>): Sum<Leaf> =>
       other.#sums
         .map((b) => difference(a, b))
         .reduce((best, each) => (excessOf(each) < excessOf(best) ? each : best));
-    return new Span(this.#sums.map(closest));
+    const behind = this.#dates.flatMap(([date, span]) => {
+      const theirs = after(other.#dates, date);
+      return theirs === undefined ? [] : span.minus(theirs).#sums;
+    });
+    return new Span(
+      [...this.#sums.map(closest), ...behind],
+      this.#dates.filter(([date]) => after(other.#dates, date) === undefined),
+    );
+  }
+
+  undated(): Span<Leaf> {
+    return new Span(this.#sums);
+  }
+
+  /** With the other's dates in place of its own. */
+  withDatesOf(other: Span<Leaf>): Span<Leaf> {
+    return new Span(this.#sums, other.#dates);
+  }
+
+  /** In the next iteration of the loop with this key, the dates inside that loop are of an earlier one. */
+  nextIteration(loop: string): Span<Leaf> {
+    const moved = (date: DateMark): DateMark => {
+      const earlier = date.loops.find((each) => each === loop || each === date.earlier);
+      return earlier === undefined ? date : { ...date, earlier };
+    };
+    return new Span(
+      this.#sums,
+      this.#dates.map(([date, span]) => [moved(date), span]),
+    );
   }
 
   /** One of the two must be a single sum. */
@@ -75,22 +145,32 @@ export class Span<Leaf> {
   }
 
   max(other: Span<Leaf>): Span<Leaf> {
-    return other === this ? this : new Span([...this.#sums, ...other.#sums]);
+    return other === this
+      ? this
+      : new Span([...this.#sums, ...other.#sums], [...this.#dates, ...other.#dates]);
   }
 
   /** Either is a bound of the smaller. */
   min(other: Span<Leaf>): Span<Leaf> {
     if (this.isAtMost(other)) return this;
+    if (this.#dates.length !== other.#dates.length)
+      return this.#dates.length < other.#dates.length ? this : other;
     const [own, theirs] = [this, other].map((span) => Math.max(...span.#sums.map(weightOf)));
     return other.isAtMost(this) || (theirs ?? 0) < (own ?? 0) ? other : this;
   }
 
   /** False also where that depends on the amounts. */
   isAtMost(other: Span<Leaf>): boolean {
-    return this.#sums.every((a) => other.#sums.some((b) => isAtMost(a, b)));
+    return (
+      this.#sums.every((a) => other.#sums.some((b) => isAtMost(a, b))) &&
+      this.#dates.every(([date, span]) => {
+        const theirs = after(other.#dates, date);
+        return theirs !== undefined && span.isAtMost(theirs);
+      })
+    );
   }
 
-  /** A bound that is one sum, without negative terms. */
+  /** A bound that is one sum, without negative terms. It leaves out the dates. */
   flattened(): Span<Leaf> {
     const none: Sum<Leaf> = new Map();
     return new Span([this.#sums.filter((sum) => !isAtMost(sum, none)).reduce(envelope, none)]);
@@ -102,7 +182,10 @@ export class Span<Leaf> {
       times < 0 && factors.some(({ elsewhere }) => elsewhere !== undefined)
         ? []
         : [{ times, factors: factors.map((each) => each.elsewhere ?? each) }];
-    return new Span(this.#sums.map((sum) => sumOf([...sum.values()].flatMap(moved))));
+    return new Span(
+      this.#sums.map((sum) => sumOf([...sum.values()].flatMap(moved))),
+      this.#dates.map(([date, span]) => [date, span.elsewhere()]),
+    );
   }
 
   /** What its literals come to, in epochs of one second. */
@@ -117,10 +200,25 @@ export class Span<Leaf> {
   /** For a script, which takes a negative delay as none. `undefined` if a script cannot name one of its amounts. */
   written(): Delay<Leaf> | undefined {
     const sums = this.#sums.filter((sum) => !isAtMost(sum, new Map())).map(writtenSum);
-    const known = sums.filter((each) => each !== undefined);
-    if (known.length < sums.length) return undefined;
+    const parts = [...sums, ...this.#dates.map(writtenDate)];
+    const known = parts.filter((each) => each !== undefined);
+    if (known.length < parts.length) return undefined;
     return known.length > 1 ? { max: known } : (known[0] ?? 0);
   }
+}
+
+function isSameDate(a: DateMark, b: DateMark): boolean {
+  return a.key === b.key && a.earlier === b.earlier;
+}
+
+function after<Leaf>(dates: readonly AfterDate<Leaf>[], date: DateMark): Span<Leaf> | undefined {
+  return dates.find(([each]) => isSameDate(each, date))?.[1];
+}
+
+function writtenDate<Leaf>([{ name, earlier }, span]: AfterDate<Leaf>): Delay<Leaf> | undefined {
+  const plus = span.written();
+  if (name === undefined || plus === undefined) return undefined;
+  return { date: name, ...present({ earlier }), plus };
 }
 
 function sumOf<Leaf>(terms: readonly Term<Leaf>[]): Sum<Leaf> {

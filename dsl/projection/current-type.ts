@@ -20,12 +20,17 @@ interface Strays {
  * accepts any object, so that `ChangeIn` reports a stale script once instead of field by field.
  */
 export type ActionsOf<S extends WithActions> =
-  | { readonly steps: readonly S["steps"][number][]; readonly recursions?: S["recursions"] }
+  | {
+      readonly steps: readonly S["steps"][number][];
+      readonly recursions?: S["recursions"];
+      readonly dates?: S["dates"];
+    }
   | object;
 
 interface WithActions {
   readonly steps: readonly unknown[];
   readonly recursions?: unknown;
+  readonly dates?: unknown;
 }
 
 /** Used by generated scripts: fails to compile if `ChangeIn` has found a difference. */

@@ -2,7 +2,7 @@
 
 import type { Delay } from "../amount.ts";
 import type { AmountCode } from "../global.ts";
-import type { RaceFields } from "./script.ts";
+import type { RaceFields, Timing } from "./script.ts";
 
 /** A list of instructions; one that does not end in a jump or an end falls through. */
 export type ProjectedBody<Code> = readonly ProjectedNode<Code>[];
@@ -23,7 +23,7 @@ interface Delayed<Code> {
   readonly delay?: Delay<AmountCode<Code>>;
 }
 
-interface Awaiting<Code> extends Selecting<Code>, Delayed<Code> {
+interface Awaiting<Code> extends Selecting<Code>, Delayed<Code>, Timing {
   readonly label: string;
   readonly from: string;
   readonly event: Code;
@@ -38,7 +38,7 @@ interface Awaiting<Code> extends Selecting<Code>, Delayed<Code> {
   readonly given?: readonly string[];
 }
 
-interface ProjectedWrite<Code> extends Selecting<Code>, Delayed<Code> {
+interface ProjectedWrite<Code> extends Selecting<Code>, Delayed<Code>, Timing {
   readonly instruction: "WriteToLedger";
   readonly label: string;
   readonly event: Code;
@@ -151,6 +151,7 @@ export type ProjectedNode<Code> =
       readonly instruction: "WaitEpochs";
       readonly label: string;
       readonly epochs: AmountCode<Code>;
+      readonly until?: string;
       readonly vetoedBy?: string;
       readonly atLeast?: AmountCode<Code>;
     }

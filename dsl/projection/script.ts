@@ -7,6 +7,24 @@ import type { AnyAmount, Delay } from "../amount.ts";
 import type { AbortEvent, AnyEvent, InputOf, PayloadSchema } from "../event.ts";
 import type { Retry } from "../retry.ts";
 
+/** What a message can have in place of a `within`, which is then 0. */
+export interface Timing {
+  /** The name of its deadline in the script's `dates`. */
+  readonly until?: string;
+  /** It begins a block of a race, and has no deadline of its own. */
+  readonly interrupts?: true;
+}
+
+/** The `until` of a step. Any role may need it, to know how long it must wait for a later step. */
+export interface StepDate<Until = (context: never) => unknown, Most = AnyAmount> {
+  readonly until: Until;
+  /** The labels of the values that it is given. */
+  readonly agreed: readonly string[];
+  /** The loops around the step, the outermost first, and the bound of the innermost. */
+  readonly loops?: readonly string[];
+  readonly atMost?: Most;
+}
+
 /** Append an event of this role to the ledger. */
 export interface WriteNode<L extends string, E extends AnyEvent, Context> {
   readonly instruction: "WriteToLedger";
@@ -301,6 +319,7 @@ export type CallingNode = CallNode<
 /** Any instruction of a script. */
 export type ScriptNode =
   | (WriteNode<string, AnyEvent, never> &
+      Timing &
       Naming & {
         readonly sealedTo?: string;
         readonly toEach?: string;
@@ -316,6 +335,7 @@ export type ScriptNode =
       | AwaitNode<string, string, AnyEvent, AnyAmount>
       | ThresholdNode<string, string, AnyEvent, AnyAmount, AnyAmount>
     ) &
+      Timing &
       Naming & {
         readonly accept?: AnyAccept;
         readonly given?: readonly string[];
@@ -330,7 +350,9 @@ export type ScriptNode =
       })
   | LedgerStateNode
   | CurrentEpochNode
-  | (WaitNode<string, AnyAmount> & (WithVeto<string, AnyAmount> | WithoutVeto))
+  | (WaitNode<string, AnyAmount> &
+      Pick<Timing, "until"> &
+      (WithVeto<string, AnyAmount> | WithoutVeto))
   | (CheckNode<string, string, string, AnyEvent> & {
       readonly pins?: string;
       readonly collected?: true;
@@ -370,6 +392,8 @@ export interface Script {
   readonly recursions?: readonly Recursion[];
   /** The streams that the role runs in segments. */
   readonly streams?: readonly Stream[];
+  /** The dates of all steps that have `until`, also of other roles' steps. */
+  readonly dates?: Readonly<Record<string, StepDate>>;
 }
 
 /** A role's part in a stream. The steps after the loop count as part of it. */

@@ -1,4 +1,5 @@
 /** What one role does at a step that holds no other steps. */
+import { dateName, isDated } from "../dates.ts";
 import { ProtocolError } from "../errors.ts";
 import { allSteps, isEventStep } from "../global.ts";
 import type {
@@ -30,6 +31,14 @@ type PlainStep<Code> = Exclude<
 
 /** What the role of `env` does at `step`; nothing where it takes no part. */
 export function projectStep<Code>(step: PlainStep<Code>, env: Env<Code>): ProjectedBody<Code> {
+  const timing = {
+    ...(isDated(step) && { until: dateName(step, env.global.steps) }),
+    ...("interrupts" in step && { interrupts: true as const }),
+  };
+  return nodesOf(step, env).map((node) => ({ ...node, ...timing }));
+}
+
+function nodesOf<Code>(step: PlainStep<Code>, env: Env<Code>): ProjectedBody<Code> {
   const { role, global } = env;
   switch (step.verb) {
     case "broadcast":

@@ -81,7 +81,7 @@ export function delaysOf(
   );
 }
 
-function delayOf(delay: Delay<AnyAmount>, session: ScriptSession, turn: number): number {
+export function delayOf(delay: Delay<AnyAmount>, session: ScriptSession, turn: number): number {
   const valueOf = (amount: AnyAmount, at: number) => resolved(amount, session, at).value;
   return epochsOfDelay(delay, turn, valueOf) * (session.pace ?? 1);
 }
@@ -134,8 +134,9 @@ function reasonFor(amount: AnyAmount, turn: number): string {
   return turn === 0 ? " (from its function)" : ` (from its function, in iteration ${turn})`;
 }
 
-/** Whether a span or a count of the script can depend on the session's params. */
-export function usesParams({ steps, recursions = [] }: Script): boolean {
+/** Whether a span, a date or a count of the script can depend on the session's params. */
+export function usesParams({ steps, recursions = [], dates }: Script): boolean {
+  if (dates !== undefined) return true;
   const amounts = allNodes(steps).flatMap((node: Written) => [
     ...names.map((name) => node[name]),
     ...amountsIn(node.delay),

@@ -5,7 +5,7 @@ import type { AnyAmount, Delay } from "../../dsl/amount.ts";
 const MAX_DELAY = 2 ** 48;
 
 /**
- * An invalid amount counts as none here: the role whose step has it reports it.
+ * An invalid amount counts as none here: the role whose step has it reports it. `afterDates` evaluates the dates.
  *
  * @param valueOf an amount in epochs, in an iteration
  */
@@ -16,6 +16,7 @@ export function epochsOfDelay(
 ): number {
   const of = (part: Delay<AnyAmount>, at: number = turn): number => {
     if (typeof part !== "object") return valueOf(part, at) ?? 0;
+    if ("date" in part) return 0;
     if ("sum" in part) return part.sum.reduce<number>((all, each) => all + of(each), 0);
     if ("product" in part) return part.product.reduce<number>((all, each) => all * of(each), 1);
     if ("max" in part) return Math.max(...part.max.map((each) => of(each)));

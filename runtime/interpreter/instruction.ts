@@ -90,8 +90,21 @@ export interface Alternative {
   readonly later: ReadonlySet<string>;
 }
 
+/** Epochs, by the names in a script's `dates`. */
+export type DatesByName = Readonly<Record<string, number>>;
+
+/** How long a wait lasts. Dates are computed on demand, because a monitor follows a script without the values that they read. */
+export interface WaitTimes {
+  /** Epochs from now. `Infinity` for an interrupt. */
+  readonly within: number;
+  /** Gives the epoch at which the wait ends, in place of `within`. */
+  readonly date?: () => number;
+  /** Gives an epoch until which it lasts in any case, because the author may be waiting for a date. */
+  readonly notBefore?: () => number;
+}
+
 /** What a wait does at its deadline where it does not fail. */
-interface Delayed {
+interface Delayed extends WaitTimes {
   /** `within` includes time for steps that the author has to wait for. */
   readonly isDelayed?: true;
 }
@@ -105,15 +118,12 @@ interface AwaitThreshold extends Absence {
   readonly kind: "AwaitThreshold";
   readonly wanted: Wanted;
   readonly count: number;
-  readonly within: number;
 }
 
 /** A step that can be over before this device has written its own part of it. */
-export interface OpenStep extends Pick<FirstEvent, "step" | "iteration"> {
+export interface OpenStep extends Pick<FirstEvent, "step" | "iteration">, WaitTimes {
   /** The collect that it is a part of; none where others wait for this device alone. */
   readonly wait?: AwaitThreshold;
-  /** How long they wait. */
-  readonly within: number;
   /** What this role may write after it: each label, and how often it has been written. */
   readonly later: readonly Pick<FirstEvent, "step" | "iteration">[];
 }
@@ -188,7 +198,6 @@ export type Instruction =
   | (Absence & {
       readonly kind: "AwaitEvent";
       readonly wanted: Wanted;
-      readonly within: number;
       /** A majority of the writer's family decides whether the event counts. */
       readonly failover?: true;
     })
@@ -201,14 +210,12 @@ export type Instruction =
       /** The member of that family that decides. */
       readonly only?: string;
       readonly alternatives: readonly Alternative[];
-      readonly within: number;
     })
   /** Wait for a role to give the session up, `within` epochs from now. */
   | (Delayed & {
       readonly kind: "AwaitAbort";
       readonly label: string;
       readonly from: string;
-      readonly within: number;
     })
   /** Ask where the session stands on the ledger. */
   | { readonly kind: "GetLedgerState"; readonly label: string }
@@ -219,6 +226,8 @@ export type Instruction =
       readonly kind: "WaitEpochs";
       readonly label: string;
       readonly epochs: number;
+      /** Gives the epoch at which it ends, in place of `epochs`. */
+      readonly date?: () => number;
       readonly veto?: Veto;
     }
   /** Run a nested choreography to its end. */
@@ -292,6 +301,8 @@ export interface InterpreterState {
   readonly turns: readonly Turn[];
   /** The latest step that has recursions around it, and their turns. */
   readonly latest: { readonly step: string; readonly turns: readonly Turn[] } | undefined;
+  /** For each date in a loop, the latest that it has been in the iterations that are over. */
+  readonly earlierDates?: DatesByName | undefined;
   /** How many members of a family the current node has written to. */
   readonly sent: number;
   /** The members that the current node has selected so far. A choice's writer also writes its branch's first step. */

@@ -12,6 +12,7 @@ import { isRaceNode } from "../../dsl/projection/race-node.ts";
 import { fromFormat0 } from "../compat/format0/script.ts";
 import { detached } from "../event/detached.ts";
 import { counted, iterationOf } from "./counts.ts";
+import { datesBefore } from "./dates.ts";
 import { advance, backTo, enter, frameOf, leave, nodeAfter, nodeOf } from "./frames.ts";
 import type {
   Ending,
@@ -159,6 +160,7 @@ function comeTo(
 }
 
 function moveTo(state: Draft, { facts, turns, latest }: Arrival): void {
+  if (state.script.dates !== undefined) state.earlierDates = datesBefore(state, turns);
   state.facts = facts;
   state.turns = turns;
   state.latest = latest;

@@ -1,11 +1,23 @@
 /** How a role enters and leaves a race. Part of the interpreter. */
 import { allNodes } from "../../dsl/projection/script.ts";
-import type { RaceNode } from "../../dsl/projection/script.ts";
+import type { RaceNode, ScriptBody } from "../../dsl/projection/script.ts";
 import { RaceWon, wonStep } from "../event/race.ts";
 import { counted, iterationOf } from "./counts.ts";
+import { leading, nodeOf } from "./frames.ts";
 import type { InterpreterState, Performed, RaceRun } from "./instruction.ts";
 
 type Known = Pick<InterpreterState, "facts" | "performed">;
+
+/** Whether a role's part of a block begins with a message that has `interrupts`. */
+export function isInterrupt(body: ScriptBody): boolean {
+  return leading(body).some((node) => "interrupts" in node);
+}
+
+/** Whether the role has yet to send or receive the interrupt that its block begins with. */
+export function isAtInterrupt({ frames, pending }: InterpreterState): boolean {
+  const node = nodeOf(frames);
+  return node !== undefined && isInterrupt([node]) && pending?.kind !== "Abort";
+}
 
 export function runOf(node: RaceNode, { performed, turns }: InterpreterState): RaceRun {
   const slot = {

@@ -17,13 +17,16 @@ import type {
   Knowledge,
   OpenStep,
   Pinnable,
+  WaitTimes,
   Wanted,
 } from "./instruction.ts";
 import { branchesOf } from "./branches.ts";
 import { iterationOf, neededBy } from "./counts.ts";
+import { datesBefore } from "./dates.ts";
 import { nodeAfter, nodeOf, reachable } from "./frames.ts";
 import type { Frames } from "./frames.ts";
 import { arrival, commonTurns, turnIn } from "./turns.ts";
+import { longestOf, timesOf } from "./wait-times.ts";
 
 /** Control, which the interpreter performs itself. */
 type Asking = Exclude<ScriptNode, { readonly instruction: "Loop" | "Again" | "Fork" }>;
@@ -49,7 +52,7 @@ export function instructionOf(node: Asking, state: InterpreterState): Instructio
       return {
         kind: "AwaitThreshold",
         wanted: wantedBy(node, state),
-        within,
+        ...timesOf(node, state, within),
         count,
         ...absenceAt(node),
       };
@@ -61,7 +64,12 @@ export function instructionOf(node: Asking, state: InterpreterState): Instructio
     case "WaitEpochs": {
       const { label, vetoedBy: by } = node;
       const veto = by === undefined ? undefined : { by, atLeast: count };
-      return { kind: "WaitEpochs", label, epochs, ...present({ veto }) };
+      return {
+        kind: "WaitEpochs",
+        label,
+        epochs,
+        ...present({ veto, date: timesOf(node, state, 0).date }),
+      };
     }
     case "CheckForEvent":
       return lookOf(node, state);
@@ -79,7 +87,7 @@ export function instructionOf(node: Asking, state: InterpreterState): Instructio
         kind: "AwaitAbort",
         label: node.label,
         from: node.from,
-        within,
+        ...timesOf(node, state, within),
         ...(node.delay !== undefined && { isDelayed: true }),
       };
     case "Return":
@@ -121,7 +129,7 @@ function partFor(node: Named, state: InterpreterState, within: number): Instruct
   return {
     kind: "AwaitEvent",
     wanted: wantedBy(wait, state),
-    within,
+    ...timesOf(node, state, within),
     ...absenceAt(wait),
     ...(node.failover && { failover: true }),
   };
@@ -293,16 +301,16 @@ function payloadFor(
 function openStepAt(state: InterpreterState, slot: string): OpenStep | undefined {
   const node = nodeOf(state.frames);
   const wait = collectAfter(state);
-  const within = wait?.within ?? lateness(node, state);
-  if (node?.instruction !== "WriteToLedger" || within === undefined) return undefined;
+  const times = wait ?? lateness(node, state);
+  if (node?.instruction !== "WriteToLedger" || times === undefined) return undefined;
   const { performed } = state;
   const { label } = node;
   const frames = [...state.outer, ...state.frames];
   return {
     step: slot,
     iteration: iterationOf(performed, "write", label),
-    within,
-    ...present({ wait }),
+    within: times.within,
+    ...present({ wait, date: times.date, notBefore: times.notBefore }),
     // Found out when asked: only a device that has started again does.
     get later() {
       const beside = blocksBeside(frames);
@@ -317,11 +325,11 @@ function openStepAt(state: InterpreterState, slot: string): OpenStep | undefined
   };
 }
 
-/** After how many epochs the others go on without what is written at `node`; `undefined` where they do not. */
-function lateness(node: ScriptNode | undefined, state: InterpreterState): number | undefined {
+/** When the others go on without what is written at `node`; `undefined` where they do not. */
+function lateness(node: ScriptNode | undefined, state: InterpreterState): WaitTimes | undefined {
   if (node?.instruction !== "WriteToLedger" || node.onTimeout === undefined) return undefined;
   const amounts = amountsOf(node, state.session, turnIn(state));
-  return "what" in amounts ? undefined : amounts.within;
+  return "what" in amounts ? undefined : timesOf(node, state, amounts.within);
 }
 
 function writesIn(body: ScriptBody): ReadonlySet<string> {
@@ -419,7 +427,7 @@ function choiceOf(node: Branch, state: InterpreterState): Instruction {
 function offerOf(node: Branch, from: string, state: InterpreterState): Instruction {
   const { label, only } = node;
   const alternatives: Alternative[] = [];
-  let within = 0;
+  const waits: WaitTimes[] = [];
   let isDelayed = false;
   for (const { branch, heads, later } of branchesOf(node, state)) {
     const head = heads.find((each) => each.label === branch);
@@ -432,7 +440,12 @@ function offerOf(node: Branch, from: string, state: InterpreterState): Instructi
     const at = arrival(state, first);
     const amounts = amountsOf(first, state.session, turnIn(first.delay === undefined ? state : at));
     if ("what" in amounts) return failed(state, amounts);
-    within = Math.max(within, amounts.within);
+    const scope = state.script.dates && {
+      ...state,
+      ...at,
+      earlierDates: datesBefore(state, at.turns),
+    };
+    waits.push(timesOf(first, scope ?? state, amounts.within));
     isDelayed ||= first.delay !== undefined;
     alternatives.push({
       branch,
@@ -449,7 +462,7 @@ function offerOf(node: Branch, from: string, state: InterpreterState): Instructi
     label,
     from,
     alternatives,
-    within,
+    ...longestOf(waits),
     ...(writer !== undefined && { only: writer }),
     ...(isDelayed && { isDelayed }),
   };

@@ -2,6 +2,7 @@
 import type { AnyAmount } from "../../dsl/amount.ts";
 import type { Recursion, Script, ScriptNode } from "../../dsl/projection/script.ts";
 import { isStep } from "../../dsl/projection/turns.ts";
+import { detached } from "../event/detached.ts";
 import { getOrMake } from "../get-or-make.ts";
 import { setField } from "../value/plain.ts";
 import { amountsOf } from "./amount.ts";
@@ -71,12 +72,28 @@ function isUnderWay({ sent, performed }: InterpreterState, node: ScriptNode): bo
 }
 
 /** The turns as everyone has them: of those before, with what all agree on. */
-export function commonTurns({ script, turns }: InterpreterState): readonly Turn[] {
+export function commonTurns({
+  script,
+  turns,
+}: Pick<InterpreterState, "script" | "turns">): readonly Turn[] {
   return turns.map((turn) => {
     if (turn.last === undefined) return turn;
     const { agreed = [] } = script.recursions?.find(({ label }) => label === turn.loop) ?? {};
     return { ...turn, last: only(turn.last, agreed) };
   });
+}
+
+/** `turn` and `last` of the innermost loop. Empty outside loops. */
+export function iterationContext(turns: readonly Turn[]): Facts {
+  const innermost = turns.at(-1);
+  // A role that is not notified of each iteration cannot count them.
+  if (innermost?.atMost === undefined) return {};
+  const kept = turns.map(({ last }) => last).filter((last) => last !== undefined);
+  if (kept.length === 0) return { turn: innermost.turn };
+  // If nested loops keep the same step, the inner loop wins.
+  const all = new Map(kept.flatMap((facts) => Object.entries(facts)));
+  const last = Object.fromEntries([...all].filter(([, value]) => value !== undefined));
+  return { turn: innermost.turn, last: detached(last) };
 }
 
 function only(facts: Facts, labels: readonly string[]): Facts {

@@ -5,6 +5,7 @@
 import { present } from "../../dsl/present.ts";
 import type { ScriptBody, Stream } from "../../dsl/projection/script.ts";
 import { blocksOf } from "../event/race.ts";
+import { certainDate } from "../interpreter/dates.ts";
 import { nodeOf } from "../interpreter/frames.ts";
 import type {
   Instruction,
@@ -173,7 +174,7 @@ class Search {
       case "GetCurrentEpoch":
         return this.#answer(here, { kind: "CurrentEpoch", epoch: 0 });
       case "WaitEpochs": {
-        const since = here.since + instruction.epochs;
+        const since = Math.max(here.since + instruction.epochs, dateOf(here));
         return this.#answer({ ...here, since }, { kind: "Acknowledged" });
       }
       case "CheckForEvent":
@@ -205,7 +206,7 @@ class Search {
       case "short":
         return this.#answer(here, answer);
       case "late": {
-        const deadline = (here.cameAt ?? here.since) + wait.within;
+        const deadline = Math.max((here.cameAt ?? here.since) + wait.within, dateOf(here));
         return this.#answer({ ...here, since: Math.max(here.since, deadline) }, answer);
       }
       case "missing":
@@ -326,6 +327,12 @@ function joinedWith(way: Joining, end: Single): Joining {
     since: Math.max(way.since, end.since),
     ...(passed && { passed }),
   };
+}
+
+/** The date of the current step, if it has one that follows from the params alone. */
+function dateOf({ step: { state } }: Single): number {
+  const node = nodeOf(state.frames);
+  return node !== undefined && "until" in node ? certainDate(node.until, state) : 0;
 }
 
 /** The first obstacle is the one to tell of. */

@@ -100,7 +100,10 @@ export class Planner {
         if ("failover" in pending) return this.#voting(standing, pending);
         return [...this.#waiting(standing, pending, written), ...this.#givingUp(standing, pending)];
       case "AwaitBranch":
-        return [...this.#offered(standing, pending), ...this.#givingUp(standing)];
+        return [
+          ...this.#offered(standing, pending),
+          ...(pending.within === Infinity ? this.#ended(standing) : this.#givingUp(standing)),
+        ];
       case "AwaitAbort": {
         const among = membersOf(place.state.session.participants, pending.from);
         const when = [{ slots: [abortSlot(place.session)], among, least: 1 }];
@@ -447,9 +450,10 @@ export class Planner {
     return { when, go: (stride, all) => stride.acquire(all, path) };
   }
 
-  /** Ways to end a wait for nothing. */
+  /** Ways to end a wait for nothing. An interrupt has no deadline. */
   #givingUp(standing: Standing, pending?: Waiting): readonly PlannedMove[] {
-    if (pending?.onTimeout !== undefined) return this.#ended(standing, pending);
+    if (pending?.onTimeout !== undefined || pending?.within === Infinity)
+      return this.#ended(standing, pending);
     const late = this.#late([
       { ...this.#fails(standing, [], "Timeout", "times out"), isTimeout: true },
     ]);

@@ -15,6 +15,7 @@ import type {
 } from "../interpreter/instruction.ts";
 import { proceed, start } from "../interpreter/interpreter.ts";
 import { losesBlock } from "../interpreter/block-loss.ts";
+import { isAtInterrupt } from "../interpreter/race.ts";
 import { shortPin } from "../interpreter/short-pin.ts";
 import type { Calling } from "../origin/child-session.ts";
 import { callQuorum, membersCalled } from "./each.ts";
@@ -291,12 +292,14 @@ export class Stride {
     return this.settle(proceed(state, { kind: "SubProtocol", result: undefined }), session);
   }
 
-  /** A block that has lost stays as it is, unless all have. Any other failure ends the session. */
+  /** A block that has lost stays as it is, unless all have or still wait for their interrupts. Any other failure ends the session. */
   #racing(place: Place, { node }: RaceRun): Place {
     const errors = place.inner.flatMap(({ state: { pending } }) =>
       pending?.kind === "Abort" ? pending.error : [],
     );
-    const isOver = errors.length === blocksOf(node.label).length;
+    const isArbiter = place.state.script.role === node.first;
+    const dormant = isArbiter ? place.inner.filter(({ state }) => isAtInterrupt(state)) : [];
+    const isOver = errors.length + dormant.length === blocksOf(node.label).length;
     const error = errors.find((each) => !losesBlock(each)) ?? (isOver ? errors[0] : undefined);
     return error === undefined ? place : this.#fail(place, error);
   }

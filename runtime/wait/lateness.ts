@@ -15,6 +15,8 @@ export interface Awaited {
   readonly since: number;
   /** Set for a sleep, and for a wait that involves a client. Stalls extend those, but lateness does not. */
   readonly ignoresLateness?: true;
+  /** The deadline is a date. Nothing extends it if the message is left to a prompt. */
+  readonly isDated?: true;
   /** Called at the deadline. Returns true if an action of the server is at fault and has been stalled, so that the wait continues. */
   readonly stallAuthor?: () => boolean;
   /** Set with `stallAuthor` if a timeout would fail the waiting role. */
@@ -83,9 +85,20 @@ export class Lateness {
       .map(([from, to]) => [from, Math.min(to, until)]);
   }
 
+  /** Whether a prompt for one of these messages is open, or has expired while the wait lasted. */
+  hasPromptFor({ session, labels, since }: Awaited): boolean {
+    return [...this.#prompts].some(
+      ([prompt, end]) =>
+        prompt.session === session &&
+        since <= end &&
+        prompt.labels.some((each) => labels.includes(each)),
+    );
+  }
+
   /** Registers an open prompt, and returns how to close it. The waits for one that has expired get no further time. */
   addPrompt(prompt: Awaited): (end: "expired" | "withdrawn") => void {
-    const spansOutage = (): boolean => this.outages.some(([, to]) => to > prompt.since);
+    const spansOutage = (): boolean =>
+      prompt.isDated === true || this.outages.some(([, to]) => to > prompt.since);
     this.#prompts.set(prompt, Infinity);
     if (spansOutage()) this.#changes.notify();
     return (end) => {

@@ -133,6 +133,7 @@ export function isDue(watch: Timing): boolean {
 export function endOf(timing: Omit<Timing, "time">): number {
   const { deadline, awaited, backlog } = timing;
   if (awaited === undefined) return deadline;
+  if (awaited.isDated && backlog?.lateness?.hasPromptFor(awaited) === true) return deadline;
   const outages = latenessOf(timing)?.outagesFor(awaited);
   return afterStalls(backlog?.stallPeriods?.() ?? [], deadline, awaited.since, outages);
 }

@@ -7,6 +7,7 @@ const race = (blocks: Parameters<typeof s.parallel>[0], first = "chair") => ({
   ...s.parallel(blocks),
   first,
 });
+const stop = (label: string) => s.broadcast(label, { by: "clerk", within: 0, interrupts: true });
 
 export const raceCases: readonly DiagnosticCase[] = [
   {
@@ -34,6 +35,39 @@ export const raceCases: readonly DiagnosticCase[] = [
       race({ Yes, No: [...No, s.local("Log", "clerk")] }),
     ]),
     says: "Log, role chair: 'chair' cannot see 'Log', which ends the block 'No'. End the block with a message to 'chair'. Also: Yes || No.",
+  },
+  {
+    code: "AURA1326",
+    name: "an interrupt outside a race",
+    global: s.poll("Stop", [stop("Stop")]),
+    says: "Stop: only the first message of a race's block can interrupt. Leave interrupts out.",
+  },
+  {
+    code: "AURA1326",
+    name: "an interrupt that the arbiter does not see",
+    global: s.poll("first ( Yes || Stop . No )", [
+      race({ Yes, Stop: [{ ...stop("Stop"), verb: "send", to: "voter" }, ...No] }),
+    ]),
+    says: "Stop: 'chair' cannot see 'Stop', which interrupts its race. Send it to 'chair', or broadcast it. Also: Yes || Stop.",
+  },
+  {
+    code: "AURA1326",
+    name: "a choice of which one branch interrupts",
+    global: s.poll("first ( Yes || { Stop | No } )", [
+      race({
+        Yes,
+        Stop: [
+          s.choice("clerk", { Stop: [stop("Stop")], No: [s.broadcast("No", { by: "clerk" })] }),
+        ],
+      }),
+    ]),
+    says: "No: 'No' does not interrupt, although another branch of its choice does. Give it interrupts: true too. Also: Yes || Stop.",
+  },
+  {
+    code: "AURA1327",
+    name: "a race of interrupts",
+    global: s.poll("first ( Yes || No )", [race({ Yes: [stop("Yes")], No: [stop("No")] })]),
+    says: "Yes || No: every block of 'Yes || No' interrupts, so nothing keeps the race open. Leave interrupts out of one.",
   },
   {
     code: "AURA1322",

@@ -35,8 +35,15 @@ export function streamTerms(protocol: AnyProtocol, opened: ScriptSession): Strea
 
 /** How long each step and block can take, in seconds. */
 function spansOf(script: Script, session: ScriptSession): readonly number[] {
+  const { dates: _, ...undated } = script;
   const spanOf = (node: ScriptNode): number =>
-    sessionDuration({ scripts: { [script.role]: { ...script, steps: [node] } }, session }, 0);
+    sessionDuration(
+      {
+        scripts: { [script.role]: { ...("until" in node ? script : undated), steps: [node] } },
+        session,
+      },
+      0,
+    );
   return scriptFacts(script).nodes.flatMap((node) => [
     spanOf(node),
     ...(node.instruction === "RunSubProtocol"

@@ -9,6 +9,7 @@ import { detached } from "../../event/detached.ts";
 import type { Session } from "../../event/session.ts";
 import { getOrMake } from "../../get-or-make.ts";
 import type { Facts, Knowledge } from "../../interpreter/instruction.ts";
+import { iterationContext } from "../../interpreter/turns.ts";
 import type { RoleEnv } from "../role/role-env.ts";
 
 interface Call extends Knowledge {
@@ -96,19 +97,6 @@ function withKnown(
   context["participants"] = participants;
   context["cast"] = participants;
   return Object.assign(context, iterationContext(turns));
-}
-
-/** `turn` and `last` of the innermost loop. Empty outside loops. */
-function iterationContext(turns: Knowledge["turns"]): Facts {
-  const innermost = turns.at(-1);
-  // A role that is not notified of each iteration cannot count them.
-  if (innermost?.atMost === undefined) return {};
-  const kept = turns.map(({ last }) => last).filter((last) => last !== undefined);
-  if (kept.length === 0) return { turn: innermost.turn };
-  // If nested loops keep the same step, the inner loop wins.
-  const all = new Map(kept.flatMap((facts) => Object.entries(facts)));
-  const last = Object.fromEntries([...all].filter(([, value]) => value !== undefined));
-  return { turn: innermost.turn, last: detached(last) };
 }
 
 /** Unambiguous, because loop labels contain neither spaces nor slashes. */

@@ -19,12 +19,14 @@ import type {
 import { hasPassedSteps } from "../../monitor/local-types.ts";
 import { attempting, stored } from "../../task.ts";
 import type { Task } from "../../task.ts";
+import { nowOf } from "../../time/time-source.ts";
 import { canonicalText } from "../../value/canonical.ts";
 import { secretFields } from "../../value/secret-fields.ts";
 import { restore, snapshotOf } from "../../value/snapshot.ts";
 import { mayVary } from "../../value/varying.ts";
 import type { SessionWait } from "../../wait/aborts.ts";
 import { answerOf } from "../../wait/user-function.ts";
+import { endOf } from "../../wait/watch.ts";
 import type { Watch } from "../../wait/watch.ts";
 import { SKIPPED } from "../journal/answers.ts";
 import { replayOf } from "../journal/replay.ts";
@@ -41,7 +43,7 @@ import { actionContext, commonContext, idempotencyKeyOf } from "./action-context
 import { isAsk } from "./asking.ts";
 import type { Audience, Question } from "./asking.ts";
 import { Attempts, OVERDUE } from "./attempts.ts";
-import { withBlockDeadline } from "./block-deadline.ts";
+import { nextDate, withBlockDeadline } from "./block-deadline.ts";
 import { recordAttempt, wasCutOff } from "./cut-off.ts";
 import { DeviceUse } from "./device-use.ts";
 import { isForEmptyMessage } from "./empty-message.ts";
@@ -389,6 +391,7 @@ export class Actions {
     const { secret, effects } = this.#env;
     const { step, call, state } = wanted;
     const { label, once, isCommon } = step;
+    if (this.#isPastDate(wanted)) return undefined;
     const attempt = attempts?.current ?? { step: label, attempt: 1 };
     if (once === true) {
       secret.requireJournal();
@@ -406,6 +409,22 @@ export class Actions {
       return undefined;
     }
     return yield* attempting(attempt, this.#call(wanted, attempts));
+  }
+
+  /**
+   * No action starts after the date of its message.
+   *
+   * @throws ProtocolError `Timeout` if that message is required
+   */
+  #isPastDate(wanted: OpenCall): boolean {
+    const { step, call, state } = wanted;
+    if (state === undefined || this.#isPast(step, call) || nextDate(state) === undefined)
+      return false;
+    const watch = this.#watch(wanted);
+    if (nowOf(watch.time) < endOf(watch)) return false;
+    const end = watch.atDeadline();
+    if (end instanceof ProtocolError) throw end;
+    return true;
   }
 
   /**

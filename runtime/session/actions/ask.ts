@@ -3,7 +3,6 @@ import { ProtocolError } from "../../../dsl/errors.ts";
 import { present } from "../../../dsl/present.ts";
 import type { Prompt } from "../../../dsl/prompt.ts";
 import { acrossCopies } from "../../../dsl/across-copies.ts";
-import { turnIn } from "../../interpreter/turns.ts";
 import { drive } from "../../task.ts";
 import type { Task } from "../../task.ts";
 import { nowOf } from "../../time/time-source.ts";
@@ -16,6 +15,7 @@ import type { Progress } from "../observe/progress.ts";
 import { blockAt, placeOf } from "../role/role-env.ts";
 import type { Question } from "./asking.ts";
 import { branchesAt, checkAnswer } from "./check-answer.ts";
+import { nextDate } from "./block-deadline.ts";
 import type { ValidAnswer } from "./check-answer.ts";
 import { laterDeadlines } from "./later-deadlines.ts";
 import { nextMessages, peersDeadline } from "./peers-deadline.ts";
@@ -97,11 +97,18 @@ function messagesAfter({ env, key, idempotencyKey, step, state }: Question): Awa
   const { openingOf } = env.backlog?.lateness ?? {};
   const session = env.session.id;
   const labels = [step.label, ...nextMessages({ ...state, outer: [] })];
+  const dated = nextDate(state) && { isDated: true as const };
   if (openingOf === undefined)
-    return { session, labels, since: env.keepDeadline(`opened ${key}`, env.time.epoch()) };
+    return {
+      session,
+      labels,
+      ...dated,
+      since: env.keepDeadline(`opened ${key}`, env.time.epoch()),
+    };
   return {
     session,
     labels,
+    ...dated,
     get since() {
       return openingOf(idempotencyKey);
     },
@@ -111,7 +118,7 @@ function messagesAfter({ env, key, idempotencyKey, step, state }: Question): Awa
 /** The `deadline` of a prompt that opens now. */
 export function deadlineOf(question: Question): Prompt["deadline"] {
   const { env, state, epochMs = 1000 } = question;
-  const later = laterDeadlines(env, turnIn(state), nextMessages(state));
+  const later = laterDeadlines(env, state, nextMessages(state));
   const epoch = Math.min(peersDeadline(question), ...later, env.session.expires ?? Infinity);
   return epoch === Infinity ? undefined : Math.floor(epoch * epochMs);
 }

@@ -5,7 +5,10 @@ import type { CallingNode, ScriptBody, ScriptNode } from "../../../dsl/projectio
 import type { SignedEvent } from "../../event/envelope.ts";
 import { messageLabel, wonStep } from "../../event/race.ts";
 import { delaysOf, usesParams } from "../../interpreter/amount.ts";
+import { datesIn } from "../../interpreter/dates.ts";
+import type { InterpreterState } from "../../interpreter/instruction.ts";
 import { scriptFacts } from "../../interpreter/script-facts.ts";
+import { turnIn } from "../../interpreter/turns.ts";
 import { nowOf } from "../../time/time-source.ts";
 import { calleesOf } from "../role/callees.ts";
 import type { RoleEnv } from "../role/role-env.ts";
@@ -20,7 +23,7 @@ import { endOfWait, pathsTo, spanOf, withoutOtherBranches } from "./peers-deadli
  */
 export function laterDeadlines(
   env: RoleEnv,
-  turn: number,
+  state: InterpreterState,
   unsent: readonly string[],
 ): readonly number[] {
   const { session, scripts, call, time } = env;
@@ -31,7 +34,7 @@ export function laterDeadlines(
     if (typeof session.participants[role] !== "string") return [];
     const latest = new Map<unknown, number>();
     for (const stop of stops) {
-      const end = isLater(stop) ? endOfStop(env, turn, stop, role) : Infinity;
+      const end = isLater(stop) ? endOfStop(env, state, stop, role) : Infinity;
       // At a choice, a peer waits as long as the slowest branch allows.
       const wait = stop.choice ?? stop;
       latest.set(wait, Math.max(end, latest.get(wait) ?? end));
@@ -43,15 +46,18 @@ export function laterDeadlines(
   if (call?.from === undefined) return ahead;
   const { from } = call;
   const paths = unsent.map((path) => `${from.label} ${path}`);
-  return [...ahead, ...laterDeadlines(from.env, from.turn, paths)];
+  return [...ahead, ...laterDeadlines(from.env, from.state, paths)];
 }
 
-function endOfStop(env: RoleEnv, turn: number, stop: Stop, role: string): number {
+function endOfStop(env: RoleEnv, state: InterpreterState, stop: Stop, role: string): number {
   const { node, calls, omitted } = stop;
+  const turn = turnIn(state);
   // The session can continue after an optional call or one member's call has timed out.
   if (calls.some(({ onAbort, each }) => (onAbort ?? each) !== undefined)) return Infinity;
   // Only the roles of a call know its params.
   if (calls.some(({ script }) => usesParams(script))) return Infinity;
+  if ([...omitted, stop].some((each) => hasNoLength(each, each === stop && calls.length === 0)))
+    return Infinity;
   const [path] = pathsTo((each) => each === (calls[0] ?? node), env.scripts[role]?.steps ?? []);
   if (path === undefined) return Infinity;
   const before = path[1].filter((each) => !omitted.some((wait) => wait.node === each));
@@ -59,7 +65,21 @@ function endOfStop(env: RoleEnv, turn: number, stop: Stop, role: string): number
   const span = [...omitted, stop].reduce((sum, each) => sum + lengthOf(env, turn, each, role), 0);
   const eventsIn = (passed: readonly CallingNode[]): readonly SignedEvent[] =>
     passed.flatMap((each) => messagesIn(env, each));
-  return endOfWait({ env, turn, eventsIn, isAwaited: () => false }, [path[0], before], role, span);
+  return endOfWait(
+    { env, turn, state, eventsIn, isAwaited: () => false },
+    [path[0], before],
+    role,
+    span,
+  );
+}
+
+/** Whether the wait has no deadline, or one that depends on a date which `endOfWait` does not evaluate. */
+function hasNoLength({ node, calls }: Place, isEvaluated: boolean): boolean {
+  const delays = [node, ...calls].flatMap((each) =>
+    Object.values(("delays" in each && each.delays) || {}),
+  );
+  const isDated = "until" in node || ("delay" in node && datesIn(node.delay).length > 0);
+  return "interrupts" in node || delays.flatMap(datesIn).length > 0 || (isDated && !isEvaluated);
 }
 
 /** Whether the ledger shows that the role has only sleeps left before its stop. Otherwise the start of its wait is unknown. */

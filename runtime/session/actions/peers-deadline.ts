@@ -12,11 +12,13 @@ import { wonStep, messageLabel } from "../../event/race.ts";
 import { openedStep } from "../../event/record.ts";
 import { amountsOf } from "../../interpreter/amount.ts";
 import { iterationOf } from "../../interpreter/counts.ts";
+import { latestDate } from "../../interpreter/dates.ts";
 import { foldBack, skip, visit } from "../../interpreter/fold.ts";
 import type { Cases } from "../../interpreter/fold.ts";
 import type { InterpreterState } from "../../interpreter/instruction.ts";
 import { scriptFacts } from "../../interpreter/script-facts.ts";
 import { turnIn } from "../../interpreter/turns.ts";
+import { timesOf } from "../../interpreter/wait-times.ts";
 import { calledScripts, nodesWithin } from "../../monitor/local-types.ts";
 import { nowOf } from "../../time/time-source.ts";
 import { endOf, latenessOf } from "../../wait/watch.ts";
@@ -33,6 +35,8 @@ interface Position extends Pick<Question, "env"> {
   /** The events that show when the peer was done with these calls. */
   readonly eventsIn: (calls: readonly CallingNode[]) => readonly SignedEvent[];
   readonly turn: number;
+  /** Absent during a replay, when the role knows no dates yet. */
+  readonly state?: InterpreterState | undefined;
   /** Whether the peer still waits for the events of this slot. */
   readonly isAwaited: (label: string, iteration: number) => boolean;
 }
@@ -69,6 +73,7 @@ export function peersDeadline(question: Question): number {
     env,
     eventsIn: () => question.callees().flatMap((id) => env.ledger.events({ session: id })),
     turn: turnIn(state),
+    state,
     isAwaited: (label, iteration) =>
       labels.includes(label) && iteration >= iterationOf(state.performed, "write", label),
   };
@@ -166,19 +171,21 @@ export function pathsTo(
 
 /** @param span the length of the wait, if its node alone does not give it */
 export function endOfWait(
-  { env, eventsIn, turn, isAwaited }: Position,
+  { env, eventsIn, turn, state, isAwaited }: Position,
   [wait, before]: Path,
   peer: string,
   span?: number,
 ): number {
   const { ledger, session, time, call } = env;
+  if ("interrupts" in wait) return Infinity;
+  if ("until" in wait) return state ? latestDate(wait.until, state) : Infinity;
   const passed = new Set([
     openedStep,
     ...before.map((node) => (isRaceNode(node) ? wonStep(node.label) : node.label)),
   ]);
   const delay = call?.delayAt?.(wait.label ?? "", peer) ?? 0;
   const openings = ledger.events({ session: session.id, step: openedStep });
-  const own = ledger.events({ session: session.id }).filter(({ step, iteration, epoch }) => {
+  const events = ledger.events({ session: session.id }).filter(({ step, iteration, epoch }) => {
     // A peer that allows for a delay may have been the first to enter the call.
     if (step === openedStep && delay > 0) return openings.every((each) => each.epoch >= epoch);
     const label = messageLabel(step);
@@ -186,7 +193,7 @@ export function endOfWait(
   });
   const calls = before.filter((node) => node.instruction === "RunSubProtocol");
   const called = calls.length > 0 ? eventsIn(calls) : [];
-  const latest = [...own, ...called].reduce((last, { epoch }) => Math.max(last, epoch), -1);
+  const latest = [...events, ...called].reduce((last, { epoch }) => Math.max(last, epoch), -1);
   // An author's clock may be ahead of this one.
   const heard = latest < 0 ? time.epoch() : Math.min(latest, time.epoch());
   const dated = [
@@ -195,14 +202,24 @@ export function endOfWait(
   ];
   // A member of a family writes its own contribution just before it waits for the others'.
   const earlier = before.at(-1)?.label === wait.label ? before.slice(0, -1) : before;
-  const sent = own.flatMap(({ step, epoch }) => (epoch === latest ? messageLabel(step) : []));
+  const sent = events.flatMap(({ step, epoch }) => (epoch === latest ? messageLabel(step) : []));
   const { start, sleeps } = lastStep(
-    { env, turn, peer, heard, sent, dated },
-    withoutOtherBranches(earlier, own),
+    { env, turn, state, peer, heard, sent, dated },
+    withoutOtherBranches(earlier, events),
   );
-  const deadline = start + spanOf(sleeps, env, turn) + (span ?? delay + spanOf([wait], env, turn));
+  const own = spanOf([wait], env, turn);
+  const deadline = Math.max(
+    afterWaits({ env, turn, state }, start, sleeps) + (span ?? delay + own),
+    ((state && timesOf(wait, state, own).notBefore?.()) ?? 0) + delay,
+    (call?.afterDatesAt?.(wait.label ?? "", peer) ?? 0) + own,
+  );
   const author = "from" in wait ? (wait.from ?? peer) : peer;
-  const awaited = awaitedOnServer(env, [peer, author], start, [wait.label ?? ""]);
+  const awaited = awaitedOnServer(
+    env,
+    [peer, author],
+    state?.script.dates ? deadline - (span ?? delay + own) : start,
+    [wait.label ?? ""],
+  );
   // The ledger does not show which outages have counted against an omitted message.
   const lateness = start > heard ? latenessOf({ awaited, backlog: env.backlog }) : undefined;
   const running = lateness?.endOfWait(session.id, wait.label ?? "");
@@ -223,7 +240,7 @@ export function withoutOtherBranches(
   return nodes.filter((node) => !others.some((body) => body.includes(node)));
 }
 
-interface PeersPast extends Pick<Position, "env" | "turn"> {
+interface PeersPast extends Pick<Position, "env" | "turn" | "state"> {
   readonly peer: string;
   /** The epoch of its latest events, and their labels. */
   readonly heard: number;
@@ -237,7 +254,7 @@ interface PeersPast extends Pick<Position, "env" | "turn"> {
  * up an optional message to this role.
  */
 function lastStep(past: PeersPast, nodes: ScriptBody): { start: number; sleeps: ScriptBody } {
-  const { env, turn, peer, heard, sent, dated } = past;
+  const { env, peer, heard, sent, dated } = past;
   const index = nodes.findLastIndex((node) => "event" in node || dated.includes(node));
   const sleeps = nodes.slice(index + 1).filter((node) => "epochs" in node);
   const node = nodes[index];
@@ -249,12 +266,28 @@ function lastStep(past: PeersPast, nodes: ScriptBody): { start: number; sleeps: 
     nodesOf(env.script, node.label).some(isEventWait);
   if (!mayBeOmitted) return { start: heard, sleeps };
   const before = lastStep(past, nodes.slice(0, index));
-  const since = before.start + spanOf(before.sleeps, env, turn);
-  const deadline = since + spanOf([node], env, turn);
+  const since = afterWaits(past, before.start, before.sleeps);
+  const deadline = afterWaits(past, since, [node]);
   const now = env.time.epoch();
   if (deadline > now) return { start: heard, sleeps };
-  const awaited = awaitedOnServer(env, [peer], since, [node.label]);
+  const awaited =
+    node.until === undefined ? awaitedOnServer(env, [peer], since, [node.label]) : undefined;
   return { start: Math.min(now, endOf({ deadline, awaited, backlog: env.backlog })), sleeps };
+}
+
+/** When a peer that begins at `start` has waited out these nodes. */
+function afterWaits(
+  { env, turn, state }: Pick<Position, "env" | "turn" | "state">,
+  start: number,
+  nodes: ScriptBody,
+): number {
+  return nodes.reduce(
+    (at, node) =>
+      "until" in node && state
+        ? Math.max(at, latestDate(node.until, state))
+        : at + spanOf([node], env, turn),
+    start,
+  );
 }
 
 export function spanOf(nodes: ScriptBody, { session }: RoleEnv, turn: number): number {

@@ -25,7 +25,8 @@ export function* awaitReply<End>(
   watchUntil: (deadline: number) => Watch<End, End>,
 ): Task<End> {
   const lateDelivery = backlog?.lateDelivery;
-  if (lateDelivery === undefined) return yield* waitFor(watchUntil(deadline));
+  if (lateDelivery === undefined || within === Infinity)
+    return yield* waitFor(watchUntil(deadline));
   const lastStall = isRequired === true && within > 0 ? backlog?.lastStall : undefined;
   const postponed = (watch: Watch<End, End>): number => {
     const isOver = nowOf(time) >= endOf(watch) && backlog?.isStalled?.() !== true;

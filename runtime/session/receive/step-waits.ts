@@ -14,6 +14,7 @@ import type { Watch } from "../../wait/watch.ts";
 import { lostKey } from "../journal/lost-blocks.ts";
 import type { Notices } from "../observe/notices.ts";
 import { awaitedOnServer, pausedByStalls } from "../role/awaited.ts";
+import { deadlineFor, dueAt } from "../role/deadline.ts";
 import { contributedOnServer, requiredOnServer } from "../role/overdue.ts";
 import type { RaceBlock } from "../role/race-block.ts";
 import { receiversOf } from "../role/receivers.ts";
@@ -39,8 +40,8 @@ interface StepWaitsHooks {
   readonly onAgreed: (events: Contributions, deadline: number) => void;
 }
 
-/** Epochs in which peers can object to an event whose wait lasted as long as a stream. */
-const AFTER_STREAM = 60;
+/** Epochs in which peers can object to an event whose wait has no length of its own: it lasts as long as a stream or a race, or until a date. */
+const OBJECT_WITHIN = 60;
 
 type Of<Kind extends Instruction["kind"]> = Extract<Instruction, { readonly kind: Kind }>;
 
@@ -53,6 +54,8 @@ export class StepWaits {
   readonly #sleeps = new Map<string, number>();
   /** The epochs of those sleeps, and of the optional waits that ended short. Peers check that they have passed. */
   #spent = 0;
+  /** The latest date among them. */
+  #passedDate = 0;
 
   constructor(env: RoleEnv, hooks: StepWaitsHooks) {
     this.#env = env;
@@ -68,7 +71,10 @@ export class StepWaits {
     if (!dependsOnTiming(wait) && wanted.addressed === undefined) {
       collectors.agree(wanted);
       const { time, session } = this.#env;
-      const epochs = within < UNTIL_CANCELLED ? within : AFTER_STREAM * (session.pace ?? 1);
+      const epochs =
+        within < UNTIL_CANCELLED && instruction.date === undefined
+          ? within
+          : OBJECT_WITHIN * (session.pace ?? 1);
       onAgreed(events, time.epoch() + epochs);
     }
     return events;
@@ -147,7 +153,7 @@ export class StepWaits {
   }
 
   /** @throws ProtocolError `Aborted` if the session is aborted or vetoed meanwhile */
-  *sleep({ label, epochs, veto }: Of<"WaitEpochs">): Task<void> {
+  *sleep({ label, epochs, date, veto }: Of<"WaitEpochs">): Task<void> {
     const { time, session, secret, sleepsSince } = this.#env;
     const counted = countedName(this.#env, label);
     const count = (this.#sleeps.get(counted) ?? 0) + 1;
@@ -156,17 +162,30 @@ export class StepWaits {
     // The end is stored, so that a restart does not begin the sleep again.
     const name = `${session.id} ${counted} ${count}`;
     const start = Math.min(nowOf(time), sleepsSince?.() ?? Infinity);
-    const deadline = yield* secret.pause(name, start + epochs);
+    const deadline = yield* secret.pause(
+      name,
+      date === undefined ? start + epochs : dueAt(this.#env, this.#passing(date)),
+    );
     const isOver = secret.journal.recovered(`slept ${name}`) !== undefined;
     const block = blockAt(this.#env, label);
-    const awaited = pausedByStalls(this.#env, deadline - epochs);
+    const awaited = date === undefined ? pausedByStalls(this.#env, deadline - epochs) : undefined;
     // After a restart the clock may have gone back. A member who has left since the sleep's end has not vetoed.
     if (!isOver || nowOf(time) < deadline)
       yield* this.#sleepUntil(label, { deadline, awaited }, isOver ? undefined : veto);
     secret.journal.record(`slept ${name}`, "");
     yield* secret.journal.flush();
     block?.reach(endOf({ deadline, awaited, backlog: this.#env.backlog }));
-    this.#hooks.notices.tell(label, { kind: "slept", epochs });
+    this.#hooks.notices.tell(label, {
+      kind: "slept",
+      epochs: date === undefined ? epochs : Math.max(0, Math.ceil(deadline - start)),
+    });
+  }
+
+  /** Evaluates a date that the role waits out. */
+  #passing(date: () => number): number {
+    const epoch = date();
+    this.#passedDate = Math.max(this.#passedDate, epoch);
+    return epoch;
   }
 
   *#sleepUntil(
@@ -203,20 +222,22 @@ export class StepWaits {
     const aborted = abortWatch(this.#hooks.waitAt(label));
     if (isWritten) return { ...aborted, check: () => "written" };
     if (open === undefined) return aborted;
-    const { wait, iteration, within } = open;
-    const { time, keepDeadline } = this.#env;
+    const { wait, iteration } = open;
     if (wait === undefined) {
       // One deadline covers the step's events to all members of a family.
       const slot = `${label} ${iteration} out`;
-      const deadline = this.#deadlines.get(slot) ?? keepDeadline(slot, nowOf(time) + within);
-      this.#deadlines.set(slot, deadline);
       const receivers = receiversOf(this.#env, label);
       const roles = typeof receivers === "object" ? receivers.map(({ role }) => role) : [];
-      const awaited = contributedOnServer(
-        this.#env,
-        label,
-        awaitedOnServer(this.#env, roles, deadline - within, [label]),
-      );
+      const { deadline, awaited } = deadlineFor(this.#env, open, {
+        slot,
+        // A caller's delays are for the receivers.
+        labels: [],
+        isRequired: false,
+        known: this.#deadlines.get(slot),
+        awaitedSince: (since) =>
+          contributedOnServer(this.#env, label, awaitedOnServer(this.#env, roles, since, [label])),
+      });
+      this.#deadlines.set(slot, deadline);
       return { ...aborted, deadline, awaited, atDeadline: () => "late" };
     }
     const quorum = this.quorumWait(wait);
@@ -237,6 +258,7 @@ export class StepWaits {
     const { ledger, timeline } = this.#env;
     const isShort = events.length < (wait.kind === "AwaitThreshold" ? wait.count : 1);
     if (isShort) this.#spent += wait.within;
+    if (isShort && wait.date !== undefined) this.#passing(wait.date);
     blockAt(this.#env, wait.wanted.label)?.reach(
       isShort
         ? timeline.position
@@ -250,7 +272,7 @@ export class StepWaits {
 
   /** The others have left the collect, so this role waits there only as long as their monitors require. */
   hurry({ wait }: OpenStep): void {
-    if (wait?.onTimeout === undefined) return;
+    if (wait?.onTimeout === undefined || wait.date !== undefined) return;
     const { ledger, session, device } = this.#env;
     const own = ledger.events({ session: session.id, authors: [device.id] });
     // Only labels begin with a capital letter.
@@ -258,7 +280,7 @@ export class StepWaits {
     const { deadline } = this.quorumWait(wait);
     this.#deadlines.set(
       slotKey(wait.wanted),
-      Math.min(deadline, since + this.#spent + wait.within),
+      Math.min(deadline, Math.max(since, this.#passedDate) + this.#spent + wait.within),
     );
   }
 
@@ -309,23 +331,27 @@ export class StepWaits {
     labels: readonly string[],
     isOptional: boolean,
   ): ReplyLimit & Pick<QuorumWait, "awaited" | "silent"> {
-    const { within, isDelayed } = wait;
+    const { isDelayed } = wait;
     const { from } = "wanted" in wait ? wait.wanted : wait;
-    const { time, minDeadline = 0, call, keepDeadline } = this.#env;
-    const delay = call ? Math.max(...labels.map((label) => call.delayAt?.(label) ?? 0)) : 0;
-    const fresh = Math.max(nowOf(time) + within + delay, isOptional ? 0 : minDeadline);
-    const deadline = this.#deadlines.get(slot) ?? keepDeadline(slot, fresh);
-    const since = deadline - within - delay;
     const isRequired = !isOptional && !(wait.kind === "AwaitEvent" && wait.failover);
+    const known = this.#deadlines.get(slot);
+    const { deadline, within, awaited } = deadlineFor(this.#env, wait, {
+      slot,
+      labels,
+      isRequired: !isOptional,
+      known,
+      awaitedSince: (since) =>
+        isRequired
+          ? requiredOnServer(this.#env, from, since, labels)
+          : awaitedOnServer(this.#env, [from], since, labels),
+    });
     return {
       slot,
       // The other contributions to its own step are no reply to this role.
-      within: this.#deadlines.has(slot) ? 0 : within + delay,
+      within: known === undefined ? within : 0,
       deadline,
       isRequired,
-      awaited: isRequired
-        ? requiredOnServer(this.#env, from, since, labels)
-        : awaitedOnServer(this.#env, [from], since, labels),
+      awaited,
       silent: (missing) => (isDelayed === true ? silentBehind(missing, this.#env) : missing),
     };
   }

@@ -3,8 +3,10 @@ import { bodiesIn } from "../../../dsl/projection/script.ts";
 import type { ScriptBody, ScriptNode } from "../../../dsl/projection/script.ts";
 import { amountsOf } from "../../interpreter/amount.ts";
 import type { Amounts } from "../../interpreter/amount.ts";
+import { latestDate } from "../../interpreter/dates.ts";
 import { fold, skip } from "../../interpreter/fold.ts";
-import type { ScriptSession } from "../../interpreter/instruction.ts";
+import type { InterpreterState, ScriptSession } from "../../interpreter/instruction.ts";
+import { isInterrupt } from "../../interpreter/race.ts";
 import type { RoleEnv } from "./role-env.ts";
 
 /** Epochs allowed for actions and message delivery. */
@@ -13,27 +15,52 @@ const MARGIN = 60;
 /** Epochs allowed for a wait or a loop whose length is a callee's parameter. */
 const UNKNOWN_SPAN = 30 * 86_400;
 
+/** Epochs allowed for a date that is not known here: a callee's, or any before the roles run. */
+const UNKNOWN_DATE = 2 * 365 * 86_400;
+
+/** Call at each step. The values that a date reads may be gone later, or be known only in a block of a race. */
+export function noteDates({ script, dates }: RoleEnv, state: InterpreterState): void {
+  if (script.dates === undefined) return;
+  for (const name of Object.keys(script.dates))
+    dates.set(name, Math.max(dates.get(name) ?? 0, latestDate(name, state)));
+}
+
+type Dated = Partial<Pick<RoleEnv, "dates" | "time">>;
+
+/** Epochs from now to the last of the role's dates. */
+function untilLastDate({ dates, time }: Dated, scripts: RoleEnv["scripts"]): number {
+  if (dates !== undefined && time !== undefined)
+    return Math.max(time.epoch(), ...dates.values()) - time.epoch();
+  return Object.values(scripts).some((script) => script.dates) ? UNKNOWN_DATE : 0;
+}
+
 /** Epochs that the slowest role needs if all its waits reach their deadlines, plus a margin. */
 export function sessionDuration(
   {
     script,
     scripts,
     session,
+    ...dated
   }: Pick<RoleEnv, "scripts"> &
+    Dated &
     Partial<Pick<RoleEnv, "script">> & { readonly session: ScriptSession },
   margin = MARGIN,
 ): number {
   const roles = [script ?? [], Object.values(scripts)]
     .flat()
     .map(({ steps }) => durationOf(steps, session));
-  return Math.max(...roles) + margin * (session.pace ?? 1);
+  return untilLastDate(dated, scripts) + Math.max(...roles) + margin * (session.pace ?? 1);
 }
 
 /** An upper bound for the whole session, in which the roles may wait for each other in turn. */
-export function longestRun({ scripts, session }: Pick<RoleEnv, "scripts" | "session">): number {
+export function longestRun({
+  scripts,
+  session,
+  ...dated
+}: Pick<RoleEnv, "scripts" | "session"> & Dated): number {
   return Object.values(scripts).reduce(
     (sum, { steps }) => sum + durationOf(steps, session, 0, UNKNOWN_SPAN),
-    MARGIN,
+    MARGIN + untilLastDate(dated, scripts),
   );
 }
 
@@ -62,6 +89,7 @@ function durationOf(body: ScriptBody, session: ScriptSession, iteration = 0, unk
     WaitEpochs: timed,
     RunSubProtocol: (node, total) =>
       timed(node, total) +
+      (node.script.dates === undefined ? 0 : UNKNOWN_DATE) +
       durationOf(node.script.steps, { ...session, params: undefined }, 0, unknown),
     Loop: (node, total) => {
       const { within, atMost } = amountsAt(node);
@@ -70,7 +98,11 @@ function durationOf(body: ScriptBody, session: ScriptSession, iteration = 0, unk
     },
     Branch: slowest,
     Fork: slowest,
-    Race: slowest,
+    // An interrupt can come at the last moment of the other blocks.
+    Race: (node, total) =>
+      Object.values(node.blocks).some(isInterrupt)
+        ? slowest(node, slowest(node, total))
+        : slowest(node, total),
     Compute: skip,
     GetLedgerState: skip,
     GetCurrentEpoch: skip,

@@ -1,6 +1,6 @@
 /** One block of a running race, as the stages see it. They find it by a step's label. */
 import type { ProtocolError } from "../../../dsl/errors.ts";
-import type { Wanted } from "../../interpreter/instruction.ts";
+import type { InterpreterState, Wanted } from "../../interpreter/instruction.ts";
 import type { Task } from "../../task.ts";
 import { fire } from "../../wait/fire.ts";
 import type { BlockId } from "../journal/lost-blocks.ts";
@@ -13,6 +13,8 @@ interface RaceBlockOptions {
   /** The block around the race, in this session or in a caller. */
   readonly outer: RaceBlock | undefined;
   readonly isArbiter: boolean;
+  /** Called when the role comes to a step of the block, or to its end. */
+  readonly onStep: (state: InterpreterState) => void;
   /** Waits until the block may go on. */
   readonly awaitTurn: (occasion: Occasion) => Task<void>;
   /** Suspends the block after a timeout or an uncounted message. Returns true if it wins all the same, or the arbiter sends an awaited event after all. */

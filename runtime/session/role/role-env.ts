@@ -7,6 +7,7 @@ import type { Script } from "../../../dsl/projection/script.ts";
 import type { FormatRules } from "../../compat/rules.ts";
 import type { Device } from "../../event/device.ts";
 import type { Session } from "../../event/session.ts";
+import type { InterpreterState } from "../../interpreter/instruction.ts";
 import type { Ledger } from "../../ledger/ledger.ts";
 import type { ScriptsByRole } from "../../monitor/local-types.ts";
 import type { SessionMonitor } from "../../monitor/monitor.ts";
@@ -46,6 +47,8 @@ export interface RoleEnv {
   readonly choices?: SharedChoices | undefined;
   /** The innermost block of a running race, by the labels of its steps. */
   readonly blocks: Map<string, RaceBlock | undefined>;
+  /** The latest epoch of each of the script's dates, as far as the role has come to know. */
+  readonly dates: Map<string, number>;
   readonly time: TimeSource;
   /** Set by `untilExpiry`. No required wait times out before this epoch, and completion skips devices that never wrote. */
   readonly minDeadline: number | undefined;
@@ -61,14 +64,20 @@ export interface CallSite {
   /** Role of the callee → role of the caller. */
   readonly roles: Readonly<Record<string, string>>;
   readonly hasSealedParams: boolean;
-  /** The calling role, the call's label, and the iteration of the loop around it. */
-  readonly from?: { readonly env: RoleEnv; readonly label: string; readonly turn: number };
+  /** The calling role, the call's label, and the caller's state there. */
+  readonly from?: {
+    readonly env: RoleEnv;
+    readonly label: string;
+    readonly state: InterpreterState;
+  };
   /** The block of a race that the call is in. */
   readonly block?: RaceBlock | undefined;
   /** The caller continues if it fails. */
   readonly isOptional?: boolean;
   /** Epochs that the callers add to this role's or a peer's wait for a step, because the roles enter the call at different times. */
   readonly delayAt?: (path: string, peer?: string) => number;
+  /** The epoch by which the author of that step can act, if it may be waiting for a caller's date. Otherwise 0. */
+  readonly afterDatesAt?: (path: string, peer?: string) => number;
 }
 
 /** The location of an error in this step. */

@@ -1,7 +1,7 @@
 /** What a role carries into a segment. It is journalled, so that a restart replays only that segment. */
 import { ProtocolError } from "../../../dsl/errors.ts";
 import type { Stream } from "../../../dsl/projection/script.ts";
-import type { Facts } from "../../interpreter/instruction.ts";
+import type { DatesByName, Facts } from "../../interpreter/instruction.ts";
 import { stored } from "../../task.ts";
 import type { Task } from "../../task.ts";
 import { restore, snapshotOf } from "../../value/snapshot.ts";
@@ -19,6 +19,7 @@ export interface Checkpoint {
   readonly entry: number;
   /** The values that the next iteration reads as `last`. */
   readonly last: Facts;
+  readonly earlierDates?: DatesByName | undefined;
   /** What everyone computed in segment 0, which a restart does not replay. Segment 1 compares it. */
   readonly agreed: readonly string[];
   /** The steps whose values can differ between honest devices: those of `Views`, and two sets of `ComputedValues`. */

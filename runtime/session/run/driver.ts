@@ -10,7 +10,6 @@ import type {
   InterpreterState,
   Step,
 } from "../../interpreter/instruction.ts";
-import { turnIn } from "../../interpreter/turns.ts";
 import { nodeOf } from "../../interpreter/frames.ts";
 import { isEnding, learnt, proceed, start } from "../../interpreter/interpreter.ts";
 import { ownEnd } from "../../ledger/role-records.ts";
@@ -36,6 +35,7 @@ import type { RoleSecret } from "../journal/secret.ts";
 
 import { sharedRun } from "../journal/shared-run.ts";
 import { announceChecks } from "../receive/private-checks.ts";
+import { noteDates } from "../role/duration.ts";
 import { blockAt, placeOf } from "../role/role-env.ts";
 import { lastEpoch } from "../role/written.ts";
 import { isSealed } from "../sealing/offers.ts";
@@ -239,6 +239,8 @@ function* runSteps(
     const step = stream === undefined ? next : yield* stream.prepare(next);
     const { state, instruction } = step;
     track.position?.moveTo(state);
+    noteDates(base.env, state);
+    block?.options.onStep(state);
     const stages = stream?.stages ?? base;
     if (instruction.kind === "Abort" && block !== undefined) yield* block.awaitTurn("abort");
     if (isEnding(instruction)) return { state, instruction };
@@ -319,7 +321,7 @@ function* runCall(
     // A collector's sessions with the members begin at different times, so it has no position inside the call.
     const isCollector = plan.member !== undefined && plan.member.family !== state.script.role;
     const playing = { thread: own, position: isCollector ? undefined : position?.enter() };
-    const result = yield* runCallee(stages, plan, turnIn(state), playing);
+    const result = yield* runCallee(stages, plan, state, playing);
     if (own !== undefined && !("isAbsent" in result)) thread?.join(own.past);
     return result;
   };
@@ -332,7 +334,7 @@ function* runCall(
 function* runCallee(
   stages: Stages,
   call: CallPlan,
-  turn: number,
+  state: InterpreterState,
   playing: Playing,
 ): Task<InstructionResult> {
   const { env, calls } = stages;
@@ -355,8 +357,8 @@ function* runCallee(
       session,
       call: {
         ...callee.call,
-        from: { env, label: call.label, turn },
-        delayAt: callDelays(env, call, turn),
+        from: { env, label: call.label, state },
+        ...callDelays(env, call, state),
         isOptional: onAbort !== undefined,
         block: blockAt(env, call.label),
       },

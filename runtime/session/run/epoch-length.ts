@@ -1,4 +1,4 @@
-/** A session with durations in time units fixes the epoch length, so that all devices convert them alike. */
+/** A session with dates, or with durations in time units, fixes the epoch length, so that all devices convert them alike. */
 import { secondsOf } from "../../../dsl/duration.ts";
 import { ProtocolError } from "../../../dsl/errors.ts";
 import type { Script } from "../../../dsl/projection/script.ts";
@@ -34,6 +34,7 @@ export function clockMismatch(
 function hasDurations(scripts: readonly Script[]): boolean {
   return nodesWithin(scripts).some(
     (node) =>
+      "until" in node ||
       secondsOf("within" in node ? node.within : "epochs" in node && node.epochs) !== undefined,
   );
 }

@@ -9,9 +9,14 @@ export interface Loss {
   readonly failure?: ProtocolError | undefined;
   /** The step whose messages did not count. Unlike the error, it survives a restart. */
   readonly uncounted?: string | undefined;
+  /** Absent if the block's interrupt was never sent. */
+  readonly openedAt?: number | undefined;
 }
 
-export function allBlocksLost(losses: readonly Loss[], where: ErrorPlace): ProtocolError {
+export function allBlocksLost(all: readonly Loss[], where: ErrorPlace): ProtocolError {
+  const losses = all.filter(
+    ({ failure, uncounted, openedAt }) => (failure ?? uncounted ?? openedAt) !== undefined,
+  );
   const errors = losses.flatMap(({ failure }) => failure ?? []);
   const steps = losses.flatMap(({ uncounted }) => uncounted ?? []);
   const timeouts = losses.flatMap(({ failure, uncounted }) =>

@@ -9,6 +9,7 @@ import { blockIn, blocksOf, lostStep, RaceLost, RaceWon, wonStep } from "../../e
 import { membersOf } from "../../event/session.ts";
 import { delaysOf } from "../../interpreter/amount.ts";
 import { isUncounted, losesBlock } from "../../interpreter/block-loss.ts";
+import { afterDates } from "../../interpreter/dates.ts";
 import { isEndless } from "../../interpreter/endless.ts";
 import type {
   Ending,
@@ -19,6 +20,7 @@ import type {
   Step,
   Wanted,
 } from "../../interpreter/instruction.ts";
+import { isAtInterrupt, isInterrupt } from "../../interpreter/race.ts";
 import { turnIn } from "../../interpreter/turns.ts";
 import { sideBySide } from "../../task.ts";
 import type { Pause, Task } from "../../task.ts";
@@ -37,6 +39,8 @@ import { blockAt } from "../role/role-env.ts";
 import { awaitBacklog } from "../role/turns.ts";
 import type { Track } from "./perform.ts";
 import { allBlocksLost, arbiterSilent } from "./race-error.ts";
+import { interruptedAt, keepingOpen } from "./race-interrupts.ts";
+import type { Timespan } from "./race-interrupts.ts";
 import { RaceTurns } from "./race-turns.ts";
 import { awaitActions } from "./stages.ts";
 import type { Stages } from "./stages.ts";
@@ -45,7 +49,7 @@ import { eventsOf, wantedBy } from "./stream-waits.ts";
 type BlockEnd = Step & { readonly instruction: Ending };
 
 /** How far this role has come in one block. */
-interface Lane extends Track {
+interface Lane extends Track, Timespan {
   readonly name: string;
   readonly block: RaceBlock;
   /** The role's steps in it. */
@@ -145,6 +149,7 @@ export class Race {
 
   #openLane(name: string): Lane {
     const [{ env, options }, { node, wanted }] = [this.#stages, this.#race];
+    const body = node.blocks[name] ?? [];
     const block = new RaceBlock({
       id: {
         session: env.session.id,
@@ -157,11 +162,16 @@ export class Race {
       isArbiter: this.#turns !== undefined,
       awaitTurn: (occasion) => this.#awaitTurn(lane, occasion),
       suspend: (failure, awaited = []) => this.#suspend(lane, failure, awaited),
+      onStep: (state) => {
+        if (lane.openedAt === undefined && !isAtInterrupt(state))
+          lane.openedAt = interruptedAt(env, body, block);
+      },
     });
-    const labels = allNodes(node.blocks[name] ?? []).flatMap((each) =>
+    const labels = allNodes(body).flatMap((each) =>
       isRaceNode(each) ? [each.label, wonStep(each.label)] : (each.label ?? []),
     );
     const lane: Lane = { name, block, labels, thread: this.#thread?.fork(name) };
+    if (!isInterrupt(body)) lane.openedAt = 0;
     if (env.call === undefined) block.onLoss(() => options.progress?.forget(labels));
     this.#outer?.onLoss(() => block.lose());
     return lane;
@@ -253,6 +263,7 @@ export class Race {
         .some((wanted) => eventsOf(env, wanted).some((event) => env.past.isComplete(event)));
     const hadCome = hasCome();
     lane.failure = failure;
+    lane.failedAt = env.timeline.position;
     lane.uncounted = isUncounted(failure) ? (failure.where.step ?? lane.name) : undefined;
     this.#changes.notify();
     const end = yield* waitFor({
@@ -313,10 +324,13 @@ export class Race {
   /** Returns false if every block has lost. */
   *#arbitrate(turns: RaceTurns): Task<boolean> {
     while (!this.#isRecorded()) {
-      if (this.#earliest() !== undefined) yield* turns.awaitRest();
+      const mayBeInterrupted =
+        this.#isHopeless() && this.#lanes.some(({ openedAt }) => openedAt === undefined);
+      if (mayBeInterrupted || this.#earliest() !== undefined) yield* turns.awaitRest();
       const error = abortWatch(this.#wait).check();
       if (error !== undefined) throw error;
-      const [open, winner] = [this.#isHopeless() ? [] : this.#open(), this.#earliest()];
+      const open = this.#isHopeless() ? [] : this.#open();
+      const winner = open.length === 0 ? undefined : this.#earliest();
       const losers = this.#lanes.filter((lane) =>
         winner ? lane !== winner : !open.includes(lane),
       );
@@ -340,11 +354,12 @@ export class Race {
     );
   }
 
-  /** Whether losses have left only streams without an exit. The arbiter has a step in every other block. */
+  /** Whether losses have left only streams without an exit, and unsent interrupts. The arbiter has a step in every other block. */
   #isHopeless(): boolean {
-    const bodies = this.#open().map(({ name }) => this.#race.node.blocks[name]);
+    const open = this.#open();
+    const bodies = keepingOpen(open, this.#lanes).map(({ name }) => this.#race.node.blocks[name]);
     return (
-      bodies.length < this.#lanes.length &&
+      open.length < this.#lanes.length &&
       bodies.every((body) => body === undefined || isEndless(body))
     );
   }
@@ -370,21 +385,30 @@ export class Race {
 
   /** Returns false if every block has lost, or the arbiter is silent for longer than the open ones can take. */
   *#awaitRecord(): Task<boolean> {
-    const { time, keepDeadline, call, minDeadline = 0 } = this.#stages.env;
+    const { time, keepDeadline, call, dates, minDeadline = 0 } = this.#stages.env;
     const {
       node: { label, delays = {} },
       wanted,
     } = this.#race;
     const spans = delaysOf(delays, this.#state.session, turnIn(this.#state));
     const start = keepDeadline(`race ${wanted.label} ${wanted.iteration}`, nowOf(time));
-    const endOf = ({ name }: Lane): number =>
-      start + (spans.get(name) ?? Infinity) + (call?.delayAt?.(`${label} ${name}`) ?? 0);
+    // A date can follow from a message in a block, and so move the deadline.
+    const endOf = ({ name }: Lane): number => {
+      const [path, span] = [`${label} ${name}`, spans.get(name) ?? Infinity];
+      const known = { ...this.#state, earlierDates: Object.fromEntries(dates) };
+      const own = Math.max(start + span, afterDates(delays[name], known));
+      return Math.max(own + (call?.delayAt?.(path) ?? 0), call?.afterDatesAt?.(path) ?? 0);
+    };
     while (!this.#isRecorded()) {
       const open = this.#open();
+      const deadline = Math.max(minDeadline, ...open.map(endOf));
+      const hasChanged = (): boolean =>
+        this.#open().length !== open.length ||
+        (dates.size > 0 && open.some((lane) => endOf(lane) > deadline));
       const isInTime =
         open.length > 0 &&
-        (yield* this.#await(() => this.#open().length !== open.length || this.#isRecorded(), {
-          deadline: Math.max(minDeadline, ...open.map(endOf)),
+        (yield* this.#await(() => hasChanged() || this.#isRecorded(), {
+          deadline,
           awaited: requiredOnServer(this.#stages.env, this.#race.node.first, start, [label]),
           kind: "EventMatching",
           need: 1,

@@ -5,6 +5,7 @@
 import { ProtocolError } from "../../../dsl/errors.ts";
 import type { Stream } from "../../../dsl/projection/script.ts";
 import { StreamContinued, continuedStep } from "../../event/continued.ts";
+import { datesBefore } from "../../interpreter/dates.ts";
 import type { InterpreterState, Step, Turn } from "../../interpreter/instruction.ts";
 import { isEnding } from "../../interpreter/interpreter.ts";
 import { enterSegment, entriesOf, isEntry } from "../../interpreter/segment.ts";
@@ -154,6 +155,7 @@ export class StreamRun {
       index: index + 1,
       entry: entriesOf(script, stream).findIndex((place) => isSamePlace(place, state)),
       last: Object.fromEntries(last.map((label) => [label, values[label]])),
+      earlierDates: datesBefore(state, [{ loop: stream.loop, turn: (index + 1) * stream.length }]),
       agreed: stages === base ? base.results.take(stream.steps).toSorted() : [],
       labels: [stages.views.labels, computed.labels, computed.derived].map((set) => [...set]),
       past: this.#thread?.past,
@@ -209,6 +211,7 @@ export class StreamRun {
     const known = {
       facts: { ...outside(state.facts), ...last },
       performed: outside(state.performed),
+      earlierDates: checkpoint.earlierDates,
     };
     const place = entriesOf(env.script, stream)[entry];
     return enterSegment({ ...state, ...known, ...place }, stream, index);

@@ -15,6 +15,7 @@ import { endOf, waitFor } from "../../wait/watch.ts";
 import { serverRoles } from "../finish/served.ts";
 import { awaitReply } from "../receive/reply.ts";
 import { awaitedOnServer } from "../role/awaited.ts";
+import { deadlineFor } from "../role/deadline.ts";
 import { requiredOnServer } from "../role/overdue.ts";
 import { isRequiredInStream } from "../role/required-roles.ts";
 import type { RoleEnv } from "../role/role-env.ts";
@@ -68,20 +69,25 @@ export function eventsOf(
  */
 export function* awaitLeader(stages: Stages, stream: Stream, wait: Wait): Task<Wait | undefined> {
   const { env, abort } = stages;
-  const { ledger, session, past, time, minDeadline = 0, call } = env;
+  const { ledger, session, past, time } = env;
   const all = wantedBy(wait);
   const { label, from } = wait.kind === "AwaitBranch" ? wait : wait.wanted;
   const authors = membersOf(session.participants, from);
   const left = { session: session.id, step: continuedStep(from, stream.loop), authors };
-  const delay = Math.max(...all.map((wanted) => call?.delayAt?.(wanted.label) ?? 0));
   const slot = `leader ${label} ${all.map(({ iteration }) => iteration).join()}`;
-  const within = wait.within + delay;
-  let deadline = env.keepDeadline(slot, Math.max(nowOf(time) + within, minDeadline));
   const labels = all.map((wanted) => wanted.label);
   const isRequired = !("onTimeout" in wait);
-  const awaited = isRequired
-    ? requiredOnServer(env, from, deadline - within, labels)
-    : awaitedOnServer(env, [from], deadline - within, labels);
+  const limit = deadlineFor(env, wait, {
+    slot,
+    labels,
+    isRequired: true,
+    awaitedSince: (since) =>
+      isRequired
+        ? requiredOnServer(env, from, since, labels)
+        : awaitedOnServer(env, [from], since, labels),
+  });
+  const { within, awaited } = limit;
+  let { deadline } = limit;
   const scope = abort.waitAt(label, from);
   const hasLeft = yield* awaitReply(env, { slot, within, deadline, isRequired }, (until) => {
     deadline = until;
@@ -100,7 +106,9 @@ export function* awaitLeader(stages: Stages, stream: Stream, wait: Wait): Task<W
     };
   });
   const end = endOf({ ...scope, deadline, awaited });
-  return hasLeft ? undefined : { ...wait, within: Math.max(0, end - nowOf(time)) - delay };
+  if (hasLeft) return undefined;
+  if (wait.date !== undefined || within === Infinity) return wait;
+  return { ...wait, within: Math.max(0, end - nowOf(time)) - (within - wait.within) };
 }
 
 /**

@@ -14,6 +14,7 @@ export async function open(
   protocol: unknown,
   actions: Record<string, object>,
   families: Participants = {},
+  params?: object,
 ) {
   const contract = protocol as Contract;
   const participants = {
@@ -24,6 +25,7 @@ export async function open(
   const server = rule === "server" && { server: Object.keys(actions)[0] ?? "" };
   const { runs } = await devices.start(contract, {
     participants,
+    ...(params && { params }),
     actions,
     actionTimeout: 0,
     ...server,
@@ -40,6 +42,7 @@ export async function open(
   await devices.skip(1);
   return {
     devices,
+    skipTo: (epoch: number) => devices.skip(new Date(epoch * 1000)),
     runs,
     ends,
     prompts,

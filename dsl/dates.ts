@@ -1,0 +1,51 @@
+/** The dates of a choreography: the `until` of its waits and messages. Every script lists all of them, by name. */
+import { codeKey } from "./code.ts";
+import { allSteps, partsOf } from "./global.ts";
+import type { AmountCode, GlobalStep, GlobalType, Rec, Steps } from "./global.ts";
+import { agreedBy, knowledgeIn } from "./knowledge.ts";
+import type { StepDate } from "./projection/script.ts";
+
+export type DatedStep<Code> = GlobalStep<Code> & { readonly until: Code };
+
+export function isDated<Code>(step: GlobalStep<Code>): step is DatedStep<Code> {
+  return "until" in step;
+}
+
+/** The step's label, and a number if a step of that label has another date in an earlier branch. */
+export function dateName<Code>(step: DatedStep<Code>, steps: Steps<Code>): string {
+  const functions = allSteps(steps)
+    .filter((each) => each.label === step.label)
+    .filter(isDated)
+    .map(textOf);
+  const index = [...new Set(functions)].indexOf(textOf(step));
+  return index < 1 ? step.label : `${step.label} ${index + 1}`;
+}
+
+/** A loaded choreography must merge the same branches as its source does. */
+function textOf({ until }: DatedStep<unknown>): unknown {
+  return typeof until === "function" ? String(until) : codeKey(until);
+}
+
+export function datesOf<Code>(
+  global: Pick<GlobalType<Code>, "roles" | "steps">,
+): Readonly<Record<string, StepDate<Code, AmountCode<Code>>>> {
+  const dates: Record<string, StepDate<Code, AmountCode<Code>>> = {};
+  const { before } = knowledgeIn(global);
+  const add = (steps: Steps<Code>, loops: readonly Rec<Code>[]): void => {
+    for (const step of steps) {
+      for (const part of partsOf(step))
+        add(part.steps, step.verb === "rec" ? [...loops, step] : loops);
+      if (!isDated(step)) continue;
+      const name = dateName(step, global.steps);
+      const known = agreedBy(Object.keys(global.roles), before.get(step) ?? new Map());
+      const innermost = loops.at(-1);
+      dates[name] = {
+        until: step.until,
+        agreed: [...new Set([...(dates[name]?.agreed ?? []), ...known])],
+        ...(innermost && { loops: loops.map(({ label }) => label), atMost: innermost.atMost }),
+      };
+    }
+  };
+  add(global.steps, []);
+  return dates;
+}

@@ -1,0 +1,130 @@
+/** Evaluates the `until` of steps: at the roles of the step, and at those that wait for a later one. */
+import type { AnyAmount, DateDelay, Delay } from "../../dsl/amount.ts";
+import { ProtocolError } from "../../dsl/errors.ts";
+import type { StepDate } from "../../dsl/projection/script.ts";
+import { detached } from "../event/detached.ts";
+import { amountsOf, delayOf } from "./amount.ts";
+import { callAuthor } from "./instruction.ts";
+import type { DatesByName, InterpreterState, Turn } from "./instruction.ts";
+import { commonTurns, iterationContext, turnIn } from "./turns.ts";
+
+/** What a role knows when it evaluates a date. */
+export type DateScope = Pick<
+  InterpreterState,
+  "script" | "session" | "facts" | "turns" | "earlierDates"
+>;
+
+/** A role that is not told of a loop's iterations tries the date of each. For a longer loop it sets no limit. */
+const MAX_ITERATIONS = 10_000;
+
+/**
+ * The epoch of the date of the step that the role has reached.
+ *
+ * @throws ProtocolError `Infeasible` if the function throws, or gives no valid date
+ */
+export function dateAt(name: string, scope: DateScope): number {
+  const { epoch, cause } = evaluate(scope.script.dates?.[name], scope);
+  if (epoch !== undefined) return epoch;
+  const { protocol, role } = scope.script;
+  throw new ProtocolError({
+    code: "Infeasible",
+    what: cause === undefined ? "until did not return a valid Date" : "until threw an error",
+    todo: "Return a Date from the params and agreed values, and let their schemas require it",
+    where: { protocol, role, step: name.replace(/ .*/, "") },
+    cause,
+  });
+}
+
+/** For a monitor, which follows a role without its values: the date if it depends on none, and else 0. */
+export function certainDate(name: string, scope: DateScope): number {
+  const date = scope.script.dates?.[name];
+  let isCertain = true;
+  const get = (): undefined => void (isCertain = false);
+  const unknown = [...(date?.agreed ?? []), "last"].map((label) => [label, { get }] as const);
+  const { epoch = 0 } = evaluate(date, scope, Object.fromEntries(unknown));
+  return isCertain ? epoch : 0;
+}
+
+/** The latest epoch that this date can be, as far as the role knows. A date that it cannot compute counts as past. */
+export function latestDate(name: string, scope: DateScope): number {
+  const date = scope.script.dates?.[name];
+  const { loops = [], atMost } = date ?? {};
+  const earlier = scope.earlierDates?.[name] ?? 0;
+  if (atMost === undefined || counts(scope.turns, loops.at(-1)))
+    return Math.max(earlier, evaluate(date, around(scope, loops)).epoch ?? 0);
+  const bound = amountsOf({ instruction: "Loop", label: "", atMost, steps: [] }, scope.session, 0);
+  const count = "what" in bound ? 1 : bound.atMost;
+  let latest = earlier;
+  for (let turn = 0; turn < count; turn += 1) {
+    let readsTurn = false;
+    const get = (): number => ((readsTurn = true), turn);
+    latest = Math.max(latest, evaluate(date, around(scope, loops), { turn: { get } }).epoch ?? 0);
+    if (!readsTurn) break;
+    if (count > MAX_ITERATIONS) return Infinity;
+  }
+  return latest;
+}
+
+/** The epoch by which the author of a step can act, if it may be waiting for a date. Otherwise 0. */
+export function afterDates(delay: Delay<AnyAmount> | undefined, scope: DateScope): number {
+  const ends = datesIn(delay).map(({ date, earlier, plus }) => {
+    const epoch = counts(scope.turns, earlier)
+      ? (scope.earlierDates?.[date] ?? 0)
+      : latestDate(date, scope);
+    return epoch === 0 ? 0 : epoch + delayOf(plus, scope.session, turnIn(scope));
+  });
+  return Math.max(0, ...ends);
+}
+
+export function datesIn(delay: Delay<AnyAmount> | undefined): readonly DateDelay<AnyAmount>[] {
+  if (typeof delay !== "object") return [];
+  return "date" in delay ? [delay] : "max" in delay ? delay.max.flatMap(datesIn) : [];
+}
+
+/** A role forgets the values of an iteration when the next begins, so it keeps the dates that followed from them. */
+export function datesBefore(
+  state: DateScope & Pick<InterpreterState, "latest">,
+  turns: readonly Turn[],
+): DatesByName | undefined {
+  const { script, latest, earlierDates } = state;
+  if (script.dates === undefined || latest === undefined) return earlierDates;
+  const ended = latest.turns.filter((old) =>
+    turns.some(({ loop, turn }) => loop === old.loop && turn !== old.turn),
+  );
+  const scope = { ...state, turns: latest.turns };
+  const passed = Object.entries(script.dates)
+    .filter(([, { loops = [] }]) => ended.some(({ loop }) => loops.includes(loop)))
+    .map(([name]) => [name, latestDate(name, scope)] as const);
+  return passed.length === 0 ? earlierDates : { ...earlierDates, ...Object.fromEntries(passed) };
+}
+
+function counts(turns: readonly Turn[], loop: string | undefined): boolean {
+  return turns.some((turn) => turn.loop === loop && turn.atMost !== undefined);
+}
+
+/** Without the role's loops that the date is not in. */
+function around(scope: DateScope, loops: readonly string[]): DateScope {
+  return { ...scope, turns: scope.turns.filter(({ loop }) => loops.includes(loop)) };
+}
+
+/** @param replaced fields of the context that are not the role's own */
+function evaluate(
+  date: StepDate | undefined,
+  scope: DateScope,
+  replaced: PropertyDescriptorMap = {},
+): { readonly epoch?: number; readonly cause?: unknown } {
+  if (date === undefined) return {};
+  const { params, participants, epochMs = 1000 } = scope.session;
+  const values = date.agreed.map((label) => [label, scope.facts[label]] as const);
+  const context = {
+    ...detached({ ...Object.fromEntries(values), params, participants }),
+    ...iterationContext(commonTurns(scope)),
+  };
+  try {
+    const value = callAuthor(date.until, Object.defineProperties(context, replaced));
+    const ms = value instanceof Date ? value.getTime() : Number.NaN;
+    return Number.isNaN(ms) ? {} : { epoch: Math.max(0, Math.ceil(ms / epochMs)) };
+  } catch (cause) {
+    return { cause };
+  }
+}

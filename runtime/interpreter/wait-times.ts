@@ -1,0 +1,32 @@
+/** How long the wait at a node lasts. Part of the interpreter. */
+import type { AnyAmount, Delay } from "../../dsl/amount.ts";
+import type { ScriptNode, Timing } from "../../dsl/projection/script.ts";
+import { delayOf } from "./amount.ts";
+import { afterDates, dateAt, datesIn } from "./dates.ts";
+import type { DateScope } from "./dates.ts";
+import type { WaitTimes } from "./instruction.ts";
+import { turnIn } from "./turns.ts";
+
+type Timed = Pick<ScriptNode, "instruction"> & Timing & { readonly delay?: Delay<AnyAmount> };
+
+/** @param within the node's `within` in epochs, with its delay */
+export function timesOf(
+  { until, interrupts, delay }: Timed,
+  scope: DateScope,
+  within: number,
+): WaitTimes {
+  if (interrupts === true) return { within: Infinity };
+  if (until !== undefined) return { within, date: () => dateAt(until, scope) };
+  if (delay === undefined || datesIn(delay).length === 0) return { within };
+  const own = within - delayOf(delay, scope.session, turnIn(scope));
+  return { within, notBefore: () => afterDates(delay, scope) + own };
+}
+
+/** A wait for one of several messages lasts as long as any of them can come. */
+export function longestOf(waits: readonly WaitTimes[]): WaitTimes {
+  const within = Math.max(...waits.map((wait) => wait.within));
+  const ends = waits.flatMap(({ date, notBefore }) => date ?? notBefore ?? []);
+  if (ends.length === 0) return { within };
+  const last = (): number => Math.max(...ends.map((end) => end()));
+  return waits.every(({ date }) => date) ? { within, date: last } : { within, notBefore: last };
+}

@@ -1,0 +1,68 @@
+/** When a role stops waiting for a message: after a length of time, or at a date. */
+import type { WaitTimes } from "../../interpreter/instruction.ts";
+import { epochsIn } from "../../time/durations.ts";
+import { nowOf } from "../../time/time-source.ts";
+import type { Awaited } from "../../wait/lateness.ts";
+import type { RoleEnv } from "./role-env.ts";
+
+export interface Deadline {
+  readonly deadline: number;
+  /** The wait's own length, with its delays. 0 for a date. */
+  readonly within: number;
+  /** Marks the wait with the epoch from which stalls and the server's lateness extend it. */
+  readonly awaited: Awaited | undefined;
+}
+
+export interface WaitFor {
+  /** The name under which the deadline is kept. */
+  readonly slot: string;
+  /** The steps that can end the wait. */
+  readonly labels: readonly string[];
+  /** It is not ended before the role's `minDeadline`, unless by a date. */
+  readonly isRequired: boolean;
+  readonly awaitedSince: (since: number) => Awaited | undefined;
+  /** The deadline, if the wait has begun already. */
+  readonly known?: number | undefined;
+}
+
+/** Seconds after an outage in which the server's roles take the steps that it has held up. */
+const CATCH_UP = 60;
+
+export function deadlineFor(env: RoleEnv, times: WaitTimes, wait: WaitFor): Deadline {
+  const { time, call, keepDeadline, minDeadline = 0 } = env;
+  const { slot, labels, isRequired, awaitedSince, known } = wait;
+  if (times.date !== undefined) return atDate(env, times.date(), wait);
+  const delay = call ? Math.max(0, ...labels.map((label) => call.delayAt?.(label) ?? 0)) : 0;
+  const within = times.within + delay;
+  const fresh = (): number =>
+    Math.max(
+      nowOf(time) + within,
+      (times.notBefore?.() ?? 0) + delay,
+      ...labels.map((label) => (call?.afterDatesAt?.(label) ?? 0) + times.within),
+      isRequired ? minDeadline : 0,
+    );
+  const deadline = known ?? keepDeadline(slot, fresh());
+  return { deadline, within, awaited: awaitedSince(deadline - within) };
+}
+
+/** The end of a sleep or a wait whose date may have passed. A host that is late keeps the order of such dates. */
+export function dueAt({ time, timeline }: RoleEnv, date: number): number {
+  return Math.max(date, Math.min(nowOf(time), timeline.position));
+}
+
+function atDate(env: RoleEnv, date: number, { slot, awaitedSince, known }: WaitFor): Deadline {
+  const { time, backlog, keepDeadline } = env;
+  const now = nowOf(time);
+  const outage = backlog?.lateness?.outages.find(
+    ([from, to]) => from < date && date <= to && now <= to + epochsIn(CATCH_UP, time),
+  );
+  const since = keepDeadline(`${slot} since`, outage?.[0] ?? Math.min(now, dueAt(env, 0)));
+  const awaited = awaitedSince(since);
+  return {
+    deadline: known ?? Math.max(date, since),
+    within: 0,
+    // Only the server's own actions get more time. A client, like a prompt, has until the date.
+    awaited:
+      awaited?.ignoresLateness === true ? undefined : awaited && { ...awaited, isDated: true },
+  };
+}

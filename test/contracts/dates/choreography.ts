@@ -1,0 +1,216 @@
+/** Contracts with dates and interrupts. */
+import * as z from "zod";
+import { choreography, many, one, type } from "../../../dsl/index.ts";
+
+export const dates = z.object({ checkIn: z.date(), checkOut: z.date() });
+
+/** The host sees neither date pass. */
+export const lodging = choreography("lodging", {
+  roles: { guest: one, host: one, platform: one },
+  session: "Accept . Cancel? . Stay . Done",
+  params: dates,
+  within: "7d",
+})
+  .broadcast("Accept", { by: "host", schema: z.boolean() })
+  .send("Cancel", {
+    by: "guest",
+    to: "platform",
+    schema: z.string(),
+    until: ({ params }) => params.checkIn,
+    onTimeout: "absent",
+  })
+  .wait("Stay", { at: "platform", until: ({ params }) => params.checkOut })
+  .broadcast("Done", { by: "platform", schema: z.string() })
+  .returns("Done");
+
+/** A required message, whose date an earlier message holds. */
+export const deposit = choreography("deposit", {
+  roles: { guest: one, host: one, platform: one },
+  session: "Terms . Notice . Pay . Done",
+  within: "1d",
+})
+  .broadcast("Terms", { by: "host", schema: z.object({ notice: z.date(), due: z.date() }) })
+  .wait("Notice", { at: "guest", until: ({ Terms }) => Terms.notice })
+  .send("Pay", {
+    by: "guest",
+    to: "platform",
+    schema: z.int(),
+    once: true,
+    until: ({ Terms }) => Terms.due,
+  })
+  .broadcast("Done", { by: "platform", schema: z.int(), payload: ({ Pay }) => Pay })
+  .returns("Done");
+
+/** The tenant waits for each invoice while the landlord sleeps until the date that the previous one has named. */
+export const rent = choreography("rent", {
+  roles: { landlord: one, tenant: one },
+  session: "rec Month { Invoice . Rest . Month }",
+  within: "1h",
+})
+  .rec("Month", { until: "cancelled" }, (month) =>
+    month
+      .broadcast("Invoice", { by: "landlord", schema: z.object({ next: z.date() }) })
+      .wait("Rest", { at: "landlord", until: ({ Invoice }) => Invoice.next })
+      .again("Month"),
+  )
+  .returns("nothing");
+
+/** The auditor has no step in the loop. */
+export const instalments = choreography("instalments", {
+  roles: { lender: one, borrower: one, auditor: one },
+  session: "rec Plan { Due . { More . Plan | Last } } . Report",
+  params: z.object({ days: z.array(z.date()) }),
+  within: "1h",
+})
+  .rec("Plan", { atMost: 3 }, (plan) =>
+    plan
+      .wait("Due", { at: "lender", until: ({ params, turn }) => params.days[turn] ?? new Date(0) })
+      .choice("More | Last", {
+        by: "lender",
+        decide: ({ turn }) => (turn < 2 ? "More" : "Last"),
+        branches: {
+          More: (b) => b.send("More", { by: "lender", to: "borrower" }).again("Plan"),
+          Last: (b) => b.send("Last", { by: "lender", to: "borrower" }),
+        },
+      }),
+  )
+  .broadcast("Report", { by: "lender", schema: z.string() })
+  .returns("Report");
+
+export const handover = choreography("handover", {
+  roles: { giver: one, taker: one },
+  session: "Keys . Night . Back",
+  params: z.object({ end: z.date() }),
+  within: "1h",
+})
+  .broadcast("Keys", { by: "giver", schema: z.string() })
+  .wait("Night", { at: "taker", until: ({ params }) => params.end })
+  .broadcast("Back", { by: "taker", schema: z.string() })
+  .returns("Back");
+
+/** The guest enters the call at once, and the host only at check-in. */
+export const arrival = choreography("arrival", {
+  roles: { guest: one, host: one },
+  session: "Away . Handover",
+  params: dates,
+  within: "1h",
+})
+  .wait("Away", { at: "host", until: ({ params }) => params.checkIn })
+  .call("Handover", {
+    choreography: handover,
+    roles: { giver: "host", taker: "guest" },
+    params: ({ params }) => ({ end: params.checkOut }),
+  })
+  .returns("Handover");
+
+export const tender = choreography("tender", {
+  roles: { buyer: one, bidder: many },
+  session: "Bid*? . Award",
+  params: z.object({ closes: z.date() }),
+  within: "1h",
+})
+  .collect("Bid", {
+    by: "bidder",
+    schema: z.int(),
+    atLeast: "all",
+    until: ({ params }) => params.closes,
+    onTimeout: "absent",
+  })
+  .broadcast("Award", { by: "buyer", schema: z.int(), payload: ({ Bid }) => Bid.length })
+  .returns("Award");
+
+/** The date is known only inside the block. */
+export const reservation = choreography("reservation", {
+  roles: { guest: one, host: one, platform: one },
+  session: "first ( Accept . CheckIn || Cancel . Fee ) . Done",
+  within: "1h",
+})
+  .parallel(
+    "Accept || Cancel",
+    {
+      Accept: (b) =>
+        b
+          .broadcast("Accept", {
+            by: "host",
+            schema: z.object({ checkIn: z.date() }),
+            within: "1d",
+          })
+          .wait("CheckIn", { at: "platform", until: ({ Accept }) => Accept.checkIn }),
+      Cancel: (b) =>
+        b
+          .send("Cancel", { by: "guest", to: "platform", schema: z.string(), interrupts: true })
+          .send("Fee", { by: "platform", to: "host", schema: z.int() }),
+    },
+    { first: "platform" },
+  )
+  .broadcast("Done", {
+    by: "platform",
+    schema: z.string(),
+    payload: ({ Cancel, Fee }) => (Cancel === undefined ? "arrived" : `${Cancel} ${Fee}`),
+  })
+  .returns("Done");
+
+/** The arbiter interrupts, with a choice. */
+export const match = choreography("match", {
+  roles: { white: one, black: one },
+  session: "first ( rec Game { Move . { Reply . Game | Mate } } || { Resign | Draw } ) . Score",
+  within: "1m",
+})
+  .parallel(
+    "Move || Resign",
+    {
+      Move: (block) =>
+        block.rec("Game", { atMost: 200 }, (game) =>
+          game.broadcast("Move", { by: "black", schema: z.string() }).choice("Reply | Mate", {
+            by: "white",
+            branches: {
+              Reply: (b) => b.broadcast("Reply", { by: "white" }).again("Game"),
+              Mate: (b) => b.broadcast("Mate", { by: "white" }),
+            },
+          }),
+        ),
+      Resign: (block) =>
+        block.choice("Resign | Draw", {
+          by: "white",
+          branches: {
+            Resign: (b) => b.broadcast("Resign", { by: "white", interrupts: true }),
+            Draw: (b) => b.broadcast("Draw", { by: "white", interrupts: true }),
+          },
+        }),
+    },
+    { first: "white" },
+  )
+  .broadcast("Score", {
+    by: "white",
+    schema: z.string(),
+    payload: ({ Resign, Draw }) => (Resign ? "0-1" : Draw ? "drawn" : "1-0"),
+  })
+  .returns("Score");
+
+/** A stream without an exit, which any member can stop. */
+export const beacon = choreography("beacon", {
+  roles: { tower: one, ship: many },
+  session: "first ( rec Beat { Pause . Flash . Beat } || Stop{any p in ship} )",
+  within: "1m",
+})
+  .parallel(
+    "Pause || Stop",
+    {
+      Pause: (block) =>
+        block.rec(
+          "Beat",
+          {
+            // @allow AURA1430
+            until: "cancelled",
+          },
+          (beat) =>
+            beat
+              .wait("Pause", { at: "tower", epochs: "1d" })
+              .local("Flash", { at: "tower", result: type<void>() })
+              .again("Beat"),
+        ),
+      Stop: (b) => b.collect("Stop", { by: "ship", schema: z.int(), atLeast: 1, interrupts: true }),
+    },
+    { first: "tower" },
+  )
+  .returns("nothing");
