@@ -30,8 +30,9 @@ export const expense = choreography("expense", {
         block.choice("Approve | Reject", {
           by: "manager",
           branches: {
-            Approve: (b) => b.broadcast("Approve", { by: "manager" }),
-            Reject: (b) => b.broadcast("Reject", { by: "manager", schema: refusal }),
+            Approve: (b) => b.broadcast("Approve", { by: "manager", interrupts: true }),
+            Reject: (b) =>
+              b.broadcast("Reject", { by: "manager", schema: refusal, interrupts: true }),
           },
         }),
       Day: (block) =>

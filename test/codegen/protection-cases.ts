@@ -103,7 +103,7 @@ export const protectionCases = [
       '.broadcast("Pay", { by: "clerk" /* @allow AURA1631 */ }),',
       `Rest: (b) => b${rest("60")} }, { first: "chair" })`,
     ]),
-    says: "warning: poll.ts:8:12: step Pay: its block loses after the head's within of 10, although 'Rest' waits for 60. Give it a within of its own, as long as the other blocks can take. (AURA1324)",
+    says: "warning: poll.ts:8:12: step Pay: its block loses after the head's within of 10, although the block 'Rest' can last longer. Give it interrupts: true, which keeps it open while another block can end, or a within of its own. (AURA1324)",
   },
   {
     code: "AURA1325",
@@ -113,6 +113,15 @@ export const protectionCases = [
       `Rest: (b) => b${rest("5")} }, { first: "chair" })`,
     ]),
     says: "warning: poll.ts:8:12: step Pay: the step is optional, so its block can win the race without it. Make it required: its block then loses if it times out. (AURA1325)",
+  },
+  {
+    code: "AURA1328",
+    text: polling("first ( Stop || Pay . Rest )", [
+      '.parallel("Stop || Pay", { Stop: (b) => b',
+      '.broadcast("Stop", { by: "clerk", within: "30d" /* @allow AURA1631 */ }),',
+      `Pay: (b) => b.broadcast("Pay", { by: "clerk" })${rest("5")} }, { first: "chair" })`,
+    ]),
+    says: "warning: poll.ts:8:12: step Stop: its deadline keeps the race open after 'Pay' has timed out. Write interrupts: true in place of within, so that it closes with the other blocks. (AURA1328)",
   },
   {
     code: "AURA1631",

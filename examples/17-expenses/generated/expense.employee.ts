@@ -11,7 +11,7 @@ interface ScriptOfToday extends ScriptOf<typeof expense, "employee"> {}
 export const employee = {
   protocol: "expense",
   role: "employee",
-  digest: "1fda1bdf20ad29a39c2ce3fef09c3abfa90f1f93be542118b5568233d4a25954",
+  digest: "e3106108ae0ec74b54b40a270e26bbdec2bfb30cad15d79f0d63387e224e157e",
   format: 2,
   params: z.object({
     claimant: z.string(),
@@ -32,7 +32,7 @@ export const employee = {
       first: "finance",
       stride: 1,
       delays: {
-        Approve: { product: [2, "7d"] },
+        Approve: { sum: ["1d", "2d", { product: [3, "7d"] }] },
         Day: { sum: ["1d", "2d", { product: [3, "7d"] }] },
       },
       blocks: {
@@ -44,23 +44,25 @@ export const employee = {
             from: "manager",
             branches: {
               Approve: [
-                // Approve: wait for manager.
+                // Approve: wait for manager while another block can end.
                 {
                   instruction: "AwaitEvent",
                   label: "Approve",
                   from: "manager",
                   event: stepEvents.Approve,
-                  within: "7d",
+                  within: 0,
+                  interrupts: true,
                 },
               ],
               Reject: [
-                // Reject: wait for manager.
+                // Reject: wait for manager while another block can end.
                 {
                   instruction: "AwaitEvent",
                   label: "Reject",
                   from: "manager",
                   event: stepEvents.Reject,
-                  within: "7d",
+                  within: 0,
+                  interrupts: true,
                 },
               ],
             },

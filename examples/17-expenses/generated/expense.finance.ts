@@ -12,7 +12,7 @@ interface ScriptOfToday extends ScriptOf<typeof expense, "finance"> {}
 export const finance = {
   protocol: "expense",
   role: "finance",
-  digest: "1fda1bdf20ad29a39c2ce3fef09c3abfa90f1f93be542118b5568233d4a25954",
+  digest: "e3106108ae0ec74b54b40a270e26bbdec2bfb30cad15d79f0d63387e224e157e",
   format: 2,
   params: z.object({
     claimant: z.string(),
@@ -41,23 +41,25 @@ export const finance = {
             from: "manager",
             branches: {
               Approve: [
-                // Approve: wait for manager.
+                // Approve: wait for manager while another block can end.
                 {
                   instruction: "AwaitEvent",
                   label: "Approve",
                   from: "manager",
                   event: stepEvents.Approve,
-                  within: "7d",
+                  within: 0,
+                  interrupts: true,
                 },
               ],
               Reject: [
-                // Reject: wait for manager.
+                // Reject: wait for manager while another block can end.
                 {
                   instruction: "AwaitEvent",
                   label: "Reject",
                   from: "manager",
                   event: stepEvents.Reject,
-                  within: "7d",
+                  within: 0,
+                  interrupts: true,
                 },
               ],
             },

@@ -12,7 +12,7 @@ interface ScriptOfToday extends ScriptOf<typeof expense, "manager"> {}
 export const manager = {
   protocol: "expense",
   role: "manager",
-  digest: "1fda1bdf20ad29a39c2ce3fef09c3abfa90f1f93be542118b5568233d4a25954",
+  digest: "e3106108ae0ec74b54b40a270e26bbdec2bfb30cad15d79f0d63387e224e157e",
   format: 2,
   params: z.object({
     claimant: z.string(),
@@ -33,7 +33,7 @@ export const manager = {
       first: "finance",
       stride: 1,
       delays: {
-        Approve: { product: [2, "7d"] },
+        Approve: { sum: ["1d", "2d", { product: [3, "7d"] }] },
         Day: { sum: ["1d", "2d", { product: [3, "7d"] }] },
       },
       blocks: {
@@ -51,6 +51,7 @@ export const manager = {
                   label: "Approve",
                   event: stepEvents.Approve,
                   payload: () => ({}),
+                  interrupts: true,
                 },
               ],
               Reject: [
@@ -60,6 +61,7 @@ export const manager = {
                   label: "Reject",
                   event: stepEvents.Reject,
                   payload: passedAction,
+                  interrupts: true,
                 },
               ],
             },

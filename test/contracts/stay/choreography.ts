@@ -32,7 +32,13 @@ export const raced = choreography("raced", {
         b
           .broadcast("Charge", { by: "platform", schema: z.int(), once: true, within: "2d" })
           .broadcast("Payout", { by: "platform", schema: z.int(), once: true }),
-      Cancel: (b) => b.broadcast("Cancel", { by: "guest", schema: z.int(), within: "365d" }),
+      Cancel: (b) =>
+        b.broadcast("Cancel", {
+          // @allow AURA1328
+          by: "guest",
+          schema: z.int(),
+          within: "365d",
+        }),
       Day: (b) =>
         b.wait("Day", { at: "platform", epochs: "1d" }).broadcast("Lapse", { by: "platform" }),
     },
