@@ -1,9 +1,19 @@
 /** The dates of a choreography: the `until` of its waits and messages. Every script lists all of them, by name. */
+import type { AnyAmount } from "./amount.ts";
 import { codeKey } from "./code.ts";
 import { allSteps, partsOf } from "./global.ts";
 import type { AmountCode, GlobalStep, GlobalType, Rec, Steps } from "./global.ts";
 import { agreedBy, knowledgeIn } from "./knowledge.ts";
-import type { StepDate } from "./projection/script.ts";
+
+/** The `until` of a step. Any role may need it, to know how long it must wait for a later step. */
+export interface StepDate<Until = (context: never) => unknown, Most = AnyAmount> {
+  readonly until: Until;
+  /** The labels of the values that it is given. */
+  readonly agreed: readonly string[];
+  /** The loops around the step, the outermost first, and the bound of the innermost. */
+  readonly loops?: readonly string[];
+  readonly atMost?: Most;
+}
 
 export type DatedStep<Code> = GlobalStep<Code> & { readonly until: Code };
 

@@ -49,14 +49,7 @@ function structureOfStep(step: GlobalStep<SourceCode>, code: CodeForms): Tree {
         ...(step.at === everyone ? [code.action(step.action)] : []),
       ];
     case "wait":
-      return [
-        step.verb,
-        step.label,
-        step.at,
-        code.option(step.epochs),
-        ...vetoOf(step, code),
-        ...dateOf(step, code),
-      ];
+      return structureOfWait(step, code);
     case "check":
       return [step.verb, step.label, step.at, step.of];
     case "choice":
@@ -167,6 +160,11 @@ function structureOfBlocks(step: Parallel<SourceCode>, code: CodeForms): Tree {
   const { verb, label, blocks, first, margin = 0 } = step;
   const race = first === undefined ? [] : ["first", first, code.option(margin)];
   return [verb, label, blocks.map((part) => structureOfPart(part, code)), ...race];
+}
+
+function structureOfWait(step: Wait<SourceCode>, code: CodeForms): Tree {
+  const { verb, label, at, epochs } = step;
+  return [verb, label, at, code.option(epochs), ...vetoOf(step, code), ...dateOf(step, code)];
 }
 
 function vetoOf({ vetoedBy, atLeast = 1 }: Wait<SourceCode>, code: CodeForms): readonly Tree[] {

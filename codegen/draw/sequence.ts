@@ -1,6 +1,6 @@
 /** The global type as a Mermaid sequence diagram: who tells whom what, and in which order. */
 import { amountText } from "../../dsl/code.ts";
-import type { Branch, Call, GlobalStep, GlobalType, Send } from "../../dsl/global.ts";
+import type { Branch, Call, GlobalStep, GlobalType, Send, Wait } from "../../dsl/global.ts";
 import { everyone } from "../../dsl/index.ts";
 import { unlessVetoed } from "../write/describe.ts";
 import { UNTIL_CANCELLED } from "../../dsl/stream.ts";
@@ -55,12 +55,7 @@ function drawStep<Code>(step: GlobalStep<Code>, kinds: Kinds): readonly string[]
     case "local":
       return [noteOver(at(step.at, roles), `${step.label}${undone(step)}`)];
     case "wait":
-      return [
-        noteOver(
-          at(step.at, roles),
-          `${step.label} (sleep${"until" in step ? " until a date" : ""}${unlessVetoed(step)})`,
-        ),
-      ];
+      return [noteOver(at(step.at, roles), `${step.label} (${sleeping(step)})`)];
     case "check":
       return [noteOver(at(step.at, roles), `${step.label} (is ${step.of} there?)`)];
     case "choice": {
@@ -180,6 +175,10 @@ function voted({ failover }: { readonly failover?: true }): string {
 
 function selected({ only }: { readonly only?: unknown }): string {
   return only === undefined ? "" : " (from one member)";
+}
+
+function sleeping<Code>(step: Wait<Code>): string {
+  return `sleep${step.until === undefined ? "" : " until a date"}${unlessVetoed(step)}`;
 }
 
 function timed({

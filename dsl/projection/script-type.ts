@@ -4,6 +4,7 @@
  */
 import type { Accept, Addressee, Awaitable } from "../action.ts";
 import type { AnyAmount, Delay } from "../amount.ts";
+import type { StepDate } from "../dates.ts";
 import type { AbortEvent, AnyEvent, PayloadOf } from "../event.ts";
 import type {
   BroadcastStep,
@@ -55,7 +56,6 @@ import type {
   ReturnNode,
   ScriptIn,
   SelectNode,
-  StepDate,
   ThresholdNode,
   WaitNode,
   WithCheck,

@@ -4,6 +4,7 @@
  */
 import type { AnyAccept, Awaitable } from "../action.ts";
 import type { AnyAmount, Delay } from "../amount.ts";
+import type { StepDate } from "../dates.ts";
 import type { AbortEvent, AnyEvent, InputOf, PayloadSchema } from "../event.ts";
 import type { Retry } from "../retry.ts";
 
@@ -13,16 +14,6 @@ export interface Timing {
   readonly until?: string;
   /** It begins a block of a race, and has no deadline of its own. */
   readonly interrupts?: true;
-}
-
-/** The `until` of a step. Any role may need it, to know how long it must wait for a later step. */
-export interface StepDate<Until = (context: never) => unknown, Most = AnyAmount> {
-  readonly until: Until;
-  /** The labels of the values that it is given. */
-  readonly agreed: readonly string[];
-  /** The loops around the step, the outermost first, and the bound of the innermost. */
-  readonly loops?: readonly string[];
-  readonly atMost?: Most;
 }
 
 /** Append an event of this role to the ledger. */

@@ -1,7 +1,8 @@
 /** Evaluates the `until` of steps: at the roles of the step, and at those that wait for a later one. */
 import type { AnyAmount, DateDelay, Delay } from "../../dsl/amount.ts";
+import { isDate } from "../../dsl/built-ins.ts";
+import type { StepDate } from "../../dsl/dates.ts";
 import { ProtocolError } from "../../dsl/errors.ts";
-import type { StepDate } from "../../dsl/projection/script.ts";
 import { detached } from "../event/detached.ts";
 import { amountsOf, delayOf } from "./amount.ts";
 import { callAuthor } from "./instruction.ts";
@@ -122,7 +123,7 @@ function evaluate(
   };
   try {
     const value = callAuthor(date.until, Object.defineProperties(context, replaced));
-    const ms = value instanceof Date ? value.getTime() : Number.NaN;
+    const ms = isDate(value) ? value.getTime() : Number.NaN;
     return Number.isNaN(ms) ? {} : { epoch: Math.max(0, Math.ceil(ms / epochMs)) };
   } catch (cause) {
     return { cause };

@@ -20,7 +20,7 @@ export const timeCases: readonly DiagnosticCase[] = [
     code: "AURA1601",
     name: "a sleep without a length",
     global: s.poll("Rest", [s.without(s.wait("Rest", "chair", ""), "epochs")]),
-    says: "Rest: an option is missing. Give wait at and epochs.",
+    says: "Rest: an option is missing. Give wait at, and epochs or until.",
   },
   {
     code: "AURA1602",

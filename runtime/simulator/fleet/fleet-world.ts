@@ -1,4 +1,5 @@
 /** The devices of `fleet.start`. They run as in production, on a clock that the test moves. */
+import { isDate } from "../../../dsl/built-ins.ts";
 import { ProtocolError } from "../../../dsl/errors.ts";
 import type { Awaitable } from "../../../dsl/action.ts";
 import type { Duration } from "../../../dsl/duration.ts";
@@ -147,7 +148,7 @@ export class FleetWorld {
   }
 
   async skip(duration: number | Duration | Date): Promise<void> {
-    if (duration instanceof Date) return this.#time.skip((now) => epochAt(duration, now));
+    if (isDate(duration)) return this.#time.skip((now) => epochAt(duration, now));
     const epochs = duration === 0 ? 0 : epochsOf("the duration of skip", duration, virtualClock());
     return this.#time.skip((now) => now + epochs);
   }
