@@ -34,6 +34,17 @@ function change(store: string, sql: string): void {
   sqlite.close();
 }
 
+it("shows a reassigned session with its current user", async () => {
+  const store = temporaryFolder();
+  const { service, claim } = await office(store);
+  await claim("taxi");
+  await service.reassign("taxi", { from: mia, to: "max" });
+  expect((await sessions(store, "--user", "max")).lines[0]).toBe(
+    "open expense taxi T max waits for max as manager to answer Approve (due in T)",
+  );
+  expect((await sessions(store, "--user", "Mia")).text).toBe("No sessions found.");
+});
+
 it("lists and filters the sessions of all services while they run", async () => {
   const store = temporaryFolder();
   const { service, claim, approve, settle } = await office(store);

@@ -101,7 +101,7 @@ export async function answerPrompt(
   const { key: name, turn } = fields;
   const key = optionalText("key", Number.isSafeInteger(name) ? String(name) : name);
   const shownId = optionalText("promptId", fields["promptId"]);
-  const promptId = shownId && storedIdOf(shownId);
+  const promptId = shownId === undefined ? undefined : storedIdOf(shownId);
   if (turn !== undefined && (typeof turn !== "number" || !Number.isSafeInteger(turn) || turn < 0))
     throw invalidArgument(
       "the option turn is invalid",

@@ -78,11 +78,13 @@ export function randomStory(seed: number): Story {
 export function withDeputies(story: Story): Story {
   const chance = new Chance(story.seed, "sleep", "deputies");
   const answersBranches = chance.happens(0.6);
-  const asked = story.actions.flatMap(({ label, branches }) =>
-    answersBranches && branches !== undefined ? [label, ...branches] : [],
+  const asked = new Set(
+    story.actions.flatMap(({ label, branches }) =>
+      answersBranches && branches !== undefined ? [label, ...branches] : [],
+    ),
   );
   const actions = story.actions.map((each) =>
-    asked.includes(each.label) && !each.kind.endsWith("state") ? asPrompt(each) : each,
+    asked.has(each.label) && !each.kind.endsWith("state") ? asPrompt(each) : each,
   );
   const prompts = actions.filter(
     ({ kind, by }) => kind === "prompt" && clientOf(story, by) === undefined,

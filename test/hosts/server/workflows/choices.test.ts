@@ -83,7 +83,7 @@ describe.each(ALL_STORES)("the answer to a branch on %s", (store, test) => {
     expect(await office.prompt()).toMatchObject({ context: { turn: 2 } });
   });
 
-  test.for([{}, { Accept: ask }, { Accept: () => undefined }])(
+  test.each([{}, { Accept: ask }, { Accept: () => undefined }])(
     "needs no value for an empty message, with the actions %o",
     async (own) => {
       const office = await begin(store, haggle, { host: { ...host, ...own }, desk });
@@ -113,11 +113,11 @@ describe.each(ALL_STORES)("the answer to a branch on %s", (store, test) => {
   const agent = { "Fix | Query | abort": ask, "Fix | Swap": ask, Fix: ask, Query: ask };
   const triaging = { agent, desk: { "More | Enough": () => "Enough", Done: () => "done" } };
 
-  test.for([
+  test.each([
     ["Fix", PRICE, ["Fix", "Done"]],
     ["Swap", undefined, ["Swap", "Done"]],
     ["Query", "why?", ["Query", "Enough", "Done"]],
-  ] as const)("reaches %s inside a choice or a loop", async ([step, value, messages]) => {
+  ] as const)("reaches %s inside a choice or a loop", async (step, value, messages) => {
     const office = await begin(store, triage, triaging);
     const { promptId, branches } = await office.prompt();
     expect(branches).toEqual(["Fix", "Query", "abort"]);
@@ -172,7 +172,7 @@ describe.each(ALL_STORES)("the answer to a branch on %s", (store, test) => {
     ]);
   });
 
-  test.for(["Waive", "Void"])("with a key is undone once if %s has come first", async (rival) => {
+  test.each(["Waive", "Void"])("with a key is undone once if %s has come first", async (rival) => {
     const office = await billing(store);
     const options = { key: "k", promptId: (await office.prompt("Pay")).promptId };
     await office.service.answer("s", rival, "no");
@@ -230,7 +230,7 @@ describe.each(STORES)("the answer to a branch on %s", (store, test) => {
 });
 
 describe.each(ANY_STORE)("a stored choice on %s", (store, test) => {
-  test.for([1, 2].flatMap((write) => [true, false].map((isStored) => ({ write, isStored }))))(
+  test.each([1, 2].flatMap((write) => [true, false].map((isStored) => ({ write, isStored }))))(
     "is never taken without its message, after a crash at %o",
     async ({ write, isStored }) => {
       const office = await billing(store);
@@ -247,12 +247,12 @@ describe.each(ANY_STORE)("a stored choice on %s", (store, test) => {
     },
   );
 
-  test.for([
+  test.each([
     [["Pay", "Void"], ["Due", "Pay", "Done"], [], ["Void"]],
     [["Void", "Pay"], ["Due", "Void", "Done"], [PRICE], []],
   ] as const)(
     "keeps the order of %j through a long stall",
-    async ([order, messages, undone, orphans]) => {
+    async (order, messages, undone, orphans) => {
       const office = await billing(store);
       const { promptId } = await office.prompt("Pay");
       await office.restart({ actions: () => Promise.reject(new Error("bad deployment")) });

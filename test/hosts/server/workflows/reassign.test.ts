@@ -169,7 +169,8 @@ describe.each(ALL_STORES)("a reassignment on %s", (store, test) => {
   test("shows the next user to the actions, whether or not they are made again", async () => {
     const paid: unknown[] = [];
     const { service } = await expenses(store, {
-      actions: ({ users }) => expenseActions(() => paid.push(users?.["manager"])),
+      actions: ({ users }: { users?: Record<string, unknown> }) =>
+        expenseActions(() => paid.push(users?.["manager"])),
     });
     await service.start(taxi);
     await service.reassign("taxi", toMax);
@@ -219,7 +220,7 @@ describe.each(ALL_STORES)("a reassignment on %s", (store, test) => {
 });
 
 describe.each(STORES)("a reassignment from another process on %s", (store, test) => {
-  test.for(["answer", "reassign"])(
+  test.each(["answer", "reassign"])(
     "comes before or after an answer, if %s begins first",
     async (first) => {
       const office = await expenses(store);
@@ -252,7 +253,7 @@ describe.each(ANY_STORE)("a reassignment on %s", (store, test) => {
     expect([await office.steps(), office.cluster.orphans]).toEqual([["Settled"], []]);
   });
 
-  test.for([true, false])(
+  test.each([true, false])(
     "can be repeated after a crash at its write (stored: %s)",
     async (isStored) => {
       const users: unknown[] = [];
@@ -291,12 +292,11 @@ describe("a stored head", () => {
     typeof head === "string"
       ? head
       : reassigned(head, { from, to: { owner: to, user: `"${to}"` }, at: 0 });
-  const versionOf = (head: Head): unknown =>
-    JSON.parse(new TextDecoder().decode(encodeHead(head))).version;
+  const jsonOf = (head: Head): unknown => JSON.parse(new TextDecoder().decode(encodeHead(head)));
 
   it("gets a newer version only with a reassignment", () => {
     const moved = move(started, "ann", "ben") as Head;
-    expect([versionOf(started), versionOf(moved)]).toEqual([2, 3]);
+    expect([started, moved].map(jsonOf)).toMatchObject([{ version: 2 }, { version: 3 }]);
     expect(decodeHead(encodeHead(moved))).toEqual(moved);
   });
 
