@@ -8,6 +8,7 @@ export { everyone, many, one } from "./role.ts";
 // To write its actions.
 export { accepted, rejected, uncounted } from "./action.ts";
 export { ProtocolError } from "./errors.ts";
+export type { HistoryEntry, HistoryEntryOf } from "./history.ts";
 export type { Prompt, PromptOf } from "./prompt.ts";
 export type { AnswerIssue } from "./errors.ts";
 export type { ProtocolErrorReason } from "./errors.ts";

@@ -23,6 +23,7 @@ export type * from "./chain/halted.ts";
 export type * from "./chain/locks.ts";
 export type * from "./chain/parts.ts";
 export type { RacedLabels } from "./chain/race.ts";
+export type { HistoryIn } from "./history.ts";
 export type * from "./passing.ts";
 export type { PromptsIn, ValuesIn } from "./prompt.ts";
 export type * from "./protocol.ts";

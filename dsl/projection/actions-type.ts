@@ -241,6 +241,12 @@ type SitesOf<G> = SitesIn<
   At<Of<G, "declared">, "~turns">
 >;
 
+/** The steps of `G` and its declared events, for the types of its history. */
+export interface StepsOfContract<G> {
+  readonly sites: SitesOf<G>;
+  readonly declared: Of<G, "declared">;
+}
+
 /** Where a label is in several branches, it has the union of its sites. */
 type ByLabel<Sites> = { readonly [S in Sites as LabelAt<S>]: S extends AnySite ? S : never };
 

@@ -4,6 +4,7 @@ import type { Awaitable } from "../../dsl/action.ts";
 import type { Duration } from "../../dsl/duration.ts";
 import type { ProtocolError } from "../../dsl/errors.ts";
 import type { OfRoles, Passing } from "../../dsl/passing.ts";
+import type { HistoryEntry, HistoryIn } from "../../dsl/history.ts";
 import type { Prompt, PromptsIn, Values, ValuesIn } from "../../dsl/prompt.ts";
 import type { GivenParams, OnlyFor, Protocol } from "../../dsl/protocol.ts";
 import type { Participants } from "../../dsl/role.ts";
@@ -22,6 +23,7 @@ import { ClientSession } from "./session/session.ts";
 import type { ClientRoster } from "./session/session.ts";
 import type { Playing, RolesOf } from "../wire/roles.ts";
 
+export type { HistoryEntry, HistoryEntryOf } from "../../dsl/history.ts";
 export type { Prompt, PromptOf } from "../../dsl/prompt.ts";
 export { ask } from "../../runtime/session/actions/ask.ts";
 export type { ClientRoster } from "./session/session.ts";
@@ -111,8 +113,9 @@ export interface ConnectedRun<
   Who = Participants,
   Asked = Prompt,
   Known = Values,
+  Entry = HistoryEntry,
 >
-  extends ClientRun<Result>, FollowedRun<Asked, Known>, RunConnection {
+  extends ClientRun<Result>, FollowedRun<Asked, Known, Entry>, RunConnection {
   /** Resolves once `isStored` holds. Rejects if the run fails first, or with `InvalidState` if the server has no store. */
   readonly stored: () => Promise<void>;
   /** Stops the run as a reload does: `result` rejects with the reason `Paused`. Without a `folder`, it cancels the session. */
@@ -151,7 +154,8 @@ export function connect<
   Params,
   Who,
   PromptsIn<OfRoles<Actions, Role>>,
-  ValuesIn<OfRoles<Actions, Role>>
+  ValuesIn<OfRoles<Actions, Role>>,
+  HistoryIn<OfRoles<Actions, Role>>
 >;
 export function connect(protocol: AnyProtocol, options: GivenOptions): ConnectedRun<unknown> {
   const cancelling = new AbortController();

@@ -9,7 +9,10 @@ import type {
 } from "../../runtime/session/observe/progress.ts";
 import { Notifier } from "../../runtime/time/notifier.ts";
 
-export interface Run<Result, Asked = Prompt, Known = Values> extends FollowedRun<Asked, Known> {
+export interface Run<Result, Asked = Prompt, Known = Values> extends Omit<
+  FollowedRun<Asked, Known>,
+  "history"
+> {
   readonly result: Promise<Result>;
 }
 

@@ -2,6 +2,7 @@
 import type { Complete, Generated, RequiredIn } from "../../dsl/arguments-type.ts";
 import { ProtocolError } from "../../dsl/errors.ts";
 import type { OfRoles } from "../../dsl/passing.ts";
+import type { HistoryEntry, HistoryIn } from "../../dsl/history.ts";
 import type { PromptsIn } from "../../dsl/prompt.ts";
 import type { GivenParams, OnlyFor, Protocol } from "../../dsl/protocol.ts";
 import type { Participants } from "../../dsl/role.ts";
@@ -17,6 +18,7 @@ import { reasonText, unconfirmed } from "./api/arguments.ts";
 import type { WritingMethod } from "./api/arguments.ts";
 import { Handshakes } from "./admission/handshakes.ts";
 import { forgetLostKey, forgetSession } from "./api/forget.ts";
+import { historyOf } from "./api/history.ts";
 import { leaveSession } from "./api/leave.ts";
 import { listActive, listPrompts, listSessions } from "./api/list.ts";
 import { reassignRoles } from "./api/reassign.ts";
@@ -114,7 +116,8 @@ export function serve<
   Result,
   PromptsIn<OfRoles<Actions, Role>>,
   User,
-  GivenParams<Params, Input>
+  GivenParams<Params, Input>,
+  HistoryIn<Actions>
 >;
 export function serve(protocol: AnyProtocol, settings: Settings): SessionService {
   return new ProtocolService(contextOf(protocol, settings));
@@ -193,6 +196,10 @@ class ProtocolService implements WorkflowService {
 
   result(id: unknown, options: unknown = {}): Promise<unknown> {
     return resultOf(this.#context, this.#sessions, id, options);
+  }
+
+  history(id: unknown, filter: unknown = {}): Promise<readonly HistoryEntry[]> {
+    return historyOf(this.#context, this.#sessions, id, filter);
   }
 
   list(filter: unknown): Promise<readonly ListedSession[]>;

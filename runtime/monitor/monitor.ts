@@ -65,6 +65,10 @@ export interface MonitorOptions {
   readonly lacksParams?: boolean;
   /** @internal Reads a payload as this device did before a restart. */
   readonly parserOf?: (event: SignedEvent) => Parser;
+  /** @internal Replaces the limit on the interpreter's steps between two events of an author. */
+  readonly searchSteps?: () => number;
+  /** @internal Gets each step that conforms, with the states in which its author may have written it. */
+  readonly onStep?: (event: SignedEvent, states: readonly LocalState[]) => void;
 }
 
 /** Where an author stands in one of its roles. */
@@ -358,7 +362,7 @@ export class SessionMonitor {
     if (progress.ended !== undefined) return afterEnd(progress.ended);
     if (progress.states === undefined) return progress;
     const world = this.#worldOf(event.author, seen);
-    const { states, isCut } = reach(progress.states, world);
+    const { states, isCut } = reach(progress.states, world, this.#options.searchSteps?.());
     if (isCut) return { states: undefined };
     const misnamed: Breach[] = [];
     const isIt = (write: WriteInstruction, since: number) => {
@@ -370,7 +374,10 @@ export class SessionMonitor {
       return pins === undefined;
     };
     const after = left ? continued(states, left) : written(states, isIt, event.epoch);
-    if (after.length > 0) return { states: after };
+    if (after.length > 0) {
+      this.#options.onStep?.(event, states);
+      return { states: after };
+    }
     const [breach] = misnamed;
     return breach ?? explain({ event, from: progress.states, world, isWriteOf });
   }

@@ -60,7 +60,7 @@ export function pinnedBy(
     .sort((a, b) => (a.author < b.author ? -1 : 1));
 }
 
-function hashesIn(payload: unknown): readonly string[] {
+export function hashesIn(payload: unknown): readonly string[] {
   const { value } = { value: undefined, ...validatePayload(Pinned, payload) };
   return Array.isArray(value) ? value.map(String) : [];
 }

@@ -6,6 +6,7 @@ import type { Duration } from "../../dsl/duration.ts";
 import { ProtocolError } from "../../dsl/errors.ts";
 import type { Blame } from "../../dsl/errors.ts";
 import type { Passing } from "../../dsl/passing.ts";
+import type { HistoryIn } from "../../dsl/history.ts";
 import type { PromptsIn, ValuesIn } from "../../dsl/prompt.ts";
 import type { GivenParams, Protocol } from "../../dsl/protocol.ts";
 import type { Participants } from "../../dsl/role.ts";
@@ -113,7 +114,10 @@ export interface Fleet {
       },
   ) => Promise<{
     readonly runs: Readonly<
-      Record<IdsIn<Cast[keyof Cast]>, FleetRun<Result, PromptsIn<Actions>, ValuesIn<Actions>>>
+      Record<
+        IdsIn<Cast[keyof Cast]>,
+        FleetRun<Result, PromptsIn<Actions>, ValuesIn<Actions>, HistoryIn<Actions>>
+      >
     >;
   }>;
   /**

@@ -21,6 +21,7 @@ const stages = [
   "send",
   "sealing",
   "observe",
+  "history",
   "role",
   "journal",
 ];

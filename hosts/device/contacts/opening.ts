@@ -1,4 +1,5 @@
 /** The synchronous part of starting a session with contacts. */
+import type { HistoryIn } from "../../../dsl/history.ts";
 import type { PromptsIn, ValuesIn } from "../../../dsl/prompt.ts";
 import type { Duration } from "../../../dsl/duration.ts";
 import { ProtocolError } from "../../../dsl/errors.ts";
@@ -106,7 +107,7 @@ export function openWithContacts(
 export function pendingRun<Result, Actions>(
   session: Session,
   start: (cancelled: AbortSignal, progress: Progress) => Promise<PromptingRun<Result>>,
-): PromptingRun<Result, PromptsIn<Actions>, ValuesIn<Actions>>;
+): PromptingRun<Result, PromptsIn<Actions>, ValuesIn<Actions>, HistoryIn<Actions>>;
 export function pendingRun(
   session: Session,
   start: (cancelled: AbortSignal, progress: Progress) => Promise<PromptingRun<unknown>>,

@@ -1,6 +1,7 @@
 /** A `Home`'s card, inboxes and sessions with contacts. */
 import * as v from "valibot";
 import { ProtocolError } from "../../../dsl/errors.ts";
+import type { HistoryIn } from "../../../dsl/history.ts";
 import type { PromptsIn, ValuesIn } from "../../../dsl/prompt.ts";
 import type { GivenParams, Protocol } from "../../../dsl/protocol.ts";
 import type { Participants } from "../../../dsl/role.ts";
@@ -145,7 +146,7 @@ export class Contacts {
   start<Params, Who extends Participants, Inputs, Result, Input, Actions>(
     protocol: Protocol<Params, Who, Inputs, Result, Input, Actions>,
     starting: Starting<GivenParams<Params, Input>, Who, Inputs, Result, Actions>,
-  ): PromptingRun<Result, PromptsIn<Actions>, ValuesIn<Actions>> {
+  ): PromptingRun<Result, PromptsIn<Actions>, ValuesIn<Actions>, HistoryIn<Actions>> {
     const opening = openWithContacts(protocol, starting, this.#open.device, this.#open.time);
     requireActions(
       protocol,

@@ -2,6 +2,7 @@
 import type { Awaitable } from "../../../dsl/action.ts";
 import { ProtocolError } from "../../../dsl/errors.ts";
 import { present } from "../../../dsl/present.ts";
+import type { HistoryIn } from "../../../dsl/history.ts";
 import type { PromptsIn, ValuesIn } from "../../../dsl/prompt.ts";
 import type { Protocol } from "../../../dsl/protocol.ts";
 import type { Participants } from "../../../dsl/role.ts";
@@ -32,7 +33,7 @@ export type HandlerAnswer<Inputs, Result, Actions = unknown> =
   | (Joining<Inputs, Result, FromContact, Actions> & {
       /** Receives the run, with its prompts. Without it, `ask` is refused, and a failure of the session goes to `onError`. */
       readonly onRun?: (
-        run: PromptingRun<Result, PromptsIn<Actions>, ValuesIn<Actions>>,
+        run: PromptingRun<Result, PromptsIn<Actions>, ValuesIn<Actions>, HistoryIn<Actions>>,
       ) => Awaitable<void>;
       readonly decline?: undefined;
     })
@@ -139,7 +140,9 @@ export class Handlers {
   ): Promise<void> {
     const { session, from, outdated, resumed } = invitation;
     if (this.#starts.hasFailed(session.id)) return;
-    let run: PromptingRun<Result, PromptsIn<Actions>, ValuesIn<Actions>> | undefined;
+    let run:
+      | PromptingRun<Result, PromptsIn<Actions>, ValuesIn<Actions>, HistoryIn<Actions>>
+      | undefined;
     try {
       if (outdated === true) {
         const what = `${from} runs version ${peerText(session.digest)} of ${session.protocol}, which this device does not handle`;

@@ -1,6 +1,7 @@
 /** The object that an application uses: one device of an account, with its folder and its connections. */
 import { ProtocolError } from "../../../dsl/errors.ts";
 import type { Complete, Generated, RequiredIn } from "../../../dsl/arguments-type.ts";
+import type { HistoryIn } from "../../../dsl/history.ts";
 import type { PromptsIn, ValuesIn } from "../../../dsl/prompt.ts";
 import type { GivenParams, Protocol } from "../../../dsl/protocol.ts";
 import type { Participants } from "../../../dsl/role.ts";
@@ -215,11 +216,11 @@ export class Home {
     protocol: Generated<Protocol<Params, Who, Inputs, Result, Input, Actions>, Digest>,
     starting: Complete<Needed, Given> &
       NoInfer<Starting<GivenParams<Params, Input>, Who, Inputs, Result, Actions>>,
-  ): PromptingRun<Result, PromptsIn<Actions>, ValuesIn<Actions>>;
+  ): PromptingRun<Result, PromptsIn<Actions>, ValuesIn<Actions>, HistoryIn<Actions>>;
   start<Params, Who extends Participants, Inputs, Result, Input, Actions>(
     protocol: Protocol<Params, Who, Inputs, Result, Input, Actions>,
     starting: NoInfer<Starting<GivenParams<Params, Input>, Who, Inputs, Result, Actions>>,
-  ): PromptingRun<Result, PromptsIn<Actions>, ValuesIn<Actions>> {
+  ): PromptingRun<Result, PromptsIn<Actions>, ValuesIn<Actions>, HistoryIn<Actions>> {
     this.#open.requireOpen();
     this.#open.requireWritable();
     if (hasContacts(starting.participants)) return this.#contacts.start(protocol, starting);

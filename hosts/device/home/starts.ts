@@ -15,10 +15,10 @@ import { mayHaveStarted, requireSpace } from "../disk/storage.ts";
 import { inSeconds } from "../../wire/seconds.ts";
 import type { OpenDevice } from "./lifecycle.ts";
 
-interface Started<Result, Asked = unknown, Known = unknown> {
+interface Started<Result, Asked = unknown, Known = unknown, Entry = unknown> {
   readonly agent: DeviceAgent;
   readonly scripts: ScriptsByRole;
-  readonly run: PromptingRun<Result, Asked, Known>;
+  readonly run: PromptingRun<Result, Asked, Known, Entry>;
 }
 
 const RETRY_SECONDS = 1;
@@ -59,9 +59,9 @@ export class Starts {
     return this.#unaborted.has(session);
   }
 
-  follow<Result, Asked, Known>(
-    started: Started<Result, Asked, Known>,
-  ): PromptingRun<Result, Asked, Known> {
+  follow<Result, Asked, Known, Entry>(
+    started: Started<Result, Asked, Known, Entry>,
+  ): PromptingRun<Result, Asked, Known, Entry> {
     const { files } = this.#open.storage.disk;
     const result = whenWritten(files, started.run.result).catch((error: unknown) => {
       throw this.#failed(started, error);

@@ -1,6 +1,8 @@
 /** Checks the arguments of a service's methods, which often come straight from a request. */
 import { ProtocolError } from "../../../dsl/errors.ts";
 import { printable } from "../../../runtime/event/show.ts";
+import { versionsOf } from "../../../runtime/session/open/versions.ts";
+import type { AnyProtocol } from "../../../runtime/session/parties/requirements.ts";
 import { isPlainObject } from "../../../runtime/value/plain.ts";
 import { MAX_ROOM_NAME } from "../../wire/web-frames.ts";
 import { COMPARABLE_USER, idFault, ownershipOf } from "../state/owner.ts";
@@ -69,6 +71,15 @@ export function requireText(name: string, value: unknown): string {
 
 export function optionalText(name: string, value: unknown): string | undefined {
   return value === undefined ? undefined : requireText(name, value);
+}
+
+export function requireRole(served: AnyProtocol, given: unknown): string {
+  const role = requireText("role", given);
+  if (versionsOf(served).some(({ roles }) => Object.hasOwn(roles, role))) return role;
+  throw invalidArgument(
+    `the protocol has no role ${quoted(role)}`,
+    `Choose from these roles: ${Object.keys(served.roles).join(", ")}`,
+  );
 }
 
 export function requireOwner(name: string, user: unknown): string {

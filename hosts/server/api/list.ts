@@ -1,11 +1,10 @@
 /** `service.prompts` and `service.list`. Neither wakes a session. */
-import { versionsOf } from "../../../runtime/session/open/versions.ts";
 import {
   fieldsOf,
   invalidArgument,
   optionalText,
-  quoted,
   requireOwner,
+  requireRole,
   requireText,
   unknownSession,
 } from "./arguments.ts";
@@ -39,11 +38,7 @@ export async function listPrompts(
   const [filter, role] = [filterOf(fields), optionalText("role", fields["role"])];
   const { id, owner, limit } = filter;
   const after = storedIdOf(filter.after ?? "");
-  if (role !== undefined && !versionsOf(served).some(({ roles }) => Object.hasOwn(roles, role)))
-    throw invalidArgument(
-      `the protocol has no role ${quoted(role)}`,
-      `Choose from these roles: ${Object.keys(served.roles).join(", ")}`,
-    );
+  if (role !== undefined) requireRole(served, role);
   if (!/^(?:[\da-f]{14,}-[\da-f]{12})?$/.test(after))
     throw invalidArgument(
       "the option after is no promptId",

@@ -3,6 +3,7 @@ import type { IncomingMessage } from "node:http";
 import type { Awaitable } from "../../../dsl/action.ts";
 import type { TypeWitness } from "../../../dsl/global-type.ts";
 import type { Duration } from "../../../dsl/duration.ts";
+import type { HistoryEntry } from "../../../dsl/history.ts";
 import type { Prompt } from "../../../dsl/prompt.ts";
 import type { Participants } from "../../../dsl/role.ts";
 import type { Receipt } from "../../../runtime/receipt/receipt.ts";
@@ -361,8 +362,19 @@ export interface WorkflowService<
   Asked = Prompt,
   User = unknown,
   Given = Params,
+  Entry = HistoryEntry,
 >
   extends SessionService, Workflows<Given, Who, Result, Asked, User> {
+  /**
+   * The session's messages so far, with those of its calls. With `user` or `role`, only those that their roles have sent or
+   * counted. Either one as `undefined` is refused, so a request without a login sees nothing. An entry's `user` has sent it.
+   *
+   * @throws ProtocolError `InvalidInput` with the reason `UnknownSession` if there is no such session
+   */
+  history(
+    id: string,
+    filter?: { readonly user?: unknown; readonly role?: keyof Who & string },
+  ): Promise<readonly (Entry & { readonly user?: User })[]>;
   /** The open sessions, the oldest first, or the ended ones. With `id`, that session in either state. */
   list(filter: SessionFilter): Promise<readonly ListedSession<Params, Who, Result, User>[]>;
   /** The open and the stalled sessions, of all processes on the store, the oldest first. */

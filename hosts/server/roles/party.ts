@@ -5,6 +5,7 @@ import type { Participants } from "../../../dsl/role.ts";
 import { recordsIn } from "../../../runtime/ledger/role-records.ts";
 import { thrownCause } from "../../../runtime/session/actions/own-error.ts";
 import { abortCauseOf } from "../../../runtime/session/finish/abort-record.ts";
+import { withCount } from "../../../runtime/session/history/tallies.ts";
 import { SessionHost } from "../../../runtime/session/host/session-host.ts";
 import type { HostOptions } from "../../../runtime/session/host/session-host.ts";
 import { causeOf, Reported } from "../../../runtime/session/journal/cause.ts";
@@ -85,6 +86,11 @@ export class ServerParty {
       }),
     };
     this.host = new SessionHost(options, hosting);
+    this.progress.history.count = (count) =>
+      scope.replica.update((head) => {
+        const tallies = withCount(head.tallies ?? [], count, ledger);
+        return tallies === head.tallies ? head : { ...head, tallies };
+      });
     for (const source of [reporter.returns, this.host.settlement, this.progress])
       source.watch(onChange);
   }

@@ -64,6 +64,10 @@ export class ServerSession {
     return this.#replica.head;
   }
 
+  get sealingSecret(): Uint8Array | undefined {
+    return this.#replica.secrets.load(SEALING_SECRET);
+  }
+
   /** Whether it still takes calls. */
   get isResident(): boolean {
     const { residency } = this.#driver;

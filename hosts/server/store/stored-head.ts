@@ -145,6 +145,14 @@ const error = v.object({
   step: text,
   role: text,
 });
+const tally = v.object({
+  session: v.string(),
+  role: v.string(),
+  label: v.string(),
+  isRequired: v.boolean(),
+  next: v.array(v.tuple([v.string(), v.number()])),
+  counted: v.array(v.tuple([v.string(), v.number(), v.number()])),
+});
 const head = v.object({
   digest: v.string(),
   since: v.number(),
@@ -154,6 +162,7 @@ const head = v.object({
   inbox: v.optional(inbox),
   reassignments: v.optional(v.array(reassignment)),
   departures: v.optional(v.array(v.object({ party: v.string(), why: v.string(), at: v.number() }))),
+  tallies: v.optional(v.array(tally)),
   result: text,
   isCompleted: flag,
   error: v.optional(error),

@@ -2,6 +2,7 @@
 import type { Awaitable } from "../../../dsl/action.ts";
 import type { Duration } from "../../../dsl/duration.ts";
 import type { PassingSome } from "../../../dsl/passing.ts";
+import type { HistoryEntry } from "../../../dsl/history.ts";
 import type { Prompt, Values } from "../../../dsl/prompt.ts";
 import type { Session } from "../../event/session.ts";
 import type { ScriptsByRole } from "../../monitor/local-types.ts";
@@ -92,5 +93,5 @@ export interface SessionRun<Result> extends Pick<FollowedRun, "events"> {
 }
 
 /** What `start` and `join` return: a {@link SessionRun} with its prompts. */
-export interface PromptingRun<Result, Asked = Prompt, Known = Values>
-  extends SessionRun<Result>, FollowedRun<Asked, Known> {}
+export interface PromptingRun<Result, Asked = Prompt, Known = Values, Entry = HistoryEntry>
+  extends SessionRun<Result>, FollowedRun<Asked, Known, Entry> {}

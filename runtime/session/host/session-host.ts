@@ -5,6 +5,7 @@
 import type { Awaitable } from "../../../dsl/action.ts";
 import type { Duration } from "../../../dsl/duration.ts";
 import { ProtocolError } from "../../../dsl/errors.ts";
+import type { HistoryIn } from "../../../dsl/history.ts";
 import type { PromptsIn, ValuesIn } from "../../../dsl/prompt.ts";
 import type { Protocol } from "../../../dsl/protocol.ts";
 import type { Script } from "../../../dsl/projection/script.ts";
@@ -173,7 +174,7 @@ export class SessionHost {
     protocol: Protocol<Params, Who, Inputs, Result, unknown, Actions>,
     session: Session,
     options: RunOptions<Result>,
-  ): PromptingRun<Result, PromptsIn<Actions>, ValuesIn<Actions>>;
+  ): PromptingRun<Result, PromptsIn<Actions>, ValuesIn<Actions>, HistoryIn<Actions>>;
   // The implementation is untyped: every role returns the result of the protocol.
   play(protocol: Versioned, session: Session, options: RunOptions<unknown>): PromptingRun<unknown> {
     const { inputs, signal, save, onOrphan, untilExpiry, sleepsSince, actions } = options;
@@ -185,7 +186,9 @@ export class SessionHost {
     const isDeclined = signal?.reason instanceof Cancellation;
     const own = this.#bound(scripts, session, ownActions(protocol, actions), isDeclined);
     const { progress = new Progress() } = options;
+    const { ledger, device, time } = this.options;
     progress.begin(session.participants);
+    progress.history.begin({ ledger, session, scripts, device: device.id, epochMs: time.epochMs });
     const observe = (notice: Notice): void => {
       progress.tell(notice);
       if (this.options.observe === undefined) return;

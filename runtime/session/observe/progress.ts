@@ -1,8 +1,10 @@
 /** What an application can follow of one run: its notices, the values that its roles know, and its open prompts. */
+import type { HistoryEntry } from "../../../dsl/history.ts";
 import type { Prompt, Values } from "../../../dsl/prompt.ts";
 import type { Participants } from "../../../dsl/role.ts";
 import type { Pause, WakeCondition } from "../../task.ts";
 import { Notifier } from "../../time/notifier.ts";
+import { RunHistory } from "../history/run-history.ts";
 import { activityOf, busiest } from "./activity.ts";
 import type { Activity } from "./activity.ts";
 import type { Notice } from "./notices.ts";
@@ -29,11 +31,16 @@ export interface RunProgress<Asked = Prompt, Known = Values> {
 }
 
 /** What every run offers to a user interface. */
-export interface FollowedRun<Asked = Prompt, Known = Values> {
+export interface FollowedRun<Asked = Prompt, Known = Values, Entry = HistoryEntry> {
   /** This device's notices, from the start of the session to its end: its steps, whom it waits for, and until when. */
   readonly events: () => AsyncIterable<Notice>;
   /** The prompts of the actions that were passed as `ask`: those that are open, then each new one, until the session ends. */
   readonly prompts: () => AsyncIterable<Asked>;
+  /**
+   * The messages that this device's roles have sent or counted, with those of calls, from the first to the session's end.
+   * Each comes once, also after a restart, and its `status` stays current.
+   */
+  readonly history: () => AsyncIterable<Entry>;
   /** @internal */
   readonly "~progress": RunProgress<Asked, Known>;
 }
@@ -45,6 +52,7 @@ export class Progress implements RunProgress {
   open: readonly Prompt[] = [];
   /** From the start of a run until its roles have reached the point where they stopped, and show their prompts. */
   isReplaying = false;
+  readonly history = new RunHistory();
   readonly #notices: Notice[] = [];
   readonly #pauses = new Map<string, Pause | undefined>();
   /** The roles whose latest pause has ended. */
@@ -101,7 +109,12 @@ export class Progress implements RunProgress {
 
   /** The members of a run. */
   get followed(): FollowedRun {
-    return { events: () => this.#events(), prompts: () => this.#prompts(), "~progress": this };
+    return {
+      events: () => this.#events(),
+      prompts: () => this.#prompts(),
+      history: () => ({ [Symbol.asyncIterator]: () => this.history.entries() }),
+      "~progress": this,
+    };
   }
 
   begin(participants: Participants): void {
@@ -112,6 +125,7 @@ export class Progress implements RunProgress {
 
   endReplay(): void {
     this.isReplaying = false;
+    this.history.endReplay();
     this.#changes.notify();
   }
 
@@ -169,6 +183,7 @@ export class Progress implements RunProgress {
   /** Ends all readers once they have every item. */
   readonly end = (): void => {
     this.#isOver = true;
+    this.history.end();
     this.#changes.notify();
   };
 

@@ -1,6 +1,7 @@
 /** A device's entry to sessions: it starts them, answers invitations and publishes sealing keys. */
 import { ProtocolError } from "../../../dsl/errors.ts";
 import { present } from "../../../dsl/present.ts";
+import type { HistoryIn } from "../../../dsl/history.ts";
 import type { PromptsIn, ValuesIn } from "../../../dsl/prompt.ts";
 import type { GivenParams, Protocol } from "../../../dsl/protocol.ts";
 import type { Participants } from "../../../dsl/role.ts";
@@ -141,7 +142,7 @@ export class DeviceAgent {
   start<Params, Who extends Participants, Inputs, Result, Input = unknown, Actions = unknown>(
     protocol: Protocol<Params, Who, Inputs, Result, Input, Actions>,
     starting: NoInfer<Starting<GivenParams<Params, Input>, Who, Inputs, Result, Actions>>,
-  ): PromptingRun<Result, PromptsIn<Actions>, ValuesIn<Actions>> {
+  ): PromptingRun<Result, PromptsIn<Actions>, ValuesIn<Actions>, HistoryIn<Actions>> {
     const { params = {}, participants, pace } = starting;
     const expires = deadlineOf("expires", starting.expires, this.#options.time);
     const { ledger, device } = this.#options;
@@ -188,7 +189,7 @@ export class DeviceAgent {
   join<Params, Who extends Participants, Inputs, Result, Actions = unknown>(
     invitation: Invitation<Params, Who, Inputs, Result, Actions>,
     joining: NoInfer<Joining<Inputs, Result, unknown, Actions>>,
-  ): PromptingRun<Result, PromptsIn<Actions>, ValuesIn<Actions>> {
+  ): PromptingRun<Result, PromptsIn<Actions>, ValuesIn<Actions>, HistoryIn<Actions>> {
     return joinOn(this.host, invitation, joining);
   }
 

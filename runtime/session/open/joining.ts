@@ -1,5 +1,6 @@
 /** Lists, joins and declines the sessions that others have opened. `DeviceAgent` documents these. */
 import { ProtocolError } from "../../../dsl/errors.ts";
+import type { HistoryIn } from "../../../dsl/history.ts";
 import type { PromptsIn, ValuesIn } from "../../../dsl/prompt.ts";
 import type { Protocol } from "../../../dsl/protocol.ts";
 import type { Participants } from "../../../dsl/role.ts";
@@ -46,7 +47,7 @@ export function joinOn<Params, Who extends Participants, Inputs, Result, Actions
   host: SessionHost,
   invitation: Invitation<Params, Who, Inputs, Result, Actions>,
   joining: NoInfer<RunOptions<Result>>,
-): PromptingRun<Result, PromptsIn<Actions>, ValuesIn<Actions>> {
+): PromptingRun<Result, PromptsIn<Actions>, ValuesIn<Actions>, HistoryIn<Actions>> {
   requireAwaited(invitation, host.options.device.id);
   requireSameVersion(invitation, host.options.device.id);
   const { protocol, session } = invitation;

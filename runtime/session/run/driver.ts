@@ -51,6 +51,7 @@ import { clockMismatch } from "./epoch-length.ts";
 import { abortAtExpiry } from "./expiry.ts";
 import { guard } from "./guards.ts";
 import type { Request } from "./guards.ts";
+import { noteForHistory } from "./history-notes.ts";
 import type { DriverOptions } from "./options.ts";
 import type { Outcome } from "./outcome-type.ts";
 import { perform, performReturn } from "./perform.ts";
@@ -249,6 +250,7 @@ function* runSteps(
       "result" in guarded
         ? guarded.result
         : yield* syncAtPause(journal, runRequest(stages, guarded.request, state, track));
+    noteForHistory(stages, instruction, result);
     if (block !== undefined && (yield* outlivesFailure(stages, block, instruction, result)))
       continue;
     stages.views.record(step);

@@ -1,5 +1,6 @@
 /** One device's run of a session on a fleet. It outlasts the device's restarts, as an application that joins again would. */
 import type { ProtocolError } from "../../../dsl/errors.ts";
+import type { HistoryEntry } from "../../../dsl/history.ts";
 import type { Prompt, Values } from "../../../dsl/prompt.ts";
 import type { Protocol } from "../../../dsl/protocol.ts";
 import type { Participants } from "../../../dsl/role.ts";
@@ -33,11 +34,12 @@ import type { SimulatedGroup } from "../world/group.ts";
 import { hostingIn, placeIn } from "../world/host.ts";
 
 /** A run of production, with what its device would pass to `onOrphan` and `onError`. */
-export interface FleetRun<Result, Asked = Prompt, Known = Values> extends PromptingRun<
+export interface FleetRun<
   Result,
-  Asked,
-  Known
-> {
+  Asked = Prompt,
+  Known = Values,
+  Entry = HistoryEntry,
+> extends PromptingRun<Result, Asked, Known, Entry> {
   readonly orphans: readonly Orphan[];
   readonly errors: readonly ProtocolError[];
   /** On a server with `onFailure: "stall"`, the step that waits for `retry` or `cancel`. */
@@ -106,6 +108,7 @@ export class DeviceRun {
       },
       events: () => this.#followed(followed.events()),
       prompts: () => this.#followed(followed.prompts()),
+      history: () => this.#followed(followed.history()),
       latest: () => this.#progress.latest,
       cancel: (reason) => this.#cancelling.abort(reason),
       orphans: this.#orphans,
@@ -121,7 +124,7 @@ export class DeviceRun {
     return this.#hadPrompt || this.#progress.open.length > 0;
   }
 
-  /** Whether the test waits for its result, a prompt or a notice. */
+  /** Whether the test waits for its result, a prompt, a notice or a message. */
   get isAwaited(): boolean {
     return this.#readers > 0 && !this.#off.signal.aborted;
   }
@@ -313,7 +316,10 @@ export class DeviceRun {
     return {
       [Symbol.asyncIterator]: () => {
         const reader = items[Symbol.asyncIterator]();
-        return { next: () => this.#awaited(reader.next()) };
+        return {
+          next: () => this.#awaited(reader.next()),
+          return: async () => (await reader.return?.()) ?? { done: true, value: undefined },
+        };
       },
     };
   }

@@ -1,0 +1,48 @@
+/** The users in a session's history: which roles one may read, and who has sent a message. */
+import type { SignedEvent } from "../../../runtime/event/envelope.ts";
+import type { Viewer } from "../../../runtime/session/history/verdict.ts";
+import { restore } from "../../../runtime/value/snapshot.ts";
+import { assigneeAt } from "../state/head.ts";
+import type { Head } from "../state/head.ts";
+import { reassignmentsAt } from "../state/reassignments.ts";
+import type { LoadedSession } from "../store/session-store.ts";
+
+/** A user from whom a role was reassigned reads none of it. */
+export function rolesOfUser({ start, seats }: Head, owner: string): readonly Viewer[] {
+  const onServer = (start?.users ?? []).flatMap(({ role, party, ...each }) =>
+    each.owner === owner && party !== undefined ? { role, device: party } : [],
+  );
+  const onClients = seats
+    .filter((seat) => seat.owner === owner)
+    .flatMap(({ id, roles }) => roles.map((role) => ({ role, device: id })));
+  return [...onServer, ...onClients];
+}
+
+/** Returns a function that gives the user for whom an event was written, in a role of the outermost session. */
+export function sendersIn({
+  record: { users: clients },
+  revision: { head, events },
+}: LoadedSession): (event: SignedEvent, role: string) => unknown {
+  const counts = new Map(Object.entries(head.dropped?.counts ?? {}));
+  const ordinals = new Map<string, number>();
+  for (const { author, hash } of events) {
+    const count = (counts.get(author) ?? 0) + 1;
+    counts.set(author, count);
+    ordinals.set(hash, count);
+  }
+  return ({ author: party, epoch, hash }, role) => {
+    // The ordinal of an event that precedes a stream's dropped segments is too high, but its time is right.
+    const former = reassignmentsAt(head, { party, role }).find(
+      (end) =>
+        epoch < Math.floor(end.at) ||
+        end.counts === undefined ||
+        (ordinals.get(hash) ?? 0) <= (end.counts[party] ?? 0),
+    );
+    const { user } =
+      former ??
+      assigneeAt(head, { party, role }) ??
+      head.seats.find(({ id }) => id === party) ??
+      {};
+    return clients.get(party) ?? (user === undefined ? undefined : restore(user));
+  };
+}

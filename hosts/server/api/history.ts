@@ -1,0 +1,84 @@
+/** `service.history`. It reads the stored session, and neither wakes it nor takes its lease. */
+import type { HistoryEntry } from "../../../dsl/history.ts";
+import { ProtocolError } from "../../../dsl/errors.ts";
+import { present } from "../../../dsl/present.ts";
+import { membersOf } from "../../../runtime/event/session.ts";
+import type { Session } from "../../../runtime/event/session.ts";
+import { HistoryReader } from "../../../runtime/session/history/reader.ts";
+import type { Viewer } from "../../../runtime/session/history/verdict.ts";
+import { sessionOn } from "../../../runtime/session/journal/opened-session.ts";
+import { versionFor } from "../../../runtime/session/open/versions.ts";
+import type { ServiceContext } from "../options/context.ts";
+import type { ServedSessions } from "../registry/served-sessions.ts";
+import { ownParties } from "../state/head.ts";
+import {
+  fieldsOf,
+  quoted,
+  requireOwner,
+  requireRole,
+  requireText,
+  unknownSession,
+} from "./arguments.ts";
+import { rolesOfUser, sendersIn } from "./history-users.ts";
+import { storedLedger, unsealer } from "./stored-messages.ts";
+
+export async function historyOf(
+  { served, time }: ServiceContext,
+  sessions: ServedSessions,
+  given: unknown,
+  filter: unknown,
+): Promise<readonly (HistoryEntry & { readonly user?: unknown })[]> {
+  const id = requireText("session's id", given);
+  const fields = fieldsOf("history", filter, ["user", "role"]);
+  // A field that is there and empty is an error: a request without a login must not get every message.
+  const owner = "user" in fields ? requireOwner("the user", fields["user"]) : undefined;
+  const role = "role" in fields ? requireRole(served, fields["role"]) : undefined;
+  const loaded = await sessions.lookUp(id, (rowId) => sessions.store.load(rowId));
+  if (loaded === undefined) throw unknownSession(id);
+  const { head } = loaded.revision;
+  if (head.isOpened !== true) return [];
+  const ledger = storedLedger(loaded);
+  const session = sessionOn(ledger, head.session ?? "");
+  if (session === undefined) return [];
+  const { scripts } = versionFor(served, head.digest) ?? unknownVersion(id);
+  const viewers = owner === undefined ? playersOf(session) : rolesOfUser(head, owner);
+  const reader = new HistoryReader({
+    ledger,
+    session,
+    scripts,
+    epochMs: time.epochMs,
+    viewers:
+      (owner ?? role) === undefined
+        ? undefined
+        : viewers.filter((each) => each.role === (role ?? each.role)),
+    witness: {
+      // An earlier release stored no tallies.
+      devices: head.tallies === undefined ? [] : ownParties(head).map((party) => party.id),
+      tallies: () => head.tallies ?? [],
+      origin: "stored",
+    },
+    unseal: unsealer(loaded, sessions.resident.get(loaded.record.id)),
+  });
+  const senderOf = sendersIn(loaded);
+  const entries = [];
+  for (const message of reader.news()) {
+    const entry = await reader.entryOf(message);
+    if (entry === undefined) continue;
+    entries.push({ ...entry, ...present({ user: senderOf(message.event, entry.role) }) });
+  }
+  return entries;
+}
+
+function playersOf({ participants }: Session): readonly Viewer[] {
+  return Object.keys(participants).flatMap((role) =>
+    membersOf(participants, role).map((device) => ({ role, device })),
+  );
+}
+
+function unknownVersion(id: string): never {
+  throw new ProtocolError({
+    code: "Outdated",
+    what: `session ${quoted(id)} has a version of the protocol that this service lacks`,
+    todo: "Add that version with withVersions",
+  });
+}

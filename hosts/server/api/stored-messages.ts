@@ -1,0 +1,53 @@
+/** Reads a stored session's events without running it. */
+import { memorySecrets } from "../../../runtime/event/erasable.ts";
+import { assumeSigned } from "../../../runtime/event/envelope.ts";
+import { openPayload } from "../../../runtime/event/sealed.ts";
+import { systemEntropy as random } from "../../../runtime/crypto/system-entropy.ts";
+import type { Ledger } from "../../../runtime/ledger/ledger.ts";
+import type { HistorySource } from "../../../runtime/session/history/reader.ts";
+import { withSealingSecret } from "../../../runtime/session/parties/sealing.ts";
+import { awaited, parseAccepted } from "../../../runtime/value/parse.ts";
+import { PartyLedger } from "../../wire/ledger.ts";
+import { SERVER } from "../../wire/roles.ts";
+import { SEALING_SECRET } from "../roles/devices.ts";
+import type { ServerSession } from "../session/server-session.ts";
+import { partiesOf } from "../state/gathering.ts";
+import { isOwnParty } from "../state/head.ts";
+import { SessionSecrets } from "../store/session-secrets.ts";
+import type { LoadedSession } from "../store/session-store.ts";
+
+/** The log has only admitted events, so their signatures are not verified again. */
+export function storedLedger({ record, revision: { head, events } }: LoadedSession): Ledger {
+  const { ledger } = new PartyLedger(partiesOf(head, record.key.signing.publicKey), SERVER);
+  ledger.hasGaps = head.dropped !== undefined;
+  for (const event of events) {
+    assumeSigned(event, ledger.state.member(event.author)?.signingKey);
+    ledger.restore(event.bytes);
+  }
+  return ledger;
+}
+
+/**
+ * Decrypts the messages that are sealed to the server's parties, until the session's end erases their key.
+ *
+ * @param resident has that key if the store is memory
+ */
+export function unsealer(
+  { record, revision: { head, secrets: edits } }: LoadedSession,
+  resident: ServerSession | undefined,
+): HistorySource["unseal"] {
+  const secrets = new SessionSecrets(() => undefined);
+  secrets.apply(edits);
+  const secret = record.store.isDurable ? secrets.load(SEALING_SECRET) : resident?.sealingSecret;
+  return async ({ event: { step, iteration, author, payload }, node, scope, receivers }) => {
+    const [to = ""] = receivers[0]?.devices ?? [];
+    if (secret === undefined || !isOwnParty(head, to)) return undefined;
+    const keys = { id: to, random, signing: record.key.signing, erasable: memorySecrets() };
+    const place = { session: scope.session, step, iteration, event: node.event, from: author, to };
+    const device = withSealingSecret(keys, secret);
+    const parsed = await awaited(
+      await openPayload(payload, place, device, undefined, parseAccepted),
+    );
+    return "value" in parsed ? parsed.value : undefined;
+  };
+}

@@ -1,0 +1,74 @@
+/** Follows a ledger for one reader of `run.history()`. It gives out each message once, and keeps its `status` current. */
+import type { HistoryEntry, MessageStatus } from "../../../dsl/history.ts";
+import { CONTINUED } from "../../event/continued.ts";
+import type { Message } from "./message.ts";
+import { HistoryReader } from "./reader.ts";
+import type { HistorySource } from "./reader.ts";
+
+interface Shown {
+  reader: HistoryReader;
+  message: Message;
+  /** It stays once the ledger has dropped the message. */
+  status: MessageStatus;
+}
+
+export class HistoryFeed {
+  readonly #onEvent: () => void;
+  /** By hash. */
+  readonly #shown = new Map<string, Shown>();
+  #reader: HistoryReader | undefined;
+  #unsubscribe: (() => void) | undefined;
+  /** A role has left a segment of a stream, which the ledger will drop. */
+  #hasLeftSegment = false;
+
+  constructor(onEvent: () => void) {
+    this.#onEvent = onEvent;
+  }
+
+  async *news(source: HistorySource): AsyncGenerator<HistoryEntry, void> {
+    const reader = this.#reader?.source === source ? this.#reader : this.#follow(source);
+    if (this.#hasLeftSegment) this.#review();
+    for (const message of reader.news()) {
+      const earlier = this.#shown.get(message.event.hash);
+      if (earlier !== undefined) Object.assign(earlier, { reader, message });
+      const entry = earlier ? undefined : await reader.entryOf(message);
+      if (entry === undefined) continue;
+      const shown = { reader, message, status: entry.status };
+      this.#shown.set(message.event.hash, shown);
+      yield {
+        ...entry,
+        get status() {
+          return refreshed(shown);
+        },
+      };
+    }
+  }
+
+  close(): void {
+    this.#unsubscribe?.();
+  }
+
+  #follow(source: HistorySource): HistoryReader {
+    this.close();
+    const reader = (this.#reader = new HistoryReader(source));
+    this.#unsubscribe = source.ledger.subscribe((event) => {
+      reader.take(event);
+      this.#hasLeftSegment ||= event.type === CONTINUED;
+      this.#onEvent();
+    });
+    return reader;
+  }
+
+  #review(): void {
+    this.#hasLeftSegment = false;
+    for (const [hash, shown] of this.#shown)
+      if (shown.reader.isKept(shown.message)) refreshed(shown);
+      else this.#shown.delete(hash);
+  }
+}
+
+function refreshed(shown: Shown): MessageStatus {
+  const { reader, message } = shown;
+  if (reader.isKept(message)) shown.status = reader.statusOf(message);
+  return shown.status;
+}

@@ -1,0 +1,83 @@
+/** Reads an event as a message of its choreography: its step, its sender, its receivers and its value. */
+import type { EventWrite } from "../../../dsl/projection/script.ts";
+import { addresseeOf, labelOf } from "../../event/addressed.ts";
+import type { SignedEvent } from "../../event/envelope.ts";
+import { readPayload } from "../../event/group-signed.ts";
+import { membersOf, rolesPlayedBy } from "../../event/session.ts";
+import { scriptFacts } from "../../interpreter/script-facts.ts";
+import { protocolFacts } from "../../interpreter/protocol-facts.ts";
+import { hashesIn } from "../../monitor/pins.ts";
+import { awaited, parseAccepted } from "../../value/parse.ts";
+import type { Parsed } from "../../value/parse.ts";
+import type { HistoryScope } from "./scope.ts";
+import { racesAround, receivingRole } from "./steps.ts";
+import type { RaceSite, ReceivingRole } from "./steps.ts";
+
+export interface Receiver extends ReceivingRole {
+  readonly devices: readonly string[];
+}
+
+/** Its roles are named as in its own session. */
+export interface Message {
+  readonly event: SignedEvent;
+  readonly scope: HistoryScope;
+  readonly node: EventWrite;
+  readonly role: string;
+  readonly turn: number;
+  readonly receivers: readonly Receiver[];
+  /** The races of its own session that it is in. */
+  readonly races: readonly RaceSite[];
+}
+
+/** Call after the monitor has judged the event. It is `undefined` for a record, and for a step that is not its author's. */
+export function messageOf(event: SignedEvent, scope: HistoryScope): Message | undefined {
+  const { session, scripts } = scope;
+  const label = labelOf(event.step);
+  const place = scope.places.get(event.hash);
+  const roles = place ? [place.role] : rolesPlayedBy(session.participants, event.author);
+  const [written] = roles.flatMap((role) =>
+    scriptFacts(scripts[role] ?? { steps: [] })
+      .writes.filter((node) => node.label === label && node.event.name === event.type)
+      .map((node) => ({ role, node })),
+  );
+  const to = addresseeOf(event.step);
+  // The votes on a step with `failover` also begin with its label.
+  if (written === undefined || (to === undefined && event.step !== label)) return undefined;
+  const receivers = Object.values(scripts).flatMap((script) => {
+    const receiving = receivingRole(script, label);
+    const devices = membersOf(session.participants, script.role).filter(
+      (device) => device === (to ?? device),
+    );
+    return receiving === undefined || devices.length === 0 ? [] : { ...receiving, devices };
+  });
+  const races = place?.races ?? racesInside(scope, label);
+  const turn = place ? (place.turn ?? callTurn(scope)) : event.iteration;
+  return { event, scope, ...written, turn, receivers, races };
+}
+
+/** The races around a stream are decided in the session in which it begins. */
+function racesInside({ scripts, session }: HistoryScope, label: string): readonly RaceSite[] {
+  const outer = session.segment ? racesAround(scripts, session.segment.loop) : [];
+  return racesAround(scripts, label).filter(({ race }) => !outer.some((at) => at.race === race));
+}
+
+function callTurn({ caller, session }: HistoryScope): number {
+  return caller === undefined || session.segment ? 0 : caller.iteration;
+}
+
+/** The value of an unsealed message. A refinement that reads a clock or a database does not judge it again. */
+export async function valueOf({ event, node, scope }: Message): Promise<Parsed> {
+  if (node.pins === undefined)
+    return awaited(readPayload(node.event, event.payload, parseAccepted));
+  const collect = protocolFacts(scope.scripts).waits.find(({ label }) => label === node.pins);
+  const pinned = hashesIn(event.payload)
+    .flatMap((hash) => scope.ledger.get(hash) ?? [])
+    .filter(({ session, step }) => session === event.session && step === node.pins)
+    .toSorted((a, b) => (a.author < b.author ? -1 : 1));
+  const contributions = [];
+  for (const { author, hash, payload } of pinned) {
+    const parsed = collect && (await awaited(readPayload(collect.event, payload, parseAccepted)));
+    if (parsed && "value" in parsed) contributions.push({ author, payload: parsed.value, hash });
+  }
+  return { value: contributions };
+}

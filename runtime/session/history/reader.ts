@@ -1,0 +1,142 @@
+/** Reads the messages of a session and of its calls from the ledger. Every host's `history` is this reader. */
+import type { HistoryEntry, MessageStatus } from "../../../dsl/history.ts";
+import { present } from "../../../dsl/present.ts";
+import { scriptsUnder } from "../../compat/scripts.ts";
+import { addresseeOf } from "../../event/addressed.ts";
+import type { SignedEvent } from "../../event/envelope.ts";
+import { openedStep } from "../../event/record.ts";
+import { callerOf } from "../../event/session.ts";
+import type { Session } from "../../event/session.ts";
+import type { Ledger } from "../../ledger/ledger.ts";
+import { recentSessions } from "../../ledger/live.ts";
+import type { ScriptsByRole } from "../../monitor/local-types.ts";
+import { sessionOn } from "../journal/opened-session.ts";
+import { messageOf, valueOf } from "./message.ts";
+import type { Message } from "./message.ts";
+import { inHistoryOrder } from "./order.ts";
+import { HistoryScope } from "./scope.ts";
+import { concerns, isKnownTo, statusOf } from "./verdict.ts";
+import type { Viewer, Witness } from "./verdict.ts";
+
+export interface HistorySource {
+  readonly ledger: Ledger;
+  readonly session: Session;
+  readonly scripts: ScriptsByRole;
+  /** As in `TimeSource`. */
+  readonly epochMs: number | undefined;
+  /** Without any, the history has every message. */
+  readonly viewers: readonly Viewer[] | undefined;
+  readonly witness: Witness;
+  /** The value of a sealed message, or `undefined` if the host cannot read it. */
+  readonly unseal: (message: Message) => unknown;
+  /** The ids of calls that the ledger may have archived. */
+  readonly calls?: Iterable<string>;
+}
+
+export class HistoryReader {
+  readonly source: HistorySource;
+  readonly #scopes = new Map<string, HistoryScope>();
+  /** The sessions whose caller has not arrived, or is unrelated. */
+  #unplaced: readonly Session[];
+  /** By hash. An event also stays here while its causal past is incomplete. */
+  readonly #unread = new Map<string, SignedEvent>();
+  /** The messages that concern a viewer, and that none knows yet. */
+  #unknown: Message[] = [];
+  #position = 0;
+
+  constructor(source: HistorySource) {
+    const { ledger, session, scripts, calls = [] } = (this.source = source);
+    this.#add(new HistoryScope(ledger, session, scriptsUnder(scripts, session.digest)));
+    const ids = new Set([...recentSessions(ledger).map(({ id }) => id), ...calls]);
+    this.#unplaced = [...ids].flatMap((id) => sessionOn(ledger, id) ?? []);
+    this.#placeCalls();
+  }
+
+  /** Call for each event that the ledger admits after the reader was made. */
+  take(event: SignedEvent): void {
+    if (this.#scopes.has(event.session)) return void this.#unread.set(event.hash, event);
+    const session = event.step === openedStep && sessionOn(this.source.ledger, event.session);
+    if (session) this.#unplaced = [...this.#unplaced, session];
+    if (session) this.#placeCalls();
+  }
+
+  /** The messages that a viewer has come to know since the last call. */
+  news(): readonly Message[] {
+    const { viewers, witness } = this.source;
+    this.#read();
+    const messages = this.#unknown.splice(0).filter((message) => this.isKept(message));
+    return messages.filter((message) => {
+      const isKnown = viewers?.some((viewer) => isKnownTo(message, viewer, witness)) ?? true;
+      if (!isKnown) this.#unknown.push(message);
+      return isKnown;
+    });
+  }
+
+  /** False once the ledger has dropped the message, as it does with a stream's old segments. */
+  isKept({ event }: Message): boolean {
+    return this.source.ledger.get(event.hash) !== undefined;
+  }
+
+  statusOf(message: Message): MessageStatus {
+    this.#read();
+    return statusOf(message, this.source.witness);
+  }
+
+  /** It is `undefined` if the payload does not have its schema's type, so that no role can have read it. */
+  async entryOf(message: Message): Promise<HistoryEntry | undefined> {
+    const { event, scope, node, role, turn } = message;
+    const { epochMs = 1000, unseal } = this.source;
+    const status = this.statusOf(message);
+    const parsed = node.sealedTo ? { value: await unseal(message) } : await valueOf(message);
+    if ("issue" in parsed) return undefined;
+    return {
+      role: scope.outerRole(role),
+      step: scope.pathOf(node.label),
+      turn,
+      at: new Date(event.epoch * epochMs),
+      value: parsed.value,
+      status,
+      author: event.author,
+      ...present({ to: addresseeOf(event.step) }),
+    };
+  }
+
+  #read(): void {
+    if (this.#unread.size === 0) return;
+    const { ledger, viewers } = this.source;
+    const depthOf = ({ session }: SignedEvent): number => this.#scopes.get(session)?.depth ?? 0;
+    for (const event of inHistoryOrder(ledger, [...this.#unread.values()], depthOf)) {
+      const scope = ledger.get(event.hash) && this.#scopes.get(event.session);
+      if (scope?.monitor.judge(event).status === "waiting") continue;
+      this.#unread.delete(event.hash);
+      if (scope === undefined) continue;
+      scope.positions.set(event.hash, (this.#position += 1));
+      scope.position = Math.min(scope.position, this.#position);
+      const message = messageOf(event, scope);
+      if (message && (viewers?.some((viewer) => concerns(message, viewer)) ?? true))
+        this.#unknown.push(message);
+    }
+  }
+
+  #add(scope: HistoryScope): void {
+    const { ledger, session } = scope;
+    this.#scopes.set(session.id, scope);
+    for (const event of ledger.events({ session: session.id })) this.#unread.set(event.hash, event);
+  }
+
+  #placeCalls(): void {
+    const { ledger } = this.source;
+    const isKept = (id: string): boolean => ledger.heads(id).length > 0;
+    for (const [id, { caller }] of this.#scopes) if (caller && !isKept(id)) this.#scopes.delete(id);
+    for (let count = Infinity; this.#unplaced.length < count;) {
+      count = this.#unplaced.length;
+      this.#unplaced = this.#unplaced.filter((session) => {
+        const parent = callerOf(session.origin);
+        const caller = this.#scopes.get(parent ?? "");
+        const scope = caller?.enter(session);
+        if (scope !== undefined && !this.#scopes.has(session.id)) this.#add(scope);
+        return parent !== undefined && caller === undefined && isKept(session.id);
+      });
+    }
+  }
+}

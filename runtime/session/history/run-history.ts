@@ -1,0 +1,89 @@
+/** `run.history()`: keeps what a run's roles know beyond the ledger. */
+import type { HistoryEntry } from "../../../dsl/history.ts";
+import { rolesPlayedBy } from "../../event/session.ts";
+import type { Ledger } from "../../ledger/ledger.ts";
+import { Notifier } from "../../time/notifier.ts";
+import { HistoryFeed } from "./feed.ts";
+import type { HistorySource } from "./reader.ts";
+import { withCount } from "./tallies.ts";
+import type { Count, Tally } from "./tallies.ts";
+
+interface RunSource extends Pick<HistorySource, "ledger" | "session" | "scripts" | "epochMs"> {
+  readonly device: string;
+}
+
+export class RunHistory {
+  /** A host that stores its tallies replaces this. */
+  count = (count: Count, ledger: Ledger): void => {
+    this.#tallies = withCount(this.#tallies, count, ledger);
+    this.#changes.notify();
+  };
+
+  /** While the roles replay, their tallies are incomplete. */
+  #phase: "replaying" | "live" | "over" = "replaying";
+  #source: HistorySource | undefined;
+  #tallies: readonly Tally[] = [];
+  /** By session, the sealed values by the hashes of their events. A sender cannot decrypt one, nor a receiver after the end. */
+  readonly #sealed = new Map<string, Map<string, unknown>>();
+  readonly #changes = new Notifier();
+
+  /** A simulated device calls this again after each restart, with its new ledger. */
+  begin({ device, ...source }: RunSource): void {
+    const roles = rolesPlayedBy(source.session.participants, device);
+    this.#source = {
+      ...source,
+      viewers: roles.map((role) => ({ role, device })),
+      witness: { devices: [device], tallies: () => this.#tallies, origin: "rebuilt" },
+      unseal: ({ event }) => this.#sealed.get(event.session)?.get(event.hash),
+      calls: { [Symbol.iterator]: () => this.#sealed.keys() },
+    };
+    this.#moveTo("replaying");
+  }
+
+  endReplay(): void {
+    this.#moveTo("live");
+  }
+
+  end(): void {
+    this.#moveTo("over");
+  }
+
+  /** Notes that a role has sent or received in this session, with the values of any sealed events. */
+  note(session: string, sealed: readonly (readonly [hash: string, value: unknown])[]): void {
+    if (!this.#sealed.has(session)) {
+      for (const id of this.#sealed.keys())
+        if (this.#source?.ledger.hasExpired?.(id) === true) this.#sealed.delete(id);
+      this.#sealed.set(session, new Map());
+    }
+    for (const [hash, value] of sealed) this.#sealed.get(session)?.set(hash, value);
+    this.#changes.notify();
+  }
+
+  async *entries(): AsyncGenerator<HistoryEntry, void> {
+    const feed = new HistoryFeed(() => this.#changes.notify());
+    try {
+      for (let isLast = false; !isLast;) {
+        const changed = this.#nextChange();
+        isLast = this.#phase === "over";
+        if (this.#source && this.#phase !== "replaying") yield* feed.news(this.#source);
+        if (!isLast) await changed;
+      }
+    } finally {
+      feed.close();
+    }
+  }
+
+  #nextChange(): Promise<void> {
+    return new Promise((resolve) => {
+      const stop = this.#changes.watch(() => {
+        stop();
+        resolve();
+      });
+    });
+  }
+
+  #moveTo(phase: "replaying" | "live" | "over"): void {
+    if (this.#phase !== "over") this.#phase = phase;
+    this.#changes.notify();
+  }
+}

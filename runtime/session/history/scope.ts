@@ -1,0 +1,106 @@
+/** One of the sessions that make up a history: the outermost, a call, or a segment of a stream. */
+import { present } from "../../../dsl/present.ts";
+import { labelOf } from "../../event/addressed.ts";
+import type { SignedEvent } from "../../event/envelope.ts";
+import { WITHHELD_PARAMS, callSiteOf, membersOf } from "../../event/session.ts";
+import type { Session } from "../../event/session.ts";
+import { scriptFacts } from "../../interpreter/script-facts.ts";
+import type { Ledger } from "../../ledger/ledger.ts";
+import { calledScripts } from "../../monitor/local-types.ts";
+import type { ScriptsByRole } from "../../monitor/local-types.ts";
+import { SessionMonitor } from "../../monitor/monitor.ts";
+import { joinedParams, withParsedParams } from "../../origin/params.ts";
+import { parseAccepted } from "../../value/parse.ts";
+import { placeIn } from "./place.ts";
+import type { Place } from "./place.ts";
+
+/** How a session was opened by the one around it. */
+interface Caller {
+  readonly scope: HistoryScope;
+  /** Of the call, or of the stream's loop. */
+  readonly label: string;
+  readonly iteration: number;
+  /** Role here → role of the caller. A segment has the caller's own roles. */
+  readonly roles: Readonly<Record<string, string>>;
+  /** The caller continues if the call fails. */
+  readonly isOptional: boolean;
+}
+
+/** The monitor's search passes every message that an author has received since its last one. */
+const SEARCH_STEPS = { least: 2000, perEvent: 10 };
+
+export class HistoryScope {
+  readonly ledger: Ledger;
+  readonly session: Session;
+  readonly scripts: ScriptsByRole;
+  readonly caller: Caller | undefined;
+  readonly monitor: SessionMonitor;
+  /** Of the events that the monitor has followed, by hash. */
+  readonly places = new Map<string, Place>();
+  /** The position in the history of each event that has been read, by hash. */
+  readonly positions = new Map<string, number>();
+  /** The position of its first event. */
+  position = Infinity;
+
+  constructor(ledger: Ledger, session: Session, scripts: ScriptsByRole, caller?: Caller) {
+    [this.ledger, this.session, this.scripts, this.caller] = [ledger, session, scripts, caller];
+    const lacksParams = session.params === WITHHELD_PARAMS;
+    const [script] = Object.values(scripts);
+    this.monitor = new SessionMonitor({
+      session: lacksParams ? session : withParsedParams(session, script, joinedParams),
+      scripts,
+      lacksParams,
+      get: (hash) => ledger.get(hash),
+      parserOf: () => parseAccepted,
+      searchSteps: () => SEARCH_STEPS.least + SEARCH_STEPS.perEvent * this.positions.size,
+      onStep: (event, states) => {
+        const place = placeIn(states, event);
+        if (place !== undefined) this.places.set(event.hash, place);
+      },
+    });
+  }
+
+  get depth(): number {
+    return this.caller === undefined ? 0 : this.caller.scope.depth + 1;
+  }
+
+  /** The session's latest events. */
+  get heads(): readonly SignedEvent[] {
+    return this.ledger.heads(this.session.id).flatMap((hash) => this.ledger.get(hash) ?? []);
+  }
+
+  /** A step's name in the history, such as `"Stay.Dispute"`. */
+  pathOf(label: string): string {
+    const { caller, session } = this;
+    if (caller === undefined) return label;
+    return caller.scope.pathOf(session.segment ? label : `${caller.label}.${label}`);
+  }
+
+  /** The role of the outermost session that plays this one. */
+  outerRole(role: string): string {
+    const { caller } = this;
+    return caller === undefined ? role : caller.scope.outerRole(caller.roles[role] ?? role);
+  }
+
+  /** Any participant can open a session that names this one as its caller, so it must fit a call or a stream here. */
+  enter(session: Session): HistoryScope | undefined {
+    const { label: step = "", iteration = 0 } = callSiteOf(session.origin) ?? {};
+    const label = labelOf(step);
+    const own = Object.values(this.scripts);
+    const calls = own.flatMap((each) => scriptFacts(each).calls).filter((n) => n.label === label);
+    const isStream = own.some(({ streams = [] }) => streams.some(({ loop }) => loop === label));
+    if (session.segment ? !isStream : calls.length === 0) return undefined;
+    const scripts = session.segment ? this.scripts : calledScripts(this.scripts, label);
+    const roles = calls[0]?.roles ?? {};
+    const isCast = Object.keys(session.participants).every((role) => {
+      const players = membersOf(this.session.participants, roles[role] ?? role);
+      return membersOf(session.participants, role).every((device) => players.includes(device));
+    });
+    if (!isCast || Object.values(scripts)[0]?.digest !== session.digest) return undefined;
+    const isOptional = calls.some(({ onAbort, each }) => (onAbort ?? each) !== undefined);
+    const { pace, epochMs, sealingKeys } = this.session;
+    const called = { ...session, ...present({ pace, epochMs, sealingKeys }) };
+    const caller = { scope: this, label, iteration, roles, isOptional };
+    return new HistoryScope(this.ledger, called, scripts, caller);
+  }
+}

@@ -1,0 +1,75 @@
+/** Whether the race blocks and the optional calls around a message still let it count. */
+import { lostStep, wonStep } from "../../event/race.ts";
+import { membersOf } from "../../event/session.ts";
+import { recordsIn } from "../../ledger/role-records.ts";
+import { hasLost } from "../journal/lost-blocks.ts";
+import type { Message } from "./message.ts";
+import type { HistoryScope } from "./scope.ts";
+import { isRepeated, racesAround } from "./steps.ts";
+import type { RaceSite } from "./steps.ts";
+
+type Standing = "discarded" | "provisional" | "settled";
+
+export function standingOf(message: Message): Standing {
+  const all = [...inOwnRaces(message), ...inCallers(message.scope)];
+  if (all.includes("discarded")) return "discarded";
+  return all.includes("provisional") ? "provisional" : "settled";
+}
+
+/** Its standing in each race of its own session. */
+export function inOwnRaces({ event, scope, races }: Message): readonly Standing[] {
+  return races.map((site) => inRace(scope, site, scope.positions.get(event.hash) ?? Infinity));
+}
+
+function inCallers(scope: HistoryScope): readonly Standing[] {
+  const { caller, position } = scope;
+  if (caller === undefined) return [];
+  const races = racesAround(caller.scope.scripts, caller.label);
+  return [
+    caller.isOptional ? inOptionalCall(scope) : "settled",
+    ...races.map((site) => inRace(caller.scope, site, position)),
+    ...inCallers(caller.scope),
+  ];
+}
+
+/** A collector that has its quorum aborts the other members' sessions, even one that its member has completed. */
+function inOptionalCall(scope: HistoryScope): Standing {
+  const { ledger, session } = scope;
+  const { status } = ledger.state.session(session.id) ?? {};
+  const singles = Object.entries(session.participants).filter(([, id]) => typeof id === "string");
+  const isAborted = status === "Aborted" || singles.some(([role]) => hasAborted(scope, role));
+  if (isAborted || status === "TimedOut") return "discarded";
+  return status === "Completed" ? "settled" : "provisional";
+}
+
+function inRace(scope: HistoryScope, site: RaceSite, position: number): Standing {
+  const { ledger, session } = scope;
+  const { race, block, iteration = runAt(scope, site, position) } = site;
+  const arbiter = membersOf(session.participants, race.first).join();
+  if (hasLost(ledger, { session: session.id, race: race.label, iteration, block, arbiter }))
+    return "discarded";
+  const won = { session: session.id, step: wonStep(race.label), iteration, authors: [arbiter] };
+  if (ledger.events(won).length > 0) return "settled";
+  return hasAborted(scope, race.first) ? "discarded" : "provisional";
+}
+
+/** The run of a race that was open at this position in the history. */
+function runAt(scope: HistoryScope, { race, block }: RaceSite, position: number): number {
+  const { ledger, session, scripts, positions } = scope;
+  if (!isRepeated(scripts, race.label)) return 0;
+  const authors = membersOf(session.participants, race.first);
+  const rulings = [wonStep(race.label), lostStep(race.label, block)]
+    .flatMap((step) => ledger.events({ session: session.id, step, authors }))
+    .toSorted((a, b) => a.nonce - b.nonce);
+  const next = rulings.find(({ hash }) => (positions.get(hash) ?? Infinity) > position);
+  return next?.iteration ?? (rulings.at(-1)?.iteration ?? -1) + 1;
+}
+
+/** Whether every device in the role has aborted it. A role that leaves a stream may record that only where it began. */
+export function hasAborted(scope: HistoryScope, role: string): boolean {
+  const { ledger, session, caller } = scope;
+  const records = recordsIn(ledger, session.id);
+  const devices = membersOf(session.participants, role);
+  if (devices.every((device) => records.endOf(role, device).abort !== undefined)) return true;
+  return session.segment !== undefined && caller !== undefined && hasAborted(caller.scope, role);
+}

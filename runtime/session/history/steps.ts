@@ -1,0 +1,62 @@
+/** What the scripts of a protocol say about one of its steps: who receives it, and which races it is in. */
+import { isRaceNode } from "../../../dsl/projection/race-node.ts";
+import { allNodes, isEventWait } from "../../../dsl/projection/script.ts";
+import type { RaceNode, Script, ScriptNode } from "../../../dsl/projection/script.ts";
+import { getOrMake } from "../../get-or-make.ts";
+import { scriptFacts } from "../../interpreter/script-facts.ts";
+import { isPartial } from "../../interpreter/wait-rule.ts";
+import type { ScriptsByRole } from "../../monitor/local-types.ts";
+
+/** A role that waits for a step. */
+export interface ReceivingRole {
+  readonly role: string;
+  /** It can continue without some message of the step. */
+  readonly isPartial: boolean;
+  /** It waits for the contributions of a family. */
+  readonly isCollecting: boolean;
+}
+
+export interface RaceSite {
+  readonly race: RaceNode;
+  readonly block: string;
+  /** Which run of the race is meant, if that is known. */
+  readonly iteration?: number | undefined;
+}
+
+const receiving = new WeakMap<Script, Map<string, ReceivingRole | undefined>>();
+
+export function receivingRole(script: Script, label: string): ReceivingRole | undefined {
+  const byLabel = getOrMake(receiving, script, () => new Map<string, ReceivingRole | undefined>());
+  return getOrMake(byLabel, label, () => {
+    const waits = scriptFacts(script).nodes.filter((node) => node.label === label && isWait(node));
+    if (waits.length === 0) return undefined;
+    return {
+      role: script.role,
+      isPartial: waits.some((node) => !isEventWait(node) || isPartial(node)),
+      isCollecting: waits.some(({ instruction }) => instruction === "AwaitThreshold"),
+    };
+  });
+}
+
+/** With `only`, the other members of the author's family wait at the write node. */
+function isWait(node: ScriptNode): boolean {
+  return isEventWait(node) || ("payload" in node && "only" in node && "within" in node);
+}
+
+/** The races around a step or a loop. A race that several roles take part in is listed for each. */
+export function racesAround(scripts: ScriptsByRole, label: string): readonly RaceSite[] {
+  const races = Object.values(scripts).flatMap((each) =>
+    scriptFacts(each).raced.filter(isRaceNode),
+  );
+  return races.flatMap((race) =>
+    Object.entries(race.blocks)
+      .filter(([, body]) => allNodes(body).some((node) => node.label === label))
+      .map(([block]) => ({ race, block })),
+  );
+}
+
+export function isRepeated(scripts: ScriptsByRole, label: string): boolean {
+  return Object.values(scripts).some((script) =>
+    scriptFacts(script).looped.some((node) => node.label === label),
+  );
+}

@@ -1,0 +1,84 @@
+/**
+ * Which messages a host's roles have counted. The ledger cannot show that: it also holds the messages that an `accept`
+ * refused, and those that arrived after their wait. Tallies are plain data without payloads, so a server stores them.
+ */
+import { openedStep } from "../../event/record.ts";
+import type { Ledger } from "../../ledger/ledger.ts";
+import { recordsIn } from "../../ledger/role-records.ts";
+
+/** One role's waits for one step. */
+interface Wait {
+  readonly session: string;
+  readonly role: string;
+  readonly label: string;
+}
+
+export interface Tally extends Wait {
+  /** The role cannot complete without every message of the step. */
+  readonly isRequired: boolean;
+  /** For each device in the role, the first iteration whose wait it has not ended. */
+  readonly next: readonly (readonly [device: string, iteration: number])[];
+  /** Ranges of iterations, with both ends, in which a device in the role has counted the author's message. */
+  readonly counted: readonly (readonly [author: string, first: number, last: number])[];
+}
+
+/** The end of one wait on one device. */
+export interface Count extends Wait, Pick<Tally, "isRequired"> {
+  readonly device: string;
+  readonly iteration: number;
+  readonly authors: readonly string[];
+}
+
+export function tallyOf(tallies: readonly Tally[], wait: Wait): Tally | undefined {
+  const { session, role, label } = wait;
+  return tallies.findLast(
+    (each) => each.label === label && each.role === role && each.session === session,
+  );
+}
+
+export function hasEndedWait({ next }: Tally, device: string, iteration: number): boolean {
+  return next.some(([each, open]) => each === device && iteration < open);
+}
+
+export function hasCounted({ counted }: Tally, author: string, iteration: number): boolean {
+  return counted.some(([each, first, last]) => {
+    return each === author && first <= iteration && iteration <= last;
+  });
+}
+
+/** Returns the same list if the count adds nothing, as in a replay. */
+export function withCount(
+  tallies: readonly Tally[],
+  { device, iteration, authors, ...wait }: Count,
+  ledger: Ledger,
+): readonly Tally[] {
+  const known = tallyOf(tallies, wait);
+  const before = known ?? { ...wait, next: [], counted: [] };
+  const added = authors.filter((author) => !hasCounted(before, author, iteration));
+  const hasEnded = hasEndedWait(before, device, iteration);
+  if (hasEnded && added.length === 0) return tallies;
+  const others = before.next.filter(([each]) => each !== device);
+  const tally: Tally = {
+    ...before,
+    next: hasEnded ? before.next : [...others, [device, iteration + 1]],
+    counted: added.reduce((ranges, author) => extended(ranges, author, iteration), before.counted),
+  };
+  if (known !== undefined) return tallies.map((each) => (each === known ? tally : each));
+  if (!isNeeded(tally, ledger)) return tallies;
+  return [...tallies.filter((each) => isNeeded(each, ledger)), tally];
+}
+
+function extended(ranges: Tally["counted"], author: string, iteration: number): Tally["counted"] {
+  const at = ranges.findLastIndex(([each, , last]) => each === author && last === iteration - 1);
+  const range = ranges[at];
+  return range === undefined
+    ? [...ranges, [author, iteration, iteration]]
+    : ranges.with(at, [author, range[1], iteration]);
+}
+
+/** A role's completion shows that it has counted every required message. A stream's old segments leave the ledger. */
+function isNeeded({ session, role, isRequired, next }: Tally, ledger: Ledger): boolean {
+  if (ledger.events({ session, step: openedStep }).length === 0) return false;
+  const records = recordsIn(ledger, session);
+  return !isRequired || !next.every(([device]) => records.endOf(role, device).isCompleted);
+}

@@ -1,0 +1,113 @@
+/** Decides whether a message has counted, and which roles know it. */
+import type { MessageStatus } from "../../../dsl/history.ts";
+import { recordsIn } from "../../ledger/role-records.ts";
+import type { Message, Receiver } from "./message.ts";
+import { hasAborted, inOwnRaces, standingOf } from "./standing.ts";
+import { hasCounted, hasEndedWait, tallyOf } from "./tallies.ts";
+import type { Tally } from "./tallies.ts";
+
+/** What a host knows of its own roles, beyond the ledger. */
+export interface Witness {
+  /** The devices whose waits are in the tallies. */
+  readonly devices: readonly string[];
+  readonly tallies: () => readonly Tally[];
+  /** Tallies that a replay has `rebuilt` lack the lost blocks and the failed calls, which it skips. */
+  readonly origin: "stored" | "rebuilt";
+}
+
+/** A role of the outermost session, on one device. */
+export interface Viewer {
+  readonly role: string;
+  readonly device: string;
+}
+
+/** `passed`: the ledger shows that the wait is over, but not whether it has used the message. */
+type Verdict = "counted" | "uncounted" | "passed" | "open";
+
+export function statusOf(message: Message, witness: Witness): MessageStatus {
+  const standing = standingOf(message);
+  if (standing === "discarded") return standing;
+  const status = receiversStatus(message, witness);
+  return status === "counted" && standing === "provisional" ? standing : status;
+}
+
+/** Whether the message is one that the viewer sends or waits for. */
+export function concerns(message: Message, viewer: Viewer): boolean {
+  return isAuthor(message, viewer) || receiverFor(message, viewer) !== undefined;
+}
+
+/** A receiver knows a message once it has counted it. One on another host is taken to know each message that it is sent. */
+export function isKnownTo(message: Message, viewer: Viewer, witness: Witness): boolean {
+  if (isAuthor(message, viewer)) return true;
+  const receiver = receiverFor(message, viewer);
+  if (receiver === undefined) return false;
+  const verdict = verdictOf(message, receiver, viewer.device, witness);
+  if (verdict === "counted" || verdict === "passed") return true;
+  // A member must not see the others' contributions while it can still choose its own.
+  if (isFaulty(message) || (receiver.isCollecting && receiver.role === message.role)) return false;
+  if (!witness.devices.includes(viewer.device)) return true;
+  return witness.origin === "rebuilt" && standingOf(message) === "discarded";
+}
+
+function isAuthor({ event, scope, role }: Message, viewer: Viewer): boolean {
+  return event.author === viewer.device && scope.outerRole(role) === viewer.role;
+}
+
+function receiverFor({ scope, receivers }: Message, viewer: Viewer): Receiver | undefined {
+  return receivers.find(
+    ({ role, devices }) => scope.outerRole(role) === viewer.role && devices.includes(viewer.device),
+  );
+}
+
+/** A member nearly always counts its own contribution, so the author's family decides only if no other role receives it. */
+function receiversStatus(message: Message, witness: Witness): MessageStatus {
+  const others = message.receivers.filter(({ role }) => role !== message.role);
+  const deciders = others.length > 0 ? others : message.receivers;
+  if (deciders.length === 0) return "counted";
+  const verdicts = deciders.map((each) => roleVerdict(message, each, witness));
+  const having = (verdict: Verdict): readonly Receiver[] =>
+    deciders.filter((_, at) => verdicts[at] === verdict);
+  const [isCounted, refusing] = [verdicts.includes("counted"), having("uncounted")];
+  if (refusing.length > 0)
+    return isCounted && refusing.every(({ isPartial }) => isPartial) ? "disputed" : "uncounted";
+  const isOwn = ({ devices }: Receiver): boolean =>
+    devices.some((device) => witness.devices.includes(device));
+  const open = having("open").filter(isOwn);
+  if (isCounted) return open.length === 0 ? "counted" : "sent";
+  const isOver = open.length > 0 && open.every(({ role }) => hasAborted(message.scope, role));
+  return isOver || isFaulty(message) ? "uncounted" : "sent";
+}
+
+/** A family has counted a message if any of its members has. */
+function roleVerdict(message: Message, receiver: Receiver, witness: Witness): Verdict {
+  const verdicts = new Set<Verdict>();
+  for (const device of receiver.devices)
+    if (verdicts.add(verdictOf(message, receiver, device, witness)).has("counted"))
+      return "counted";
+  return verdicts.has("uncounted") ? "uncounted" : verdicts.has("passed") ? "passed" : "open";
+}
+
+function verdictOf(
+  message: Message,
+  { role, isPartial }: Receiver,
+  device: string,
+  witness: Witness,
+): Verdict {
+  const { event, scope, node } = message;
+  const [{ ledger, monitor }, { session, author, iteration }] = [scope, event];
+  if (ledger.equivocation(event).length > 0) return "uncounted";
+  const { label } = node;
+  const tally = tallyOf(witness.tallies(), { session, role, label });
+  if (tally !== undefined && hasEndedWait(tally, device, iteration))
+    return hasCounted(tally, author, iteration) ? "counted" : "uncounted";
+  const hasPassed =
+    recordsIn(ledger, session).endOf(role, device).hasReturned ||
+    monitor.hasWaited({ role, device }, { label, iteration }, scope.heads);
+  if (!hasPassed) return "open";
+  if (isFaulty(message) || inOwnRaces(message).includes("discarded")) return "uncounted";
+  return isPartial ? "passed" : "counted";
+}
+
+function isFaulty({ event, scope: { ledger, monitor } }: Message): boolean {
+  return monitor.judge(event).status === "violates" || ledger.equivocation(event).length > 0;
+}

@@ -1,0 +1,53 @@
+/** Tells a run's history what the ledger does not show: which messages a wait has counted, and the sealed values. */
+import type { Contribution } from "../../../dsl/action.ts";
+import { addressedStep } from "../../event/addressed.ts";
+import type { Instruction, InstructionResult, Wanted } from "../../interpreter/instruction.ts";
+import { receivingRole } from "../history/steps.ts";
+import type { Stages } from "./stages.ts";
+
+/** Call with the result of each instruction, also of one that has failed. */
+export function noteForHistory(
+  stages: Stages,
+  instruction: Instruction,
+  result: InstructionResult,
+): void {
+  const { ledger, session, script, device } = stages.env;
+  const history = stages.options.progress?.history;
+  if (history === undefined) return;
+  if (instruction.kind === "WriteToLedger" && result.kind === "Written") {
+    const { label, to, iteration, sealedTo } = instruction;
+    const step = to === undefined ? label : addressedStep(label, to);
+    const slot = { session: session.id, step, iteration, authors: [device.id] };
+    const sealed = sealedTo === undefined ? [] : ledger.events(slot);
+    history.note(
+      session.id,
+      sealed.map(({ hash }) => [hash, result.payload]),
+    );
+    return;
+  }
+  // A member whose wait fails has left, and its family may still count the message.
+  if (result.kind === "Failed" && session.participants[script.role] !== device.id) return;
+  const events = eventsIn(result);
+  for (const { label, iteration, sealed } of endedWaits(instruction, result)) {
+    history.note(session.id, sealed ? events.map(({ hash, payload }) => [hash, payload]) : []);
+    const isRequired =
+      receivingRole(script, label)?.isPartial === false && !stages.env.blocks.get(label);
+    const wait = { session: session.id, role: script.role, label, isRequired };
+    const authors = events.map(({ author }) => author);
+    history.count({ ...wait, device: device.id, iteration, authors }, ledger);
+  }
+}
+
+/** A `check` can count a message that came too late for its wait. A branch's first step has a wait of its own. */
+function endedWaits(instruction: Instruction, result: InstructionResult): readonly Wanted[] {
+  if (instruction.kind === "AwaitBranch" && result.kind === "Failed")
+    return instruction.alternatives.map(({ wanted }) => wanted);
+  if (instruction.kind === "CheckForEvent")
+    return instruction.isPerformed ? [instruction.wanted] : [];
+  return "wanted" in instruction ? [instruction.wanted] : [];
+}
+
+function eventsIn(result: InstructionResult): readonly Contribution<unknown>[] {
+  if (result.kind === "CollectedEvents") return result.events;
+  return result.kind === "Event" && result.event !== undefined ? [result.event] : [];
+}

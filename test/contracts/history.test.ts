@@ -1,0 +1,119 @@
+/** `run.history()` on `fleet`, on an account's Homes, and between contacts. */
+import { expect, it } from "vitest";
+import type { HistoryEntry } from "../../dsl/index.ts";
+import { contact, createAccount } from "../../hosts/device/index.ts";
+import { accepted, ask, uncounted } from "../../index.ts";
+import { fleet } from "../../runtime/simulator/testing.ts";
+import { World } from "../hosts/device/world/world.ts";
+import { rental } from "./rental/generated/rental.protocol.ts";
+import { tender } from "./rental/generated/tender.protocol.ts";
+import { DAY_OF_STAY, guest, host, lines } from "./rental/roles.ts";
+
+interface Followed {
+  readonly history: () => AsyncIterable<HistoryEntry>;
+}
+
+async function all({ history }: Followed, entries: HistoryEntry[] = []): Promise<HistoryEntry[]> {
+  for await (const entry of history()) entries.push(entry);
+  return entries;
+}
+
+const desk = { Stay: { Ruling: () => 40 } };
+const AT_GUEST = [
+  `Ask ${JSON.stringify(DAY_OF_STAY)} counted`,
+  'Code "[secret]" counted',
+  "Pay 90 counted",
+  "Stay.Dispute noisy counted",
+  "Stay.Ruling 40 counted",
+];
+
+it("gives each message once across a restart, and again after the end", async () => {
+  const devices = fleet("ann", "hal", "dan");
+  const { runs } = await devices.start(rental, {
+    participants: { guest: "ann", host: "hal", desk: "dan" },
+    actions: { guest: { ...guest, Pay: ask }, host, desk },
+  });
+  const followed = all(runs.ann);
+  await devices.skip("1h");
+  await devices.restart("ann");
+  for await (const prompt of runs.ann.prompts()) if (prompt.step === "Pay") await prompt.answer(90);
+  expect(lines(await followed)).toEqual(AT_GUEST);
+  expect(await all(runs.ann)).toEqual(await followed);
+  const revealed = [];
+  for (const run of [runs.ann, runs.hal, runs.dan])
+    for await (const entry of run.history())
+      if (entry.step === "Code") revealed.push(entry.value?.reveal());
+  expect(revealed).toEqual(["4711", "4711"]);
+});
+
+it("shows a bidder none of the other bids before their quorum", async () => {
+  const devices = fleet("ann", "bob", "cat", "shop");
+  const { runs } = await devices.start(tender, {
+    participants: { bidder: ["ann", "bob", "cat"], buyer: "shop" },
+    actions: { bidder: { Bid: ask }, buyer: { Tip: () => 1, Close: () => "done" } },
+  });
+  const bid = async (run: typeof runs.ann, cents: number): Promise<void> => {
+    for await (const prompt of run.prompts()) return prompt.answer(cents);
+  };
+  const shown: HistoryEntry[] = [];
+  const followed = all(runs.bob, shown);
+  await bid(runs.ann, 20);
+  await devices.skip("1m");
+  expect(shown).toEqual([]);
+  await bid(runs.bob, 30);
+  const bids = (await followed).filter(({ step }) => step === "Bid");
+  expect(bids.map(({ author, value }) => [author, value]).toSorted()).toEqual([
+    ["ann", 20],
+    ["bob", 30],
+  ]);
+});
+
+it("marks a bid that the buyer on the same device has left out", async () => {
+  const Bid = { accept: (cents: number) => (cents < 10 ? uncounted : accepted) };
+  const { runs } = await fleet("ann", "bob", "cat").start(tender, {
+    participants: { bidder: ["ann", "bob", "cat"], buyer: "ann" },
+    actions: {
+      bidder: { Bid: ({ self }) => (self === "ann" ? 1 : 20) },
+      buyer: { Bid, Tip: () => 1, Close: () => "done" },
+    },
+  });
+  expect(lines(await all(runs.ann))).toContain("Bid 1 uncounted");
+});
+
+it("has the first messages on a Home that has lost power", async () => {
+  const world = new World();
+  await world.account(["laptop", "phone"]);
+  const shown: HistoryEntry[] = [];
+  const Pay = () => new Promise<never>(() => undefined);
+  const onRun = (run: Followed) => void all(run, shown);
+  world.home("phone").handle(rental, () => ({ actions: { guest: { ...guest, Pay } }, onRun }));
+  const run = world.home("laptop").start(rental, {
+    participants: { guest: "phone", host: "laptop", desk: "laptop" },
+    actions: { host, desk },
+  });
+  await world.until(() => shown.length === 2);
+  world.crash("phone");
+  shown.length = 0;
+  (await world.open("phone")).handle(rental, () => ({ actions: { guest }, onRun }));
+  await world.run(run.result);
+  await world.until(() => shown.length === AT_GUEST.length);
+  await world.settle();
+  expect(lines(shown)).toEqual(AT_GUEST);
+  expect(await world.run(all(run))).toHaveLength(AT_GUEST.length + 1);
+});
+
+it("has the messages of a session with a contact", async () => {
+  const world = new World();
+  for (const name of ["ann", "inn"])
+    await world.run(
+      createAccount(world.device(name).options(), "phone", `ws://${name}.invalid/token`),
+    );
+  const [ann, inn] = [await world.open("ann"), await world.open("inn")];
+  const other = contact(await inn.card());
+  inn.handle(rental, () => ({ actions: { host, desk } }));
+  const run = ann.start(rental, {
+    participants: { guest: ann.id, host: other, desk: other },
+    actions: { guest },
+  });
+  expect(lines(await world.run(all(run)))).toEqual(AT_GUEST);
+});

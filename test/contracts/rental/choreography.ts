@@ -1,0 +1,85 @@
+/** Contracts whose histories have calls, secrets, refusals, races and streams. */
+import * as z from "zod";
+import { choreography, many, one } from "../../../dsl/index.ts";
+import { secret } from "../../../runtime/schema.ts";
+
+export const claim = choreography("claim", {
+  roles: { claimant: one, judge: one },
+  session: "Dispute . Ruling",
+  within: "1d",
+})
+  .broadcast("Dispute", { by: "claimant", schema: z.string() })
+  .broadcast("Ruling", { by: "judge", schema: z.number() })
+  .returns("nothing");
+
+export const rental = choreography("rental", {
+  roles: { guest: one, host: one, desk: one },
+  session: "Ask . Note . Code . Pay . Stay",
+  within: "7d",
+})
+  .broadcast("Ask", { by: "guest", schema: z.string().transform((text) => new Date(text)) })
+  .send("Note", { by: "host", to: "desk", schema: z.string() })
+  .send("Code", { by: "host", to: "guest", schema: secret(z.string()), sealed: true })
+  .broadcast("Pay", { by: "guest", schema: z.number() })
+  .call("Stay", {
+    choreography: claim,
+    roles: { claimant: "guest", judge: "desk" },
+    params: () => ({}),
+  })
+  .returns("nothing");
+
+export const tender = choreography("tender", {
+  roles: { bidder: many, buyer: one },
+  session: "Bid* . Tip? . Close",
+  within: "1d",
+})
+  .collect("Bid", { by: "bidder", atLeast: 2, schema: z.number() })
+  .broadcast("Tip", { by: "buyer", schema: z.number(), within: "1h", onTimeout: "absent" })
+  .broadcast("Close", { by: "buyer", schema: z.string() })
+  .returns("nothing");
+
+export const retrial = choreography("retrial", {
+  roles: { guest: one, desk: one },
+  session: "Stay? . Close",
+  within: "7d",
+})
+  .call("Stay", {
+    choreography: claim,
+    roles: { claimant: "guest", judge: "desk" },
+    params: () => ({}),
+    onAbort: "absent",
+  })
+  .broadcast("Close", { by: "desk", schema: z.string() })
+  .returns("nothing");
+
+export const chat = choreography("chat", {
+  roles: { user: one, model: one },
+  session:
+    "rec Chat { Prompt . first ( Stop || rec Answer { { Token . Answer | Done } } ) . Chat }",
+  within: "1h",
+  rerun: false,
+})
+  .rec("Chat", { until: "cancelled" }, (turn) =>
+    turn
+      .broadcast("Prompt", { by: "user", schema: z.string() })
+      .parallel(
+        "Stop || Token",
+        {
+          Stop: (block) => block.broadcast("Stop", { by: "user", schema: z.null(), within: "9d" }),
+          Token: (block) =>
+            block.rec("Answer", { atMost: 10_000 }, (answer) =>
+              answer.choice("Token | Done", {
+                by: "model",
+                branches: {
+                  Token: (b) =>
+                    b.broadcast("Token", { by: "model", schema: z.string() }).again("Answer"),
+                  Done: (b) => b.broadcast("Done", { by: "model" }),
+                },
+              }),
+            ),
+        },
+        { first: "model" },
+      )
+      .again("Chat"),
+  )
+  .returns("nothing");
