@@ -1,0 +1,103 @@
+/**
+ * In random contracts, `history` shows each role and user the messages that it knows, with their turns, and no other.
+ * `PROGRAMS=N` runs N contracts, from `SEED`.
+ */
+import { beforeAll, describe, expect, it } from "vitest";
+import type { HistoryEntry } from "../../../dsl/history.ts";
+import { membersOf } from "../../../runtime/event/session.ts";
+import { fleet } from "../../../runtime/simulator/testing.ts";
+import { ANY_STORE, usePostgres } from "../../hosts/server/cluster.ts";
+import { officeOf } from "../../hosts/server/workflows/office.ts";
+import { seedOfRun, sized } from "../../seed.ts";
+import { Observer } from "./observer.ts";
+import { programsFrom } from "./programs.ts";
+import type { Program } from "./programs.ts";
+
+usePostgres();
+
+const count = Number(process.env["PROGRAMS"] ?? sized(8, 200));
+const timeout = count * 20_000;
+let programs: readonly Program[] = [];
+
+beforeAll(async () => void (programs = await programsFrom(seedOfRun(), count)), timeout);
+
+/** Each single role is played under its own name. */
+function castOf({ global }: Program): Record<string, string | string[]> {
+  return Object.fromEntries(
+    Object.keys(global.roles).map((role) => [role, role === "f" ? ["dave", "erin"] : role]),
+  );
+}
+
+function playersOf(program: Program): readonly (readonly [role: string, name: string])[] {
+  const cast = castOf(program);
+  return Object.keys(cast).flatMap((role) => membersOf(cast, role).map((name) => [role, name]));
+}
+
+class Findings {
+  readonly faults: string[] = [];
+  shown = 0;
+  withheld = 0;
+
+  add(program: Program, observer: Observer, viewer: string, history: readonly HistoryEntry[]) {
+    const where = `seed ${program.style.seed}, ${program.global.session}: ${viewer}`;
+    this.faults.push(...observer.faultsIn(history, viewer).map((fault) => `${where} ${fault}`));
+    this.shown += history.length;
+    this.withheld += observer.withheldFrom(viewer);
+  }
+
+  expectNone(): void {
+    expect(this.faults).toEqual([]);
+    expect(Math.min(this.shown, this.withheld)).toBeGreaterThan(count);
+  }
+}
+
+async function all(entries: AsyncIterable<HistoryEntry>): Promise<readonly HistoryEntry[]> {
+  const found = [];
+  for await (const entry of entries) found.push(entry);
+  return found;
+}
+
+it("on runs, while they go on and after their end", { timeout }, async () => {
+  const findings = new Findings();
+  for (const program of programs) {
+    const [observer, players] = [new Observer(program), playersOf(program)];
+    const { runs } = await fleet(...players.map(([, name]) => name)).start(program.protocol, {
+      participants: castOf(program),
+      inputs: (() => ({})) as never,
+      actions: observer.actions,
+    });
+    const read = () => Promise.all(players.map(([, name]) => all(runs[name]!.history())));
+    for (const histories of [await read(), await read()])
+      for (const [at, player] of players.entries())
+        findings.add(program, observer, player.join(" "), histories[at] ?? []);
+  }
+  findings.expectNone();
+});
+
+describe.each(ANY_STORE)("on a service with %s", (store, test) => {
+  test("for each user and role, after a restart", { timeout }, async () => {
+    const findings = new Findings();
+    for (const program of programs) {
+      const observer = new Observer(program);
+      let users: Readonly<Record<string, unknown>> = {};
+      const actions = (session: { users: typeof users }) => (
+        ({ users } = session),
+        observer.actions
+      );
+      const office = await officeOf(store, program.protocol, { actions, inputs: () => ({}) } as {});
+      await office.service.start({ id: "s", users: castOf(program) });
+      for (let round = 0; (await office.service.list()).length > 0; round += 1)
+        await office.cluster.pass(2 ** round);
+      await office.restart();
+      for (const [role, user] of playersOf(program)) {
+        const party = role === "f" ? Object.keys(users).find((id) => users[id] === user) : "server";
+        const history = await office.service.history("s", { user });
+        findings.add(program, observer, `${role} ${party}`, history);
+        if (role !== "f") expect(await office.service.history("s", { role })).toEqual(history);
+      }
+      expect(await office.service.history("s", { user: "stranger" })).toEqual([]);
+      await office.cluster.close();
+    }
+    findings.expectNone();
+  });
+});

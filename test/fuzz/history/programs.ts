@@ -1,0 +1,51 @@
+/** Random contracts with choices, loops, families, calls and races, through the generator. */
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { generate } from "../../../codegen/generate.ts";
+import { checkGlobal } from "../../../dsl/check/check.ts";
+import { root } from "../../tidy/source.ts";
+import { isBlurred } from "../blurred.ts";
+import { randomCaller, randomChoreography } from "../choreography.ts";
+import { isContract } from "../contracts/actions.ts";
+import { Style, contractSource } from "../contracts/source.ts";
+import type { Deal } from "../hosts/compile.ts";
+import { racesFrom } from "../races.ts";
+import type { Global } from "../steps.ts";
+
+export interface Program {
+  readonly global: Global;
+  readonly style: Style;
+  readonly protocol: Deal;
+}
+
+function globalsFrom(first: number, count: number): readonly (readonly [number, Global])[] {
+  const found: [number, Global][] = [];
+  for (let seed = first; found.length < count; seed += 1) {
+    const global = found.length % 2 === 0 ? randomCaller(seed) : randomChoreography(seed);
+    const isValid = checkGlobal(global).length === 0 && !isBlurred(global);
+    if (isValid && "f" in global.roles && isContract(global, new Style(seed, false)))
+      found.push([seed, global]);
+  }
+  return [...found, ...racesFrom(first, Math.ceil(count / 4))];
+}
+
+export async function programsFrom(first: number, count: number): Promise<readonly Program[]> {
+  const cwd = mkdtempSync(join(root, ".fuzz-"));
+  try {
+    const programs: Program[] = [];
+    for (const [at, [seed, global]] of globalsFrom(first, count).entries()) {
+      const [style, file] = [new Style(seed, false), join(cwd, `${at}/choreography.ts`)];
+      mkdirSync(join(cwd, `${at}`));
+      // A server chooses the ids of a family's members.
+      const source = contractSource(global, style);
+      writeFileSync(file, source.replaceAll('["dave", "erin"]', "known.participants.f"));
+      const [refusal] = generate({ files: [file], cwd }).refused;
+      if (refusal !== undefined) throw refusal;
+      const path = join(cwd, `${at}/generated/fuzz.protocol.ts`);
+      programs.push({ global, style, protocol: ((await import(path)) as { fuzz: Deal }).fuzz });
+    }
+    return programs;
+  } finally {
+    rmSync(cwd, { recursive: true });
+  }
+}
