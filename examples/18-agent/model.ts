@@ -1,21 +1,48 @@
-/** A stand-in for a language model. Asked for a story, it stalls after four words. */
+/** The model's side of one conversation. One streaming request serves all the actions of an answer. */
 import type { RoleActions } from "aura-choreography";
+import type { Notice } from "aura-choreography/runtime";
 import type { agent } from "./generated/agent.protocol.ts";
 
-const isStory = (prompt: string): boolean => prompt.includes("story");
-const wordsFor = (prompt: string): readonly string[] =>
-  (isStory(prompt) ? "Once upon a time" : "It is four").split(" ");
+export interface Model {
+  readonly actions: RoleActions<typeof agent, "model">;
+  /** Give it each notice of the model's role: from `run.events()`, or from the option `observe` of `serve`. */
+  readonly observe: (notice: Notice) => void;
+}
 
-export const model = (log: (line: string) => void): RoleActions<typeof agent, "model"> => ({
-  "Token | Done": ({ Prompt, turn }) =>
-    isStory(Prompt) || turn < wordsFor(Prompt).length ? "Token" : "Done",
-  // The signal fires when Stop wins. Pass it on to your provider's request.
-  Token: ({ Prompt, turn, signal }) =>
-    wordsFor(Prompt)[turn] ??
-    new Promise((_, reject) =>
-      signal.addEventListener("abort", () => {
-        log("The model drops its request.");
-        reject(signal.reason);
-      }),
-    ),
-});
+async function* tokens(url: string, prompt: string, signal: AbortSignal): AsyncGenerator<string> {
+  const response = await fetch(url, { method: "POST", body: prompt, signal });
+  if (!response.ok || response.body === null) throw new Error(`HTTP ${response.status}`);
+  let rest = "";
+  for await (const chunk of response.body.pipeThrough(new TextDecoderStream())) {
+    const lines = (rest + chunk).split("\n");
+    rest = lines.pop() ?? "";
+    yield* lines;
+  }
+}
+
+export function modelAt(url: string): Model {
+  let request = new AbortController();
+  let stream: AsyncGenerator<string> | undefined;
+  let token = "";
+  return {
+    actions: {
+      // An action's own `signal` also fires when the action returns, so it would end the request after one token.
+      "Token | Done": async ({ Prompt, turn }) => {
+        if (turn === 0) {
+          request = new AbortController();
+          stream = tokens(url, Prompt, request.signal);
+        }
+        // A restart loses the request, and so ends the answer.
+        const next = await stream?.next();
+        if (next === undefined || next.done === true) return "Done";
+        token = next.value;
+        return "Token";
+      },
+      Token: () => token,
+    },
+    // The request ends with its race, or with the session.
+    observe: (notice) => {
+      if ("winner" in notice || notice.kind === "aborted") request.abort();
+    },
+  };
+}

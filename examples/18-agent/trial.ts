@@ -1,7 +1,6 @@
 /** Two answers, under injected faults: `npx aura simulate examples/18-agent`. Stop is sent at once, and so crosses Done. */
 import { trialOf } from "aura-choreography/simulator";
 import { agent } from "./generated/agent.protocol.ts";
-import { model } from "./model.ts";
 
 export const trial = trialOf({
   scripts: agent.scripts,
@@ -9,6 +8,10 @@ export const trial = trialOf({
   streamIterations: 2,
   actions: {
     user: { Prompt: ({ turn }) => (turn === 0 ? "A story?" : "A sum?") },
-    model: model(() => undefined),
+    // A simulation has no network, so this model counts.
+    model: {
+      "Token | Done": ({ Prompt, turn }) => (turn < Prompt.length / 2 ? "Token" : "Done"),
+      Token: ({ turn }) => String(turn),
+    },
   },
 });

@@ -61,7 +61,7 @@ const outputs: Readonly<Record<string, RegExp>> = {
     "Ann: Tell me a story.",
     "Model: Once upon a time",
     "Ann presses Stop.",
-    "The model drops its request.",
+    "The provider sees its request closed.",
     "Ann: What is two plus two\\?",
     "Model: It is four",
     "Ann closes the chat.",
