@@ -45,7 +45,7 @@ describe.each(ALL_STORES)("a reassignment on %s", (store, test) => {
     await office.service.start(taxi);
     await office.service.start({ ...taxi, id: "hotel" });
     const [before] = await office.service.prompts({ id: "taxi" });
-    await office.cluster.pass(DAY);
+    await office.restart({}, expense, DAY);
     await office.service.reassign("taxi", toMax);
     await office.restart();
     const { service } = office;
