@@ -27,6 +27,11 @@ export function computedStep(step: string): string {
   return `computed.${step}`;
 }
 
+/** The step of the record in which a role counts its completed calls, by label. */
+export function callsStep(role: string): string {
+  return computedStep(`${role}.calls`);
+}
+
 export function isComputedStep(step: string): boolean {
   return step.startsWith("computed.");
 }

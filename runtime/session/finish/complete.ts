@@ -25,6 +25,7 @@ import { placeOf } from "../role/role-env.ts";
 import type { RoleEnv } from "../role/role-env.ts";
 import { REQUEST, isRequested, tallyStep, writeNote } from "../send/tally.ts";
 import type { EventWriter } from "../send/write.ts";
+import { recordCalls } from "./calls-record.ts";
 import type { RoleAbort } from "./abort.ts";
 import type { Confirmation } from "./confirmation.ts";
 import type { EndRecords } from "./end-records.ts";
@@ -108,6 +109,7 @@ export function* complete(
   if (commitment !== undefined && !ownEnd(env).isCompleted) writeConfirmed(role, commitment);
   notices.tellBlame(step);
   if (isRequested(env)) writeNote(role, tallyStep(name));
+  recordCalls(role);
   writer.writeRecord(completedStep(name), SessionCompleted, {
     role: name,
     blamed: notices.blamed(),

@@ -1,0 +1,30 @@
+/** Counts a role's completed calls just before its completion, so that a receipt which leaves one out shows that. */
+import { callsStep, SessionComputed } from "../../event/computed.ts";
+import { callSiteOf } from "../../event/session.ts";
+import { mayReadComputed } from "../../ledger/format-support.ts";
+import { ownEnd } from "../../ledger/role-records.ts";
+import type { RoleEnv } from "../role/role-env.ts";
+import type { EventWriter } from "../send/write.ts";
+
+interface Caller {
+  readonly env: RoleEnv;
+  readonly writer: EventWriter;
+  readonly callees: readonly { readonly env: RoleEnv }[];
+}
+
+/** Writes nothing if a participant runs a release whose monitor would report the record as a fault. */
+export function recordCalls({ env, writer, callees }: Caller): void {
+  const { ledger, session, script, rules } = env;
+  const counts = new Map<string, number>();
+  for (const callee of callees) {
+    const { origin, segment } = callee.env.session;
+    const site = segment === undefined ? callSiteOf(origin) : undefined;
+    if (site !== undefined) counts.set(site.label, (counts.get(site.label) ?? 0) + 1);
+  }
+  if (counts.size === 0 || !rules.comparesResults || ownEnd(env).hasEnded) return;
+  const players = Object.values(session.participants).flat();
+  if (!players.every((device) => mayReadComputed(ledger, device))) return;
+  const hashes = Object.fromEntries([...counts].map(([label, count]) => [label, String(count)]));
+  const step = callsStep(script.role);
+  writer.writeStep({ label: step, step, iteration: 0, event: SessionComputed, wire: { hashes } });
+}
