@@ -3,14 +3,15 @@ import { resolve } from "node:path";
 import type { AddCommand, CommandHost } from "../codegen/command.ts";
 import { requireText } from "../codegen/text-file.ts";
 import { ProtocolError } from "../dsl/index.ts";
-import { openedStep, readRecord } from "../runtime/event/record.ts";
-import { callerOf } from "../runtime/event/session.ts";
+import { openedStep } from "../runtime/event/record.ts";
 import { counted, printable } from "../runtime/event/show.ts";
 import { checkReceipt, makeReceipt } from "../runtime/index.ts";
 import type { Ledger, Receipt } from "../runtime/index.ts";
+import { openedBy } from "../runtime/receipt/sessions.ts";
 import { warningsOf } from "../runtime/receipt/warnings.ts";
 import { readWith } from "../runtime/inspect.ts";
 import { nodeFiles } from "../runtime/platform/node-files.ts";
+import { callInWords } from "./receipt-calls.ts";
 import { forceFlag, writeOutput } from "./output.ts";
 import { pageOf } from "./page.ts";
 import { addPassphraseFlag, takesNoValue } from "./passphrase.ts";
@@ -60,15 +61,17 @@ function write(folder: string, begins: string, flags: ReceiptFlags, host: Comman
   const receipt = makeReceipt(ledger, id);
   const file = flags.out ?? `receipt-${id.slice(0, 12)}.json`;
   for (const line of summary(receipt)) host.out(line);
-  for (const called of ids.filter((each) => callerIn(ledger, each) === id))
-    host.out(`it called session ${called}, which has a receipt of its own`);
+  for (const segment of segmentsOf(ledger, id))
+    host.out(`its stream continues in session ${segment}, which has a receipt of its own`);
   save(file, `${JSON.stringify(receipt, undefined, 2)}\n`, flags, host);
 }
 
-function callerIn(ledger: Ledger, session: string): string | undefined {
-  const records = ledger.events({ session, step: openedStep }).map(readRecord);
-  const [caller] = records.flatMap((each) => (each.kind === "opened" ? callerOf(each.origin) : []));
-  return caller;
+/** A stream's segments, which are sessions of their own. */
+function segmentsOf(ledger: Ledger, session: string): readonly string[] {
+  const openings = ledger.state
+    .sessions()
+    .flatMap(({ id }) => ledger.events({ session: id, step: openedStep }));
+  return openedBy(openings).flatMap(({ id, segment }) => (segment?.of === session ? id : []));
 }
 
 function save(file: string, text: string, { force }: ReceiptFlags, host: CommandHost): void {
@@ -100,7 +103,7 @@ function check(file: string, host: CommandHost): boolean {
 
 function summary(receipt: Receipt): readonly string[] {
   const { protocol, session, calledBy, account, participants } = receipt;
-  const { events, outcome, faults } = receipt;
+  const { events, outcome, faults, calls = [] } = receipt;
   const roles = Object.entries(participants).map(
     ([role, who]) => `${role} ${[who].flat().join(", ")}`,
   );
@@ -111,6 +114,7 @@ function summary(receipt: Receipt): readonly string[] {
     `with ${roles.join("; ")}`,
     ...serverSignatures(participants),
     `${counted(events.length, "event")}, ${outcome.status}`,
+    ...calls.map((call, at) => `call ${at + 1}: ${callInWords(call)}`),
     ...warningsOf(receipt).map((doubt) => `but ${doubt}`),
     ...faults.map(({ device, what, events: shown, saidBy }) => {
       const source = saidBy.length === 0 ? "it signed both" : `claimed by ${saidBy.join(", ")}`;

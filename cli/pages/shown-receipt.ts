@@ -1,6 +1,8 @@
 /** What a receipt says, once it is known to hold. */
 import type { Receipt, ReceiptEvent, ReceiptFault } from "aura-choreography/runtime";
 import { warningsOf } from "../../runtime/receipt/warnings.ts";
+import { valueInWords } from "../../runtime/receipt/words.ts";
+import { callInWords, callOf, ownStep } from "../receipt-calls.ts";
 import { serverSignatures } from "../served-parties.ts";
 import { element } from "./element.ts";
 
@@ -25,10 +27,11 @@ export function shown(receipt: Receipt): readonly Node[] {
     ...warningsOf(receipt).map((doubt) => element("p", "warning", `But ${doubt}.`)),
     element("h3", "", `${protocol}, ${ending(receipt)}`),
     element("ul", "roles", ...roles, ...signers, element("li", "quiet", params), ...caller),
+    ...callsOf(receipt),
     ...(faults.length > 0 ? [element("h3", "", "Who is at fault")] : []),
     ...faults.map((fault) => faultOf(fault, name)),
     element("h3", "", "Events in causal order"),
-    element("ol", "events", ...events.map((event, at) => eventOf(event, at + 1, name, faults))),
+    element("ol", "events", ...events.map((event, at) => eventOf(event, at + 1, name, receipt))),
     ...grounds(receipt),
   ];
 }
@@ -47,6 +50,19 @@ function ending({ outcome }: Receipt): string {
     : `aborted according to ${by}`;
 }
 
+function callsOf({ calls }: Receipt): readonly Node[] {
+  if (calls === undefined) return [];
+  const items = calls.map((call) =>
+    element(
+      "li",
+      "",
+      callInWords(call),
+      element("div", "quiet", call.params === valueInWords({}) ? "" : call.params),
+    ),
+  );
+  return [element("h3", "", "Calls"), element("ol", "calls", ...items)];
+}
+
 type Naming = (id: string) => Node;
 
 function faultOf({ device, what, events, saidBy }: ReceiptFault, name: Naming): Node {
@@ -59,22 +75,21 @@ function faultOf({ device, what, events, saidBy }: ReceiptFault, name: Naming): 
   return element("p", "fault", name(device), ` ${what}. ${source}${where}`);
 }
 
-function eventOf(
-  { author, step, turn, says, after, epoch }: ReceiptEvent,
-  number: number,
-  name: Naming,
-  faults: readonly ReceiptFault[],
-): Node {
-  const isEvidence = faults.some(({ events }) => events.includes(number));
+function eventOf(event: ReceiptEvent, number: number, name: Naming, receipt: Receipt): Node {
+  const { author, step, turn, says, after, epoch } = event;
+  const call = callOf(receipt, event);
+  const isEvidence = receipt.faults.some(({ events }) => events.includes(number));
   // Steps of the protocol begin with a capital; of a record, its words say all.
-  const label = /^[a-z]/.test(step) ? "" : turn === 0 ? step : `${step}, iteration ${turn}`;
+  const isRecord = /^[a-z]/.test(ownStep(event, call));
+  const label = isRecord ? (call?.step ?? "") : turn === 0 ? step : `${step}, iteration ${turn}`;
   const seen = after.length === 0 ? "had seen nothing" : `had seen ${after.join(", ")}`;
+  const place = call === undefined ? "" : `in call ${event.call}, `;
   return element(
     "li",
-    isEvidence ? "evidence" : "",
+    [isEvidence ? "evidence" : [], call === undefined ? [] : "called"].flat().join(" "),
     element("div", "", name(author), " ", element("span", "step", label)),
     element("div", "says", says),
-    element("div", "quiet", `${seen}; epoch ${epoch}`),
+    element("div", "quiet", `${place}${seen}; epoch ${epoch}`),
   );
 }
 

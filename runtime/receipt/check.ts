@@ -6,6 +6,7 @@ import { fromHex } from "../crypto/hash.ts";
 import { EVENT_LIMITS, readEvent } from "../event/envelope.ts";
 import type { SignedEvent } from "../event/envelope.ts";
 import { withAbsences } from "./absences.ts";
+import { withMissingCalls } from "./missing-calls.ts";
 import { doesNotHold, receiptOf } from "./receipt.ts";
 import type { Receipt } from "./receipt.ts";
 import { refuseNewer } from "../format.ts";
@@ -13,7 +14,7 @@ import { inFormat1Wording } from "./format1-wording.ts";
 
 const hex = v.string();
 const shape = v.object({
-  version: v.literal(1),
+  version: v.picklist([1, 2]),
   proof: v.object({ roster: hex, votes: v.array(hex), events: v.array(hex) }),
 });
 
@@ -21,12 +22,13 @@ const shape = v.object({
  * Works out from the signed events of a receipt what it has to say, and compares.
  *
  * @param text what the file holds
- * @returns the receipt. If it is completed, `doubts` also names a family whose members all signed nothing or aborted
+ * @returns the receipt. If it is completed, `doubts` also names a family whose members all signed nothing or aborted,
+ *   and the completed calls that it lacks
  * @throws ProtocolError `NotAdmitted` for the first thing that does not hold; `Outdated` for a newer format
  */
 export function checkReceipt(text: string): Receipt {
   const given = parsed(text);
-  refuseNewer("the receipt", given, 1);
+  refuseNewer("the receipt", given, 2);
   const reading = v.safeParse(shape, given);
   if (!reading.success) throw doesNotHold("the file is not a receipt of a supported version");
   const { roster, votes, events } = reading.output.proof;
@@ -37,7 +39,7 @@ export function checkReceipt(text: string): Receipt {
   };
   const made = receiptOf(proof);
   const place = difference(made, given);
-  const checked = withAbsences(made, "roles");
+  const checked = withAbsences(withMissingCalls(made, proof.events), "roles");
   if (place === undefined) return checked;
   // The result of an earlier check can be checked again.
   const forms = [inFormat1Wording(made, proof.events), checked, withAbsences(checked, "devices")];

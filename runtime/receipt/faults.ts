@@ -17,11 +17,12 @@ export interface ReceiptFault {
 type Events = readonly SignedEvent[];
 type Numbers = ReadonlyMap<string, number>;
 
-export function faultsOf(index: SessionIndex, events: Events, numbers: Numbers) {
-  return [...contradictions(index, events, numbers), ...blames(events, numbers)];
+/** @param prefix of the steps' names, for the session of a call */
+export function faultsOf(index: SessionIndex, events: Events, numbers: Numbers, prefix: string) {
+  return [...contradictions(index, events, numbers, prefix), ...blames(events, numbers)];
 }
 
-function contradictions(index: SessionIndex, events: Events, numbers: Numbers) {
+function contradictions(index: SessionIndex, events: Events, numbers: Numbers, prefix: string) {
   const faults = new Map<string, ReceiptFault>();
   const add = (device: string, what: string, hashes: readonly string[]): void => {
     const pair = numbersOf(hashes, numbers);
@@ -32,7 +33,7 @@ function contradictions(index: SessionIndex, events: Events, numbers: Numbers) {
   for (const event of events) {
     const { author, step, iteration } = event;
     const turn = iteration === 0 ? "" : `, turn ${iteration}`;
-    add(author, `said two things at ${step}${turn}`, index.equivocation(event));
+    add(author, `said two things at ${prefix}${step}${turn}`, index.equivocation(event));
   }
   // Two contents are often two events of one number, too.
   for (const { author, nonce, hashes } of index.forks())

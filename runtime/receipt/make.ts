@@ -2,15 +2,17 @@
 import { ProtocolError } from "../../dsl/errors.ts";
 import type { Participants } from "../../dsl/role.ts";
 import type { SignedEvent } from "../event/envelope.ts";
+import { openedStep } from "../event/record.ts";
 import type { FixedLedger } from "../ledger/fixed.ts";
 import type { Ledger } from "../ledger/ledger.ts";
 import { beginningOf } from "./changes.ts";
 import { historyOf } from "./history.ts";
 import { devicesIn, receiptOf, receiptWith } from "./receipt.ts";
 import type { Receipt } from "./receipt.ts";
+import { openedBy, treeOf } from "./sessions.ts";
 
 /**
- * Who said what in a session, and who cheated, with all that it takes to check it: see `checkReceipt`. Nothing of it is
+ * Who said what in a session and its calls, and who cheated, with all that it takes to check it: see `checkReceipt`. Nothing of it is
  * secret to the account's devices.
  *
  * @param session hex id
@@ -42,7 +44,24 @@ function recorded(
     throw noReceipt("this ledger lacks its opening event", "Name another session");
   if (ledger.closed(session) !== undefined)
     throw noReceipt("its events were removed by compaction", "Ask a device that has them");
-  return { participants: state.participants, events: ledger.events({ session }) };
+  const events = [session, ...callsOf(ledger, session)].flatMap((id) =>
+    ledger.events({ session: id }),
+  );
+  return { participants: state.participants, events };
+}
+
+/** The ids of the session's calls, to any depth, whose events the ledger still has. */
+function callsOf(ledger: Ledger, session: string): readonly string[] {
+  const openingsOf = (id: string) => ledger.events({ session: id, step: openedStep });
+  const [root] = openedBy(openingsOf(session));
+  if (root === undefined) return [];
+  const all = ledger.state
+    .sessions()
+    .filter(({ id }) => ledger.closed(id) === undefined && ledger.hasExpired?.(id) !== true)
+    .flatMap(({ id }) => openingsOf(id));
+  return treeOf(root, openedBy(all))
+    .slice(1)
+    .map(({ id }) => id);
 }
 
 function noReceipt(why: string, todo: string): ProtocolError {

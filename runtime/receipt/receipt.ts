@@ -13,9 +13,9 @@ import { toHex } from "../crypto/hash.ts";
 import { isSignedBy } from "../event/envelope.ts";
 import { TEXT_DIGITS, computedStep, isComputedPayload } from "../event/computed.ts";
 import type { SignedEvent } from "../event/envelope.ts";
-import { isConfirmation, openedStep, readRecord, recordStep } from "../event/record.ts";
+import { isConfirmation, openedStep, recordStep } from "../event/record.ts";
 import { getOrMake } from "../get-or-make.ts";
-import { callerOf, membersOf } from "../event/session.ts";
+import { membersOf } from "../event/session.ts";
 import { counted, printable } from "../event/show.ts";
 import { SessionIndex } from "../ledger/session-index.ts";
 import { lastProved, memberOf } from "./changes.ts";
@@ -24,6 +24,8 @@ import { faultsOf } from "./faults.ts";
 import type { ReceiptFault } from "./faults.ts";
 import { changesOf } from "./history.ts";
 import type { History } from "./history.ts";
+import { inCausalOrder, openedBy, treeOf } from "./sessions.ts";
+import type { SessionInTree } from "./sessions.ts";
 import { valueInWords, eventInWords } from "./words.ts";
 
 export interface ReceiptEvent {
@@ -31,7 +33,10 @@ export interface ReceiptEvent {
   readonly author: string;
   /** When its author says that it was. */
   readonly epoch: number;
+  /** Inside a call, it begins with the call's: `Stay.Dispute`. */
   readonly step: string;
+  /** The number of its session in `calls`, from 1. Absent outside calls. */
+  readonly call?: number;
   /** Of a recursion, from 0. */
   readonly turn: number;
   readonly says: string;
@@ -57,8 +62,21 @@ interface ReceiptOutcome {
   readonly reason?: string;
 }
 
+/** The session of a call. A call in a loop has one for each iteration, and a call with `each` one for each member. */
+interface ReceiptCall extends Pick<
+  Receipt,
+  "session" | "protocol" | "digest" | "params" | "participants" | "outcome"
+> {
+  /** The calling step, such as `Stay`, or `Stay.Appeal` for a call inside that one. */
+  readonly step: string;
+  /** The iteration of that step, from 0. */
+  readonly turn: number;
+  readonly calledBy: string;
+}
+
 export interface Receipt {
-  readonly version: 1;
+  /** 2 if it has `calls`. */
+  readonly version: 1 | 2;
   /** Hex hash of the account's first constitution. */
   readonly account: string;
   /** How the account came to have these members. */
@@ -66,14 +84,16 @@ export interface Receipt {
   readonly members: readonly ReceiptMember[];
   /** Hex hash of what the session is: protocol, digest, parameters and participants among it. */
   readonly session: string;
-  /** The session that called this one, where one did: it has a receipt of its own. */
+  /** The session that called this one, where one did. */
   readonly calledBy?: string;
   readonly protocol: string;
   readonly digest: string;
   readonly params: string;
   readonly participants: Participants;
   readonly expires?: number;
-  /** In causal order: none stands before one that its author had seen. */
+  /** Also the calls inside calls. Absent if there are none. */
+  readonly calls?: readonly ReceiptCall[];
+  /** Those of its calls too, in causal order: none stands before one that its author had seen. */
   readonly events: readonly ReceiptEvent[];
   readonly outcome: ReceiptOutcome;
   readonly faults: readonly ReceiptFault[];
@@ -81,7 +101,7 @@ export interface Receipt {
   readonly doubts: readonly string[];
   /** Ids of the members whose keys no votes lead to. Unless you know these keys yourself, believe nothing that they say. */
   readonly unproved: readonly string[];
-  /** Hex: where the account stood, the votes that led there, and the events of the session, all as they were signed. */
+  /** Hex: where the account stood, the votes that led there, and the events of the session and its calls, all as they were signed. */
   readonly proof: {
     readonly roster: string;
     readonly votes: readonly string[];
@@ -91,6 +111,11 @@ export interface Receipt {
 
 /** What a receipt is made of. */
 export interface Proof extends History {
+  readonly events: readonly SignedEvent[];
+}
+
+/** One session of a receipt, with its events in order. */
+interface Part extends SessionInTree {
   readonly events: readonly SignedEvent[];
 }
 
@@ -111,44 +136,56 @@ export function receiptWith(
   history: readonly AccountChange[],
 ): Receipt {
   const { account, constitution } = roster;
-  const index = indexOf(events);
-  const ordered = index.ordered(events);
+  // An index would take a copy for a second event that its author has signed under one number.
+  if (new Set(events.map(({ hash }) => hash)).size < events.length)
+    throw doesNotHold("it contains a duplicate event");
+  const tree = sessionsIn(events);
+  const ordered = tree.length > 1 ? inCausalOrder(events, tree) : indexOf(events).ordered(events);
   const numbers = new Map(ordered.map(({ hash }, at) => [hash, at + 1]));
-  const session = sessionIn(ordered);
-  for (const event of ordered)
-    check(event, { account, session: session.id, constitution, numbers });
-  const { id, protocol, digest, params, participants, expires, calledBy } = session;
+  const parts = partsOf(tree, ordered);
+  for (const { id: session, events: own } of parts)
+    for (const event of own) check(event, { account, session, constitution, numbers });
+  const [root, ...calls] = parts;
+  const { id, protocol, digest, params, participants, expires, site } = root;
   const named = devicesIn(participants, ordered);
   // Every author is a member by now. The new device of a failed recovery has a role, but no events that count.
   const members = named.flatMap((device) => memberOf(constitution, device) ?? []);
   const devices = members.map((member) => member.id);
   const outsiders = named.filter((device) => !devices.includes(device));
-  const said = ordered.map((event) => inReceipt(event, numbers));
+  const places = new Map(
+    calls.map((part, at) => [part.id, { call: at + 1, prefix: prefixOf(part) }]),
+  );
+  const said = ordered.map((event) => {
+    const { call, prefix = "" } = places.get(event.session) ?? {};
+    return { ...inReceipt(event, numbers), step: prefix + event.step, ...present({ call }) };
+  });
   const proved = lastProved(roster, history);
   const unproved = devices.filter((device) => memberOf(proved, device) === undefined);
   return {
-    version: 1,
+    version: calls.length > 0 ? 2 : 1,
     account,
     history,
     members: members.map(inMembers),
     session: id,
-    ...present({ calledBy }),
+    ...present({ calledBy: site?.parent }),
     protocol,
     digest,
     params: valueInWords(params),
     participants,
     ...present({ expires }),
+    ...(calls.length > 0 && { calls: calls.map(inCalls) }),
     events: said,
-    outcome: outcomeOf(sessionOutcome(ordered, participants, () => true)),
-    faults: faultsOf(index, ordered, numbers),
+    outcome: outcomeOf(sessionOutcome(root.events, participants, () => true)),
+    faults: parts.flatMap((part) =>
+      faultsOf(indexOf(part.events), part.events, numbers, prefixOf(part)),
+    ),
     doubts: [
       ...doubtsOnKeys(history, unproved),
       ...outsiders.map(
         (device) =>
           `${device} has a role in the session, but is not shown to belong to the account`,
       ),
-      ...doubtsOnEvents(said, participants),
-      ...doubtsOnResults(ordered, participants),
+      ...parts.flatMap((part) => doubtsOnPart(part, numbers)),
     ],
     unproved,
     proof: inHex({ roster, votes, events: ordered }),
@@ -164,9 +201,6 @@ function inHex({ roster, votes, events }: Proof): Receipt["proof"] {
 }
 
 function indexOf(events: readonly SignedEvent[]): SessionIndex {
-  // The index would take a copy for a second event that its author has signed under one number.
-  if (new Set(events.map(({ hash }) => hash)).size < events.length)
-    throw doesNotHold("it contains a duplicate event");
   const index = new SessionIndex();
   for (const event of events) index.add(event);
   return index;
@@ -257,14 +291,69 @@ function doubtsOnResults(
   return sides.length < 2 ? [] : [`${DIFFERENT_RESULTS}: ${sides.toSorted().join(" against ")}`];
 }
 
-/** By the record of whoever opened it, of which its id is the hash. */
-function sessionIn(events: readonly SignedEvent[]) {
-  for (const event of events) {
-    const record = readRecord(event);
-    if (record.kind === "opened")
-      return { ...record.session, ...present({ calledBy: callerOf(record.origin) }) };
+/** The session that no other of these has called, and its calls. */
+function sessionsIn(events: readonly SignedEvent[]): readonly [SessionInTree, ...SessionInTree[]] {
+  const opened = openedBy(events);
+  const ids = new Set(opened.map(({ id }) => id));
+  const first = opened.find(({ site }) => site === undefined || !ids.has(site.parent));
+  const [root, ...calls] = first === undefined ? [] : treeOf(first, opened);
+  if (root === undefined) throw doesNotHold("the session's opening event is missing");
+  return [root, ...calls];
+}
+
+/** The sessions in the order of their first events, the root first. An event of no call counts as the root's. */
+function partsOf(
+  [root, ...calls]: ReturnType<typeof sessionsIn>,
+  ordered: readonly SignedEvent[],
+): readonly [Part, ...Part[]] {
+  const known = new Map(calls.map((session) => [session.id, session]));
+  const own: SignedEvent[] = [];
+  const called = new Map<SessionInTree, SignedEvent[]>();
+  for (const event of ordered) {
+    const session = known.get(event.session);
+    (session === undefined ? own : getOrMake(called, session, () => [])).push(event);
   }
-  throw doesNotHold("the session's opening event is missing");
+  return [
+    { ...root, events: own },
+    ...[...called].map(([session, events]) => ({ ...session, events })),
+  ];
+}
+
+function inCalls({
+  path,
+  site,
+  id,
+  protocol,
+  digest,
+  params,
+  participants,
+  events,
+}: Part): ReceiptCall {
+  return {
+    step: printable(path.join(".")),
+    turn: site?.iteration ?? 0,
+    session: id,
+    calledBy: site?.parent ?? "",
+    protocol,
+    digest,
+    params: valueInWords(params),
+    participants,
+    outcome: outcomeOf(sessionOutcome(events, participants, () => true)),
+  };
+}
+
+/** The start of the names of a session's steps. Whoever opened a call chose its label. */
+function prefixOf({ path }: SessionInTree): string {
+  return printable(path.map((label) => `${label}.`).join(""));
+}
+
+function doubtsOnPart(part: Part, numbers: ReadonlyMap<string, number>): readonly string[] {
+  const { events, participants, path } = part;
+  const said = events.map((event) => inReceipt(event, numbers));
+  const place = path.length === 0 ? "" : ` (in the call ${printable(path.join("."))})`;
+  return [...doubtsOnEvents(said, participants), ...doubtsOnResults(events, participants)].map(
+    (doubt) => doubt + place,
+  );
 }
 
 interface Surroundings {

@@ -10,6 +10,7 @@ import { AnswerRequest } from "../fixtures/protocols/approvals/events.ts";
 import { makeReceipt } from "../../runtime/index.ts";
 import { browserTest as it, openBrowser } from "../browser.ts";
 import { write } from "../runtime/forge.ts";
+import { servedLodging } from "../runtime/receipt/lodging.ts";
 import { payment } from "../runtime/receipt/scene.ts";
 import type { Payment } from "../runtime/receipt/scene.ts";
 import { root } from "../tidy/source.ts";
@@ -54,6 +55,17 @@ it("says that an honest receipt holds, and what it says", async () => {
   expect(said).toContain("to: “the baker”, cents: 1250");
   expect(said).toContain("watch joins (voted by laptop, phone, tablet)");
   expect(said).not.toContain("Who is at fault");
+});
+
+it("shows the steps inside calls, and takes what they say for text", async () => {
+  const dispute = "<b>noisy</b>";
+  const said = await shown(JSON.stringify(await servedLodging(dispute)));
+  expect(said).toContain("Valid receipt");
+  expect(said).toContain(
+    "Stay, iteration 1 (night, with keeper server; sleeper server), completed",
+  );
+  expect(said).toContain(`server Stay.Dispute\n“${dispute}”`);
+  expect(said).toContain("server Stay.Appeal.Verdict");
 });
 
 it("shows the first thing that does not hold in a forged one, and nothing that it says", async () => {

@@ -1,6 +1,5 @@
 /** A session of two nights, each with a dispute and its appeal, and an inspection by each of two cleaners. */
-import { localAgents } from "../../../runtime/index.ts";
-import type { Ledger, Receipt } from "../../../runtime/index.ts";
+import type { Receipt } from "../../../runtime/index.ts";
 import { lodging } from "../../contracts/lodging/generated/lodging.protocol.ts";
 import { officeOf } from "../../hosts/server/workflows/office.ts";
 

@@ -112,10 +112,10 @@ describe("a receipt that was changed", () => {
     const places = leavesOf(cheated);
     expect(places.length).toBeGreaterThan(100);
     for (const place of places) {
-      const refusal = place.join(".") === "version" ? /newer version/ : /invalid receipt/;
-      expect(refusalOf(changed(cheated, place, other)), place.join(".")).toMatch(refusal);
+      expect(refusalOf(changed(cheated, place, other)), place.join(".")).toMatch(/invalid receipt/);
       expect(refusalOf(changed(cheated, place)), place.join(".")).toMatch(/invalid receipt/);
     }
+    expect(refusalOf({ ...honest, version: 3 })).toMatch(/newer version/);
     expect(refusalOf({ ...honest, note: "paid" })).toMatch(/the field note does not match/);
   });
 

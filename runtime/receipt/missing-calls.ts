@@ -1,0 +1,33 @@
+/**
+ * Doubts about calls that a receipt leaves out. No event names a parent in another session, so each role counts its completed
+ * calls in a record before its own completion. Earlier releases make receipts without calls, so only checking adds these.
+ */
+import { callsStep, isComputedPayload } from "../event/computed.ts";
+import type { SignedEvent } from "../event/envelope.ts";
+import { recordStep } from "../event/record.ts";
+import { counted, printable } from "../event/show.ts";
+import { getOrMake } from "../get-or-make.ts";
+import type { Receipt } from "./receipt.ts";
+import { openedBy } from "./sessions.ts";
+
+/** @param events those of the receipt's proof */
+export function withMissingCalls(receipt: Receipt, events: readonly SignedEvent[]): Receipt {
+  const sessions = new Map(openedBy(events).map((session) => [session.id, session]));
+  const paths = new Map(receipt.calls?.map(({ session, step }) => [session, `${step}.`]));
+  const completed = new Map<string, Set<string>>();
+  for (const { session, step, author } of events) {
+    const site = recordStep(step)?.kind === "completed" ? sessions.get(session)?.site : undefined;
+    if (site !== undefined)
+      getOrMake(completed, `${site.parent} ${author} ${site.label}`, () => new Set()).add(session);
+  }
+  const doubts = events.flatMap(({ session, step, author, payload }) => {
+    const roles = Object.keys(sessions.get(session)?.participants ?? {});
+    if (!isComputedPayload(payload) || !roles.some((role) => step === callsStep(role))) return [];
+    return Object.entries(payload.hashes).flatMap(([label, count]) => {
+      const lacking = Number(count) - (completed.get(`${session} ${author} ${label}`)?.size ?? 0);
+      const calls = `${counted(lacking, "call")} of ${paths.get(session) ?? ""}${label}`;
+      return lacking > 0 ? printable(`the receipt lacks ${calls} that ${author} completed`) : [];
+    });
+  });
+  return { ...receipt, doubts: [...new Set([...receipt.doubts, ...doubts])] };
+}

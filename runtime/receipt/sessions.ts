@@ -1,0 +1,82 @@
+/** The sessions of a receipt: the one that it is about, and those of its calls to any depth. */
+import type { SignedEvent } from "../event/envelope.ts";
+import { openedStep, readRecord } from "../event/record.ts";
+import { callSiteOf } from "../event/session.ts";
+import type { Session } from "../event/session.ts";
+import { getOrMake } from "../get-or-make.ts";
+
+/** A session as its opening record describes it. Its id is the hash of that description. */
+export interface OpenedSession extends Omit<Session, "account" | "origin"> {
+  readonly site: ReturnType<typeof callSiteOf>;
+  /** The devices that have signed the record. */
+  readonly openers: readonly string[];
+}
+
+export interface SessionInTree extends OpenedSession {
+  /** The labels of the calls that lead to it. */
+  readonly path: readonly string[];
+}
+
+/** The sessions that these events open, in the order of their first records. */
+export function openedBy(events: readonly SignedEvent[]): readonly OpenedSession[] {
+  const sessions = new Map<string, OpenedSession & { readonly openers: string[] }>();
+  for (const event of events) {
+    const record = event.step === openedStep ? readRecord(event) : undefined;
+    if (record?.kind !== "opened") continue;
+    const { session, origin } = record;
+    const make = () => ({ ...session, site: callSiteOf(origin), openers: [] });
+    getOrMake(sessions, session.id, make).openers.push(event.author);
+  }
+  return [...sessions.values()];
+}
+
+/** The root, and after it the sessions that it calls, directly or not. The segments of a stream are no calls. */
+export function treeOf(
+  root: OpenedSession,
+  all: readonly OpenedSession[],
+): readonly SessionInTree[] {
+  const byCaller = new Map<string, OpenedSession[]>();
+  for (const session of all)
+    if (session.site !== undefined && session.segment === undefined)
+      getOrMake(byCaller, session.site.parent, () => []).push(session);
+  const tree: SessionInTree[] = [{ ...root, path: [] }];
+  for (const caller of tree)
+    for (const callee of byCaller.get(caller.id) ?? [])
+      if (isCalledBy(caller, callee))
+        tree.push({ ...callee, path: [...caller.path, callee.site?.label ?? ""] });
+  return tree;
+}
+
+/** Any member of the account can sign a session that names another as its caller, so only the caller's players count. */
+function isCalledBy(caller: OpenedSession, { participants, openers }: OpenedSession): boolean {
+  const players = new Set(Object.values(caller.participants).flat());
+  const isPlayer = (device: string): boolean => players.has(device);
+  return openers.some(isPlayer) && Object.values(participants).flat().every(isPlayer);
+}
+
+/**
+ * The events of several sessions by their epochs, but none before its parents or its author's previous event, which may
+ * be in another session. This order is part of the receipt format.
+ */
+export function inCausalOrder(
+  events: readonly SignedEvent[],
+  tree: readonly SessionInTree[],
+): readonly SignedEvent[] {
+  const depths = new Map(tree.map(({ id, path }) => [id, path.length]));
+  const depthOf = ({ session }: SignedEvent): number => depths.get(session) ?? 0;
+  const unplaced = new Map(events.map((event) => [event.hash, event]));
+  const open = events.toSorted(
+    (a, b) => b.epoch - a.epoch || depthOf(b) - depthOf(a) || (a.hash < b.hash ? 1 : -1),
+  );
+  const ordered: SignedEvent[] = [];
+  for (let next = open.at(-1); next !== undefined; next = open.at(-1)) {
+    const before = [...next.parents, next.previous ?? ""].find((hash) => unplaced.has(hash));
+    const earlier = unplaced.get(before ?? "");
+    if (earlier !== undefined) open.push(earlier);
+    else {
+      open.pop();
+      if (unplaced.delete(next.hash)) ordered.push(next);
+    }
+  }
+  return ordered;
+}
