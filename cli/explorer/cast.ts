@@ -12,23 +12,30 @@ import { durationText } from "../duration.ts";
 import type { Lane, Moment } from "./model.ts";
 import { withDurations } from "./reworded.ts";
 
-/** A role of the choreography that is shown; `step` is the one that runs another, where it plays in that. */
+/** A role of the choreography that is shown; `call` is the path of the call that it plays in, such as `Stay.Appeal`. */
 export interface PlayedRole {
   readonly role: string;
-  readonly step?: string;
+  readonly call?: string;
+}
+
+/** The name under which a step of the role's script is shown. */
+export function nameIn({ call }: PlayedRole, label: string): string {
+  return call === undefined ? label : `${call}.${label}`;
 }
 
 type Said = Pick<Moment, "kind" | "text"> & { readonly more?: string };
 
 export class Cast {
-  /** By protocol and role. */
+  /** By role and protocol, and by role and the path of a call. */
   readonly #parts = new Map<string, PlayedRole>();
-  /** Labels of what is written, and of choices, which are told by what is written. */
+  /** The path of each call, by its session. */
+  readonly #calls = new Map<string, string>();
+  /** Names of what is written, and of choices, which are told by what is written. */
   readonly #said = new Set<string>();
   readonly #computed = new Set<string>();
-  /** Labels of the steps with `failover`. */
+  /** Names of the steps with `failover`. */
   readonly #voted = new Set<string>();
-  /** The role that writes a step, by protocol and label. */
+  /** The role that writes a step, by its name. */
   readonly #writers = new Map<string, string>();
   readonly #server: string | undefined;
 
@@ -38,8 +45,18 @@ export class Cast {
     for (const [role, script] of Object.entries(scripts)) this.#add(script, { role });
   }
 
-  partOf({ protocol, role }: Pick<Notice, "protocol" | "role">): PlayedRole | undefined {
-    return this.#parts.get(`${protocol} ${role}`);
+  /** One choreography can be called at several steps, by other roles at each. */
+  enter(session: string, path: string): void {
+    this.#calls.set(session, path);
+  }
+
+  partOf({
+    protocol,
+    role,
+    session = "",
+  }: Pick<Notice, "protocol" | "role"> & { readonly session?: string }): PlayedRole | undefined {
+    const path = this.#calls.get(session);
+    return this.#parts.get(path === undefined ? `${role} of ${protocol}` : `${role} in ${path}`);
   }
 
   /** A server goes by its roles. */
@@ -49,8 +66,8 @@ export class Cast {
   }
 
   /** The names of the devices that a role hears or waits for. */
-  sendersIn({ protocol, step, from }: Extract<Notice, { kind: "waiting" | "received" }>): string[] {
-    const role = this.#writers.get(`${protocol} ${step}`) ?? "the server";
+  sendersIn({ step, from }: Extract<Notice, { kind: "waiting" | "received" }>): string[] {
+    const role = this.#writers.get(step) ?? "the server";
     return from.map((device) => (device === this.#server ? role : device));
   }
 
@@ -86,8 +103,8 @@ export class Cast {
 
   /** What a device does, as one goes on after its name; nothing for what is part of something else. */
   wordsOf(notice: Exclude<Notice, { kind: "waiting" }>): Said | undefined {
-    const { step, protocol } = notice;
-    const isCalled = this.partOf(notice)?.step !== undefined;
+    const { step } = notice;
+    const call = this.partOf(notice)?.call;
     switch (notice.kind) {
       case "computed":
         if (notice.undone) return { kind: "did", text: `undoes ${step}` };
@@ -113,13 +130,13 @@ export class Cast {
         return { kind: "blamed", text: `blames ${device}: ${reason}`, more };
       }
       case "returned":
-        if (isCalled) return { kind: "did", text: `completes the call of ${protocol}` };
+        if (call !== undefined) return { kind: "did", text: `completes the call ${call}` };
         return { kind: "returned", text: "completes" };
       case "aborted":
-        if (isCalled)
+        if (call !== undefined)
           return {
             kind: "fault",
-            text: `aborts the call of ${protocol}`,
+            text: `aborts the call ${call}`,
             more: withDurations(notice.reason),
           };
         return { kind: "gave up", text: "aborts", more: withDurations(notice.reason) };
@@ -127,19 +144,20 @@ export class Cast {
   }
 
   #add(script: Script, part: PlayedRole): void {
-    this.#parts.set(`${script.protocol} ${script.role}`, part);
+    this.#parts.set(`${script.role} of ${script.protocol}`, part);
+    if (part.call !== undefined) this.#parts.set(`${script.role} in ${part.call}`, part);
     for (const node of allNodes(script.steps)) {
-      if (node.instruction === "Compute") this.#computed.add(node.label);
-      if (isRaceNode(node) && node.first === script.role)
-        this.#writers.set(`${script.protocol} ${node.label}`, part.role);
-      if ("failover" in node) this.#voted.add(node.label);
+      const name = nameIn(part, node.label ?? "");
+      if (node.instruction === "Compute") this.#computed.add(name);
+      if (isRaceNode(node) && node.first === script.role) this.#writers.set(name, part.role);
+      if ("failover" in node) this.#voted.add(name);
       if (node.instruction === "WriteToLedger" || node.instruction === "Branch") {
-        this.#said.add(node.label);
+        this.#said.add(name);
         if (node.instruction === "WriteToLedger" || node.decide !== undefined)
-          this.#writers.set(`${script.protocol} ${node.label}`, part.role);
+          this.#writers.set(name, part.role);
       }
       if (node.instruction === "RunSubProtocol") {
-        this.#add(node.script, { role: part.role, step: part.step ?? node.label });
+        this.#add(node.script, { role: part.role, call: name });
       }
     }
   }

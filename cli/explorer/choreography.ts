@@ -22,8 +22,9 @@ import type { KnownWhere } from "../../dsl/knowledge.ts";
 import { hasDate, isUnbounded, lengthOf, lengthUntil } from "../../dsl/length.ts";
 import type { ProjectedBody } from "../../dsl/projection/local.ts";
 import { strideOf } from "../../dsl/projection/race.ts";
+import { shownCall } from "./called-steps.ts";
 import { commentOn } from "./comments.ts";
-import type { Detail, Explored, Finding, ShownStep } from "./model.ts";
+import type { Detail, Explored, Finding, ShownCall, ShownStep } from "./model.ts";
 import { sentenceOf, timeSpan, untilText } from "./words.ts";
 
 type Step = GlobalStep<SourceCode>;
@@ -62,6 +63,8 @@ class ChoreographyReader {
   readonly #known: KnownWhere<SourceCode>;
   readonly #doing: ReadonlyMap<string, Doing>;
   #count = 0;
+  /** From when its times count. */
+  #start = "the start";
 
   constructor(
     choreography: SourceChoreography,
@@ -98,7 +101,19 @@ class ChoreographyReader {
         wrong: this.#wrongIn(part),
         steps: this.steps(part.steps),
       })),
+      ...("callee" in step && { called: this.#called(step) }),
     };
+  }
+
+  #called({ verb, label, roles, callee }: Extract<Step, { readonly callee: unknown }>): ShownCall {
+    if (verb !== "call") return shownCall(label, roles, []);
+    // The generator reads a callee from its source, like its caller.
+    const global = { ...this.#choreography.global, ...callee } as SourceChoreography["global"];
+    const reader = new ChoreographyReader({ ...this.#choreography, global }, [], []);
+    [reader.#count, reader.#start] = [this.#count, "the start of the call"];
+    const steps = reader.steps(global.steps);
+    this.#count = reader.#count;
+    return shownCall(label, roles, steps);
   }
 
   #whoIn(step: Step): Pick<ShownStep, "from" | "to"> {
@@ -143,7 +158,10 @@ class ChoreographyReader {
       ...detail("Agreement", fact && sameness(fact.view)),
       ...detail("Validated by", isEventStep(step) ? ruleOf(step) : undefined),
       ...detail("Times out", isEventStep(step) ? patience(step, isRaced) : callPatience(step)),
-      ...detail("Latest finish", isTimed ? latest(lengthUntil(global, step)) : undefined),
+      ...detail(
+        "Latest finish",
+        isTimed ? latest(lengthUntil(global, step), this.#start) : undefined,
+      ),
     ];
   }
 
@@ -238,10 +256,10 @@ function callPatience(step: Step): string | undefined {
   return `after ${timeSpan(step.within)}; the session ${then}`;
 }
 
-function latest(sum: string | undefined): string | undefined {
+function latest(sum: string | undefined, start: string): string | undefined {
   if (sum === undefined) return undefined;
   if (hasDate(sum)) return "depends on a date";
-  return isUnbounded(sum) ? "no limit, because of a stream" : `${timeSpan(sum)} after the start`;
+  return isUnbounded(sum) ? "no limit, because of a stream" : `${timeSpan(sum)} after ${start}`;
 }
 
 function sameness(isView: boolean): string {

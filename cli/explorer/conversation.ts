@@ -1,5 +1,6 @@
 /** The arrows between signed events. */
 import type { ReceiptEvent } from "../../runtime/index.ts";
+import { callOf } from "../receipt-calls.ts";
 import { nameOf } from "./model.ts";
 import type { Arrow, Moment } from "./model.ts";
 import { momentOf } from "./signed-moment.ts";
@@ -41,7 +42,7 @@ export function betweenRoles(events: readonly ReceiptEvent[], scene: SignedScene
       arrows.push({ from: sent.from, to: from });
       unseen.delete(sent);
     }
-    for (const lane of receiversOf(moment, scene).filter((each) => !ended.has(each))) {
+    for (const lane of receiversOf(moment, event, scene).filter((each) => !ended.has(each))) {
       if (sender?.isOnServer === true && scene.lanes[lane]?.isOnServer === true)
         arrows.push({ from, to: moments.push(received(moment, lane, nameOf(sender))) - 1 });
       else unseen.add({ author: event.author, number: at + 1, from, lane });
@@ -56,10 +57,23 @@ function received({ epoch = 0, step, winner }: Moment, lane: number, sender: str
   return { epoch, lane, kind: "heard", step, text, more: `from ${sender}` };
 }
 
-function receiversOf({ slot, lane, addressee }: Moment, { lanes, steps }: SignedScene): number[] {
+function receiversOf(
+  { slot, lane, addressee }: Moment,
+  event: ReceiptEvent,
+  scene: SignedScene,
+): number[] {
+  const { lanes, steps } = scene;
   const roles = steps.find(({ label }) => label === slot?.label)?.to ?? [];
+  // A session of a call with `each` has only one member of the family.
+  const call = callOf(scene, event);
+  const players = call && Object.values(call.participants).flat();
   return lanes.flatMap(({ device, role }, at) =>
-    at !== lane && roles.includes(role) && device === (addressee ?? device) ? at : [],
+    at !== lane &&
+    roles.includes(role) &&
+    device === (addressee ?? device) &&
+    players?.includes(device) !== false
+      ? at
+      : [],
   );
 }
 

@@ -67,6 +67,15 @@ export interface ShownStep {
   readonly details: readonly Detail[];
   readonly parts: readonly ShownPart[];
   readonly findings: readonly Finding[];
+  readonly called?: ShownCall;
+}
+
+/** The inside of a call. */
+export interface ShownCall {
+  /** Role of the callee → role of the choreography that is shown. */
+  readonly roles: Readonly<Record<string, string>>;
+  /** Named like `Stay.Dispute`. A lock's are left out. */
+  readonly steps: readonly ShownStep[];
 }
 
 export interface Detail {
@@ -128,13 +137,13 @@ export interface Moment {
   /** Number of its lane. */
   readonly lane: number;
   readonly kind: "wrote" | "heard" | "did" | "fault" | "blamed" | "returned" | "gave up";
-  /** Label of its step; of a nested choreography, of the step that runs it. */
+  /** Label of its step. Inside a call, it begins with the call's. */
   readonly step: string;
   /** What the lane's device does: the rest of a sentence that begins with its name. */
   readonly text: string;
   /** What it says, or why; empty where there is nothing more. */
   readonly more: string;
-  /** Of a write: its own label, also in a nested choreography, and the turn of its loop, from 0. */
+  /** Of a write: its label, in a simulated run without the path of its call, and the turn of its loop, from 0. */
   readonly slot?: { readonly label: string; readonly turn: number };
   /** Of a write on a ledger: the one device that it is for. */
   readonly addressee?: string;
@@ -156,7 +165,7 @@ export interface ShownWait {
   readonly to?: number;
   /** What for; empty where it is for the others to have come to the same end. */
   readonly step: string;
-  /** Label of the step of the choreography that is shown. */
+  /** Label of its step, as that of a moment. */
   readonly at: string;
   /** The names of those that are not heard yet. */
   readonly missing: readonly string[];
@@ -180,4 +189,17 @@ export function timeText({ epochMs = 1000 }: Pick<ShownRun, "epochMs">, epochs: 
 /** Each step, and after it those inside it. */
 export function flatSteps(steps: readonly ShownStep[]): readonly ShownStep[] {
   return steps.flatMap((step) => [step, ...flatSteps(step.parts.flatMap((part) => part.steps))]);
+}
+
+/** As {@link flatSteps}, with the steps inside calls. */
+export function withCalledSteps(steps: readonly ShownStep[]): readonly ShownStep[] {
+  return flatSteps(steps).flatMap((step) => [step, ...withCalledSteps(step.called?.steps ?? [])]);
+}
+
+/** The step with this label, or else the innermost call that the label is in. */
+export function stepAt(all: readonly ShownStep[], label: string): ShownStep | undefined {
+  return (
+    all.find((step) => step.label === label) ??
+    all.findLast((step) => step.called !== undefined && label.startsWith(`${step.label}.`))
+  );
 }

@@ -7,6 +7,7 @@ import { readRecord } from "../../runtime/event/record.ts";
 import { eventInWords } from "../../runtime/receipt/words.ts";
 import type { Onlooker } from "../../runtime/simulator/index.ts";
 import { durationText } from "../duration.ts";
+import { nameIn } from "./cast.ts";
 import type { Cast, PlayedRole } from "./cast.ts";
 import type { Arrow, Lane, Moment, ShownRun, ShownWait } from "./model.ts";
 import { payloadText } from "./reworded.ts";
@@ -30,9 +31,14 @@ export class Recorder implements Onlooker {
     this.#cast = cast;
   }
 
-  notice(notice: Notice, written?: SignedEvent, iteration: number = written?.iteration ?? 0): void {
-    const part = this.#cast.partOf(notice);
+  call(session: string, path: string): void {
+    this.#cast.enter(session, path);
+  }
+
+  notice(given: Notice, written?: SignedEvent, iteration: number = written?.iteration ?? 0): void {
+    const part = this.#cast.partOf(given);
     if (part === undefined) return;
+    const notice = { ...given, step: nameIn(part, given.step) };
     if (notice.kind === "waiting") this.#wait(part, notice);
     else this.#take(part, notice, written, iteration);
   }
@@ -43,7 +49,7 @@ export class Recorder implements Onlooker {
     if (part === undefined || said === undefined) return;
     const lane = this.#laneOf(device, part.role);
     this.#end(lane);
-    this.#moments.push({ epoch, lane, step: part.step ?? step, more: "", ...said });
+    this.#moments.push({ epoch, lane, step: nameIn(part, step), more: "", ...said });
   }
 
   fault(epoch: number, device: string, text: string): void {
@@ -93,9 +99,11 @@ export class Recorder implements Onlooker {
     this.#end(lane);
     const at = this.#moments.length;
     const more = written === undefined ? (said.more ?? "") : contentOf(written);
-    const moment = { epoch, lane, step: part.step ?? step, ...said, more };
+    const moment = { epoch, lane, step, ...said, more };
     if (notice.kind === "wrote") {
-      this.#moments.push({ ...moment, slot: { label: step, turn: iteration } });
+      // A fault is aimed at the label that the event has in its own session.
+      const label = step.slice(nameIn(part, "").length);
+      this.#moments.push({ ...moment, slot: { label, turn: iteration } });
       this.#written.set(place(device), at);
       if (written) this.#written.set(written.hash, at).set(`${place(device)} ${iteration}`, at);
     } else if (notice.kind === "blamed") {
@@ -126,7 +134,7 @@ export class Recorder implements Onlooker {
     if (isSame || (before !== undefined && this.#cast.isRace(notice.step))) return;
     this.#end(lane);
     const from = Math.max(this.#moments.length - 1, 0);
-    const at = part.step ?? notice.step;
+    const at = notice.step;
     const wait: OpenWait = { lane, from, step, at, missing, have, need, until };
     this.#waits.push(wait);
     this.#open.set(lane, wait);

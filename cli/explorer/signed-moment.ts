@@ -1,7 +1,7 @@
 /** A signed event as a moment in the lane of the role that wrote it. */
 import { addresseeOf } from "../../runtime/event/addressed.ts";
 import { clockedStep, isClockStep } from "../../runtime/event/commit.ts";
-import { computedStep, isComputedStep } from "../../runtime/event/computed.ts";
+import { callsStep, computedStep, isComputedStep } from "../../runtime/event/computed.ts";
 import { isRulingOf, wonStep } from "../../runtime/event/race.ts";
 import { openedStep, recordStep } from "../../runtime/event/record.ts";
 import type { SessionRecord } from "../../runtime/event/record.ts";
@@ -9,14 +9,18 @@ import { printable } from "../../runtime/event/show.ts";
 import { votedLabel } from "../../runtime/event/vote.ts";
 import type { ReceiptEvent } from "../../runtime/index.ts";
 import { valueInWords } from "../../runtime/receipt/words.ts";
+import { callOf, ownStep } from "../receipt-calls.ts";
+import type { ReceiptCall } from "../receipt-calls.ts";
 import { timeText } from "./model.ts";
-import type { Lane, Moment, ShownStep } from "./model.ts";
+import type { Lane, Moment, ShownCall, ShownStep } from "./model.ts";
 import { payloadText, withDurations } from "./reworded.ts";
 import { partyName, withNames } from "./signed-lanes.ts";
 
 export interface SignedScene {
   readonly lanes: Lane[];
+  /** All steps, also those inside calls. */
   readonly steps: readonly ShownStep[];
+  readonly calls: readonly ReceiptCall[];
   /** By the event's hash. */
   readonly records: ReadonlyMap<string, SessionRecord>;
   /** The epoch of the first event. */
@@ -27,12 +31,38 @@ export interface SignedScene {
 type Deed = Pick<Moment, "text"> & Partial<Moment>;
 
 export function momentOf(event: ReceiptEvent, scene: SignedScene): Moment {
-  const { lanes, steps, start } = scene;
-  const lane = laneOf(event.author, lanes, writersOf(event.step, steps));
+  const { lanes, start } = scene;
+  const call = callOf(scene, event);
+  const own = { ...event, step: ownStep(event, call) };
+  const place = placeOf(call, scene.steps);
+  const lane = laneOf(event.author, lanes, writersOf(own.step, place) ?? place.players);
   const { more = "", ...deed } =
-    messageOf(event, scene) ?? rulingOf(event, steps) ?? recordOf(event, scene);
-  const epoch = event.epoch - start;
-  return { epoch, lane, kind: "wrote", step: "", ...deed, more: withNames(more, lanes) };
+    messageOf(own, place, scene) ??
+    rulingOf(own, place) ??
+    (call && callRecordOf(own, call, scene)) ??
+    recordOf(own, place, scene);
+  const [epoch, step] = [event.epoch - start, call?.step ?? ""];
+  return { epoch, lane, kind: "wrote", step, ...deed, more: withNames(more, lanes) };
+}
+
+/** The session that an event is in. */
+interface Place {
+  /** The start of its steps' names. */
+  readonly prefix: string;
+  /** With the labels that they have in that session. */
+  readonly steps: readonly ShownStep[];
+  /** Of a call: the shown role for each of its own, and all of those. */
+  readonly roles?: ShownCall["roles"] | undefined;
+  readonly players?: readonly string[] | undefined;
+}
+
+function placeOf(call: ReceiptCall | undefined, all: readonly ShownStep[]): Place {
+  const prefix = call === undefined ? "" : `${call.step}.`;
+  const steps = all
+    .filter(({ label }) => label.startsWith(prefix) && !label.includes(".", prefix.length))
+    .map((step) => ({ ...step, label: step.label.slice(prefix.length) }));
+  const { called, from } = all.find(({ label }) => label === call?.step) ?? {};
+  return { prefix, steps, roles: called?.roles, players: from };
 }
 
 /** The device's lane in one of these roles, or its first. One that has no role gets a lane of its own. */
@@ -42,10 +72,14 @@ export function laneOf(device: string, lanes: Lane[], roles: readonly string[] =
   return found === undefined ? lanes.push({ device, role: "" }) - 1 : lanes.indexOf(found);
 }
 
-function messageOf(event: ReceiptEvent, scene: SignedScene): Deed | undefined {
-  const step = stepOf(event.step, scene.steps);
+function messageOf(
+  event: ReceiptEvent,
+  { prefix, steps }: Place,
+  scene: SignedScene,
+): Deed | undefined {
+  const step = stepOf(event.step, steps);
   if (step === undefined) return undefined;
-  const [{ label }, addressee] = [step, addresseeOf(event.step)];
+  const [label, addressee] = [prefix + step.label, addresseeOf(event.step)];
   const record = scene.records.get(event.hash);
   const more =
     record?.kind === "cooldown"
@@ -57,14 +91,12 @@ function messageOf(event: ReceiptEvent, scene: SignedScene): Deed | undefined {
   return { ...sent, addressee, text: `sends ${label} to ${receiver}` };
 }
 
-function rulingOf(
-  { step, says, turn }: ReceiptEvent,
-  steps: readonly ShownStep[],
-): Deed | undefined {
-  const { label = "", parts = [] } = raceOf(step, steps) ?? {};
+function rulingOf({ step, says, turn }: ReceiptEvent, { prefix, steps }: Place): Deed | undefined {
+  const { label: race = "", parts = [] } = raceOf(step, steps) ?? {};
+  const label = prefix + race;
   const block = parts.find((part) => says === valueInWords({ block: part.label }))?.label;
   if (block === undefined) return undefined;
-  if (step !== wonStep(label)) return { step: label, text: `records that ${block} has timed out` };
+  if (step !== wonStep(race)) return { step: label, text: `records that ${block} has lost` };
   return {
     step: label,
     slot: { label, turn },
@@ -77,11 +109,40 @@ function raceOf(record: string, steps: readonly ShownStep[]): ShownStep | undefi
   return steps.find(({ label, stride }) => stride !== undefined && isRulingOf(record, label));
 }
 
-function recordOf(
-  { step, says, hash, author }: ReceiptEvent,
-  { records, start, epochMs, lanes }: SignedScene,
-): Deed {
-  const [record, voted, kind] = [records.get(hash), votedLabel(step), recordStep(step)?.kind];
+/** The start or the end of a call, after which the role goes on. */
+function callRecordOf(
+  event: ReceiptEvent,
+  call: ReceiptCall,
+  scene: SignedScene,
+): Deed | undefined {
+  const iteration = call.turn === 0 ? "" : `in iteration ${call.turn + 1}`;
+  if (event.step === openedStep)
+    return { kind: "did", text: `opens the call ${call.step}`, more: iteration };
+  const kind = recordStep(event.step)?.kind;
+  if (kind === undefined) return undefined;
+  const verb = { confirmed: "confirms the end of", completed: "completes", aborted: "aborts" }[
+    kind
+  ];
+  return {
+    kind: "did",
+    text: `${verb} the call ${call.step}`,
+    more: abortReason(event, scene) ?? iteration,
+  };
+}
+
+function abortReason(
+  { hash }: ReceiptEvent,
+  { records, start, epochMs }: SignedScene,
+): string | undefined {
+  const record = records.get(hash);
+  return record?.kind === "aborted"
+    ? withDurations(printable(record.reason), start, epochMs)
+    : undefined;
+}
+
+function recordOf(event: ReceiptEvent, { prefix }: Place, scene: SignedScene): Deed {
+  const [{ step, says, author }, { lanes }] = [event, scene];
+  const [voted, kind] = [votedLabel(step), recordStep(step)?.kind];
   if (
     step === openedStep &&
     lanes.some((lane) => lane.device === author && lane.isOnServer === true)
@@ -89,27 +150,33 @@ function recordOf(
     return { kind: "did", text: "begins", more: "the server has opened the session" };
   if (step === openedStep) return { kind: "did", text: "opens the session" };
   if (isClockStep(step)) return { kind: "did", text: "keeps track of commit points" };
+  if (callsRole(step) !== undefined) return { kind: "did", text: "counts its completed calls" };
   if (isComputedStep(step)) return { kind: "did", text: "commits to its computed values" };
   if (continuingRole(step) !== undefined) return { kind: "did", text: "continues the stream" };
   if (kind === "confirmed") return { kind: "returned", text: "confirms the end" };
   if (kind === "completed") return { kind: "returned", text: "completes" };
-  const more =
-    record?.kind === "aborted"
-      ? withDurations(printable(record.reason), start, epochMs)
-      : payloadText(says);
+  const more = abortReason(event, scene) ?? payloadText(says);
   if (kind === "aborted") return { kind: "gave up", text: "aborts", more };
-  if (voted !== undefined) return { step: voted, text: `votes on whether ${voted} counts`, more };
-  return { text: `sends ${step}`, more };
+  if (voted !== undefined)
+    return { step: prefix + voted, text: `votes on whether ${prefix}${voted} counts`, more };
+  return { text: `sends ${prefix}${step}`, more };
 }
 
-function writersOf(step: string, steps: readonly ShownStep[]): readonly string[] | undefined {
+function writersOf(step: string, place: Place): readonly string[] | undefined {
+  const { steps, roles } = place;
   const message = clockedStep("past", step) ?? clockedStep("commit", step);
-  if (message !== undefined) return writersOf(message, steps);
-  if (isComputedStep(step)) return writersOf(step.slice(computedStep("").length), steps);
-  const role = recordStep(step)?.role ?? continuingRole(step);
+  if (message !== undefined) return writersOf(message, place);
+  const role = recordStep(step)?.role ?? continuingRole(step) ?? callsRole(step);
+  if (role === undefined && isComputedStep(step))
+    return writersOf(step.slice(computedStep("").length), place);
   return role === undefined
     ? (raceOf(step, steps) ?? stepOf(votedLabel(step) ?? step, steps))?.from
-    : [role];
+    : [roles?.[role] ?? role];
+}
+
+function callsRole(step: string): string | undefined {
+  const role = step.split(".")[1] ?? "";
+  return /^[a-z]/.test(role) && step === callsStep(role) ? role : undefined;
 }
 
 function continuingRole(step: string): string | undefined {

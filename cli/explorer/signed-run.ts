@@ -7,7 +7,7 @@ import { warningsOf } from "../../runtime/receipt/warnings.ts";
 import { isServed, serverSignatures } from "../served-parties.ts";
 import { betweenDevices, betweenRoles } from "./conversation.ts";
 import { inferredWaits } from "./inferred-waits.ts";
-import { flatSteps } from "./model.ts";
+import { withCalledSteps } from "./model.ts";
 import type { Lane, Moment, ShownRun, ShownStep } from "./model.ts";
 import { partyName, signedLanes, withLateNames, withNames } from "./signed-lanes.ts";
 import type { UserNames } from "./signed-lanes.ts";
@@ -20,7 +20,7 @@ export function runOfReceipt(
   userOf?: UserNames,
 ): ShownRun {
   const { participants, events, faults, session, outcome } = byEpoch(receipt);
-  const scene = sceneOf(receipt, flatSteps(steps), userOf);
+  const scene = sceneOf(receipt, withCalledSteps(steps), userOf);
   const { lanes, epochMs } = scene;
   const between = isServed(participants) ? betweenRoles : betweenDevices;
   const { moments: said, arrows, places } = between(events, scene);
@@ -60,13 +60,16 @@ export function startOf({ events }: Receipt): number {
 function sceneOf(receipt: Receipt, steps: readonly ShownStep[], userOf?: UserNames): SignedScene {
   const signed = readEvents(receipt.proof.events.map((hex) => fromHex(hex)));
   const records = new Map(signed.map((event) => [event.hash, readRecord(event)]));
-  const opening = [...records.values()].find((record) => record.kind === "opened");
+  const opening = [...records.values()]
+    .filter((record) => record.kind === "opened")
+    .find(({ session }) => session.id === receipt.session);
   const order = steps.flatMap(({ from, to }) => [...from, ...to]);
   const lanes = signedLanes(receipt.participants, order, userOf);
   return {
     lanes,
     steps,
     records,
+    calls: receipt.calls ?? [],
     start: startOf(receipt),
     epochMs: opening?.session.epochMs ?? 1000,
   };

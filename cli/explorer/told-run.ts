@@ -65,6 +65,11 @@ const momentKinds: Readonly<Record<TraceStep["kind"], Moment["kind"]>> = {
   returns: "returned",
 };
 
+/** The model checker names a step inside a call like `Stay/Dispute`, with an iteration or a member before the slash. */
+function withCallPaths(text: string): string {
+  return text.replaceAll(/(?<=[A-Z]\w*)(?:[.#][^/]*)?\//g, ".");
+}
+
 export function runOfTold(
   { devices, broken, steps }: Told,
   shown: Pick<Explored, "roles" | "steps">,
@@ -84,9 +89,8 @@ export function runOfTold(
   const moments = steps.map(({ device, kind, label, from: authors, text, winner }, at): Moment => {
     const known = lanes.findIndex((lane) => lane.device === device);
     const lane = known < 0 ? lanes.push({ device, role: device }) - 1 : known;
-    // A nested step is shown at the call that contains it.
-    const [step = ""] = label.split(/[#/]/);
-    const moment = { lane, kind: momentKinds[kind], step, text, more: "" };
+    const step = withCallPaths(label);
+    const moment = { lane, kind: momentKinds[kind], step, text: withCallPaths(text), more: "" };
     const key = `${device} ${kind} ${label}`;
     const before = done.get(key) ?? [];
     done.set(key, [...before, at]);

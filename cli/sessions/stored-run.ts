@@ -43,7 +43,7 @@ function currentWaits(
   const prompts = waiting.flatMap(({ kind, step = "", from }) =>
     lanes.flatMap(({ device, role }, lane): ShownWait[] => {
       const isAsked = from.some((each) => each.role === role && (each.party ?? device) === device);
-      const wait = { lane, from: last, step, at: step.split(".")[0] ?? step, until: untilOf(step) };
+      const wait = { lane, from: last, step, at: step, until: untilOf(step) };
       return kind === "answer" && isAsked
         ? [{ ...wait, missing: [], have: 0, need: 1, isPrompt: true }]
         : [];

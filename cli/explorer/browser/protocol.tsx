@@ -2,7 +2,7 @@
 import { useLayoutEffect, useRef, useState } from "preact/hooks";
 import type { JSX } from "preact";
 import type { Explored, Finding, Lane, Moment, ShownRole, ShownStep } from "../model.ts";
-import { flatSteps } from "../model.ts";
+import { flatSteps, stepAt, withCalledSteps } from "../model.ts";
 import { Details } from "./details.tsx";
 import type { Status } from "./status.ts";
 import { Telling } from "./telling.tsx";
@@ -36,8 +36,9 @@ export function Protocol({ shown, lanes, status, now }: ProtocolProps): JSX.Elem
   const [role, see] = useState<string>();
   const [chosen, choose] = useState<ShownStep>();
   const [pointed, point] = useState<ShownStep>();
-  const here = tokensOf(lanes, status, roles);
-  const current = flatSteps(steps).find(({ label }) => label === now?.step);
+  const all = withCalledSteps(steps);
+  const here = tokensOf(lanes, status, roles, all);
+  const current = now && stepAt(all, now.step);
   const list = useRef<HTMLElement>(null);
   useLayoutEffect(() => {
     // Only the list may scroll: on a phone, the page would take the slider from under the finger.
@@ -45,7 +46,7 @@ export function Protocol({ shown, lanes, status, now }: ProtocolProps): JSX.Elem
     if (frame && frame.scrollHeight > frame.clientHeight)
       frame.querySelector("[aria-current]")?.scrollIntoView({ block: "nearest" });
   }, [current]);
-  const scene = { roles, role, here, now: now?.step, chosen, choose, point };
+  const scene = { roles, role, here, now: current?.label, chosen, choose, point };
   return (
     <section class="protocol" ref={list} aria-labelledby="protocol">
       <h2 id="protocol">
@@ -156,6 +157,11 @@ function Step({ step, scene }: { readonly step: ShownStep; readonly scene: Scene
           <StepList steps={part.steps} scene={scene} />
         </div>
       ))}
+      {step.called !== undefined && step.called.steps.length > 0 && (
+        <div class="part">
+          <StepList steps={step.called.steps} scene={scene} />
+        </div>
+      )}
     </li>
   );
 }
@@ -186,11 +192,12 @@ function tokensOf(
   lanes: readonly Lane[],
   status: readonly Status[],
   roles: readonly ShownRole[],
+  steps: readonly ShownStep[],
 ): ReadonlyMap<string, readonly Token[]> {
   const tokens = new Map<string, Token[]>();
   lanes.forEach(({ device, role, name: shown = device }, lane) => {
     const { last, wait } = status[lane] ?? {};
-    const label = wait?.at ?? last?.step;
+    const label = stepAt(steps, wait?.at ?? last?.step ?? "")?.label;
     if (label === undefined) return;
     const colour = roles.findIndex(({ name }) => name === role);
     const token = { device: shown, role: colour, isWaiting: wait !== undefined };

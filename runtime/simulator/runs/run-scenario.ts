@@ -4,7 +4,8 @@ import type { ProtocolError } from "../../../dsl/errors.ts";
 import { UNTIL_CANCELLED } from "../../../dsl/stream.ts";
 import type { Notice } from "../../session/observe/notices.ts";
 import type { SignedEvent } from "../../event/envelope.ts";
-import { openedStep } from "../../event/record.ts";
+import { openedStep, readRecord } from "../../event/record.ts";
+import { callSiteOf } from "../../event/session.ts";
 import { withLabel, writtenSteps } from "./aims.ts";
 import { Coverage } from "./coverage.ts";
 import { faultyWorld } from "./faults.ts";
@@ -59,6 +60,8 @@ export type RunScenario = (scenario: Scenario) => Promise<Report>;
 export interface Onlooker {
   /** What a role does; `written` is the event that it wrote, and `iteration` counts the step's events from 0, through a whole stream. */
   notice(notice: Notice, written?: SignedEvent, iteration?: number): void;
+  /** @internal Precedes each notice from inside a call, with the calls' labels, such as `Stay.Appeal`. */
+  call?(session: string, path: string): void;
   /** What a device would pass to `onError`: an `undo` that failed, or doubt. */
   error?(epoch: number, device: string, error: ProtocolError): void;
   /** What befalls a device, in the words of `DeviceFault`: "loses power". */
@@ -219,13 +222,26 @@ class Witness {
   constructor(trial: Trial, scenario: Scenario, onlooker?: Onlooker) {
     this.finality = new FinalityWitness(trial);
     this.coverage = new Coverage(trial.scripts, ({ device, session }) =>
-      [...(this.world?.device(device).ledgers.values() ?? [])]
-        .flatMap((ledger) => ledger.events({ session, step: openedStep }))
-        .at(0),
+      this.#openingOf(device, session),
     );
     this.#onlooker = onlooker;
     const liars = liarsIn(scenario);
     this.honest = new Set(scenario.devices.filter((device) => !liars.has(device)));
+  }
+
+  #openingOf(device: string, session: string): SignedEvent | undefined {
+    return [...(this.world?.device(device).ledgers.values() ?? [])]
+      .flatMap((ledger) => ledger.events({ session, step: openedStep }))
+      .at(0);
+  }
+
+  /** The labels of the calls that lead to a session. A stream's segment adds none. */
+  #pathOf(device: string, session: string): readonly string[] {
+    const opening = this.#openingOf(device, session);
+    const record = opening && readRecord(opening);
+    const site = record?.kind === "opened" ? callSiteOf(record.origin) : undefined;
+    if (site === undefined) return [];
+    return [...this.#pathOf(device, site.parent), ...("segment" in site ? [] : [site.label])];
   }
 
   say(device: string, text: string, event?: string): void {
@@ -257,6 +273,8 @@ class Witness {
       kind === "wrote"
         ? this.segments?.events(notice, { step, authors: [device] }).at(-1)
         : undefined;
+    const path = this.#onlooker?.call && this.#pathOf(device, notice.session).join(".");
+    if (path !== undefined && path !== "") this.#onlooker?.call?.(notice.session, path);
     this.#onlooker?.notice(notice, written, written && this.segments?.iterationOf(written));
     const words = wordsOf(notice);
     if (words !== undefined) this.say(device, words, written?.hash);

@@ -101,7 +101,7 @@ it("does not take the end of a call for that of the session", async () => {
   const { epoch = 0 } = calm.moments[said(calm).indexOf("phone sends Total")] ?? {};
   const held: DeviceFault = { kind: "delay", devices: ["laptop"], at: 0, aim };
   const run = await whatIf(workers, [held, crash("laptop", epoch + 3)]);
-  expect(said(run)).toContain("laptop completes the call of sample");
+  expect(said(run)).toContain("laptop completes the call Map");
   expect(outcomeInWords(run)).toContain("laptop not finished");
 });
 

@@ -251,13 +251,17 @@ it("ends an inferred wait by the step's quorum", () => {
   expect(after({}, votes, leaves)).toEqual(["host: Vote of voter 2,voter 3"]);
 });
 
-it("shows how devices end in a counterexample, and a nested step at its call", () => {
+it("shows how devices end in a counterexample, and a nested step by its path", () => {
   const { moments } = poll(
     act("host", "writes", "Lock#1/Request"),
     act("host", "aborts"),
     act("voter 1", "returns"),
   );
-  expect(moments).toMatchObject([{ step: "Lock" }, { kind: "gave up" }, { kind: "returned" }]);
+  expect(moments).toMatchObject([
+    { step: "Lock.Request" },
+    { kind: "gave up" },
+    { kind: "returned" },
+  ]);
 });
 
 it("reads a replay code of version 0.1.0", () => {
