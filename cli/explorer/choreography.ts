@@ -106,9 +106,9 @@ class ChoreographyReader {
   }
 
   #called({ verb, label, roles, callee }: Extract<Step, { readonly callee: unknown }>): ShownCall {
-    if (verb !== "call") return shownCall(label, roles, []);
-    // The generator reads a callee from its source, like its caller.
-    const global = { ...this.#choreography.global, ...callee } as SourceChoreography["global"];
+    const { steps: inside } = callee;
+    if (verb !== "call" || !isFromSource(inside)) return shownCall(label, roles, []);
+    const global = { ...this.#choreography.global, ...callee, steps: inside };
     const reader = new ChoreographyReader({ ...this.#choreography, global }, [], []);
     [reader.#count, reader.#start] = [this.#count, "the start of the call"];
     const steps = reader.steps(global.steps);
@@ -188,6 +188,13 @@ class ChoreographyReader {
     const { places } = this.#choreography;
     return parts.some((part) => isSame(places.get(part), place));
   }
+}
+
+/** A callee's type does not say that the generator has read its code from the source. */
+function isFromSource(steps: readonly GlobalStep<unknown>[]): steps is readonly Step[] {
+  return allSteps(steps)
+    .filter(isEventStep)
+    .every(({ event }) => typeof event === "object" && event !== null && "text" in event);
 }
 
 const kinds = Object.freeze({
