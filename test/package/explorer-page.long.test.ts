@@ -119,7 +119,10 @@ it("shows what a role sees of recovery, and all that is to say of a step", async
   await page.getByRole("button", { name: "each seeker", exact: true }).click();
   await page.getByRole("button", { name: /^Claim/ }).hover();
   expect(await page.innerText("aside")).toContain("Claim");
-  expect(await page.locator(".faded").allInnerTexts()).toEqual([expect.stringContaining("Stay")]);
+  expect(await page.locator(".faded").allInnerTexts()).toEqual([
+    expect.stringContaining("Stay"),
+    expect.stringContaining("Reshare.Approve"),
+  ]);
   await picture(page, "recovery");
 });
 
