@@ -117,7 +117,7 @@ interface Collected {
  */
 export function* awaitCollectors(
   env: RoleEnv,
-  { wait: { wanted, within }, state, since }: Collected,
+  { wait: { wanted, within, date, notBefore }, state, since }: Collected,
   waitAt: () => SessionWait,
 ): Task<void> {
   const missing = (): readonly string[] =>
@@ -126,10 +126,11 @@ export function* awaitCollectors(
       .map(({ device }) => device);
   if (missing().length === 0) return;
   const scope = waitAt();
+  const end = Math.max(date?.() ?? since + within, notBefore?.() ?? 0);
   yield* waitFor({
     ...abortWatch(scope),
     check: () => missing().length === 0 || scope.aborts().decided || undefined,
-    deadline: env.keepDeadline(`tally ${wanted.label} ${wanted.iteration}`, since + within),
+    deadline: env.keepDeadline(`tally ${wanted.label} ${wanted.iteration}`, end),
     atDeadline: () => true,
     kind: "EventMatching",
     need: 1,

@@ -166,3 +166,14 @@ export const shift = choreography("shift", {
     params: () => ({}),
   })
   .returns("Crew");
+
+/** As `crew`, with a date for the contributions. */
+export const roster = choreography("roster", {
+  roles: { dispatch: one, driver: many },
+  session: "Job . Take* . Assign",
+  within: "10m",
+})
+  .broadcast("Job", { by: "dispatch", schema: z.date() })
+  .collect("Take", { by: "driver", schema: z.int(), atLeast: 2, until: ({ Job }) => Job })
+  .broadcast("Assign", { by: "dispatch", schema: z.int(), within: "10m" })
+  .returns("Assign");

@@ -2,6 +2,7 @@
 import { describe, expect, it } from "vitest";
 import { accepted, ask, uncounted } from "../../../index.ts";
 import { crew } from "../../contracts/refusals/generated/crew.protocol.ts";
+import { roster } from "../../contracts/refusals/generated/roster.protocol.ts";
 import { shift } from "../../contracts/refusals/generated/shift.protocol.ts";
 import { open } from "../races/world.ts";
 
@@ -77,6 +78,21 @@ describe.each(["peers", "server"] as const)("under the rule of the %s", (rule) =
     await world.devices.skip("2m");
     expect([etas, world.ends]).toEqual([[], ends(2)]);
     expect(undone).toEqual([45]);
+  });
+
+  it("keeps the members that have answered waiting until the step's date", async () => {
+    const dispatch = { Job: () => new Date(86_400_000), Take: nearby, Assign: () => 2 };
+    const world = await open(
+      rule,
+      roster,
+      { dispatch, driver: { Take: ask } },
+      { driver: drivers },
+    );
+    for (const eta of [45, 3]) await world.answer("Take", eta);
+    await world.devices.skip("20h");
+    await world.answer("Take", 4);
+    await world.devices.skip(20);
+    expect(world.ends).toEqual(ends(2));
   });
 
   it("holds in a call", async () => {
