@@ -1,7 +1,7 @@
 /** `service.reassign` moves a user's roles in one session. */
 import { describe, expect, it } from "vitest";
 import { ask } from "../../../../hosts/server/index.ts";
-import type { ServedPrompt } from "../../../../hosts/server/index.ts";
+import type { ServedPrompt, WorkflowService } from "../../../../hosts/server/index.ts";
 import type { Head } from "../../../../hosts/server/state/head.ts";
 import { reassigned } from "../../../../hosts/server/state/reassignments.ts";
 import { decodeHead, encodeHead } from "../../../../hosts/server/store/stored-head.ts";
@@ -9,6 +9,7 @@ import { haggle } from "../../../contracts/haggle/generated/haggle.protocol.ts";
 import { lease } from "../../../contracts/haggle/generated/lease.protocol.ts";
 import { expense } from "../../../contracts/office/generated/expense.protocol.ts";
 import { paper } from "../../../contracts/office/generated/paper.protocol.ts";
+import { trip } from "../../../contracts/people/generated/trip.protocol.ts";
 import { ANY_STORE, STORES, usePostgres } from "../cluster.ts";
 import type { StoreName } from "../cluster.ts";
 import { watched } from "../shop.ts";
@@ -37,6 +38,13 @@ async function reviewing(store: StoreName) {
   const office = await officeOf(store, paper, { actions });
   await office.service.start({ id: "p", users: { editor: "hal", reviewer: ["ann", "ben", "cy"] } });
   return office;
+}
+
+async function senders(service: WorkflowService, id: string, filter = {}) {
+  const entries = await service.history(id, filter);
+  return entries.flatMap(({ step, user }) =>
+    typeof user === "string" ? `${step} by ${user}` : [],
+  );
 }
 
 describe.each(ALL_STORES)("a reassignment on %s", (store, test) => {
@@ -149,6 +157,25 @@ describe.each(ALL_STORES)("a reassignment on %s", (store, test) => {
     ]);
   });
 
+  test("keeps who has answered, also if the role returns to its first user", async () => {
+    const office = await officeOf(store, haggle, { actions: { host, desk } });
+    await office.service.start({ id: "s", params: { rounds: 3 }, users: { host: "ann" } });
+    await office.service.answer("s", "Counter", { cents: 1 }, { user: "ann" });
+    await office.service.reassign("s", { from: "ann", to: "ben" });
+    await office.service.answer("s", "Counter", { cents: 2 }, { user: "ben", turn: 1 });
+    const before = ["Counter by ann", "Counter by ben"];
+    expect(await senders(office.service, "s", { user: "ben" })).toEqual(before);
+    expect(await office.service.history("s", { user: "ann" })).toEqual([]);
+    await office.service.reassign("s", { from: "ben", to: "ann" });
+    await office.service.answer("s", "Accept", undefined, { user: "ann", turn: 2 });
+    await office.restart();
+    expect(await senders(office.service, "s", { user: "ann" })).toEqual([
+      ...before,
+      "Accept by ann",
+    ]);
+    expect(await office.service.history("s", { user: "ben" })).toEqual([]);
+  });
+
   test("moves the right to leave, but not a member that has left", async () => {
     const { service } = await reviewing(store);
     await service.reassign("p", { from: "ann", to: "dan" });
@@ -251,6 +278,43 @@ describe.each(ANY_STORE)("a reassignment on %s", (store, test) => {
     await office.restart({}, expense);
     await office.service.retry("taxi");
     expect([await office.steps(), office.cluster.orphans]).toEqual([["Settled"], []]);
+  });
+
+  test("keeps who has answered, although all users' answers waited for a stalled session", async () => {
+    const guest = { Hello: ask, Seat: ask, Meal: ask, Drink: ask };
+    const office = await officeOf(store, trip, { actions: { guest } });
+    await office.service.start({ id: "s", users: { guest: "ann" } });
+    await office.service.answer("s", "Hello", "hi", { user: "ann" });
+    await office.cluster.pass(70);
+    await office.restart(BROKEN);
+    await office.service.reassign("s", { from: "ann", to: "ben" });
+    await office.service.answer("s", "Meal", "soup", { user: "ben" });
+    await office.service.reassign("s", { from: "ben", to: "cy" });
+    await office.service.answer("s", "Seat", 7, { user: "cy" });
+    await office.service.reassign("s", { from: "cy", to: "di" });
+    await office.service.answer("s", "Drink", "tea", { user: "di", key: "early" });
+    await office.restart({}, trip);
+    await office.service.retry("s");
+    await office.cluster.pass();
+    expect((await senders(office.service, "s")).toSorted()).toEqual([
+      "Drink by di",
+      "Hello by ann",
+      "Meal by ben",
+      "Seat by cy",
+    ]);
+  });
+
+  test("keeps who has answered a branch, which the role takes afterwards", async () => {
+    const office = await officeOf(store, haggle, { actions: { host, desk } });
+    await office.service.start({ id: "s", users: { host: "ann" } });
+    await office.restart(BROKEN);
+    await office.service.answer("s", "Counter", { cents: 1 }, { user: "ann" });
+    await office.service.reassign("s", { from: "ann", to: "ben" });
+    await office.restart({}, haggle);
+    await office.service.retry("s");
+    await office.cluster.pass();
+    await office.service.answer("s", "Accept", undefined, { user: "ben", turn: 1 });
+    expect(await senders(office.service, "s")).toEqual(["Counter by ann", "Accept by ben"]);
   });
 
   test.each([true, false])(
