@@ -21,7 +21,7 @@ known.broadcast("Next", { by: "b", until: ({ Told }) => Told });
 known.send("Next", { by: "b", to: "c", until: end });
 expectError(known.wait("Next", { at: "b", until: ({ Sent }) => Sent }));
 expectError(known.wait("Next", { at: "b", until: ({ Maybe }) => Maybe }));
-expectError(known.wait("Next", { at: "b", until: ({ epoch }) => new Date(epoch) }));
+expectError(known.wait("Next", { at: "b", until: ({ device }) => device }));
 expectError(known.wait("Next", { at: "b", until: () => 5 }));
 expectError(known.wait("Next", { at: "b", until: new Date(0) }));
 expectError(known.wait("Next", { at: "b", until: end, epochs: 5 }));

@@ -162,7 +162,7 @@ describe.each(["peers", "server"] as const)("under the rule of the %s", (rule) =
 it.each([
   ["did not return a valid Date", () => new Date(Number.NaN)],
   ["did not return a valid Date", () => "2027-03-01"],
-  ["threw an error", () => JSON.parse("")],
+  ["threw an error", () => decodeURI("%")],
 ])("a session fails at its step if until %s", async (what, until) => {
   const { platform } = lodging.scripts;
   const dates = { ...platform.dates, Stay: { until, agreed: [] } };

@@ -94,7 +94,7 @@ describe.each(ANY_STORE)("with a store in %s", (store, test) => {
     const office = await owed(store, ask);
     await office.restart({}, deposit, 15 * DAY);
     await office.cluster.pass(5);
-    await office.restart({ actions: () => JSON.parse("") });
+    await office.restart({ actions: () => decodeURI("%") });
     await office.service.answer("b", "Pay", 90);
     await office.restart({}, deposit, 10 * DAY);
     await office.cluster.pass(5);

@@ -1,0 +1,106 @@
+/** The generator warns of a race that needs an interrupt, and of a deadline that ends before a date. */
+import { afterEach, beforeEach, describe, expect, it } from "vitest";
+import { generate } from "../../codegen/index.ts";
+import { workbench } from "./workbench.ts";
+import type { Workbench } from "./workbench.ts";
+
+let bench: Workbench;
+beforeEach(() => void (bench = workbench()));
+afterEach(() => bench.close());
+
+/** The step and code of each warning, and each error. */
+function found(session: string, steps: string, within = '"1m"'): readonly string[] {
+  bench.write(
+    "p.ts",
+    `import { choreography, one } from "aura-choreography/dsl";
+import * as z from "zod";
+export const night = choreography("night", { roles: { a: one }, session: "Sleep", params: z.object({ end: z.date() }) })
+  .wait("Sleep", { at: "a", until: ({ params }) => params.end }).returns("nothing");
+export const p = choreography("p", { roles: { a: one, b: one, c: one }, session: "${session}", params: z.object({ long: z.int(), short: z.int(), end: z.date() }), within: ${within} })
+${steps}.returns("nothing");`,
+  );
+  const { warnings = [], refused } = generate({ files: ["p.ts"], cwd: bench.folder });
+  return [
+    ...warnings.map((text) => /step ([^:]+):.*\((AURA\d+)\)$/.exec(text)?.slice(1).join(" ") ?? text),
+    ...refused.map(({ what }) => what),
+  ];
+}
+
+const END = "until: ({ params }) => params.end";
+const tell = (label: string, by: string, more = "") =>
+  `.broadcast("${label}", { by: "${by}", schema: z.int(), ${more} })`;
+const sleep = (label: string, length: string) => `.wait("${label}", { at: "a", ${length} })`;
+const loop = (before: string, by: string, again = "") =>
+  `.rec("Loop", { atMost: 50 }, (l) => l${before}.choice("More | Done", { by: "${by}", branches: {
+    More: (b) => b${tell("More", by)}${again}.again("Loop"), Done: (b) => b${tell("Done", by)} } }))`;
+
+/** A race of `Stop` with a block, whose first label is `Go`. */
+function race([session, steps]: readonly [string, string], stop: string, within?: string) {
+  const blocks = `{ Go: (b) => b${steps}, Stop: (b) => b${stop} }`;
+  return found(`first ( ${session} || Stop )`, `.parallel("Go || Stop", ${blocks}, { first: "a" })`, within);
+}
+
+const blocks = {
+  "a loop": ["rec Loop { Go . { More . Loop | Done } }", loop(tell("Go", "b"), "a")],
+  "two messages": ["Go . Pay", tell("Go", "b") + tell("Pay", "c")],
+  "a sleep": ["Go . Stay", tell("Go", "b") + sleep("Stay", 'epochs: "3d"')],
+  "a sleep from a parameter": ["Go . Stay", tell("Go", "b") + sleep("Stay", 'epochs: "long"')],
+  "a sleep from a function": ["Go . Stay", tell("Go", "b") + sleep("Stay", "epochs: ({ params }) => params.long")],
+  "a sleep until a date": ["Go . Stay", tell("Go", "b") + sleep("Stay", END)],
+} as const;
+
+describe.each(Object.entries(blocks))("beside %s, a message", (_, block) => {
+  it.each(['"1m"', '"short"'])("with the head's within of %s closes too early", (within) =>
+    expect(race(block, tell("Stop", "c"), within)).toEqual(["Stop AURA1324"]));
+
+  it.each(['within: "30d"', 'within: "long"', END])("with %s keeps the race open", (deadline) =>
+    expect(race(block, tell("Stop", "c", deadline))).toEqual(["Stop AURA1328"]));
+
+  it("that interrupts is right", () =>
+    expect(race(block, tell("Stop", "c", "interrupts: true"))).toEqual([]));
+});
+
+describe("there is no warning for", () => {
+  const polling = [
+    "rec Loop { Go . { More . Pause . Loop | Done } }",
+    loop(tell("Go", "a"), "b", sleep("Pause", 'epochs: "10s"')),
+  ] as const;
+
+  it.each(['epochs: "1h"', 'epochs: "long"', END])("a polling loop with a timer of %s", (length) =>
+    expect(race(polling, sleep("Stop", length))).toEqual([]));
+
+  it("a polling loop beside a webhook with a long deadline", () =>
+    expect(race(polling, tell("Stop", "c", 'within: "1d"'))).toEqual([]));
+
+  it("a race with a short timer, as in each iteration of a loop", () =>
+    expect(race(["Go", sleep("Go", 'epochs: "10s"')], tell("Stop", "c"))).toEqual([]));
+
+  it.each(['"1m"', '"short"'])("two messages with the head's within of %s", (within) =>
+    expect(race(["Go", tell("Go", "b")], tell("Stop", "c"), within)).toEqual([]));
+
+  it("a message that is meant to close early", () =>
+    expect(race(blocks["a sleep"], tell("Stop", "c", 'within: "10s"'))).toEqual([]));
+});
+
+describe("a step after a date that its receiver does not see", () => {
+  it.each([
+    ['within: "1d"', ["Pay AURA1632"]],
+    [END, []],
+    ["", []],
+  ])("with '%s' gets %j", (deadline, warnings) =>
+    expect(found("Stay . Pay", sleep("Stay", END) + tell("Pay", "a", deadline))).toEqual(warnings));
+
+  it("needs a date of its own if the earlier one is a callee's", () => {
+    const call = '.call("Night", { choreography: night, roles: { a: "a" }, params: ({ params }) => params })';
+    expect(found("Night . Pay", call + tell("Pay", "a"))).toEqual([expect.stringContaining("cannot tell when")]);
+    expect(found("Night . Pay", call + tell("Pay", "a", END))).toEqual([]);
+  });
+});
+
+it.each([
+  ["until: () => new Date(Date.now() + 1000)", "the device's clock"],
+  ["until: ({ epoch }) => new Date(epoch)", "'epoch' differs between devices"],
+  ['until: "2027-03-01"', "is not a function"],
+  [`${END}, epochs: 5`, "until takes the place of epochs"],
+])("a wait with %s is refused", (length, cause) =>
+  expect(found("Stay", sleep("Stay", length))).toEqual([expect.stringContaining(cause)]));
