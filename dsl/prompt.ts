@@ -17,7 +17,7 @@ export interface Prompt<
   readonly role: Role;
   /** What an action would get at this step. Its `idempotencyKey` identifies the prompt, also after a restart. */
   readonly context: Context;
-  /** Of a choice: the branches that it takes as an answer. A loop's last iteration lacks those that would exceed `atMost`. */
+  /** Of a choice: the branches that it takes as an answer. A loop's last iteration lacks those that would exceed `atMost`, and a branch closes at its first message's date. */
   readonly branches?: readonly Branch[];
   /**
    * When the first peer may stop waiting, in milliseconds like `Date.now()`. A restart does not move it. It is

@@ -11,7 +11,7 @@ import { versionFor } from "../../runtime/session/open/versions.ts";
 import { loggable } from "../../runtime/value/loggable.ts";
 import { restore } from "../../runtime/value/snapshot.ts";
 import { fromWire } from "../../runtime/value/wire.ts";
-import { branchesOf } from "./state/choices.ts";
+import { branchesOf, openAt } from "./state/choices.ts";
 import { vacancies } from "./state/gathering.ts";
 import { decodeParams, headOf } from "../wire/opening.ts";
 import type { OpenSession, ServedSession } from "./options/serve-options.ts";
@@ -128,7 +128,7 @@ function outerWaits(head: Head, waits: readonly Wait[]): readonly Wait[] {
 }
 
 export function shownPrompt(
-  { served }: ServiceContext,
+  { served, time }: ServiceContext,
   id: string,
   head: Head,
   prompt: StoredPrompt,
@@ -147,7 +147,7 @@ export function shownPrompt(
     role,
     step,
     context: versions ? { ...context, params: versions.paramsFor(params, params) } : context,
-    ...present({ branches: branchesOf(prompt) }),
+    ...present({ branches: branchesOf(openAt(prompt, time.epoch())) }),
     deadline: deadline === undefined ? undefined : Math.round(deadline * 1000),
     ...(assignee && { user: restore(assignee.user) }),
   };

@@ -1,8 +1,9 @@
 /** Finds the branches of a choice that a role can take without exceeding a loop's `atMost`. */
 import type { ScriptNode } from "../../dsl/projection/script.ts";
 import { getOrMake } from "../get-or-make.ts";
+import { latestDate } from "./dates.ts";
 import { advance, leave, nodeOf } from "./frames.ts";
-import type { ScriptSession } from "./instruction.ts";
+import type { InterpreterState, ScriptSession } from "./instruction.ts";
 import { placeAt, placesAfter } from "./reach.ts";
 import type { Place } from "./reach.ts";
 import { overrun } from "./turns.ts";
@@ -29,6 +30,13 @@ export function openBranches(place: Place, session: ScriptSession): readonly Ope
     ? all.filter(({ first }) => canEnd(first, place, session))
     : all;
   return open.length > 0 ? open : all;
+}
+
+/** The epoch at which the branch closes, if its first message has a date. */
+export function closingOf({ first }: OpenBranch, state: InterpreterState): number | undefined {
+  const node = nodeOf(first.frames);
+  if (node?.instruction !== "WriteToLedger" || node.until === undefined) return undefined;
+  return latestDate(node.until, { ...state, turns: first.turns }) || undefined;
 }
 
 function firstStep(place: Place): Place {

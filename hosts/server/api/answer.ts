@@ -26,7 +26,7 @@ import { versionGone } from "../state/refusals.ts";
 import { askedSteps } from "../options/asked-steps.ts";
 import type { ServerSession } from "../session/server-session.ts";
 import type { ServedSessions } from "../registry/served-sessions.ts";
-import { branchSteps, branchesOf, lacksRoutes, routeTo } from "../state/choices.ts";
+import { branchSteps, branchesOf, lacksRoutes, openAt, routeTo } from "../state/choices.ts";
 import { assigneeAt, ownParties } from "../state/head.ts";
 import type { Slot, StoredPrompt } from "../state/head.ts";
 import {
@@ -144,7 +144,7 @@ async function offer(session: ServerSession, request: Request): Promise<Attempt 
     found === "late" && slot !== undefined && (await mayBeEffect(session, protocol, slot));
   const target = isEffect ? slot : found;
   if (typeof target === "string") throw objection(target, where);
-  const accepted = { ...reply, ...(await checked(protocol, target, request)), at };
+  const accepted = { ...reply, ...(await checked(protocol, openAt(target, at), request)), at };
   const storing = isEffect ? session.answerLate(slot, accepted) : session.answer(accepted);
   const judged = storing.then((outcome) => {
     // An answer that has become late meanwhile is offered again, as such.

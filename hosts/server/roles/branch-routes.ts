@@ -1,8 +1,9 @@
 /** Describes the open branches of a choice's prompt, so that any process can check an answer without running the role. */
+import { present } from "../../../dsl/present.ts";
 import { isEventWrite } from "../../../dsl/projection/script.ts";
 import { nodeOf } from "../../../runtime/interpreter/frames.ts";
-import type { ScriptSession } from "../../../runtime/interpreter/instruction.ts";
-import { openBranches } from "../../../runtime/interpreter/open-branches.ts";
+import type { InterpreterState } from "../../../runtime/interpreter/instruction.ts";
+import { closingOf, openBranches } from "../../../runtime/interpreter/open-branches.ts";
 import type { Place } from "../../../runtime/interpreter/reach.ts";
 import { isAsk } from "../../../runtime/session/actions/asking.ts";
 import type { Question } from "../../../runtime/session/actions/asking.ts";
@@ -11,22 +12,24 @@ import type { Route } from "../state/head.ts";
 
 /** `undefined` unless the prompt is a choice's. */
 export function routesOf({ step, state }: Question): readonly Route[] | undefined {
-  return step.purpose === "branch" ? routesFrom(state, state.session) : undefined;
+  return step.purpose === "branch" ? routesFrom(state, state) : undefined;
 }
 
-function routesFrom(place: Place, session: ScriptSession): readonly Route[] {
+function routesFrom(place: Place, state: InterpreterState): readonly Route[] {
   const choice = nodeOf(place.frames)?.label ?? "";
-  return openBranches(place, session).flatMap(({ name, first }): readonly Route[] => {
+  return openBranches(place, state.session).flatMap((branch): readonly Route[] => {
+    const { name, first } = branch;
     const node = nodeOf(first.frames);
     const decision = { choice, branch: name };
     if (node?.instruction === "Branch" && isAsk(node.decide))
-      return routesFrom(first, session).map((inner) => ({
+      return routesFrom(first, state).map((inner) => ({
         ...inner,
         decisions: [decision, ...inner.decisions],
       }));
     const write = node !== undefined && isEventWrite(node) ? node : undefined;
-    if (isAsk(write?.payload)) return [{ decisions: [decision], payload: "asked" }];
+    const route = { decisions: [decision], ...present({ until: closingOf(branch, state) }) };
+    if (isAsk(write?.payload)) return [{ ...route, payload: "asked" }];
     const isEmpty = write === undefined ? node?.instruction === "Abort" : isEmptyEvent(write.event);
-    return [{ decisions: [decision], payload: isEmpty ? "empty" : "computed" }];
+    return [{ ...route, payload: isEmpty ? "empty" : "computed" }];
   });
 }

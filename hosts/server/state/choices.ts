@@ -17,6 +17,12 @@ export function branchesOf({ step, routes }: StoredPrompt): readonly string[] | 
   return names.length === 0 ? undefined : [...new Set(names)];
 }
 
+/** The prompt without the routes whose dates have passed. */
+export function openAt<Target extends Choice>(prompt: Target, now: number): Target {
+  const routes = prompt.routes?.filter(({ until = Infinity }) => now < until);
+  return routes?.length === prompt.routes?.length ? prompt : { ...prompt, routes };
+}
+
 /** Whether this is the prompt of a choice of which version 0.4 stored no routes. */
 export function lacksRoutes({ step, routes }: StoredPrompt): boolean {
   return routes === undefined && step.includes(BAR);

@@ -199,6 +199,8 @@ export interface Route {
   readonly decisions: readonly { readonly choice: string; readonly branch: string }[];
   /** Whether the message has a prompt, has no value, or gets it from a function. An abort is `empty`. */
   readonly payload: "asked" | "empty" | "computed";
+  /** The message's date, at which the route closes. */
+  readonly until?: number | undefined;
 }
 
 export interface StoredAnswer extends Slot, UnusedAnswer {

@@ -90,6 +90,7 @@ const notice = v.optional(v.object({ at: v.number(), failures: v.number(), cause
 const route = v.object({
   decisions: v.array(v.object({ choice: v.string(), branch: v.string() })),
   payload: v.picklist(["asked", "empty", "computed"]),
+  until: v.optional(v.number()),
 });
 const inbox = v.object({
   serial: v.number(),

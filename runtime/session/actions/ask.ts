@@ -1,6 +1,5 @@
 /** Turns the call of an action into a prompt, and waits for a valid answer. */
 import { ProtocolError } from "../../../dsl/errors.ts";
-import { present } from "../../../dsl/present.ts";
 import type { Prompt } from "../../../dsl/prompt.ts";
 import { acrossCopies } from "../../../dsl/across-copies.ts";
 import { drive } from "../../task.ts";
@@ -160,18 +159,22 @@ class OpenPrompt {
     const { signal } = this.#closing;
     const given = context(() => signal);
     const deadline = movingDeadline(this.#question);
-    const prompt = Object.freeze({
+    const prompt = {
       step: [...calls, step.label].join("."),
       role,
       context: Object.freeze(params === undefined ? given : Object.assign(given, { params })),
-      ...present({ branches: branchesAt(this.#question) }),
       get deadline() {
         return deadline();
       },
       signal,
       answer: (value: unknown) => progress.answering(() => this.#answer(value)),
-    });
-    questions.set(prompt, this.#question);
+    };
+    if (step.purpose === "branch")
+      Object.defineProperty(prompt, "branches", {
+        enumerable: true,
+        get: () => branchesAt(this.#question),
+      });
+    questions.set(Object.freeze(prompt), this.#question);
     return prompt;
   }
 

@@ -7,7 +7,7 @@ import type { AnswerIssue, ErrorPlace } from "../../../dsl/errors.ts";
 import type { AnyEvent, PayloadSchema, SchemaIssue } from "../../../dsl/event.ts";
 import { addressedStep } from "../../event/addressed.ts";
 import { nodeOf } from "../../interpreter/frames.ts";
-import { openBranches } from "../../interpreter/open-branches.ts";
+import { closingOf, openBranches } from "../../interpreter/open-branches.ts";
 import { settled } from "../../task.ts";
 import type { Task } from "../../task.ts";
 import { parseTask } from "../../value/parse.ts";
@@ -91,9 +91,12 @@ export function* checkAnswer(question: Question, answer: unknown): Task<ValidAns
 }
 
 /** The `branches` of a prompt. */
-export function branchesAt({ step, state }: Question): readonly string[] | undefined {
+export function branchesAt({ env, step, state }: Question): readonly string[] | undefined {
   if (step.purpose !== "branch") return undefined;
-  return Object.freeze(openBranches(state, state.session).map(({ name }) => name));
+  const open = openBranches(state, state.session).filter(
+    (branch) => env.time.epoch() < (closingOf(branch, state) ?? Infinity),
+  );
+  return Object.freeze(open.map(({ name }) => name));
 }
 
 function* takeAccepted(question: Question, { value, reading }: CheckedAnswer): Task<ValidAnswer> {
@@ -187,7 +190,7 @@ export function closedBranch(
   open: readonly string[],
   where: ErrorPlace,
 ): ProtocolError {
-  const what = `the branch '${name}' is not open: it would exceed its loop's atMost`;
+  const what = `the branch '${name}' is not open: it would exceed its loop's atMost, or its date has passed`;
   return refusal(where, what, `Answer with one of the prompt's branches: ${open.join(", ")}`);
 }
 

@@ -214,3 +214,25 @@ export const beacon = choreography("beacon", {
     { first: "tower" },
   )
   .returns("nothing");
+
+/** One branch closes before the other. */
+export const returns = choreography("returns", {
+  roles: { buyer: one, shop: one },
+  session: "{ Return | Keep } . Done",
+  params: z.object({ last: z.date() }),
+  within: "30d",
+})
+  .choice("Return | Keep", {
+    by: "buyer",
+    branches: {
+      Return: (b) =>
+        b.broadcast("Return", {
+          by: "buyer",
+          schema: z.string(),
+          until: ({ params }) => params.last,
+        }),
+      Keep: (b) => b.broadcast("Keep", { by: "buyer" }),
+    },
+  })
+  .broadcast("Done", { by: "shop", schema: z.string(), payload: ({ Return }) => Return ?? "kept" })
+  .returns("Done");

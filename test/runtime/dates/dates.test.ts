@@ -6,6 +6,7 @@ import { deposit } from "../../contracts/dates/generated/deposit.protocol.ts";
 import { instalments } from "../../contracts/dates/generated/instalments.protocol.ts";
 import { lodging } from "../../contracts/dates/generated/lodging.protocol.ts";
 import { rent } from "../../contracts/dates/generated/rent.protocol.ts";
+import { returns } from "../../contracts/dates/generated/returns.protocol.ts";
 import { tender } from "../../contracts/dates/generated/tender.protocol.ts";
 import { open } from "../races/world.ts";
 
@@ -140,6 +141,18 @@ describe.each(["peers", "server"] as const)("under the rule of the %s", (rule) =
     await world.skipTo(33 * DAY + HOUR - 2);
     await world.answer("Handover.Back", "thanks");
     expect(world.ends).toEqual({ guest: "thanks", host: "thanks" });
+  });
+
+  it("a choice stops offering a branch at its date", async () => {
+    const actions = { shop: {}, buyer: { "Return | Keep": ask, Return: ask } };
+    const world = await open(rule, returns, actions, {}, { last: day(14) });
+    const [prompt] = world.prompts();
+    expect(prompt).toMatchObject({ branches: ["Return", "Keep"], deadline: day(30).getTime() });
+    await world.skipTo(14 * DAY);
+    expect(prompt?.branches).toEqual(["Keep"]);
+    await expect(prompt?.answer("Return")).rejects.toMatchObject({ code: "InvalidInput" });
+    await world.answer("Return | Keep", "Keep");
+    expect(world.ends).toEqual({ buyer: "kept", shop: "kept" });
   });
 
   it("a collect continues at its date with the contributions so far", async () => {

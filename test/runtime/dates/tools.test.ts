@@ -32,10 +32,13 @@ function earliestWrite(script: Script, params: object) {
 it.each([
   [30, 33, 33],
   [30, 1, 30],
-])("a monitor holds a role to the dates of the params: days %i and %i", (checkIn, checkOut, day) => {
-  const params = { checkIn: new Date(checkIn * DAY), checkOut: new Date(checkOut * DAY) };
-  expect(earliestWrite(lodging.scripts.platform, params)).toBe((day * DAY) / 1000);
-});
+])(
+  "a monitor holds a role to the dates of the params: days %i and %i",
+  (checkIn, checkOut, day) => {
+    const params = { checkIn: new Date(checkIn * DAY), checkOut: new Date(checkOut * DAY) };
+    expect(earliestWrite(lodging.scripts.platform, params)).toBe((day * DAY) / 1000);
+  },
+);
 
 it("a monitor does not guess a date that may follow from a message", () => {
   const { guest } = deposit.scripts;
@@ -46,7 +49,7 @@ it("a monitor does not guess a date that may follow from a message", () => {
 it("a device that goes on before a message's date is blamed", async () => {
   const trial = trialOf({
     scripts: lodging.scripts,
-    params: () => ({ checkIn: new Date(600_000), checkOut: new Date(0) }),
+    begin: () => ({ params: { checkIn: new Date(600_000), checkOut: new Date(0) } }),
     actions: {
       host: { Accept: () => true },
       guest: { Cancel: () => "ill" },
@@ -57,13 +60,16 @@ it("a device that goes on before a message's date is blamed", async () => {
   expect(report).toMatchObject({ harm: "none", blamed: [report?.does.split(" ")[0]] });
 });
 
-it.each(Object.entries({ lodging, reservation, match }))("%s holds with a crash, and each block can win", (_, { scripts }) => {
-  expect(verify(scripts, { devices: {}, faults: 1, timeouts: "any", turns: 1 })).toMatchObject({
-    holds: true,
-    unreached: [],
-    isExhaustive: true,
-  });
-});
+it.each(Object.entries({ lodging, reservation, match }))(
+  "%s holds with a crash, and each block can win",
+  (_, { scripts }) => {
+    expect(verify(scripts, { devices: {}, faults: 1, timeouts: "any", turns: 1 })).toMatchObject({
+      holds: true,
+      unreached: [],
+      isExhaustive: true,
+    });
+  },
+);
 
 it("diagrams mark dates and interrupts", () => {
   const text = [contracts.lodging, contracts.reservation].map((each) => drawSequence(each)).join();

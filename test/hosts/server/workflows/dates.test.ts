@@ -4,6 +4,7 @@ import { ask } from "../../../../hosts/server/index.ts";
 import { deposit } from "../../../contracts/dates/generated/deposit.protocol.ts";
 import { lodging } from "../../../contracts/dates/generated/lodging.protocol.ts";
 import { reservation } from "../../../contracts/dates/generated/reservation.protocol.ts";
+import { returns } from "../../../contracts/dates/generated/returns.protocol.ts";
 import type { StoreName } from "../cluster.ts";
 import { ANY_STORE, usePostgres } from "../cluster.ts";
 import { ALL_STORES, DAY, officeOf, refused } from "./office.ts";
@@ -54,6 +55,23 @@ describe.each(ALL_STORES)("on %s", (store, test) => {
     await office.restart({}, lodging, DAY);
     await office.service.answer("b", "Done", "paid");
     expect(await office.service.result("b")).toBe("paid");
+  });
+
+  test("a choice stops offering a branch at its date", async () => {
+    const actions = { shop: {}, buyer: { "Return | Keep": ask, Return: ask } };
+    const office = await officeOf(store, returns, { actions });
+    for (const id of ["early", "late"])
+      await office.service.start({ id, params: { last: day(14) } });
+    await office.cluster.pass();
+    await office.restart({}, returns, 14 * DAY - 60);
+    await office.service.answer("early", "Return", "too small");
+    await office.cluster.pass(60);
+    expect(await office.service.result("early")).toBe("too small");
+    expect(await office.service.prompts()).toMatchObject([{ id: "late", branches: ["Keep"] }]);
+    await refused(office.service.answer("late", "Return", "too small"), "InvalidInput");
+    await refused(office.service.answer("late", "Return | Keep", "Return"), "InvalidInput");
+    await office.service.answer("late", "Keep", undefined);
+    expect(await office.service.result("late")).toBe("kept");
   });
 
   test("an interrupt stays open across outages, and closes with the other block", async () => {
