@@ -19,7 +19,7 @@ export const agent = choreography("agent", {
             block.broadcast("Stop", {
               // @allow AURA1631: the user passes `ask`. Without an action, it would be sent at once.
               by: "user",
-              within: "1h",
+              interrupts: true,
             }),
           Token: (block) =>
             block.rec("Answer", { atMost: 10_000 }, (answer) =>

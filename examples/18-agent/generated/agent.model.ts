@@ -11,7 +11,7 @@ interface ScriptOfToday extends ScriptOf<typeof agent, "model"> {}
 export const model = {
   protocol: "agent",
   role: "model",
-  digest: "bffc5a90caa8904eff4a0d13b541465154aa83bbacd636dcb160168b68416335",
+  digest: "f3cae035462bb64750d769d06cf3ff7ca381a2d79b100c5afb1c626bc6e32351",
   format: 2,
   rerun: false,
   abort: stepEvents.abort,
@@ -38,13 +38,14 @@ export const model = {
           stride: 10000,
           blocks: {
             Stop: [
-              // Stop: wait for user.
+              // Stop: wait for user while another block can end.
               {
                 instruction: "AwaitEvent",
                 label: "Stop",
                 from: "user",
                 event: stepEvents.Stop,
-                within: "1h",
+                within: 0,
+                interrupts: true,
               },
             ],
             Token: [

@@ -11,7 +11,7 @@ interface ScriptOfToday extends ScriptOf<typeof agent, "user"> {}
 export const user = {
   protocol: "agent",
   role: "user",
-  digest: "bffc5a90caa8904eff4a0d13b541465154aa83bbacd636dcb160168b68416335",
+  digest: "f3cae035462bb64750d769d06cf3ff7ca381a2d79b100c5afb1c626bc6e32351",
   format: 2,
   rerun: false,
   abort: stepEvents.abort,
@@ -35,7 +35,7 @@ export const user = {
           label: "Stop || Token",
           first: "model",
           stride: 10000,
-          delays: { Stop: { sum: ["1h", "2m"] }, Token: { product: [10001, "2m"] } },
+          delays: { Stop: { product: [10001, "2m"] }, Token: { product: [10001, "2m"] } },
           blocks: {
             Stop: [
               // Stop: write to the ledger, for everyone.
@@ -44,6 +44,7 @@ export const user = {
                 label: "Stop",
                 event: stepEvents.Stop,
                 payload: () => ({}),
+                interrupts: true,
               },
             ],
             Token: [
