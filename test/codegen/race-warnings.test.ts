@@ -21,7 +21,9 @@ ${steps}.returns("nothing");`,
   );
   const { warnings = [], refused } = generate({ files: ["p.ts"], cwd: bench.folder });
   return [
-    ...warnings.map((text) => /step ([^:]+):.*\((AURA\d+)\)$/.exec(text)?.slice(1).join(" ") ?? text),
+    ...warnings.map(
+      (text) => /step ([^:]+):.*\((AURA\d+)\)$/.exec(text)?.slice(1).join(" ") ?? text,
+    ),
     ...refused.map(({ what }) => what),
   ];
 }
@@ -37,7 +39,11 @@ const loop = (before: string, by: string, again = "") =>
 /** A race of `Stop` with a block, whose first label is `Go`. */
 function race([session, steps]: readonly [string, string], stop: string, within?: string) {
   const blocks = `{ Go: (b) => b${steps}, Stop: (b) => b${stop} }`;
-  return found(`first ( ${session} || Stop )`, `.parallel("Go || Stop", ${blocks}, { first: "a" })`, within);
+  return found(
+    `first ( ${session} || Stop )`,
+    `.parallel("Go || Stop", ${blocks}, { first: "a" })`,
+    within,
+  );
 }
 
 const blocks = {
@@ -45,16 +51,21 @@ const blocks = {
   "two messages": ["Go . Pay", tell("Go", "b") + tell("Pay", "c")],
   "a sleep": ["Go . Stay", tell("Go", "b") + sleep("Stay", 'epochs: "3d"')],
   "a sleep from a parameter": ["Go . Stay", tell("Go", "b") + sleep("Stay", 'epochs: "long"')],
-  "a sleep from a function": ["Go . Stay", tell("Go", "b") + sleep("Stay", "epochs: ({ params }) => params.long")],
+  "a sleep from a function": [
+    "Go . Stay",
+    tell("Go", "b") + sleep("Stay", "epochs: ({ params }) => params.long"),
+  ],
   "a sleep until a date": ["Go . Stay", tell("Go", "b") + sleep("Stay", END)],
 } as const;
 
 describe.each(Object.entries(blocks))("beside %s, a message", (_, block) => {
   it.each(['"1m"', '"short"'])("with the head's within of %s closes too early", (within) =>
-    expect(race(block, tell("Stop", "c"), within)).toEqual(["Stop AURA1324"]));
+    expect(race(block, tell("Stop", "c"), within)).toEqual(["Stop AURA1324"]),
+  );
 
   it.each(['within: "30d"', 'within: "long"', END])("with %s keeps the race open", (deadline) =>
-    expect(race(block, tell("Stop", "c", deadline))).toEqual(["Stop AURA1328"]));
+    expect(race(block, tell("Stop", "c", deadline))).toEqual(["Stop AURA1328"]),
+  );
 
   it("that interrupts is right", () =>
     expect(race(block, tell("Stop", "c", "interrupts: true"))).toEqual([]));
@@ -67,7 +78,8 @@ describe("there is no warning for", () => {
   ] as const;
 
   it.each(['epochs: "1h"', 'epochs: "long"', END])("a polling loop with a timer of %s", (length) =>
-    expect(race(polling, sleep("Stop", length))).toEqual([]));
+    expect(race(polling, sleep("Stop", length))).toEqual([]),
+  );
 
   it("a polling loop beside a webhook with a long deadline", () =>
     expect(race(polling, tell("Stop", "c", 'within: "1d"'))).toEqual([]));
@@ -76,7 +88,8 @@ describe("there is no warning for", () => {
     expect(race(["Go", sleep("Go", 'epochs: "10s"')], tell("Stop", "c"))).toEqual([]));
 
   it.each(['"1m"', '"short"'])("two messages with the head's within of %s", (within) =>
-    expect(race(["Go", tell("Go", "b")], tell("Stop", "c"), within)).toEqual([]));
+    expect(race(["Go", tell("Go", "b")], tell("Stop", "c"), within)).toEqual([]),
+  );
 
   it("a message that is meant to close early", () =>
     expect(race(blocks["a sleep"], tell("Stop", "c", 'within: "10s"'))).toEqual([]));
@@ -88,11 +101,15 @@ describe("a step after a date that its receiver does not see", () => {
     [END, []],
     ["", []],
   ])("with '%s' gets %j", (deadline, warnings) =>
-    expect(found("Stay . Pay", sleep("Stay", END) + tell("Pay", "a", deadline))).toEqual(warnings));
+    expect(found("Stay . Pay", sleep("Stay", END) + tell("Pay", "a", deadline))).toEqual(warnings),
+  );
 
   it("needs a date of its own if the earlier one is a callee's", () => {
-    const call = '.call("Night", { choreography: night, roles: { a: "a" }, params: ({ params }) => params })';
-    expect(found("Night . Pay", call + tell("Pay", "a"))).toEqual([expect.stringContaining("cannot tell when")]);
+    const call =
+      '.call("Night", { choreography: night, roles: { a: "a" }, params: ({ params }) => params })';
+    expect(found("Night . Pay", call + tell("Pay", "a"))).toEqual([
+      expect.stringContaining("cannot tell when"),
+    ]);
     expect(found("Night . Pay", call + tell("Pay", "a", END))).toEqual([]);
   });
 });
@@ -103,4 +120,5 @@ it.each([
   ['until: "2027-03-01"', "is not a function"],
   [`${END}, epochs: 5`, "until takes the place of epochs"],
 ])("a wait with %s is refused", (length, cause) =>
-  expect(found("Stay", sleep("Stay", length))).toEqual([expect.stringContaining(cause)]));
+  expect(found("Stay", sleep("Stay", length))).toEqual([expect.stringContaining(cause)]),
+);

@@ -1,15 +1,14 @@
 /** The expenses example in Chromium, with `curl` as the provider. Reads dist/. `SHOTS` names a folder for screenshots. */
-import { execFileSync, spawn } from "node:child_process";
-import { once } from "node:events";
+import { execFileSync } from "node:child_process";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { createInterface } from "node:readline";
 import type { Page } from "playwright-core";
 import { afterAll, expect, onTestFinished, test } from "vitest";
 import { browserTest as it, openBrowser } from "../browser.ts";
 import { freePort } from "../hosts/server/http.ts";
 import { root } from "../tidy/source.ts";
+import { launchLesson, press, showing } from "./form-pages.ts";
 
 const EXAMPLE = join(root, "examples/17-expenses");
 const MARKUP = '"><script>alert(1)</script> Taxi';
@@ -19,22 +18,11 @@ const env = { PATH: process.env["PATH"], WEBHOOK_TOKEN: "token-of-the-bank" };
 const scratch = mkdtempSync(join(tmpdir(), "expenses-"));
 afterAll(() => rmSync(scratch, { recursive: true, force: true }));
 
-/** Starts the server. Its output is added to `printed`. Returns how to kill it. */
-async function launch(port: number, printed: string[]): Promise<() => Promise<void>> {
-  const server = spawn(process.execPath, ["--import", "tsx", join(EXAMPLE, "main.ts")], {
-    env: { ...env, PORT: String(port), STORE: join(scratch, String(port)) },
-  });
-  const exited = once(server, "exit");
-  const kill = async (): Promise<void> => void (server.kill("SIGKILL"), await exited);
-  onTestFinished(kill);
-  createInterface(server.stderr).on("line", (line) => printed.push(`error: ${line}`));
-  await new Promise<void>((resolve, reject) => {
-    createInterface(server.stdout).on("line", (line) =>
-      line.startsWith("Expenses: open") ? resolve() : printed.push(line),
-    );
-    server.on("close", () => reject(new Error(`the server has ended: ${printed.join("\n")}`)));
-  });
-  return kill;
+const shows = showing("expenses");
+
+function launch(port: number, printed: string[]): Promise<() => Promise<void>> {
+  const settings = { ...env, PORT: String(port), STORE: join(scratch, String(port)) };
+  return launchLesson(EXAMPLE, settings, printed);
 }
 
 async function openOffice() {
@@ -60,25 +48,6 @@ async function openOffice() {
     },
     lines: (start: string): string[] => printed.filter((line) => line.startsWith(start)),
   };
-}
-
-async function press(page: Page, button: string, fields: object = {}): Promise<void> {
-  for (const [label, value] of Object.entries(fields))
-    await page.getByLabel(label).fill(String(value));
-  await Promise.all([
-    page.waitForEvent("load"),
-    page.getByRole("button", { name: button }).click(),
-  ]);
-}
-
-async function shows(page: Page, text: string, shot?: string): Promise<void> {
-  expect(await page.getByRole("main").innerText()).toContain(text);
-  const folder = process.env["SHOTS"];
-  if (shot === undefined || folder === undefined) return;
-  await page.screenshot({
-    path: join(folder, `expenses-${shot}.png`),
-    fullPage: true,
-  });
 }
 
 async function reload(page: Page, section: string): Promise<string> {

@@ -21,8 +21,8 @@ const commands = new Map(
 const lessons = readdirSync(join(root, "examples")).filter((name) =>
   /^\d+-(?!notes|web-escrow)/.test(name),
 );
-/** Expenses is a server, which test/examples runs. */
-const scripts = lessons.filter((name) => name !== "17-expenses");
+/** Expenses and Booking are servers, which test/examples runs. */
+const scripts = lessons.filter((name) => !["17-expenses", "21-booking"].includes(name));
 
 const outputs: Readonly<Record<string, RegExp>> = {
   "01-bookseller": lines(

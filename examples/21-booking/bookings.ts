@@ -1,0 +1,62 @@
+/** The server plays every role. Its store is the application's only state. */
+import { ask, type } from "aura-choreography";
+import type { TimeSource } from "aura-choreography/runtime";
+import { serve } from "aura-choreography/server";
+import type { Bank } from "./bank.ts";
+import { booking } from "./generated/booking.protocol.ts";
+
+export type Bookings = ReturnType<typeof serveBookings>;
+export type Status = NonNullable<Awaited<ReturnType<typeof statusOf>>>;
+
+const retry = { attempts: 8, delay: "2s" } as const;
+
+export function serveBookings(store: string, bank: Bank, time: TimeSource) {
+  return serve(booking, {
+    store,
+    time,
+    // A transfer that keeps failing waits for `bookings.retry(id)`.
+    onFailure: "stall",
+    role: ["guest", "host", "platform", "provider", "agent"],
+    user: type<string>(),
+    actions: ({ users }) => ({
+      guest: { Offer: ask, Cancel: ask, Complaint: ask },
+      host: { "Accept | Counter | Decline": ask, Counter: ask },
+      agent: { Ruling: ask },
+      provider: {
+        // The undo also gets a payment that arrives after its booking has ended.
+        Paid: {
+          run: ask,
+          undo: ({ payment }, { idempotencyKey }) => bank.refund({ payment, idempotencyKey }),
+        },
+      },
+      platform: {
+        Refund: {
+          retry,
+          run: async ({ Offer, Paid, Ruling, idempotencyKey }) => {
+            const euros = Math.min(Ruling?.euros ?? 0, Offer.euros);
+            if (euros > 0) await bank.refund({ payment: Paid.payment, euros, idempotencyKey });
+            return { euros };
+          },
+        },
+        Payout: {
+          retry,
+          run: async ({ Offer, Refund, idempotencyKey }) => {
+            const euros = Offer.euros - Refund.euros;
+            if (euros > 0) await bank.payOut({ to: users?.["host"] ?? "", euros, idempotencyKey });
+            return { euros };
+          },
+        },
+      },
+    }),
+  });
+}
+
+/** All that a user's status page shows, or `undefined` if the booking is not theirs. */
+export async function statusOf(bookings: Bookings, id: string, user: string) {
+  const [[session], history, prompts] = await Promise.all([
+    bookings.list({ id, user }),
+    bookings.history(id, { user }),
+    bookings.prompts({ id, user }),
+  ]);
+  return session && { session, history, prompts };
+}
