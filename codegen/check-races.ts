@@ -85,7 +85,7 @@ function missableIn(block: Block, arbiter: string): readonly EventStep<unknown>[
 function mayEndBefore(early: EventStep<unknown>, late: EventStep<unknown>): boolean {
   if (sameCode(early.until ?? early.within, late.until ?? late.within)) return false;
   const [short, long] = [early, late].map((step) =>
-    step.until ? undefined : numberOf(step.within),
+    step.until === undefined ? numberOf(step.within) : undefined,
   );
   return short === undefined || long === undefined || short < long;
 }

@@ -8,7 +8,7 @@ import type { SourceProblem } from "./problem.ts";
 import type { SourceChoreography } from "./read/choreography.ts";
 import { readsOf } from "./read/reads.ts";
 import { placeOfNode } from "./read/source.ts";
-import type { ProjectedRole, SourceCode } from "./read/source.ts";
+import type { ProjectedRole } from "./read/source.ts";
 import { isCode } from "./source-text.ts";
 
 /** What the functions of a role read of turns that it cannot tell apart, and of what it was not told in them. */

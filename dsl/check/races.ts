@@ -111,9 +111,9 @@ export function checkRaces<Code>(global: GlobalType<Code>): readonly Problem<Cod
 
 function misplacedInterrupts<Code>(steps: Steps<Code>): readonly Problem<Code>[] {
   const all = allSteps(steps);
-  const firsts = all.filter(isRace).flatMap(({ blocks }) => blocks.flatMap(interruptsOf));
+  const firsts = new Set(all.filter(isRace).flatMap(({ blocks }) => blocks.flatMap(interruptsOf)));
   return all
-    .filter((step) => "interrupts" in step && !firsts.includes(step))
+    .filter((step) => "interrupts" in step && !firsts.has(step))
     .map((step) =>
       problemAt(step, {
         code: "AURA1326",

@@ -144,7 +144,7 @@ function task({ id, step, branches, promptId, deadline }: Status["prompts"][numb
     const [button = each, field, caption] = FORMS[each] ?? [];
     return html`<form method="post" action="/bookings/${id}">
       <input type="hidden" name="promptId" value="${promptId}" />
-      ${field && html`<label>${caption} <input name="${field}" /></label>`}
+      ${field !== undefined && html`<label>${caption} <input name="${field}" /></label>`}
       <button name="step" value="${each}">${button}</button>
     </form>`;
   });

@@ -39,11 +39,11 @@ export function dateAt(name: string, scope: DateScope): number {
 /** For a monitor, which follows a role without its values: the date if it depends on none, and else 0. */
 export function certainDate(name: string, scope: DateScope): number {
   const date = scope.script.dates?.[name];
-  let isCertain = true;
-  const get = (): undefined => void (isCertain = false);
+  let reads = 0;
+  const get = (): undefined => void (reads += 1);
   const unknown = [...(date?.agreed ?? []), "last"].map((label) => [label, { get }] as const);
   const { epoch = 0 } = evaluate(date, scope, Object.fromEntries(unknown));
-  return isCertain ? epoch : 0;
+  return reads === 0 ? epoch : 0;
 }
 
 /** The latest epoch that this date can be, as far as the role knows. A date that it cannot compute counts as past. */
@@ -57,10 +57,10 @@ export function latestDate(name: string, scope: DateScope): number {
   const count = "what" in bound ? 1 : bound.atMost;
   let latest = earlier;
   for (let turn = 0; turn < count; turn += 1) {
-    let readsTurn = false;
-    const get = (): number => ((readsTurn = true), turn);
+    let reads = 0;
+    const get = (): number => ((reads += 1), turn);
     latest = Math.max(latest, evaluate(date, around(scope, loops), { turn: { get } }).epoch ?? 0);
-    if (!readsTurn) break;
+    if (reads === 0) break;
     if (count > MAX_ITERATIONS) return Infinity;
   }
   return latest;

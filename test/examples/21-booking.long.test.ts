@@ -15,7 +15,7 @@ const shows = showing("booking");
 
 /** Gus has requested the cabin, from ten days ahead for three nights, and has offered 300 euros. */
 async function offered(width = 800) {
-  const [port, printed] = [String(await freePort()), new Array<string>()];
+  const [port, printed] = [await freePort(), new Array<string>()];
   const env = {
     PATH: process.env["PATH"],
     PORT: port,

@@ -96,7 +96,7 @@ export function nextDate(state: InterpreterState): (() => number) | undefined {
   const dates = names.filter((name) => name !== undefined);
   if (dates.length === 0 || dates.length < names.length) return undefined;
   // The date may read a value that everyone has yet to compute.
-  const first = ahead(state).find((node) => node.instruction !== "Compute" || node.given);
+  const first = ahead(state).find((node) => node.instruction !== "Compute" || "given" in node);
   if (first?.instruction === "Compute") return undefined;
   return () => Math.max(...dates.map((name) => dateAt(name, state)));
 }

@@ -76,7 +76,7 @@ function endOfStop(env: RoleEnv, state: InterpreterState, stop: Stop, role: stri
 /** Whether the wait has no deadline, or one that depends on a date which `endOfWait` does not evaluate. */
 function hasNoLength({ node, calls }: Place, isEvaluated: boolean): boolean {
   const delays = [node, ...calls].flatMap((each) =>
-    Object.values(("delays" in each && each.delays) || {}),
+    Object.values("delays" in each ? each.delays : {}),
   );
   const isDated = "until" in node || ("delay" in node && datesIn(node.delay).length > 0);
   return "interrupts" in node || delays.flatMap(datesIn).length > 0 || (isDated && !isEvaluated);

@@ -15,7 +15,8 @@ export function callDelays(
   { label, roles, delays }: Pick<Call, "label" | "roles" | "delays">,
   state: InterpreterState,
 ): Pick<CallSite, "delayAt" | "afterDatesAt"> {
-  const playerOf = (peer?: string): string | undefined => peer && roles[peer];
+  const playerOf = (peer?: string): string | undefined =>
+    peer === undefined ? undefined : roles[peer];
   const writtenFor = (role?: string): CallingNode["delays"] => {
     const script = role === undefined ? caller.script : caller.scripts[role];
     return script && scriptFacts(script).calls.find((each) => each.label === label)?.delays;

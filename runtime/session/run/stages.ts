@@ -252,7 +252,7 @@ function roleEnv(options: DriverOptions, secret: RoleSecret, caller: RoleEnv | u
     computed: new ComputedValues(script, session, caller?.computed.describer ?? new Describer()),
     choices: caller === undefined ? choicesFor(script, session, hosting) : caller.choices,
     blocks: new Map(),
-    dates: caller !== undefined && session.segment ? caller.dates : new Map(),
+    dates: caller !== undefined && session.segment ? caller.dates : new Map<string, number>(),
     // The clock may have gone back during a restart.
     time: clockFrom(options.time, lastEpoch(ledger, device.id, session.id)),
     minDeadline: options.waitUntil,

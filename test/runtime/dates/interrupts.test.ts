@@ -19,7 +19,7 @@ const reserve = (rule: Rule) =>
   });
 
 describe.each(["peers", "server"] as const)("under the rule of the %s", (rule) => {
-  it("it has no deadline, and counts until the last moment of the other block", async () => {
+  it("an interrupt has no deadline, and counts until the last moment of the other block", async () => {
     const world = await reserve(rule);
     expect(world.prompts().find(({ step }) => step === "Cancel")?.deadline).toBeUndefined();
     await world.answer("Accept", terms);
@@ -29,14 +29,14 @@ describe.each(["peers", "server"] as const)("under the rule of the %s", (rule) =
     expect(world.ends).toEqual(everyone("ill 20"));
   });
 
-  it("it closes when the other block ends", async () => {
+  it("an interrupt closes when the other block ends", async () => {
     const world = await reserve(rule);
     await world.answer("Accept", terms);
     await world.skipTo(90 * DAY + 1);
     expect([world.asked(), world.ends]).toEqual([[], everyone("arrived")]);
   });
 
-  it("it closes when the other block times out", async () => {
+  it("an interrupt closes when the other block times out", async () => {
     const world = await reserve(rule);
     await world.skipTo(DAY + 10);
     expect([world.asked(), world.ends]).toEqual([[], everyone("Timeout")]);
