@@ -57,7 +57,7 @@ export interface ActionContext<Params, Device, Who = Participants> extends Commo
   readonly entropy: (purpose: string, ...bound: readonly Uint8Array[]) => RandomBytes;
   /**
    * Fires when the answer is no longer needed: the action has returned, or the step or session has ended. Pass it to
-   * anything that the action waits for. An error thrown after it fires is ignored.
+   * anything that the action waits for, but not to a stream that later actions read. An error thrown after it fires is ignored.
    */
   readonly signal: AbortSignal;
   /** This device's view of the account. Other devices may know of later changes. */
