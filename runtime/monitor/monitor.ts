@@ -67,6 +67,8 @@ export interface MonitorOptions {
   readonly parserOf?: (event: SignedEvent) => Parser;
   /** @internal Replaces the limit on the interpreter's steps between two events of an author. */
   readonly searchSteps?: () => number;
+  /** @internal Rules out states that the search would otherwise grant an author. */
+  readonly narrow?: (world: SeenWorld) => SeenWorld;
   /** @internal Gets each step that conforms, with the states in which its author may have written it. */
   readonly onStep?: (event: SignedEvent, states: readonly LocalState[]) => void;
 }
@@ -299,8 +301,9 @@ export class SessionMonitor {
   }
 
   #worldOf(author: string, seen: Seen): SeenWorld {
-    const { session, get } = this.#options;
-    return worldOf({ session, seen, author, types: this.#types, get });
+    const { session, get, narrow } = this.#options;
+    const world = worldOf({ session, seen, author, types: this.#types, get });
+    return narrow?.(world) ?? world;
   }
 
   /** An arbiter's record changes none of its states: the search reads it from what the author had seen. */

@@ -51,7 +51,7 @@ export function messageOf(event: SignedEvent, scope: HistoryScope): Message | un
     return receiving === undefined || devices.length === 0 ? [] : { ...receiving, devices };
   });
   const races = place?.races ?? racesInside(scope, label);
-  const turn = place ? (place.turn ?? callTurn(scope)) : event.iteration;
+  const turn = place ? (place.turns.at(-1)?.turn ?? callTurn(scope)) : event.iteration;
   return { event, scope, ...written, turn, receivers, races };
 }
 

@@ -1,47 +1,92 @@
 /** Finds where an author stood when it wrote an event, among the states that the monitor has reached for it. */
 import { addressedStep } from "../../event/addressed.ts";
 import type { SignedEvent } from "../../event/envelope.ts";
+import { iterationOf } from "../../interpreter/counts.ts";
+import type { InterpreterState, Turn } from "../../interpreter/instruction.ts";
+import { scriptFacts } from "../../interpreter/script-facts.ts";
+import type { Ledger } from "../../ledger/ledger.ts";
 import type { LocalState } from "../../monitor/local-state.ts";
+import type { SeenWorld } from "../../monitor/seen-world.ts";
 import type { RaceSite } from "./steps.ts";
 
 export interface Place {
   readonly role: string;
-  /** The iteration of the innermost loop, if there is one. */
-  readonly turn: number | undefined;
+  /** The iterations of the loops around the step, the outermost first. */
+  readonly turns: readonly Turn[];
   readonly races: readonly RaceSite[];
 }
 
+interface Candidate extends Pick<Place, "races"> {
+  readonly state: InterpreterState;
+}
+
+/** The monitor lets a role take a repeated choice's branches in any order. A running role takes the one that was sent first. */
+export function inDecidersOrder(world: SeenWorld, ledger: Ledger, session: string): SeenWorld {
+  const branches: SeenWorld["branches"] = ({ alternatives }) => {
+    const events = alternatives.map(({ wanted }) => ledger.get(world.witness(wanted) ?? ""));
+    const [first] = ledger.ordered(
+      session,
+      events.filter((event) => event !== undefined),
+    );
+    return alternatives.flatMap(({ branch }, at) =>
+      first && events[at]?.hash === first.hash ? branch : [],
+    );
+  };
+  return { ...world, branches };
+}
+
+/**
+ * A choice that everyone computes leaves several states. The author was in the earliest iteration that no message it had
+ * taken comes after.
+ *
+ * @param placeAt the place of an earlier event of the session
+ */
 export function placeIn(
   states: readonly LocalState[],
   event: SignedEvent,
-  races: readonly RaceSite[] = [],
+  placeAt: (step: string, iteration: number) => Place | undefined,
 ): Place | undefined {
-  for (const here of states) {
-    const place = placeAt(here, event, races);
-    if (place !== undefined) return place;
-  }
-  return undefined;
+  const isPossible = ({ state: { script, performed, turns } }: Candidate): boolean =>
+    scriptFacts(script).waits.every(({ label, addressed }) => {
+      const step = addressed ? addressedStep(label, event.author) : label;
+      const taken = placeAt(step, iterationOf(performed, "wait", label) - 1);
+      return taken === undefined || compare(taken.turns, turns) <= 0;
+    });
+  const all = candidatesIn(states, event, []).toSorted((a, b) =>
+    compare(a.state.turns, b.state.turns),
+  );
+  const found = (all.length > 1 ? all.find(isPossible) : undefined) ?? all[0];
+  return found && { role: found.state.script.role, turns: found.state.turns, races: found.races };
 }
 
-function placeAt(
-  here: LocalState,
+/** By the loops that both are in. */
+function compare(one: readonly Turn[], other: readonly Turn[]): number {
+  for (const [at, { loop, turn }] of one.entries()) {
+    const theirs = other[at];
+    if (theirs?.loop !== loop) break;
+    if (theirs.turn !== turn) return turn - theirs.turn;
+  }
+  return 0;
+}
+
+function candidatesIn(
+  states: readonly LocalState[],
   event: SignedEvent,
   races: readonly RaceSite[],
-): Place | undefined {
-  const { instruction, state } = here.step;
-  if (instruction.kind === "WriteToLedger") {
-    const { label, to, iteration } = instruction;
-    const step = to === undefined ? label : addressedStep(label, to);
-    if (step !== event.step || iteration !== event.iteration) return undefined;
-    return { role: state.script.role, turn: state.turns.at(-1)?.turn, races };
-  }
-  if (here.kind !== "forked" || instruction.kind !== "Fork") return undefined;
-  const { node: race, wanted } = instruction.race ?? {};
-  const names = Object.keys(race?.blocks ?? {});
-  for (const [at, states] of here.blocks.entries()) {
-    const site = race && { race, block: names[at] ?? "", iteration: wanted?.iteration };
-    const place = placeIn(states, event, site ? [...races, site] : races);
-    if (place !== undefined) return place;
-  }
-  return undefined;
+): readonly Candidate[] {
+  return states.flatMap((here) => {
+    const { instruction, state } = here.step;
+    if (instruction.kind === "WriteToLedger") {
+      const { label, to, iteration } = instruction;
+      const step = to === undefined ? label : addressedStep(label, to);
+      return step === event.step && iteration === event.iteration ? [{ state, races }] : [];
+    }
+    if (here.kind !== "forked" || instruction.kind !== "Fork") return [];
+    const { node: race, wanted } = instruction.race ?? {};
+    const names = Object.keys(race?.blocks ?? {});
+    return here.blocks.flatMap((block, at) => {
+      const site = race && { race, block: names[at] ?? "", iteration: wanted?.iteration };
+      return candidatesIn(block, event, site ? [...races, site] : races);
+    });
+  });
 }

@@ -11,7 +11,7 @@ import type { ScriptsByRole } from "../../monitor/local-types.ts";
 import { SessionMonitor } from "../../monitor/monitor.ts";
 import { joinedParams, withParsedParams } from "../../origin/params.ts";
 import { parseAccepted } from "../../value/parse.ts";
-import { placeIn } from "./place.ts";
+import { inDecidersOrder, placeIn } from "./place.ts";
 import type { Place } from "./place.ts";
 
 /** How a session was opened by the one around it. */
@@ -53,8 +53,12 @@ export class HistoryScope {
       get: (hash) => ledger.get(hash),
       parserOf: () => parseAccepted,
       searchSteps: () => SEARCH_STEPS.least + SEARCH_STEPS.perEvent * this.positions.size,
+      narrow: (world) => inDecidersOrder(world, ledger, session.id),
       onStep: (event, states) => {
-        const place = placeIn(states, event);
+        const place = placeIn(states, event, (step, iteration) => {
+          const [earlier] = ledger.events({ session: session.id, step, iteration });
+          return earlier && this.places.get(earlier.hash);
+        });
         if (place !== undefined) this.places.set(event.hash, place);
       },
     });

@@ -34,12 +34,17 @@ function inCallers(scope: HistoryScope): readonly Standing[] {
 
 /** A collector that has its quorum aborts the other members' sessions, even one that its member has completed. */
 function inOptionalCall(scope: HistoryScope): Standing {
-  const { ledger, session } = scope;
+  const { ledger, session, caller } = scope;
   const { status } = ledger.state.session(session.id) ?? {};
   const singles = Object.entries(session.participants).filter(([, id]) => typeof id === "string");
   const isAborted = status === "Aborted" || singles.some(([role]) => hasAborted(scope, role));
   if (isAborted || status === "TimedOut") return "discarded";
-  return status === "Completed" ? "settled" : "provisional";
+  if (status === "Completed") return "settled";
+  // A device that has aborted the caller may have left the call without a record.
+  const isLeft = singles.some(
+    ([role]) => caller !== undefined && hasAborted(caller.scope, caller.roles[role] ?? role),
+  );
+  return isLeft ? "discarded" : "provisional";
 }
 
 function inRace(scope: HistoryScope, site: RaceSite, position: number): Standing {

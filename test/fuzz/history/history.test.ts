@@ -33,21 +33,38 @@ function playersOf(program: Program): readonly (readonly [role: string, name: st
   return Object.keys(cast).flatMap((role) => membersOf(cast, role).map((name) => [role, name]));
 }
 
+interface Played {
+  readonly program: Program;
+  readonly observer: Observer;
+  readonly hasFailed: boolean;
+}
+
+function fails(result: Promise<unknown>): Promise<boolean> {
+  return result.then(
+    () => false,
+    () => true,
+  );
+}
+
 class Findings {
   readonly faults: string[] = [];
   shown = 0;
   withheld = 0;
+  inCalls = 0;
 
-  add(program: Program, observer: Observer, viewer: string, history: readonly HistoryEntry[]) {
+  add({ program, observer, hasFailed }: Played, viewer: string, history: readonly HistoryEntry[]) {
     const where = `seed ${program.style.seed}, ${program.global.session}: ${viewer}`;
-    this.faults.push(...observer.faultsIn(history, viewer).map((fault) => `${where} ${fault}`));
+    this.faults.push(
+      ...observer.faultsIn(history, viewer, hasFailed).map((fault) => `${where} ${fault}`),
+    );
     this.shown += history.length;
+    this.inCalls += history.filter(({ step }) => step.includes(".")).length;
     this.withheld += observer.withheldFrom(viewer);
   }
 
   expectNone(): void {
-    expect(this.faults).toEqual([]);
-    expect(Math.min(this.shown, this.withheld)).toBeGreaterThan(count);
+    expect([...new Set(this.faults)]).toEqual([]);
+    expect(Math.min(this.shown, this.withheld, this.inCalls)).toBeGreaterThan(count);
   }
 }
 
@@ -67,9 +84,12 @@ it("on runs, while they go on and after their end", { timeout }, async () => {
       actions: observer.actions,
     });
     const read = () => Promise.all(players.map(([, name]) => all(runs[name]!.history())));
-    for (const histories of [await read(), await read()])
+    const live = await read();
+    const failures = await Promise.all(Object.values(runs).map(({ result }) => fails(result)));
+    const played = { program, observer, hasFailed: failures.includes(true) };
+    for (const histories of [live, await read()])
       for (const [at, player] of players.entries())
-        findings.add(program, observer, player.join(" "), histories[at] ?? []);
+        findings.add(played, player.join(" "), histories[at] ?? []);
   }
   findings.expectNone();
 });
@@ -89,10 +109,11 @@ describe.each(ANY_STORE)("on a service with %s", (store, test) => {
       for (let round = 0; (await office.service.list()).length > 0; round += 1)
         await office.cluster.pass(2 ** round);
       await office.restart();
+      const played = { program, observer, hasFailed: await fails(office.service.result("s")) };
       for (const [role, user] of playersOf(program)) {
         const party = role === "f" ? Object.keys(users).find((id) => users[id] === user) : "server";
         const history = await office.service.history("s", { user });
-        findings.add(program, observer, `${role} ${party}`, history);
+        findings.add(played, `${role} ${party}`, history);
         if (role !== "f") expect(await office.service.history("s", { role })).toEqual(history);
       }
       expect(await office.service.history("s", { user: "stranger" })).toEqual([]);

@@ -4,7 +4,6 @@ import type { HistoryEntry } from "../../../dsl/history.ts";
 import type { Participants } from "../../../dsl/role.ts";
 import { membersOf } from "../../../runtime/event/session.ts";
 import { Actions } from "../contracts/actions.ts";
-import { givesUp } from "../steps.ts";
 import type { Act, Facts, Global, Step } from "../steps.ts";
 import type { Program } from "./programs.ts";
 
@@ -18,6 +17,14 @@ interface Sent {
 function stepAt(global: Global, [label, ...rest]: readonly string[]): Step | undefined {
   const step = allSteps(global.steps).find((each) => each.label === label);
   return step?.verb === "call" ? stepAt(step.choreography as Global, rest) : step;
+}
+
+function hasMembersChoice({ steps }: Global): boolean {
+  return allSteps(steps).some((step) =>
+    step.verb === "call"
+      ? hasMembersChoice(step.choreography as Global)
+      : step.verb === "choice" && "only" in step,
+  );
 }
 
 function keyOf({ role, step, author, to, value }: Omit<HistoryEntry, "turn" | "at" | "status">) {
@@ -42,21 +49,31 @@ export class Observer {
   }
 
   /** @param viewer as `"ROLE DEVICE"` */
-  faultsIn(history: readonly HistoryEntry[], viewer: string): readonly string[] {
+  faultsIn(
+    history: readonly HistoryEntry[],
+    viewer: string,
+    hasFailed: boolean,
+  ): readonly string[] {
     const own = this.#sent.filter(({ audience }) => audience.includes(viewer));
     // A pin has no action, and is a broadcast.
     const entries = history.filter(({ value }) => !Array.isArray(value));
     const shown = entries.map(keyOf);
+    // The ledger does not show which member `only` has selected to decide, which leaves a loop's turn open.
+    const hasTurns = !hasMembersChoice(this.#global);
     const isSent = (entry: HistoryEntry): boolean =>
-      own.some(({ key, turn = entry.turn }) => key === keyOf(entry) && turn === entry.turn);
+      own.some(
+        ({ key, turn = entry.turn }) => key === keyOf(entry) && (turn === entry.turn || !hasTurns),
+      );
     const text = JSON.stringify(history);
     const faults = [
-      ...entries.filter((each) => !isSent(each)).map((each) => `is shown ${keyOf(each)}`),
+      ...entries
+        .filter((each) => !isSent(each))
+        .map((each) => `is shown ${keyOf(each)} in turn ${each.turn}`),
       ...[...(this.#read.get(viewer) ?? [])].flatMap((each) =>
         text.includes(each) ? [] : `has read ${each}, which is missing`,
       ),
     ];
-    if (givesUp(this.#global)) return faults;
+    if (hasFailed) return faults;
     // Without an abort, every message outside a race counts. One inside counts or is discarded.
     const isRaced = this.#global.session.includes("first");
     const missing = isRaced ? [] : own.filter(({ key }) => !shown.includes(key));

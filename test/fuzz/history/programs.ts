@@ -40,6 +40,8 @@ export async function programsFrom(first: number, count: number): Promise<readon
       const source = contractSource(global, style);
       writeFileSync(file, source.replaceAll('["dave", "erin"]', "known.participants.f"));
       const [refusal] = generate({ files: [file], cwd }).refused;
+      // The generator has rules that `checkGlobal` lacks.
+      if (refusal?.code === "NotProjectable") continue;
       if (refusal !== undefined) throw refusal;
       const path = join(cwd, `${at}/generated/fuzz.protocol.ts`);
       programs.push({ global, style, protocol: ((await import(path)) as { fuzz: Deal }).fuzz });
