@@ -52,12 +52,11 @@ export function statusPage(
     PEOPLE[visit.user] === "guest" && session.waiting.some(({ step }) => step === "Paid");
   const lines = history.flatMap((entry) => {
     const text = sentenceOf(entry);
-    const isVoid = entry.status === "uncounted" || entry.status === "discarded";
     return text === undefined
       ? []
       : html`<li>
           <small>${DAY.format(entry.at)}</small>
-          ${isVoid && entry.step !== "Cancel" ? html`<s>${text}</s>` : text}
+          ${entry.status === "uncounted" || entry.status === "discarded" ? html`<s>${text}</s>` : text}
         </li>`;
   });
   return page(

@@ -120,6 +120,7 @@ it("a cancellation before check-in refunds the payment", async () => {
   await press(page, "Cancel the booking", { Reason: "I am ill" });
   await until("Cancelled", "cancelled");
   await shows(page, "Gus cancelled: I am ill");
+  expect(await page.locator("s").allInnerTexts()).toEqual(["The bank confirmed the payment"]);
   await expect
     .poll(() => printed)
     .toEqual([expect.stringMatching(/^bank: refunded all of payment-/)]);

@@ -1,7 +1,11 @@
 /** Whether the race blocks and the optional calls around a message still let it count. */
+import { isRaceNode } from "../../../dsl/projection/race-node.ts";
+import { allNodes } from "../../../dsl/projection/script.ts";
 import { lostStep, wonStep } from "../../event/race.ts";
 import { membersOf } from "../../event/session.ts";
+import { scriptFacts } from "../../interpreter/script-facts.ts";
 import { recordsIn } from "../../ledger/role-records.ts";
+import { abortCauseOf } from "../finish/abort-record.ts";
 import { hasLost } from "../journal/lost-blocks.ts";
 import type { Message } from "./message.ts";
 import type { HistoryScope } from "./scope.ts";
@@ -55,7 +59,33 @@ function inRace(scope: HistoryScope, site: RaceSite, position: number): Standing
     return "discarded";
   const won = { session: session.id, step: wonStep(race.label), iteration, authors: [arbiter] };
   if (ledger.events(won).length > 0) return "settled";
-  return hasAborted(scope, race.first) ? "discarded" : "provisional";
+  if (!hasAborted(scope, race.first)) return "provisional";
+  return hasEndedIn(scope, site) ? "settled" : "discarded";
+}
+
+/** Whether an `abort` step of this block has ended the session, so that the block has decided its race. */
+function hasEndedIn(
+  { ledger, session, scripts }: HistoryScope,
+  { race, block }: RaceSite,
+): boolean {
+  const records = recordsIn(ledger, session.id);
+  return Object.values(scripts).some((script) => {
+    const own = scriptFacts(script)
+      .raced.filter(isRaceNode)
+      .filter(({ label }) => label === race.label);
+    const steps = allNodes(own.flatMap(({ blocks }) => blocks[block] ?? []));
+    const { abort } = records.endOf(
+      script.role,
+      membersOf(session.participants, script.role).join(),
+    );
+    const cause = abort && abortCauseOf(abort);
+    return steps.some(
+      (node) =>
+        node.instruction === "Abort" &&
+        cause?.reason === "AbortStep" &&
+        cause.detail === node.reason,
+    );
+  });
 }
 
 /** The run of a race that was open at this position in the history. */
