@@ -11,7 +11,7 @@ import { SessionHost } from "../../runtime/session/host/session-host.ts";
 import { PRESETS } from "../../runtime/session/journal/hosting.ts";
 import type { ServerRule } from "../../runtime/session/journal/hosting.ts";
 import type { AnyProtocol } from "../../runtime/session/parties/requirements.ts";
-import { abortCauseOf } from "../../runtime/session/finish/abort-record.ts";
+import { abortCauseOf } from "../../runtime/session/role/abort-record.ts";
 import type { Notice } from "../../runtime/session/observe/notices.ts";
 import type { Progress } from "../../runtime/session/observe/progress.ts";
 import type { SessionRun } from "../../runtime/session/host/run.ts";

@@ -8,7 +8,7 @@ import { abortedStep } from "../../runtime/event/record.ts";
 import { membersOf } from "../../runtime/event/session.ts";
 import type { Session } from "../../runtime/event/session.ts";
 import type { Ledger } from "../../runtime/ledger/ledger.ts";
-import { abortCauseOf } from "../../runtime/session/finish/abort-record.ts";
+import { abortCauseOf } from "../../runtime/session/role/abort-record.ts";
 import { waitUntil } from "../../runtime/time/wait-until.ts";
 
 /** Wire constant: the reason with which an approving judge leaves if it cannot sign. */

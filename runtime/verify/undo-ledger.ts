@@ -3,7 +3,7 @@ import { ProtocolError } from "../../dsl/errors.ts";
 import { labelOf } from "../event/addressed.ts";
 import { abortedStep, completedStep, confirmedStep } from "../event/record.ts";
 import { getOrMake } from "../get-or-make.ts";
-import { abortRecord } from "../session/finish/abort-record.ts";
+import { abortRecord } from "../session/role/abort-record.ts";
 import type { Clock } from "./history.ts";
 import type { TraceStep } from "./trace.ts";
 import type { ModelEvent } from "./undo-rule.ts";

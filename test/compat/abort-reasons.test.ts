@@ -6,7 +6,7 @@ import type { ProtocolErrorCode, ProtocolErrorReason } from "../../dsl/errors.ts
 import { REASONS } from "../../dsl/reasons.ts";
 import { showNoVeto, translateRefusal } from "../../runtime/compat/abort-reasons.ts";
 import { abortPayload, fits } from "../../runtime/schema.ts";
-import { abortRecord, readAbort } from "../../runtime/session/finish/abort-record.ts";
+import { abortRecord, readAbort } from "../../runtime/session/role/abort-record.ts";
 import { Cancellation, cancelled } from "../../runtime/session/run/cancel.ts";
 
 /** As a released device passes an abort on: format 1 says "given up". */

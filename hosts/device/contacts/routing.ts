@@ -1,7 +1,7 @@
 /** Decides which events this device must deliver to a party. An invitation alone must not make it dial any address. */
 import type { SignedEvent } from "../../../runtime/event/envelope.ts";
 import { recordStep } from "../../../runtime/event/record.ts";
-import { abortCauseOf } from "../../../runtime/session/finish/abort-record.ts";
+import { abortCauseOf } from "../../../runtime/session/role/abort-record.ts";
 import { relayOf } from "../../wire/inbox-address.ts";
 import type { Card } from "./card.ts";
 import type { StoredPartyLedger } from "./stored-party-ledger.ts";

@@ -5,7 +5,7 @@ import type { SignedEvent } from "../../../runtime/event/envelope.ts";
 import { getOrMake } from "../../../runtime/get-or-make.ts";
 import type { Ledger } from "../../../runtime/ledger/ledger.ts";
 import { recordsIn } from "../../../runtime/ledger/role-records.ts";
-import { abortCauseOf } from "../../../runtime/session/finish/abort-record.ts";
+import { abortCauseOf } from "../../../runtime/session/role/abort-record.ts";
 import { areStepsOver } from "../../../runtime/session/finish/served.ts";
 import { sessionOn } from "../../../runtime/session/journal/opened-session.ts";
 import { CausalPast } from "../../../runtime/session/role/causal-past.ts";

@@ -3,7 +3,7 @@ import { ProtocolError } from "../../../dsl/errors.ts";
 import type { SignedEvent } from "../../../runtime/event/envelope.ts";
 import { getOrMake } from "../../../runtime/get-or-make.ts";
 import { isRefusal } from "../../../runtime/session/actions/step-stall.ts";
-import { abortCauseOf } from "../../../runtime/session/finish/abort-record.ts";
+import { abortCauseOf } from "../../../runtime/session/role/abort-record.ts";
 import { causeOf, Reported } from "../../../runtime/session/journal/cause.ts";
 import type { Orphan } from "../../../runtime/session/journal/orphan.ts";
 import { Cancellation, cancelled } from "../../../runtime/session/run/cancel.ts";

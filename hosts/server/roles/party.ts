@@ -4,7 +4,7 @@ import { present } from "../../../dsl/present.ts";
 import type { Participants } from "../../../dsl/role.ts";
 import { recordsIn } from "../../../runtime/ledger/role-records.ts";
 import { thrownCause } from "../../../runtime/session/actions/own-error.ts";
-import { abortCauseOf } from "../../../runtime/session/finish/abort-record.ts";
+import { abortCauseOf } from "../../../runtime/session/role/abort-record.ts";
 import { withCount } from "../../../runtime/session/history/tallies.ts";
 import { SessionHost } from "../../../runtime/session/host/session-host.ts";
 import type { HostOptions } from "../../../runtime/session/host/session-host.ts";

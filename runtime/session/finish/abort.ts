@@ -15,7 +15,7 @@ import { isBetweenParties, isSealed } from "../sealing/offers.ts";
 import type { EventWriter } from "../send/write.ts";
 import { hasCommitPoint, hasOnceStep } from "../../monitor/local-types.ts";
 import { takesActions } from "../actions/empty-message.ts";
-import { abortRecord } from "./abort-record.ts";
+import { abortRecord } from "../role/abort-record.ts";
 import type { EndRecords } from "./end-records.ts";
 import { isServer, serverState } from "./served.ts";
 

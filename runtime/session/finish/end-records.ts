@@ -9,7 +9,7 @@ import { checkBeforeRepeat } from "../../wait/aborts.ts";
 import type { Aborts } from "../../wait/aborts.ts";
 import { isOptionalRole } from "../role/required-roles.ts";
 import type { RoleEnv } from "../role/role-env.ts";
-import { abortCauseOf } from "./abort-record.ts";
+import { abortCauseOf } from "../role/abort-record.ts";
 import { endsWithSteps, isLateCancellation } from "./served.ts";
 
 export class EndRecords {

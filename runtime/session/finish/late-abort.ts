@@ -8,7 +8,7 @@ import { takesActions } from "../actions/empty-message.ts";
 import { concealed } from "../actions/own-error.ts";
 import { isBetweenParties, isSealed } from "../sealing/offers.ts";
 import { writeRecordAlone } from "../send/write.ts";
-import { abortRecord } from "./abort-record.ts";
+import { abortRecord } from "../role/abort-record.ts";
 
 type Participant = Parameters<typeof writeRecordAlone>[0];
 

@@ -14,7 +14,7 @@ import { sessionOn } from "../journal/opened-session.ts";
 import type { Hosting } from "../journal/hosting.ts";
 import type { ServerState } from "../journal/hosting.ts";
 import type { RoleEnv } from "../role/role-env.ts";
-import { abortCauseOf } from "./abort-record.ts";
+import { abortCauseOf } from "../role/abort-record.ts";
 import { courseOf } from "./course.ts";
 import type { Reader } from "./course.ts";
 import { withoutIdleSteps } from "./idle-steps.ts";

@@ -13,7 +13,7 @@ import { abortedError } from "../../wait/aborts.ts";
 import { isOptionalRole } from "../role/required-roles.ts";
 import type { RoleEnv } from "../role/role-env.ts";
 import { placeOf } from "../role/role-env.ts";
-import { abortCauseOf } from "./abort-record.ts";
+import { abortCauseOf } from "../role/abort-record.ts";
 import { courseOf } from "./course.ts";
 import type { Course, Reader } from "./course.ts";
 import { messagesIn, progressMarks, remainingAfter } from "./remaining.ts";

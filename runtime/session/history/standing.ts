@@ -5,7 +5,7 @@ import { lostStep, wonStep } from "../../event/race.ts";
 import { membersOf } from "../../event/session.ts";
 import { scriptFacts } from "../../interpreter/script-facts.ts";
 import { recordsIn } from "../../ledger/role-records.ts";
-import { abortCauseOf } from "../finish/abort-record.ts";
+import { abortCauseOf } from "../role/abort-record.ts";
 import { hasLost } from "../journal/lost-blocks.ts";
 import type { Message } from "./message.ts";
 import type { HistoryScope } from "./scope.ts";

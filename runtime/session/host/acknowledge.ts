@@ -5,7 +5,7 @@ import { rolesPlayedBy } from "../../event/session.ts";
 import { recordsIn } from "../../ledger/role-records.ts";
 import { abortPayload } from "../../schema.ts";
 import { abortedError } from "../../wait/aborts.ts";
-import { abortCauseOf, abortRecord } from "../finish/abort-record.ts";
+import { abortCauseOf, abortRecord } from "../role/abort-record.ts";
 import { sessionOn } from "../journal/opened-session.ts";
 import { writeRecordAlone } from "../send/write.ts";
 import type { Participant } from "../send/write.ts";

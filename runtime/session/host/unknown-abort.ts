@@ -7,7 +7,7 @@ import { rolesPlayedBy } from "../../event/session.ts";
 import { UNKNOWN_VERSION } from "../../event/unknown-version.ts";
 import { recordsIn } from "../../ledger/role-records.ts";
 import { abortPayload } from "../../schema.ts";
-import { abortRecord } from "../finish/abort-record.ts";
+import { abortRecord } from "../role/abort-record.ts";
 import { writeRecordAlone } from "../send/write.ts";
 import type { Participant } from "../send/write.ts";
 

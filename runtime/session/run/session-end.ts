@@ -7,7 +7,7 @@ import type { Task } from "../../task.ts";
 import { abortWatch, abortedError } from "../../wait/aborts.ts";
 import { interruptible } from "../../wait/interrupt.ts";
 import { waitFor } from "../../wait/watch.ts";
-import { abortCauseOf } from "../finish/abort-record.ts";
+import { abortCauseOf } from "../role/abort-record.ts";
 import type { Finishing } from "../finish/complete.ts";
 import { isServer } from "../finish/served.ts";
 import { isDispensableRole, isOptionalRole } from "../role/required-roles.ts";

@@ -9,7 +9,7 @@ import type { Task } from "../../task.ts";
 import { abortedError, abortWatch, checkBeforeRepeat } from "../../wait/aborts.ts";
 import type { Awaited } from "../../wait/lateness.ts";
 import { waitFor } from "../../wait/watch.ts";
-import { abortCauseOf } from "../finish/abort-record.ts";
+import { abortCauseOf } from "../role/abort-record.ts";
 import type { Finishing, Hold } from "../finish/complete.ts";
 import { courseOf } from "../finish/course.ts";
 import { hasClientPassedUndo } from "../finish/idle-steps.ts";

@@ -6,7 +6,7 @@ import type { Session } from "../../event/session.ts";
 import { ownEnd } from "../../ledger/role-records.ts";
 import { calledScripts } from "../../monitor/local-types.ts";
 import type { CallPlan } from "../calls/calls.ts";
-import { abortRecord } from "../finish/abort-record.ts";
+import { abortRecord } from "../role/abort-record.ts";
 import type { Finishing } from "../finish/complete.ts";
 import type { Role } from "../finish/standing.ts";
 import { writeRecordAlone } from "../send/write.ts";

@@ -5,7 +5,7 @@ import type { Prompt, Values } from "../../../dsl/prompt.ts";
 import type { Protocol } from "../../../dsl/protocol.ts";
 import type { Participants } from "../../../dsl/role.ts";
 import { withParsedParams } from "../../origin/params.ts";
-import { abortCauseOf } from "../../session/finish/abort-record.ts";
+import { abortCauseOf } from "../../session/role/abort-record.ts";
 import { lateRejection, serverEnd } from "../../session/finish/served.ts";
 import type { PromptingRun, RunOptions } from "../../session/host/run.ts";
 import { SessionHost } from "../../session/host/session-host.ts";

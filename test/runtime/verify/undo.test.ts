@@ -1,6 +1,6 @@
 /** Compensation in the model checker: the runtime's rules hold, and wrong ones are caught. */
 import { beforeEach, describe, expect, it, vi } from "vitest";
-import { abortCauseOf } from "../../../runtime/session/finish/abort-record.ts";
+import { abortCauseOf } from "../../../runtime/session/role/abort-record.ts";
 import type { Decision, Outlook } from "../../../runtime/session/undo/decision.ts";
 import type * as decisions from "../../../runtime/session/undo/decision.ts";
 import type * as holds from "../../../runtime/session/undo/hold.ts";

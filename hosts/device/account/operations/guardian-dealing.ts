@@ -17,7 +17,7 @@ import { isSameSet } from "../sharing.ts";
 import { sourceShare } from "./device-dealing.ts";
 import type { Resharings } from "./reshare.ts";
 import { endPostponement } from "../key-change/postponed.ts";
-import { readAbort } from "../../../../runtime/session/finish/abort-record.ts";
+import { readAbort } from "../../../../runtime/session/role/abort-record.ts";
 
 export class GuardianDealing {
   readonly #context: KeyContext;

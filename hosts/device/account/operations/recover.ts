@@ -15,7 +15,7 @@ import { votingKeyMade } from "../../../../runtime/index.ts";
 import type { Invitation, SessionRun } from "../../../../runtime/index.ts";
 import { lossReports } from "../../../../runtime/membership/loss.ts";
 import { because } from "../../../../runtime/membership/proposal-notes.ts";
-import { readAbort } from "../../../../runtime/session/finish/abort-record.ts";
+import { readAbort } from "../../../../runtime/session/role/abort-record.ts";
 import { cancelRun } from "../../../../runtime/session/run/cancel.ts";
 import { askWhileWanted } from "../asking.ts";
 import { CATCH_UP } from "../key-change/context.ts";

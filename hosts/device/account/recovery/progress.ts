@@ -2,7 +2,7 @@
 import { abortReasons, hasApproved } from "../../../../protocols/recovery/account.ts";
 import { membersOf } from "../../../../runtime/event/session.ts";
 import type { Ledger, SignedEvent } from "../../../../runtime/index.ts";
-import { readAbort } from "../../../../runtime/session/finish/abort-record.ts";
+import { readAbort } from "../../../../runtime/session/role/abort-record.ts";
 import type { KeyContext } from "../key-change/context.ts";
 import type { Attempt } from "../recovery-log.ts";
 import { abortedBy } from "../session-log.ts";
