@@ -62,9 +62,9 @@ it("shows a bidder none of the other bids before their quorum", async () => {
   expect(shown).toEqual([]);
   await bid(runs.bob, 30);
   const bids = (await followed).filter(({ step }) => step === "Bid");
-  expect(bids.map(({ author, value }) => [author, value]).toSorted()).toEqual([
-    ["ann", 20],
-    ["bob", 30],
+  expect(bids.map(({ author, value }) => `${author} ${JSON.stringify(value)}`).toSorted()).toEqual([
+    "ann 20",
+    "bob 30",
   ]);
 });
 

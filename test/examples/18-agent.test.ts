@@ -10,6 +10,7 @@ import { ask, connect } from "../../hosts/client/index.ts";
 import { serve } from "../../hosts/server/index.ts";
 
 const CLOSED = ["The provider sees its request closed."];
+const PATIENT = { timeout: 20_000 };
 const STORY = ["Once", "upon", "a", "time"];
 
 async function chat() {
@@ -41,33 +42,31 @@ async function chat() {
   const answer = async (step: "Prompt" | "Stop", text = ""): Promise<void> => {
     for await (const prompt of run.prompts()) if (prompt.step === step) return prompt.answer(text);
   };
-  const shown = () => expect.poll(() => tokens, { timeout: 20_000 });
-  const logged = () => expect.poll(() => log, { timeout: 20_000 });
-  return { run, answer, shown, logged };
+  return { run, answer, tokens, log };
 }
 
 it("streams a whole answer from one request", async () => {
-  const { answer, shown, logged } = await chat();
+  const { answer, tokens, log } = await chat();
   await answer("Prompt", "Two plus two?");
-  await shown().toEqual(["It", "is", "four", "Done"]);
-  await logged().toEqual([]);
+  await expect.poll(() => tokens, PATIENT).toEqual(["It", "is", "four", "Done"]);
+  expect(log).toEqual([]);
 });
 
 it("closes the request when the user interrupts, and answers the next prompt", async () => {
-  const { answer, shown, logged } = await chat();
+  const { answer, tokens, log } = await chat();
   await answer("Prompt", "A story?");
-  await shown().toEqual(STORY);
-  await logged().toEqual([]);
+  await expect.poll(() => tokens, PATIENT).toEqual(STORY);
+  expect(log).toEqual([]);
   await answer("Stop");
-  await logged().toEqual(CLOSED);
+  await expect.poll(() => log, PATIENT).toEqual(CLOSED);
   await answer("Prompt", "Two plus two?");
-  await shown().toEqual([...STORY, "Stop", "It", "is", "four", "Done"]);
+  await expect.poll(() => tokens, PATIENT).toEqual([...STORY, "Stop", "It", "is", "four", "Done"]);
 });
 
 it("closes the request when the session ends", async () => {
-  const { run, answer, shown, logged } = await chat();
+  const { run, answer, tokens, log } = await chat();
   await answer("Prompt", "A story?");
-  await shown().toEqual(STORY);
+  await expect.poll(() => tokens, PATIENT).toEqual(STORY);
   run.cancel();
-  await logged().toEqual(CLOSED);
+  await expect.poll(() => log, PATIENT).toEqual(CLOSED);
 });

@@ -41,7 +41,7 @@ export class HistoryReader {
   /** By hash. An event also stays here while its causal past is incomplete. */
   readonly #unread = new Map<string, SignedEvent>();
   /** The messages that concern a viewer, and that none knows yet. */
-  #unknown: Message[] = [];
+  readonly #unknown: Message[] = [];
   #position = 0;
 
   constructor(source: HistorySource) {
@@ -55,9 +55,9 @@ export class HistoryReader {
   /** Call for each event that the ledger admits after the reader was made. */
   take(event: SignedEvent): void {
     if (this.#scopes.has(event.session)) return void this.#unread.set(event.hash, event);
-    const session = event.step === openedStep && sessionOn(this.source.ledger, event.session);
-    if (session) this.#unplaced = [...this.#unplaced, session];
-    if (session) this.#placeCalls();
+    if (event.step !== openedStep) return;
+    this.#unplaced = this.#unplaced.concat(sessionOn(this.source.ledger, event.session) ?? []);
+    this.#placeCalls();
   }
 
   /** The messages that a viewer has come to know since the last call. */
@@ -87,7 +87,8 @@ export class HistoryReader {
     const { event, scope, node, role, turn } = message;
     const { epochMs = 1000, unseal } = this.source;
     const status = this.statusOf(message);
-    const parsed = node.sealedTo ? { value: await unseal(message) } : await valueOf(message);
+    const parsed =
+      node.sealedTo === undefined ? await valueOf(message) : { value: await unseal(message) };
     if ("issue" in parsed) return undefined;
     return {
       role: scope.outerRole(role),

@@ -15,9 +15,9 @@ import type { RaceSite } from "./steps.ts";
 type Standing = "discarded" | "provisional" | "settled";
 
 export function standingOf(message: Message): Standing {
-  const all = [...inOwnRaces(message), ...inCallers(message.scope)];
-  if (all.includes("discarded")) return "discarded";
-  return all.includes("provisional") ? "provisional" : "settled";
+  const all = new Set([...inOwnRaces(message), ...inCallers(message.scope)]);
+  if (all.has("discarded")) return "discarded";
+  return all.has("provisional") ? "provisional" : "settled";
 }
 
 /** Its standing in each race of its own session. */

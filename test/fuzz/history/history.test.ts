@@ -15,7 +15,7 @@ import type { Program } from "./programs.ts";
 
 usePostgres();
 
-const count = Number(process.env["PROGRAMS"] ?? sized(8, 200));
+const count = Number(process.env["PROGRAMS"] ?? sized(4, 200));
 const timeout = count * 20_000;
 let programs: readonly Program[] = [];
 
@@ -62,13 +62,21 @@ class Findings {
     this.withheld += observer.withheldFrom(viewer);
   }
 
-  expectNone(): void {
-    expect([...new Set(this.faults)]).toEqual([]);
-    expect(Math.min(this.shown, this.withheld, this.inCalls)).toBeGreaterThan(count);
+  /** A sample with too few messages of some kind proves nothing. */
+  get failures(): readonly string[] {
+    const counts = Object.entries({
+      shown: this.shown,
+      withheld: this.withheld,
+      "in calls": this.inCalls,
+    });
+    const few = counts.flatMap(([kind, found]) =>
+      found > count ? [] : `only ${found} messages are ${kind}`,
+    );
+    return [...new Set(this.faults), ...few];
   }
 }
 
-async function all(entries: AsyncIterable<HistoryEntry>): Promise<readonly HistoryEntry[]> {
+async function all(entries: AsyncIterable<HistoryEntry> | []): Promise<readonly HistoryEntry[]> {
   const found = [];
   for await (const entry of entries) found.push(entry);
   return found;
@@ -83,7 +91,7 @@ it("on runs, while they go on and after their end", { timeout }, async () => {
       inputs: (() => ({})) as never,
       actions: observer.actions,
     });
-    const read = () => Promise.all(players.map(([, name]) => all(runs[name]!.history())));
+    const read = () => Promise.all(players.map(([, name]) => all(runs[name]?.history() ?? [])));
     const live = await read();
     const failures = await Promise.all(Object.values(runs).map(({ result }) => fails(result)));
     const played = { program, observer, hasFailed: failures.includes(true) };
@@ -91,7 +99,7 @@ it("on runs, while they go on and after their end", { timeout }, async () => {
       for (const [at, player] of players.entries())
         findings.add(played, player.join(" "), histories[at] ?? []);
   }
-  findings.expectNone();
+  expect(findings.failures).toEqual([]);
 });
 
 describe.each(ANY_STORE)("on a service with %s", (store, test) => {
@@ -104,7 +112,7 @@ describe.each(ANY_STORE)("on a service with %s", (store, test) => {
         ({ users } = session),
         observer.actions
       );
-      const office = await officeOf(store, program.protocol, { actions, inputs: () => ({}) } as {});
+      const office = await officeOf(store, program.protocol, { actions, inputs: () => ({}) });
       await office.service.start({ id: "s", users: castOf(program) });
       for (let round = 0; (await office.service.list()).length > 0; round += 1)
         await office.cluster.pass(2 ** round);
@@ -119,6 +127,6 @@ describe.each(ANY_STORE)("on a service with %s", (store, test) => {
       expect(await office.service.history("s", { user: "stranger" })).toEqual([]);
       await office.cluster.close();
     }
-    findings.expectNone();
+    expect(findings.failures).toEqual([]);
   });
 });

@@ -57,7 +57,7 @@ export class Observer {
     const own = this.#sent.filter(({ audience }) => audience.includes(viewer));
     // A pin has no action, and is a broadcast.
     const entries = history.filter(({ value }) => !Array.isArray(value));
-    const shown = entries.map(keyOf);
+    const shown = new Set(entries.map(keyOf));
     // The ledger does not show which member `only` has selected to decide, which leaves a loop's turn open.
     const hasTurns = !hasMembersChoice(this.#global);
     const isSent = (entry: HistoryEntry): boolean =>
@@ -76,7 +76,7 @@ export class Observer {
     if (hasFailed) return faults;
     // Without an abort, every message outside a race counts. One inside counts or is discarded.
     const isRaced = this.#global.session.includes("first");
-    const missing = isRaced ? [] : own.filter(({ key }) => !shown.includes(key));
+    const missing = isRaced ? [] : own.filter(({ key }) => !shown.has(key));
     const unsettled = entries.filter(
       ({ status, role }) =>
         status !== "counted" &&
@@ -118,7 +118,13 @@ export class Observer {
         .filter((device) => device === (to ?? device))
         .map((device) => `${receiver} ${device}`),
     );
-    const key = keyOf({ role, step: labels.join("."), author: self, ...(to && { to }), value });
+    const key = keyOf({
+      role,
+      step: labels.join("."),
+      author: self,
+      ...(to !== undefined && { to }),
+      value,
+    });
     this.#sent.push({ key, turn, audience: [`${role} ${self}`, ...receivers] });
     return value;
   }

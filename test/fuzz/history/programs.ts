@@ -21,7 +21,9 @@ export interface Program {
 function globalsFrom(first: number, count: number): readonly (readonly [number, Global])[] {
   const found: [number, Global][] = [];
   for (let seed = first; found.length < count; seed += 1) {
-    const global = found.length % 2 === 0 ? randomCaller(seed) : randomChoreography(seed);
+    const needsCall = found.length % 2 === 0;
+    const global = needsCall ? randomCaller(seed) : randomChoreography(seed);
+    if (needsCall && global.steps[0]?.verb !== "call") continue;
     const isValid = checkGlobal(global).length === 0 && !isBlurred(global);
     if (isValid && "f" in global.roles && isContract(global, new Style(seed, false)))
       found.push([seed, global]);

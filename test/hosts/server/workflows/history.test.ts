@@ -77,7 +77,7 @@ describe.each(ALL_STORES)("the history of a session on %s", (store, test) => {
     const code = async (user: string) =>
       (await office.entries({ user })).find(({ step }) => step === "Code");
     for (const entry of [await code("ann"), await code("hal")]) {
-      expect((entry?.value as Secret<string>).reveal()).toBe("4711");
+      expect((entry?.value as Secret<string> | undefined)?.reveal()).toBe("4711");
       expect(inspect(entry, { depth: 9 }) + JSON.stringify(entry)).not.toContain("4711");
     }
     await office.service.cancel("s");
@@ -85,27 +85,28 @@ describe.each(ALL_STORES)("the history of a session on %s", (store, test) => {
     expect(await code("ann")).toMatchObject({ value: undefined, status: "counted" });
   });
 
-  test.for([
+  for (const [verdict, status] of [
     [accepted, "counted"],
     [uncounted, "uncounted"],
-  ] as const)("has a payment as sent while it is checked (%#)", async ([verdict, status]) => {
-    let decide = (): void => undefined;
-    const check = new Promise((resolve) => (decide = () => resolve(verdict)));
-    const office = await booking(store, { Pay: { accept: () => check } });
-    await office.cluster.pass();
-    await Promise.all([
-      office.service.answer("s", "Pay", 1, { user: "ann" }),
-      office.cluster.pass(5),
-    ]);
-    expect(await office.read({ user: "ann" })).toContain("Pay 1 sent");
-    decide();
-    await office.cluster.pass();
-    await office.restart();
-    expect(await office.read({ user: "ann" })).toContain(`Pay 1 ${status}`);
-    expect(await office.read({ user: "hal" })).toContain(`Pay 1 ${status}`);
-    const atDesk = (await office.read({ role: "desk" })).filter((line) => line.startsWith("Pay"));
-    expect(atDesk).toEqual(verdict.accepted ? ["Pay 1 counted"] : []);
-  });
+  ] as const)
+    test(`has a payment as sent while it is checked, and then as ${status}`, async () => {
+      let decide = (): void => undefined;
+      const check = new Promise((resolve) => (decide = () => resolve(verdict)));
+      const office = await booking(store, { Pay: { accept: () => check } });
+      await office.cluster.pass();
+      await Promise.all([
+        office.service.answer("s", "Pay", 1, { user: "ann" }),
+        office.cluster.pass(5),
+      ]);
+      expect(await office.read({ user: "ann" })).toContain("Pay 1 sent");
+      decide();
+      await office.cluster.pass();
+      await office.restart();
+      expect(await office.read({ user: "ann" })).toContain(`Pay 1 ${status}`);
+      expect(await office.read({ user: "hal" })).toContain(`Pay 1 ${status}`);
+      const atDesk = (await office.read({ role: "desk" })).filter((line) => line.startsWith("Pay"));
+      expect(atDesk).toEqual(verdict.accepted ? ["Pay 1 counted"] : []);
+    });
 });
 
 describe.each(ANY_STORE)("the history on %s", (store, test) => {
@@ -145,21 +146,22 @@ describe.each(ANY_STORE)("the history on %s", (store, test) => {
     expect((await office.read({ user: "ann" })).slice(2)).toEqual(["Close done counted"]);
   });
 
-  test.for([
+  for (const [end, Ruling, expected] of [
     ["completes", () => 1, ["Stay.Dispute noisy counted", "Stay.Ruling 1 counted"]],
     ["waits", ask, ["Stay.Dispute noisy provisional"]],
     ["fails", () => Promise.reject(new Error("ill")), ["Stay.Dispute noisy discarded"]],
-  ] as const)("marks the messages of an optional call that %s", async ([, Ruling, expected]) => {
-    const actions = { guest: { Stay: guest.Stay }, desk: { Stay: { Ruling }, Close: ask } };
-    const office = await begin(store, retrial, actions);
-    expect(await office.read({ role: "desk" })).toEqual(expected);
-  });
+  ] as const)
+    test(`marks the messages of an optional call that ${end}`, async () => {
+      const actions = { guest: { Stay: guest.Stay }, desk: { Stay: { Ruling }, Close: ask } };
+      const office = await begin(store, retrial, actions);
+      expect(await office.read({ role: "desk" })).toEqual(expected);
+    });
 
   test("tells the runs of a race apart, and has a stream's kept segments", async () => {
     const office = await begin(store, chat, { user: { Prompt: ask, Stop: ask }, model });
     const say = async (step: string, value: unknown) => {
       await office.cluster.pass();
-      const [{ promptId } = {}] = (await office.service.prompts()).filter((at) => at.step === step);
+      const { promptId } = (await office.service.prompts()).find((at) => at.step === step) ?? {};
       await office.service.answer("s", step, value, { promptId });
     };
     await say("Prompt", "long");
@@ -225,12 +227,15 @@ describe.each(ANY_STORE)("the history on %s", (store, test) => {
     const expected = [...stopped, "Stop null counted", ...open];
     const first = page({ Prompt: () => "long", Stop: ask });
     await expect.poll(first.shown).toEqual(open);
-    for await (const prompt of first.run.prompts()) if ((await prompt.answer(null), true)) break;
+    for await (const prompt of first.run.prompts()) {
+      await prompt.answer(null);
+      break;
+    }
     await expect.poll(first.shown).toEqual(expected);
     await first.run.close();
     await first.reading;
     await expect.poll(page({ Prompt: ask, Stop: ask }).shown).toEqual(expected);
-    const [{ id = "" } = {}] = await office.service.list();
+    const id = (await office.service.list())[0]?.id ?? "";
     const served = await office.service.history(id, { user: { id: "ann" } });
     expect(served.map(({ step }) => step)).toEqual(expected.map((line) => line.split(" ")[0]));
     expect(served[0]).toMatchObject({ status: "counted", user: { id: "ann" } });
