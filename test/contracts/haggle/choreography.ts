@@ -2,8 +2,6 @@
 import { z } from "zod";
 import { choreography, one } from "../../../dsl/index.ts";
 
-export const price = z.object({ cents: z.int().positive() });
-
 export const haggle = choreography("haggle", {
   roles: { host: one, desk: one },
   session: "rec Round { Offer . { Accept | Counter . Round } } . Done",
@@ -15,7 +13,10 @@ export const haggle = choreography("haggle", {
       by: "host",
       branches: {
         Accept: (b) => b.broadcast("Accept", { by: "host" }),
-        Counter: (b) => b.broadcast("Counter", { by: "host", schema: price }).again("Round"),
+        Counter: (b) =>
+          b
+            .broadcast("Counter", { by: "host", schema: z.object({ cents: z.int().positive() }) })
+            .again("Round"),
       },
     }),
   )
@@ -47,11 +48,13 @@ export const bill = choreography("bill", {
         block.broadcast("Due", { by: "desk" }).choice("Pay | Waive", {
           by: "guest",
           branches: {
-            Pay: (b) => b.broadcast("Pay", { by: "guest", schema: price }),
+            Pay: (b) =>
+              b.broadcast("Pay", { by: "guest", schema: z.object({ cents: z.int().positive() }) }),
             Waive: (b) => b.broadcast("Waive", { by: "guest", schema: z.string() }),
           },
         }),
-      Void: (block) => block.broadcast("Void", { by: "desk", schema: z.string() }),
+      Void: (block) =>
+        block.broadcast("Void", { by: "desk", schema: z.string(), interrupts: true }),
     },
     { first: "desk" },
   )
@@ -71,7 +74,8 @@ export const triage = choreography("triage", {
         outer.choice("Fix | Swap", {
           by: "agent",
           branches: {
-            Fix: (b) => b.broadcast("Fix", { by: "agent", schema: price }),
+            Fix: (b) =>
+              b.broadcast("Fix", { by: "agent", schema: z.object({ cents: z.int().positive() }) }),
             Swap: (b) => b.broadcast("Swap", { by: "agent" }),
           },
         }),

@@ -11,7 +11,7 @@ interface ScriptOfToday extends ScriptOf<typeof bill, "desk"> {}
 export const desk = {
   protocol: "bill",
   role: "desk",
-  digest: "98a46c6b88b1f9518bff4fdb5c1097bd8e9607036e30d8253b26a21abec7bab9",
+  digest: "d1eb0b9e82f29a57338699f0a1e9a9e34baa98568fd12dfdc7f7913f0bd7efd0",
   format: 2,
   abort: stepEvents.abort,
   steps: [
@@ -66,6 +66,7 @@ export const desk = {
             label: "Void",
             event: stepEvents.Void,
             payload: passedAction,
+            interrupts: true,
           },
         ],
       },

@@ -6,11 +6,9 @@ import {
 } from "../../../../runtime/schema.ts";
 import { z } from "zod";
 
-const price = z.object({ cents: z.int().positive() });
-
 export const stepEvents = {
   Due: stepEvent("Due", emptyPayload, "device"),
-  Pay: stepEvent("Pay", price, "device"),
+  Pay: stepEvent("Pay", z.object({ cents: z.int().positive() }), "device"),
   Waive: stepEvent("Waive", z.string(), "device"),
   Void: stepEvent("Void", z.string(), "device"),
   Done: stepEvent("Done", z.string(), "device"),

@@ -11,7 +11,7 @@ interface ScriptOfToday extends ScriptOf<typeof bill, "guest"> {}
 export const guest = {
   protocol: "bill",
   role: "guest",
-  digest: "98a46c6b88b1f9518bff4fdb5c1097bd8e9607036e30d8253b26a21abec7bab9",
+  digest: "d1eb0b9e82f29a57338699f0a1e9a9e34baa98568fd12dfdc7f7913f0bd7efd0",
   format: 2,
   abort: stepEvents.abort,
   steps: [
@@ -21,7 +21,7 @@ export const guest = {
       label: "Due || Void",
       first: "desk",
       stride: 1,
-      delays: { Due: { product: [3, "1d"] }, Void: { product: [2, "1d"] } },
+      delays: { Due: { product: [3, "1d"] }, Void: { product: [3, "1d"] } },
       blocks: {
         Due: [
           // Due: wait for desk.
@@ -60,13 +60,14 @@ export const guest = {
           },
         ],
         Void: [
-          // Void: wait for desk.
+          // Void: wait for desk while another block can end.
           {
             instruction: "AwaitEvent",
             label: "Void",
             from: "desk",
             event: stepEvents.Void,
-            within: "1d",
+            within: 0,
+            interrupts: true,
           },
         ],
       },

@@ -12,7 +12,7 @@ interface ScriptOfToday extends ScriptOf<typeof haggle, "desk"> {}
 export const desk = {
   protocol: "haggle",
   role: "desk",
-  digest: "d1aac7600798bebb5376cce5273711103f41421acc1b32e4ff811b61686dd498",
+  digest: "6ffb250421ee8f2299fb966e0a393132a30a9bc523af555e564e4fe37856274c",
   format: 2,
   params: z.object({ rounds: z.int().default(2) }),
   abort: stepEvents.abort,

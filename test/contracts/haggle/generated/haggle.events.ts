@@ -6,12 +6,10 @@ import {
 } from "../../../../runtime/schema.ts";
 import { z } from "zod";
 
-const price = z.object({ cents: z.int().positive() });
-
 export const stepEvents = {
   Offer: stepEvent("Offer", z.int(), "device"),
   Accept: stepEvent("Accept", emptyPayload, "device"),
-  Counter: stepEvent("Counter", price, "device"),
+  Counter: stepEvent("Counter", z.object({ cents: z.int().positive() }), "device"),
   Done: stepEvent("Done", z.string(), "device"),
   abort: stepEvent("Abort", standardAbortPayload, "device"),
 };

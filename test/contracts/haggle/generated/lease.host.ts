@@ -11,7 +11,7 @@ interface ScriptOfToday extends ScriptOf<typeof lease, "host"> {}
 export const host = {
   protocol: "lease",
   role: "host",
-  digest: "382da0f30516cf85f3a5073c1537f495824b15a135c6cd79590879b32049e103",
+  digest: "01ce35d607297d9fb78b81befafe6dcede287da21216cfe7ecb6749affbe3bff",
   format: 2,
   abort: stepEvents.abort,
   steps: [

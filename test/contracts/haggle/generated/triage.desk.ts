@@ -11,7 +11,7 @@ interface ScriptOfToday extends ScriptOf<typeof triage, "desk"> {}
 export const desk = {
   protocol: "triage",
   role: "desk",
-  digest: "445c0290425790b59a813b4605c7251d0e07f3af42dd2052d60b7a66aa9c324a",
+  digest: "bf39d05208163e5d743307b4c9abb90a7774f32aab46c1c816b753954524ef96",
   format: 2,
   abort: stepEvents.abort,
   steps: [

@@ -6,10 +6,8 @@ import {
 } from "../../../../runtime/schema.ts";
 import { z } from "zod";
 
-const price = z.object({ cents: z.int().positive() });
-
 export const stepEvents = {
-  Fix: stepEvent("Fix", price, "device"),
+  Fix: stepEvent("Fix", z.object({ cents: z.int().positive() }), "device"),
   Swap: stepEvent("Swap", emptyPayload, "device"),
   Query: stepEvent("Query", z.string(), "device"),
   More: stepEvent("More", emptyPayload, "device"),
