@@ -54,7 +54,12 @@ it("refuses a branch that is not open, and keeps the prompt", async () => {
     if (prompt.step !== "Accept | Counter") continue;
     await expect(prompt.answer("Counter")).rejects.toMatchObject({
       code: "InvalidInput",
-      issues: [{ message: "the branch 'Counter' is not open: it would exceed its loop's atMost" }],
+      issues: [
+        {
+          message:
+            "the branch 'Counter' is not open: it would exceed its loop's atMost, or its date has passed",
+        },
+      ],
     });
     await prompt.answer("Accept");
   }
