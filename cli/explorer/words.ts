@@ -1,5 +1,6 @@
 /** The steps of a choreography in plain words, for whoever sees one for the first time. */
 import { amountText } from "../../dsl/code.ts";
+import { isEventStep } from "../../dsl/global.ts";
 import type { GlobalStep, GlobalType, Send } from "../../dsl/global.ts";
 import { everyone } from "../../dsl/index.ts";
 import { secondsOf } from "../../dsl/duration.ts";
@@ -10,6 +11,13 @@ type Kinds = GlobalType<unknown>["roles"];
 
 /** What happens in `step`: a sentence without its full stop. */
 export function sentenceOf(step: GlobalStep<unknown>, kinds: Kinds): string {
+  const sentence = actionOf(step, kinds);
+  if (!isEventStep(step)) return sentence;
+  if (step.interrupts === true) return `${sentence}, at any time while another block can end`;
+  return step.until === undefined ? sentence : `${sentence}, at any time ${untilText(step.until)}`;
+}
+
+function actionOf(step: GlobalStep<unknown>, kinds: Kinds): string {
   const the = (role: string) => named(role, kinds);
   switch (step.verb) {
     case "broadcast":

@@ -1,6 +1,8 @@
-/** Dates and interrupts in the monitor, the simulator, the model checker and diagrams. */
+/** Dates and interrupts in the monitor, the simulator, the model checker, the explorer and diagrams. */
 import { expect, it } from "vitest";
+import { sentenceOf, untilText } from "../../../cli/explorer/words.ts";
 import { drawSequence } from "../../../codegen/draw/sequence.ts";
+import { allSteps } from "../../../dsl/global.ts";
 import type { Script } from "../../../dsl/projection/script.ts";
 import { start } from "../../../runtime/interpreter/interpreter.ts";
 import { localState, reach } from "../../../runtime/monitor/local-state.ts";
@@ -70,6 +72,14 @@ it.each(Object.entries({ lodging, reservation, match }))(
     });
   },
 );
+
+it("the explorer says when a step is open", () => {
+  const sentences = [contracts.lodging, contracts.reservation].flatMap(({ steps, roles }) =>
+    allSteps(steps).map((step) => sentenceOf(step, roles)),
+  );
+  expect(sentences).toContain("guest sends to platform, at any time while another block can end");
+  expect(untilText({ text: "({ params }) => params.checkIn" })).toBe("until params.checkIn");
+});
 
 it("diagrams mark dates and interrupts", () => {
   const text = [contracts.lodging, contracts.reservation].map((each) => drawSequence(each)).join();
