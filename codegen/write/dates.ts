@@ -6,12 +6,17 @@ import { codeIn, writtenName } from "./delay.ts";
 import { flatFields } from "./instructions.ts";
 import { printValue } from "./layout.ts";
 
-/** The value of the script's field `dates`, or `undefined` if no step has one. */
-export function printDates(global: GlobalType<SourceCode>): string | undefined {
+/**
+ * The lines of the script's field `dates`. None if no step has a date.
+ *
+ * @param suffix follows the value on its last line
+ */
+export function printDates(global: GlobalType<SourceCode>, suffix = ""): readonly string[] {
   const fields = Object.entries(datesOf(global)).map(
     ([name, date]) => [writtenName(name), { fields: flatFields(date) }] as const,
   );
-  return fields.length === 0 ? undefined : printValue({ fields }, "  ", "dates: ,".length);
+  const value = printValue({ fields }, "  ", `dates: ${suffix},`.length);
+  return fields.length === 0 ? [] : [`  dates: ${value}${suffix},`];
 }
 
 export function namesInDates(global: GlobalType<SourceCode>): readonly ImportedName[] {

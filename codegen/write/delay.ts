@@ -6,10 +6,18 @@ import type { Written } from "./layout.ts";
 /** Amounts, and lists and records of them. */
 export function writtenDelay(delay: unknown): Written {
   if (isCode(delay) || typeof delay !== "object" || delay === null) return sourceOf(delay);
-  if (Array.isArray(delay)) return { values: delay.map(writtenDelay) };
+  if (Array.isArray(delay)) {
+    const values = delay.map(writtenDelay);
+    // A formatter gives each of several dates a line.
+    return delay.every(isDateDelay) ? { items: values.map((value) => ({ value })) } : { values };
+  }
   return {
     fields: Object.entries(delay).map(([name, part]) => [writtenName(name), writtenDelay(part)]),
   };
+}
+
+function isDateDelay(part: unknown): boolean {
+  return typeof part === "object" && part !== null && "date" in part;
 }
 
 export function writtenName(name: string): string {

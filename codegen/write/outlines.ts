@@ -38,13 +38,16 @@ export function printOutlines(choreography: SourceChoreography, roles: readonly 
   const type = `Outlines<${quoted(choreography.instance?.declaredName ?? global.name)}, ${roles.map(({ role }) => quoted(role)).join(" | ")}>`;
   const value = printValue({ fields }, "", 0);
   const hasFunction = /=>|\bfunction\b/.test(value);
-  const dates = printDates(global);
+  const dates = printDates(
+    global,
+    ` satisfies ScriptOf<typeof ${source}, ${quoted(roles[0]?.role ?? "")}>["dates"]`,
+  );
   const imports = [
     ...callees.names,
     typeName("Outlines", languageModule),
     ...(hasFunction ? [typeName("AmountsOf", languageModule)] : []),
-    ...(dates === undefined ? [] : [typeName("ScriptOf", languageModule)]),
-    ...(hasFunction || dates !== undefined ? [typeName(exportName, "", source)] : []),
+    ...(dates.length === 0 ? [] : [typeName("ScriptOf", languageModule)]),
+    ...(hasFunction || dates.length > 0 ? [typeName(exportName, "", source)] : []),
   ];
   const copies = withCopies(own, choreography, [head, all, ...imports.map(({ local }) => local)]);
   const typed = hasFunction ? `${value} as const satisfies AmountsOf<typeof ${source}>` : value;
@@ -58,11 +61,7 @@ export function printOutlines(choreography: SourceChoreography, roles: readonly 
     ...versionLines(choreography),
     ...(params === undefined ? [] : [`  params: ${indented(params.text, "  ")},`]),
     `  abort: ${indented(global.abort.text, "  ")},`,
-    ...(dates === undefined
-      ? []
-      : [
-          `  dates: ${dates} satisfies ScriptOf<typeof ${source}, ${quoted(roles[0]?.role ?? "")}>["dates"],`,
-        ]),
+    ...dates,
     "  outline: true,",
     "} as const;",
     "",

@@ -74,7 +74,6 @@ export function scriptParts(
   const steps = writeBody(body, stepsByLabel(global.steps), scripts.nameOf);
   const recursions = writeRecursions(recursionsOf(global, body));
   const streams = writeStreams(streamsOf(global, role));
-  const dates = printDates(global);
   const lines = [
     `interface ${expected} extends ScriptOf<typeof ${exportName}, "${role}"> {}`,
     "",
@@ -93,7 +92,7 @@ export function scriptParts(
     ...(streams.items.length === 0
       ? []
       : [`  streams: ${printValue(streams, "  ", "streams: ,".length)},`]),
-    ...(dates === undefined ? [] : [`  dates: ${dates},`]),
+    ...printDates(global),
     `} as const satisfies ActionsOf<${expected}>;`,
     ...(binding === role ? [] : [`export { ${binding} as ${role} };`]),
     "",

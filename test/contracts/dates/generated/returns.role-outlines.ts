@@ -11,10 +11,9 @@ const head = {
   format: 2,
   params: z.object({ last: z.date() }),
   abort: stepEvents.abort,
-  dates: { Return: { until: ({ params }) => params.last, agreed: [] } } satisfies ScriptOf<
-    typeof ReturnsChoreography,
-    "buyer"
-  >["dates"],
+  dates: {
+    Return: { until: ({ params }) => params.last, agreed: [] },
+  } satisfies ScriptOf<typeof ReturnsChoreography, "buyer">["dates"],
   outline: true,
 } as const;
 

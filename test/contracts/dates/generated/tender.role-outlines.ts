@@ -11,10 +11,9 @@ const head = {
   format: 2,
   params: z.object({ closes: z.date() }),
   abort: stepEvents.abort,
-  dates: { Bid: { until: ({ params }) => params.closes, agreed: [] } } satisfies ScriptOf<
-    typeof TenderChoreography,
-    "buyer"
-  >["dates"],
+  dates: {
+    Bid: { until: ({ params }) => params.closes, agreed: [] },
+  } satisfies ScriptOf<typeof TenderChoreography, "buyer">["dates"],
   outline: true,
 } as const;
 
