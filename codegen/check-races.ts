@@ -134,15 +134,15 @@ function firstSteps([first]: Steps<unknown>): Steps<unknown> {
 }
 
 function optionalEnd({ steps }: Block): readonly Risk[] {
+  // A later choice is taken to handle a first message that is missing.
+  const isDecidedOn = allSteps(steps).some(({ verb }) => verb === "choice");
   return steps
-    .filter(
-      (step, at) =>
-        (at === 0 || at === steps.length - 1) && canBeMissing(step) && !("atLeast" in step),
-    )
+    .filter((step) => canBeMissing(step) && !("atLeast" in step))
+    .filter((step) => step === steps.at(-1) || (step === steps[0] && !isDecidedOn))
     .map((step) => ({
       code: "AURA1325",
       step,
       what: "the step is optional, so its block can win the race without it",
-      todo: "Make it required: its block then loses if it times out",
+      todo: "If its block should lose without it, make it required. Otherwise write // @allow AURA1325 in its options",
     }));
 }

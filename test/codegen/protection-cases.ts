@@ -112,7 +112,7 @@ export const protectionCases = [
       '.broadcast("Pay", { by: "clerk", onTimeout: "absent" /* @allow AURA1631 */ }),',
       `Rest: (b) => b${rest("5")} }, { first: "chair" })`,
     ]),
-    says: "warning: poll.ts:8:12: step Pay: the step is optional, so its block can win the race without it. Make it required: its block then loses if it times out. (AURA1325)",
+    says: "warning: poll.ts:8:12: step Pay: the step is optional, so its block can win the race without it. If its block should lose without it, make it required. Otherwise write // @allow AURA1325 in its options. (AURA1325)",
   },
   {
     code: "AURA1328",

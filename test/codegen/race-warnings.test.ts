@@ -91,6 +91,15 @@ describe("there is no warning for", () => {
     expect(race(["Go", tell("Go", "b")], tell("Stop", "c"), within)).toEqual([]),
   );
 
+  it("an optional first message whose absence a choice handles", () => {
+    const choice = `.choice("Yes | No", { by: "a", branches: { Yes: (b) => b${tell("Yes", "a")}, No: (b) => b${tell("No", "a")} } })`;
+    const block = [
+      "Go? . { Yes | No }",
+      tell("Go", "b", `${END}, onTimeout: "absent"`) + choice,
+    ] as const;
+    expect(race(block, tell("Stop", "c", "interrupts: true"))).toEqual([]);
+  });
+
   it("a message that is meant to close early", () =>
     expect(race(blocks["a sleep"], tell("Stop", "c", 'within: "10s"'))).toEqual([]));
 });
