@@ -1,7 +1,14 @@
 /** `service.reassign`: gives a user's roles on the server, in one session, to another user. */
 import { ProtocolError } from "../../../dsl/errors.ts";
 import type { ProtocolErrorInit } from "../../../dsl/errors.ts";
-import { afterWrite, fieldsOf, requireOwner, requireText, unknownSession } from "./arguments.ts";
+import {
+  afterWrite,
+  fieldsOf,
+  optionalText,
+  requireOwner,
+  requireText,
+  unknownSession,
+} from "./arguments.ts";
 import type { ServedSessions } from "../registry/served-sessions.ts";
 import { storedUser } from "../state/owner.ts";
 import { MAX_REASSIGNMENTS } from "../state/reassignments.ts";
@@ -10,7 +17,7 @@ import type { Hindrance } from "../state/reassignments.ts";
 const HINDRANCES: Readonly<Record<Hindrance, ProtocolErrorInit>> = {
   stranger: {
     code: "NotAdmitted",
-    what: "the user in from has no role that the server plays in this session",
+    what: "the user in from has no such role that the server plays in this session",
     todo: "Pass one of the users in service.list({ id }). A role that a client plays cannot be reassigned",
   },
   ended: {
@@ -41,17 +48,18 @@ export async function reassignRoles(
   givenId: unknown,
   options: unknown,
 ): Promise<void> {
-  const fields = fieldsOf("reassign", options, ["from", "to"]);
+  const fields = fieldsOf("reassign", options, ["from", "to", "role"]);
   const id = requireText("session's id", givenId);
   const from = requireOwner("the user in from", fields["from"]);
   const name = "the user in to";
   const to = { owner: requireOwner(name, fields["to"]), user: storedUser(fields["to"], name) };
+  const role = optionalText("role", fields["role"]);
   let mayBeStored = false;
   const outcome = await sessions
     .lookUp(id, (rowId) =>
       sessions.use(rowId, (session) => {
         mayBeStored = true;
-        return session.reassign({ from, to });
+        return session.reassign({ from, to, role });
       }),
     )
     .catch((error: unknown) =>

@@ -209,12 +209,15 @@ export interface Workflows<Given, Who, Result, Asked, User> {
   ): Promise<void>;
   /**
    * Gives all of a user's roles on the server, in this session, to another user, with their open prompts. Resolves once
-   * that is stored. A repeat does nothing.
+   * that is stored. A repeat does nothing. With `role`, only that one moves.
    *
    * @throws ProtocolError `NotAdmitted` if `from` has no role on the server; `InvalidInput` if `to` is already in one of
    *   its families; `InvalidState` if the session has ended, or `from` has left it
    */
-  reassign(id: string, users: { readonly from: unknown; readonly to: User }): Promise<void>;
+  reassign(
+    id: string,
+    users: { readonly from: unknown; readonly to: User; readonly role?: keyof Who & string },
+  ): Promise<void>;
   /**
    * The session's result, now or when it ends. Rejects with its error. `signal` ends only this wait. It is
    * `InvalidState` if the result is not plain data, or the server has no role.

@@ -9,6 +9,8 @@ export interface Transfer {
   /** An owner. */
   readonly from: string;
   readonly to: Pick<Assignee, "owner" | "user">;
+  /** By default, all of the owner's roles. */
+  readonly role?: string | undefined;
   readonly at: number;
 }
 
@@ -19,13 +21,15 @@ export type Hindrance = "stranger" | "ended" | "left" | "member" | "full";
 export const MAX_REASSIGNMENTS = 1000;
 
 /** A repeat changes nothing. */
-export function reassigned(head: Head, { from, to, at }: Transfer): Head | Hindrance {
+export function reassigned(head: Head, { from, to, role: only, at }: Transfer): Head | Hindrance {
+  const isMeant = ({ owner, role }: Pick<Assignee, "owner" | "role">): boolean =>
+    owner === from && role === (only ?? role);
   const { start, inbox = EMPTY_INBOX, reassignments = [], isOpened } = head;
   const own = (start?.users ?? []).flatMap(({ party, ...user }) =>
-    party !== undefined && user.owner === from ? { ...user, party } : [],
+    party !== undefined && isMeant(user) ? { ...user, party } : [],
   );
   const moved = own.filter(({ party }) => !hasLeft(head, party));
-  const last = reassignments.findLast(({ owner }) => owner === from);
+  const last = reassignments.findLast(isMeant);
   if (moved.length === 0 && last?.to === to.owner) return head;
   if (start === undefined || own.length === 0) return "stranger";
   if (!takesAnswers(head)) return "ended";

@@ -371,3 +371,14 @@ describe("a stored head", () => {
     expect([typeof head, move(head, "user 1000", "ann")]).toEqual(["object", "full"]);
   });
 });
+
+it("moves one role back after a reassignment has given a user two", async () => {
+  const { service } = await reviewing("memory");
+  await service.reassign("p", { from: "hal", to: "ann" });
+  await refused(service.reassign("p", { from: "ben", to: "hal", role: "editor" }), "NotAdmitted");
+  for (const _ of ["first", "repeat"])
+    await service.reassign("p", { from: "ann", to: "hal", role: "editor" });
+  expect(await service.list({ id: "p" })).toMatchObject([
+    { users: { editor: "hal", reviewer: ["ann", "ben", "cy"] } },
+  ]);
+});
