@@ -23,10 +23,10 @@ export function serveBookings(store: string, bank: Bank, time: TimeSource) {
       host: { "Accept | Counter | Decline": ask, Counter: ask },
       agent: { Ruling: ask },
       provider: {
-        // The undo also gets a payment that arrives after its booking has ended.
+        // The undo also gets a payment that arrives after its booking has ended. Two webhooks can report one payment, so that is the key.
         Paid: {
           run: ask,
-          undo: ({ payment }, { idempotencyKey }) => bank.refund({ payment, idempotencyKey }),
+          undo: ({ payment }) => bank.refund({ payment, idempotencyKey: `undo-${payment}` }),
         },
       },
       platform: {

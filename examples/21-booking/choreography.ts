@@ -2,10 +2,7 @@
 import { choreography, everyone, one } from "aura-choreography";
 import * as z from "zod";
 
-export const euros = z
-  .int("Enter whole euros")
-  .min(0, "Enter 0 or more")
-  .max(9999, "The limit is 9,999");
+export const euros = z.int("Enter whole euros").min(0, "Enter 0 or more").max(9999, "Too much");
 export const price = z.object({ euros: euros.min(1, "Enter at least 1") });
 export const note = z.object({ text: z.string().trim().min(1, "Say why").max(200) });
 
@@ -49,7 +46,7 @@ export const booking = choreography("booking", {
     },
     { first: "platform" },
   )
-  // From here the payment is final, and only a ruling refunds some of it.
+  // From here the payment is final. So no later step may time out: each is optional, or the platform's own.
   .broadcast("Arrived", { by: "platform", commits: true })
   .wait("Stay", { at: everyone, until: ({ params }) => params.checkOut })
   .broadcast("Complaint", { by: "guest", schema: note, onTimeout: "absent" })

@@ -6,7 +6,7 @@ import {
   nothing as emptyPayload,
 } from "aura-choreography/runtime/schema";
 
-const euros = z.int("Enter whole euros").min(0, "Enter 0 or more").max(9999, "The limit is 9,999");
+const euros = z.int("Enter whole euros").min(0, "Enter 0 or more").max(9999, "Too much");
 const price = z.object({ euros: euros.min(1, "Enter at least 1") });
 const note = z.object({ text: z.string().trim().min(1, "Say why").max(200) });
 

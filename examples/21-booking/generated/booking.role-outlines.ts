@@ -7,7 +7,7 @@ import type { Outlines, ScriptOf } from "aura-choreography/dsl";
 
 const head = {
   protocol: "booking",
-  digest: "f9b7a014ba8166409d76ff2f4c543781468f3758c662b9a0ca95109f2e5bf814",
+  digest: "10e51e78afce406c4b3f5b493d5eacda763e4a313b56a946a44a78cd5384f803",
   format: 2,
   params: z
     .object({ checkIn: z.date("Enter a date"), checkOut: z.date("Enter a date") })

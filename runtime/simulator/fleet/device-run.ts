@@ -203,7 +203,7 @@ export class DeviceRun {
     stalls.onStall = ({ step, attempts, cause: why }, cause) => {
       if (stalls.failures.some((each) => each.step === step)) return;
       const todo =
-        "Correct the cause and call retry on the server's run, or undo the session with cancel";
+        "Correct the cause and call retry on the server's run, or end the session with cancel, which undoes only the steps after its last commit point";
       this.#errors.push(stalledError({ protocol, session, step, attempts, why, todo, cause }));
     };
     stalls.watch(() => {
