@@ -15,7 +15,7 @@ import type { Program } from "./programs.ts";
 
 usePostgres();
 
-const count = Number(process.env["PROGRAMS"] ?? sized(4, 200));
+const count = Number(process.env["PROGRAMS"] ?? sized(6, 200));
 const timeout = count * 20_000;
 let programs: readonly Program[] = [];
 

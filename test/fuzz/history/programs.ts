@@ -3,6 +3,7 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { generate } from "../../../codegen/generate.ts";
 import { checkGlobal } from "../../../dsl/check/check.ts";
+import { sized } from "../../seed.ts";
 import { root } from "../../tidy/source.ts";
 import { isBlurred } from "../blurred.ts";
 import { randomCaller, randomChoreography } from "../choreography.ts";
@@ -24,6 +25,8 @@ function globalsFrom(first: number, count: number): readonly (readonly [number, 
     const needsCall = found.length % 2 === 0;
     const global = needsCall ? randomCaller(seed) : randomChoreography(seed);
     if (needsCall && global.steps[0]?.verb !== "call") continue;
+    // The generator takes many seconds for deeply nested calls.
+    if (contractSource(global, new Style(seed, false)).length > sized(3000, Infinity)) continue;
     const isValid = checkGlobal(global).length === 0 && !isBlurred(global);
     if (isValid && "f" in global.roles && isContract(global, new Style(seed, false)))
       found.push([seed, global]);
