@@ -65,7 +65,8 @@ export const chat = choreography("chat", {
       .parallel(
         "Stop || Token",
         {
-          Stop: (block) => block.broadcast("Stop", { by: "user", schema: z.null(), within: "9d" }),
+          Stop: (block) =>
+            block.broadcast("Stop", { by: "user", schema: z.null(), interrupts: true }),
           Token: (block) =>
             block.rec("Answer", { atMost: 10_000 }, (answer) =>
               answer.choice("Token | Done", {

@@ -11,7 +11,7 @@ interface ScriptOfToday extends ScriptOf<typeof chat, "model"> {}
 export const model = {
   protocol: "chat",
   role: "model",
-  digest: "9346e0d704c7be349a5cfc83bc0664773a40d6f66a92511a537a620ae07a94a2",
+  digest: "beb34ed9518fd2f8a6c0a1777ec6b9a84b68c0e4a5dcb702eebfe881204d3213",
   format: 2,
   rerun: false,
   abort: stepEvents.abort,
@@ -38,13 +38,14 @@ export const model = {
           stride: 10000,
           blocks: {
             Stop: [
-              // Stop: wait for user.
+              // Stop: wait for user while another block can end.
               {
                 instruction: "AwaitEvent",
                 label: "Stop",
                 from: "user",
                 event: stepEvents.Stop,
-                within: "9d",
+                within: 0,
+                interrupts: true,
               },
             ],
             Token: [

@@ -11,7 +11,7 @@ interface ScriptOfToday extends ScriptOf<typeof chat, "user"> {}
 export const user = {
   protocol: "chat",
   role: "user",
-  digest: "9346e0d704c7be349a5cfc83bc0664773a40d6f66a92511a537a620ae07a94a2",
+  digest: "beb34ed9518fd2f8a6c0a1777ec6b9a84b68c0e4a5dcb702eebfe881204d3213",
   format: 2,
   rerun: false,
   abort: stepEvents.abort,
@@ -35,7 +35,7 @@ export const user = {
           label: "Stop || Token",
           first: "model",
           stride: 10000,
-          delays: { Stop: { sum: ["9d", "1h"] }, Token: { product: [10001, "1h"] } },
+          delays: { Stop: { product: [10001, "1h"] }, Token: { product: [10001, "1h"] } },
           blocks: {
             Stop: [
               // Stop: write to the ledger, for everyone.
@@ -44,6 +44,7 @@ export const user = {
                 label: "Stop",
                 event: stepEvents.Stop,
                 payload: passedAction,
+                interrupts: true,
               },
             ],
             Token: [
