@@ -11,7 +11,7 @@ export function branchSteps(step: string): readonly string[] {
   return namesIn(step).map((name) => callsOf(step) + name);
 }
 
-/** `undefined` unless the prompt is a choice's. Until its role has run, a prompt of version 0.4 shows all branches. */
+/** `undefined` unless the prompt is a choice's. Until its role has run, a prompt of version 0.3 shows all branches. */
 export function branchesOf({ step, routes }: StoredPrompt): readonly string[] | undefined {
   const names = routes?.flatMap(({ decisions: [first] }) => first?.branch ?? []) ?? namesIn(step);
   return names.length === 0 ? undefined : [...new Set(names)];
@@ -23,7 +23,7 @@ export function openAt<Target extends Choice>(prompt: Target, now: number): Targ
   return routes?.length === prompt.routes?.length ? prompt : { ...prompt, routes };
 }
 
-/** Whether this is the prompt of a choice of which version 0.4 stored no routes. */
+/** Whether this is the prompt of a choice of which version 0.3 stored no routes. */
 export function lacksRoutes({ step, routes }: StoredPrompt): boolean {
   return routes === undefined && step.includes(BAR);
 }

@@ -183,7 +183,7 @@ export interface StoredPrompt extends Slot {
   readonly call: string;
   /** Which of the steps with this label it is. */
   readonly form: number;
-  /** Of a choice: the ways into its open branches. Version 0.4 did not store them. */
+  /** Of a choice: the ways into its open branches. Version 0.3 did not store them. */
   readonly routes?: readonly Route[] | undefined;
   readonly isRepeated: boolean;
   readonly deadline?: number | undefined;
