@@ -15,7 +15,11 @@ export function demoClock(file: string): DemoClock {
   let skipped = existsSync(file) ? Number(readFileSync(file, "utf8")) : 0;
   const time = virtualClock({ start: real.epoch() + skipped });
   const tick = (): void => time.advanceTo(real.epoch() + skipped);
-  setInterval(tick, 100).unref();
+  const follow = (): void => {
+    tick();
+    real.at(real.epoch() + 1, follow);
+  };
+  follow();
   return {
     time,
     today: () => new Date(time.epoch() * 1000),

@@ -183,7 +183,7 @@ export const match = choreography("match", {
   .broadcast("Score", {
     by: "white",
     schema: z.string(),
-    payload: ({ Resign, Draw }) => (Resign ? "0-1" : Draw ? "drawn" : "1-0"),
+    payload: ({ Draw }) => (Draw === undefined ? "decided" : "drawn"),
   })
   .returns("Score");
 

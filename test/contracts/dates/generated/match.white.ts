@@ -105,7 +105,7 @@ export const white = {
       instruction: "WriteToLedger",
       label: "Score",
       event: stepEvents.Score,
-      payload: ({ Resign, Draw }) => (Resign ? "0-1" : Draw ? "drawn" : "1-0"),
+      payload: ({ Draw }) => (Draw === undefined ? "decided" : "drawn"),
     },
     // The result is Score.
     { instruction: "Return", label: "Score" },
