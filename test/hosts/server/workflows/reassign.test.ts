@@ -137,7 +137,8 @@ describe.each(ALL_STORES)("a reassignment on %s", (store, test) => {
       { from: mia },
       { to: max },
       { from: mia, to: {} },
-      { ...toMax, role: "manager" },
+      { ...toMax, role: 1 },
+      { ...toMax, roles: ["manager"] },
     ])
       await refused(service.reassign("taxi", users as never), "InvalidInput");
     expect(await service.prompts()).toEqual(before);
