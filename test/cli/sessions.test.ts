@@ -3,8 +3,9 @@ import { cpSync, readdirSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import Sqlite from "libsql";
 import { afterEach, expect, it, onTestFinished, vi } from "vitest";
-import { serve } from "../../hosts/server/index.ts";
+import { ask, serve } from "../../hosts/server/index.ts";
 import { aura } from "../codegen/workbench.ts";
+import { bill } from "../contracts/haggle/generated/bill.protocol.ts";
 import { stay } from "../contracts/stay/generated/stay.protocol.ts";
 import { temporaryFolder } from "../hosts/relay/harness.ts";
 import { frontOffice, mia, office, params, patiently, reviewed } from "./expense/office.ts";
@@ -43,6 +44,27 @@ it("shows a reassigned session with its current user", async () => {
     "open expense taxi T max waits for max as manager to answer Approve (due in T)",
   );
   expect((await sessions(store, "--user", "Mia")).text).toBe("No sessions found.");
+});
+
+it("shows no deadline for an interrupt, for which service.list has the latest date", async () => {
+  const store = temporaryFolder();
+  const service = serve(bill, {
+    store,
+    role: ["guest", "desk"],
+    actions: {
+      guest: { "Pay | Waive": ask, Pay: ask, Waive: ask },
+      desk: { Void: ask, Done: () => "done" },
+    },
+  });
+  onTestFinished(() => service.close());
+  await service.start({ id: "s" });
+  await expect.poll(() => service.prompts(), patiently).toHaveLength(2);
+  const [listed] = await service.list();
+  const endless = listed?.waiting.filter(({ deadline }) => deadline.getTime() === 8.64e15);
+  expect(endless).toMatchObject([{ step: "Void" }]);
+  const { text } = await sessions(store);
+  expect(text).toMatch(/Pay \| Waive \(due in/);
+  expect(text).toMatch(/to answer Void(?! \()/);
 });
 
 it("lists and filters the sessions of all services while they run", async () => {

@@ -63,7 +63,10 @@ export interface OpenSession {
     readonly roles: readonly string[];
     /** The ids of the awaited parties. */
     readonly from: readonly string[];
-    /** The latest possible date while a stream waits for a client to catch up. */
+    /**
+     * A wait without a deadline has the latest possible date, `new Date(8.64e15)`: a step with `interrupts`, a prompt whose
+     * `deadline` is `undefined`, or a stream that waits for a client to catch up.
+     */
     readonly deadline: Date;
   }[];
   /** The server's actions that run or wait for their next attempt, if any. Those of another process can be seconds old. */
