@@ -96,6 +96,17 @@ describe.each(ALL_STORES)("a reassignment on %s", (store, test) => {
     await service.answer("taxi", "Approve", FINE, { user: max, promptId: second?.promptId });
   });
 
+  test("takes the former promptId once, and not from the former user", async () => {
+    const { service } = await expenses(store);
+    await service.start(taxi);
+    const promptId = (await service.prompts())[0]?.promptId;
+    await service.reassign("taxi", toMax);
+    const approve = (user: unknown) => service.answer("taxi", "Approve", FINE, { user, promptId });
+    await refused(approve(mia), "NotAdmitted");
+    await approve(max);
+    await refused(approve(max), "InvalidState");
+  });
+
   test("tells the next user, although the former one's notice was still running", async () => {
     const users: unknown[] = [];
     let finish = (): void => undefined;
