@@ -5,6 +5,8 @@ import { contact, createAccount } from "../../hosts/device/index.ts";
 import { accepted, ask, uncounted } from "../../index.ts";
 import { fleet } from "../../runtime/simulator/testing.ts";
 import { World } from "../hosts/device/world/world.ts";
+import { chair, member } from "./council/actions.ts";
+import { council } from "./council/generated/council.protocol.ts";
 import { rental } from "./rental/generated/rental.protocol.ts";
 import { tender } from "./rental/generated/tender.protocol.ts";
 import { DAY_OF_STAY, guest, host, lines } from "./rental/roles.ts";
@@ -66,6 +68,44 @@ it("shows a bidder none of the other bids before their quorum", async () => {
     "ann 20",
     "bob 30",
   ]);
+});
+
+it.each([
+  ["counts the bids that the buyer has needed", accepted, ["counted", "counted"]],
+  ["leaves bids sent if the buyer has had one to spare", uncounted, ["sent", "sent", "sent"]],
+])("%s, at a bidder", async (_, ofAnn, statuses) => {
+  const devices = fleet("ann", "bob", "cat", "shop");
+  const Bid = { accept: (cents: number) => (cents === 1 ? ofAnn : accepted) };
+  const { runs } = await devices.start(tender, {
+    participants: { bidder: ["ann", "bob", "cat"], buyer: "shop" },
+    actions: { bidder: { Bid: ask }, buyer: { Bid, Tip: () => 1, Close: () => "done" } },
+  });
+  const bidders = [runs.ann, runs.bob, runs.cat].slice(0, statuses.length);
+  const prompts = [];
+  for (const run of bidders)
+    for await (const prompt of run.prompts()) {
+      prompts.push(prompt);
+      break;
+    }
+  await Promise.all(prompts.map((prompt, at) => prompt.answer((at + 1) as never)));
+  await devices.skip("1m");
+  for (const run of bidders) {
+    await run.result;
+    const bids = (await all(run)).filter(({ step }) => step === "Bid");
+    expect(new Set(bids.map(({ status }) => status))).toEqual(new Set(statuses));
+  }
+});
+
+it("counts the message of the member that only selects, at each member", async () => {
+  const { runs } = await fleet("ann", "ben", "cy", "dee").start(council, {
+    participants: { chair: "ann", member: ["ben", "cy"], clerk: "dee" },
+    actions: { chair, member },
+  });
+  await Promise.all(Object.values(runs).map(({ result }) => result));
+  for (const run of [runs.ben, runs.cy])
+    expect((await all(run)).filter(({ step }) => step === "Minutes")).toMatchObject([
+      { author: "ben", status: "counted" },
+    ]);
 });
 
 it("marks a bid that the buyer on the same device has left out", async () => {

@@ -12,6 +12,8 @@ export interface ReceivingRole {
   readonly role: string;
   /** It can continue without some message of the step. */
   readonly isPartial: boolean;
+  /** How many messages of the step it cannot continue without. It is 0 if the script alone does not say. */
+  readonly need: number;
   /** It waits for the contributions of a family. */
   readonly isCollecting: boolean;
 }
@@ -33,9 +35,16 @@ export function receivingRole(script: Script, label: string): ReceivingRole | un
     return {
       role: script.role,
       isPartial: waits.some((node) => !isEventWait(node) || isPartial(node)),
+      need: Math.min(...waits.map(needOf)),
       isCollecting: waits.some(({ instruction }) => instruction === "AwaitThreshold"),
     };
   });
+}
+
+function needOf(node: ScriptNode): number {
+  if (!isEventWait(node) || node.onTimeout !== undefined || "failover" in node) return 0;
+  if (node.instruction !== "AwaitThreshold") return 1;
+  return typeof node.atLeast === "number" ? node.atLeast : 0;
 }
 
 /** With `only`, the other members of the author's family wait at the write node. */

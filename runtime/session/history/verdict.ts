@@ -1,5 +1,6 @@
 /** Decides whether a message has counted, and which roles know it. */
 import type { MessageStatus } from "../../../dsl/history.ts";
+import type { SignedEvent } from "../../event/envelope.ts";
 import { recordsIn } from "../../ledger/role-records.ts";
 import type { Message, Receiver } from "./message.ts";
 import { hasAborted, inOwnRaces, standingOf } from "./standing.ts";
@@ -89,10 +90,11 @@ function roleVerdict(message: Message, receiver: Receiver, witness: Witness): Ve
 
 function verdictOf(
   message: Message,
-  { role, isPartial }: Receiver,
+  receiver: Receiver,
   device: string,
   witness: Witness,
 ): Verdict {
+  const { role, isPartial } = receiver;
   const { event, scope, node } = message;
   const [{ ledger, monitor }, { session, author, iteration }] = [scope, event];
   if (ledger.equivocation(event).length > 0) return "uncounted";
@@ -105,7 +107,30 @@ function verdictOf(
     monitor.hasWaited({ role, device }, { label, iteration }, scope.heads);
   if (!hasPassed) return "open";
   if (isFaulty(message) || inOwnRaces(message).includes("discarded")) return "uncounted";
-  return isPartial ? "passed" : "counted";
+  return !isPartial || wasNeeded(message, receiver, device) ? "counted" : "passed";
+}
+
+/** A receiver that has continued with no more messages than it needs has counted each of them. */
+function wasNeeded(message: Message, { role, need }: Receiver, device: string): boolean {
+  if (need === 0) return false;
+  const { event, scope, node } = message;
+  const [{ ledger, monitor }, { session, step, iteration }] = [scope, event];
+  const isPassedAt = (heads: readonly SignedEvent[]): boolean =>
+    monitor.hasWaited({ role, device }, { label: node.label, iteration }, heads);
+  const sent = ledger.events({ session, step, iteration });
+  if (sent.length === need && isPassedAt(scope.heads)) return true;
+  // A message that the receiver has got only after its next event must not change the status.
+  const next =
+    ledger.events({ session, authors: [device] }).find((own) => isPassedAt([own])) ??
+    recordsIn(ledger, session).endOf(role, device).completion;
+  if (next === undefined) return false;
+  const seen = new Set([next.hash]);
+  for (const hash of seen) {
+    const earlier = ledger.get(hash);
+    if (earlier === undefined) return false;
+    if (earlier.session === session) for (const parent of earlier.parents) seen.add(parent);
+  }
+  return seen.has(event.hash) && sent.filter(({ hash }) => seen.has(hash)).length === need;
 }
 
 function isFaulty({ event, scope: { ledger, monitor } }: Message): boolean {
