@@ -89,7 +89,11 @@ const OBJECTIONS = {
     what: "an earlier release stored the choice's prompt, and its role cannot run now",
     todo: "Answer the choice itself, or answer again when the session is not stalled",
   },
-} as const satisfies Record<Objection | "unrouted", unknown>;
+  keyed: {
+    what: "an answer with a key decides a choice only with the choice's promptId, and this branch has no prompt of its own to wait for",
+    todo: "Pass the promptId of the choice's prompt too, from service.prompts or onPrompt. Or answer the choice's own step, with the branch's name as the value",
+  },
+} as const satisfies Record<Objection | "unrouted" | "keyed", unknown>;
 
 export async function answerPrompt(
   sessions: ServedSessions,
@@ -215,7 +219,10 @@ function slotsFor(
     (slot) => slot.step === step || (mayChoose(request) && branchSteps(slot.step).includes(step)),
   );
   const [first] = slots;
-  if (first === undefined) throw neverAsked(context.served, step, all);
+  if (first === undefined)
+    throw [...all, ...openPrompts(head)].some((slot) => branchSteps(slot.step).includes(step))
+      ? objection("keyed", { protocol: protocol.name, step })
+      : neverAsked(context.served, step, all);
   const own = slots.filter((slot) => assigneeAt(head, slot)?.owner === owner);
   if (own.length > 0) return own.map(({ party, role }) => ({ party, role, step }));
   const hasUser = assigneeAt(head, first) !== undefined;

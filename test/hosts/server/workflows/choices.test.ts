@@ -151,6 +151,21 @@ describe.each(ALL_STORES)("the answer to a branch on %s", (store, test) => {
     expect([await office.sent(), office.undone]).toEqual([["Due", "Waive", "Done"], [PRICE]]);
   });
 
+  test.each(["promptId", "choice"])(
+    "with a key alone is refused if it cannot be early, and counts by its %s",
+    async (way) => {
+      const { service, prompt } = await begin(store, haggle, { host, desk });
+      const { promptId } = await prompt();
+      await refused(service.answer("s", "Accept", undefined, { key: "k" }), "InvalidState", {
+        message: expect.stringMatching(/a key decides a choice only with.*Pass the promptId/s),
+      });
+      await (way === "promptId"
+        ? service.answer("s", "Accept", undefined, { key: "k", promptId })
+        : service.answer("s", CHOICE, "Accept", { key: "k" }));
+      expect(await service.result("s")).toBe("done");
+    },
+  );
+
   test("comes before an early answer to the same message, which is then reported", async () => {
     const office = await billing(store);
     await office.service.answer("s", "Pay", { cents: 1 }, { key: "early" });
