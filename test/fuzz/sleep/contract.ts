@@ -11,7 +11,20 @@ export const SECONDS = {
   within: 3000,
   /** It lets the server be very late while the step's prompt is open. */
   longWithin: 20 * 24 * 3600,
+  /** Every date is a multiple of this. It outlasts the steps between two dates. */
+  betweenDates: 12_500,
 } as const;
+
+/** The params of a contract with dates. Every stage's clock starts at `new Date(0)`. */
+export const PARAMS = { first: new Date(SECONDS.betweenDates * 1000) };
+
+/** The `until` of a wait or a message. */
+export interface Dated {
+  readonly source: "params" | "message";
+  /** By iteration, in seconds. */
+  readonly times: readonly number[];
+  readonly place: Place;
+}
 
 /** A step that has an action. */
 export interface Step {
@@ -25,6 +38,10 @@ export interface Step {
   readonly branches?: readonly string[];
   /** The choice's first branch repeats its loop. */
   readonly repeats?: boolean;
+  readonly until?: Dated;
+  /** The date of the wait directly before this step. */
+  readonly follows?: Dated;
+  readonly interrupts?: boolean;
   readonly place: Place;
 }
 
@@ -37,6 +54,8 @@ interface Place {
   readonly block?: "main" | "timer";
   /** Another block of the race has a timer. */
   readonly hasRivalTimer?: boolean;
+  /** What ends the race in place of a timer of fixed length. */
+  readonly rival?: "date" | "message";
 }
 
 export interface Contract {
@@ -44,7 +63,18 @@ export interface Contract {
   readonly roles: readonly string[];
   readonly steps: readonly Step[];
   readonly reruns: boolean;
+  /** The dates of all steps and iterations, in seconds. Absent if the contract has no params. */
+  readonly dates?: readonly number[];
 }
+
+interface Until {
+  readonly date: Dated;
+  readonly option: string;
+  /** The broadcast that announces the date, if it is not read from the params. */
+  readonly lead: readonly Part[];
+}
+
+const INTERRUPTS = ", interrupts: true";
 
 /** A piece of a choreography. */
 interface Part {
@@ -53,12 +83,16 @@ interface Part {
   readonly code: string;
 }
 
-export function randomContract(seed: number): Contract {
-  return new ContractWriter(new Chance(seed, "sleep", "contract")).contract();
+/** @param hasDates whether to draw dates and interrupts, from a stream of their own */
+export function randomContract(seed: number, hasDates = false): Contract {
+  const calendar = hasDates ? new Chance(seed, "sleep", "dates") : undefined;
+  return new ContractWriter(new Chance(seed, "sleep", "contract"), calendar).contract();
 }
 
 class ContractWriter {
   readonly #chance: Chance;
+  readonly #calendar: Chance | undefined;
+  readonly #dates: number[] = [];
   readonly #hasFamily: boolean;
   readonly #reruns: boolean;
   readonly #steps: Step[] = [];
@@ -67,13 +101,19 @@ class ContractWriter {
   #singles: readonly string[];
   #aware: readonly string[];
   #labels = 0;
+  /** The date of the latest step, if that is a wait which every run passes. */
+  #follows: Dated | undefined;
+  /** A role outside a call could not compute a date inside it. */
+  readonly #mayDateCalls: boolean;
 
-  constructor(chance: Chance) {
+  constructor(chance: Chance, calendar: Chance | undefined) {
     this.#chance = chance;
+    this.#calendar = calendar;
     this.#singles = chance.happens(0.25) ? ["shop", "buyer", "bank"] : ["shop", "buyer"];
     this.#aware = this.#singles;
     this.#hasFamily = chance.happens(0.2);
     this.#reruns = chance.happens(0.75);
+    this.#mayDateCalls = this.#singles.length === 2 && !this.#hasFamily;
   }
 
   contract(): Contract {
@@ -83,17 +123,20 @@ class ContractWriter {
     if (this.#hasFamily) parts.push(this.#collect());
     for (let left = this.#hasFamily ? 1 : chance.between(1, 2); left > 0; left -= 1)
       parts.push(chance.happens(0.2) ? this.#loop() : this.#construct({}));
-    const result = this.#broadcast({});
-    parts.push(result);
+    const until = this.#until({}, 0.3);
+    const result = this.#broadcast({}, this.#author(), until);
+    parts.push(...(until?.lead ?? []), result);
     if (chance.happens(0.35)) parts.push(this.#optional({}, "buyer"));
     const deal = this.#choreography("deal", roles, sequence(parts), result.label);
     const source = [...this.#callees, deal].join("\n");
-    return { source, roles, steps: this.#steps, reruns: this.#reruns };
+    const dates = this.#calendar && { dates: this.#dates };
+    return { source, roles, steps: this.#steps, reruns: this.#reruns, ...dates };
   }
 
   #choreography(name: string, roles: readonly string[], body: Part, result: string): string {
     const kinds = roles.map((role) => `${role}: ${role === FAMILY ? "many" : "one"}`).join(", ");
-    const head = `roles: { ${kinds} }, session: "${body.notation}", device: type<object>(), within: ${SECONDS.within}${this.#reruns ? "" : ", rerun: false"}`;
+    const params = this.#calendar ? ", params: z.object({ first: z.date() })" : "";
+    const head = `roles: { ${kinds} }${params}, session: "${body.notation}", device: type<object>(), within: ${SECONDS.within}${this.#reruns ? "" : ", rerun: false"}`;
     return `export const ${name} = choreography("${name}", { ${head} })${body.code}.returns("${result}");`;
   }
 
@@ -105,9 +148,37 @@ class ContractWriter {
       ways.push(
         () => this.#choice(place),
         () => this.#call(place),
-        () => sequence([this.#local(place), this.#send(place)]),
+        () => this.#localAndSend(place),
       );
     return pick(this.#chance, ways)();
+  }
+
+  #happens(share: number): boolean {
+    return this.#calendar?.happens(share) === true;
+  }
+
+  /** Draws a date after all earlier ones, or one that has passed when the session starts. */
+  #until(place: Place, share: number, pastShare = 0): Until | undefined {
+    if (!this.#happens(share) || (place.call !== undefined && !this.#mayDateCalls))
+      return undefined;
+    const isPast = this.#happens(pastShare);
+    const slot = this.#dates.length;
+    const turns = place.isInLoop === true ? [0, 1] : [0];
+    const times = turns.map((turn) => (isPast ? 0 : (slot + turn + 1) * SECONDS.betweenDates));
+    if (!isPast) this.#dates.push(...times);
+    const code = isPast ? "() => new Date(0)" : dateCode(slot, place);
+    if (isPast || this.#happens(0.5))
+      return { date: { source: "params", times, place }, option: `, until: ${code}`, lead: [] };
+    const label = this.#label("Terms");
+    const [by] = this.#aware;
+    const payload = code.replace(/=> (.*)/, `=> ({ from: "${label}", date: $1 })`);
+    const options = `by: "${by}", schema: z.object({ from: z.string(), date: z.date() }), payload: ${payload}`;
+    this.#follows = undefined;
+    return {
+      date: { source: "message", times, place },
+      option: `, until: ({ ${label} }) => ${label}.date`,
+      lead: [part("broadcast", label, options)],
+    };
   }
 
   #label(stem: string): string {
@@ -126,16 +197,18 @@ class ContractWriter {
     );
   }
 
-  #add(step: Step): void {
+  #add(added: Step): void {
+    const step = this.#follows ? { ...added, follows: this.#follows } : added;
+    this.#follows = undefined;
     const { call } = step.place;
     this.#steps.push(call === undefined ? step : { ...step, label: `${call}.${step.label}` });
   }
 
-  #action(verb: string, step: Omit<Step, "label" | "once">, options: string): Part {
+  #action(verb: string, step: Omit<Step, "label" | "once">, options: string, until?: Until): Part {
     const label = this.#label(verb === "local" ? "Local" : "M");
     const once = this.#chance.happens(0.55);
-    this.#add({ ...step, label, once });
-    return part(verb, label, once ? `${options}, once: true` : options);
+    this.#add({ ...step, label, once, ...(until && { until: until.date }) });
+    return part(verb, label, options + (until?.option ?? "") + (once ? ", once: true" : ""));
   }
 
   #local(place: Place, by = this.#author()): Part {
@@ -149,21 +222,34 @@ class ContractWriter {
 
   #send(place: Place, by = this.#author(), to = this.#other(by), more = ""): Part {
     this.#aware = [by, to];
-    return this.#action("send", { by, place }, `by: "${by}", to: "${to}", schema: note${more}`);
+    const step = { by, place, ...(more === INTERRUPTS && { interrupts: true }) };
+    return this.#action("send", step, `by: "${by}", to: "${to}", schema: note${more}`);
   }
 
-  #broadcast(place: Place, by = this.#author()): Part {
+  #localAndSend(place: Place): Part {
+    const local = this.#local(place);
+    const until = this.#until(place, 0.7);
+    if (until === undefined) return sequence([local, this.#send(place)]);
+    const by = this.#author();
+    const to = this.#other(by);
+    this.#aware = [by, to];
+    const options = `by: "${by}", to: "${to}", schema: note`;
+    return sequence([local, ...until.lead, this.#action("send", { by, place }, options, until)]);
+  }
+
+  #broadcast(place: Place, by = this.#author(), until?: Until): Part {
     const commits = place.block === undefined && this.#chance.happens(0.1) ? ", commits: true" : "";
     this.#aware = this.#singles;
-    return this.#action("broadcast", { by, place }, `by: "${by}", schema: note${commits}`);
+    return this.#action("broadcast", { by, place }, `by: "${by}", schema: note${commits}`, until);
   }
 
   #optional(place: Place, by = this.#author()): Part {
     const to = this.#other(by);
     const options = `by: "${by}", to: "${to}", schema: note, onTimeout: "absent"`;
-    const message = this.#action("send", { by, place, isOptional: true }, options);
+    const until = this.#until(place, 0.7, 0.1);
+    const message = this.#action("send", { by, place, isOptional: true }, options, until);
     this.#aware = [to];
-    return { ...message, notation: `${message.label}?` };
+    return sequence([...(until?.lead ?? []), { ...message, notation: `${message.label}?` }]);
   }
 
   #collect(): Part {
@@ -173,14 +259,20 @@ class ContractWriter {
     return { ...votes, notation: votes.label + (isOptional ? `{any p ∈ ${FAMILY}}` : "*") };
   }
 
-  #wait(at: string, seconds: number, more = ""): Part {
+  #wait(at: string, end: number | Until, more = ""): Part {
     this.#aware = [at];
-    return part("wait", this.#label("Wait"), `at: "${at}", epochs: ${seconds}${more}`);
+    this.#follows = undefined;
+    const option = typeof end === "number" ? `, epochs: ${end}` : end.option;
+    return part("wait", this.#label("Wait"), `at: "${at}"${option}${more}`);
   }
 
   #sleep(place: Place): Part {
     const hasVeto = this.#hasFamily && place.call === undefined && this.#chance.happens(0.7);
-    return this.#wait(this.#author(), SECONDS.timer, hasVeto ? `, vetoedBy: "${FAMILY}"` : "");
+    const until = this.#until(place, 0.75, 0.1);
+    const veto = hasVeto ? `, vetoedBy: "${FAMILY}"` : "";
+    const wait = this.#wait(this.#author(), until ?? SECONDS.timer, veto);
+    this.#follows = until?.date;
+    return sequence([...(until?.lead ?? []), wait]);
   }
 
   #branches(place: Place, by: string, blocks: readonly Part[]): Part {
@@ -196,25 +288,36 @@ class ContractWriter {
 
   #choice(place: Place): Part {
     const by = this.#author();
+    this.#follows = undefined;
     const short = this.#broadcast(place, by);
     const first = this.#broadcast(place, by);
     const rest = this.#chance.happens(0.25) ? abort(by) : this.#construct(place);
+    this.#follows = undefined;
     return this.#branches(place, by, [sequence([first, rest]), short]);
   }
 
   #loop(): Part {
     const label = this.#label("Loop");
     const place = { isInLoop: true };
+    this.#follows = undefined;
     const body = this.#construct(place);
     const by = this.#author();
+    const follows = this.#takeFollows();
     const again = { label, notation: label, code: `.again("${label}")` };
     const blocks = [sequence([this.#broadcast(place, by), again]), this.#broadcast(place, by)];
+    this.#follows = follows;
     const { notation, code } = sequence([body, this.#branches(place, by, blocks)]);
     return {
       label,
       notation: `rec ${label} { ${notation} }`,
       code: `\n  .rec("${label}", { atMost: 2 }, (b) => b${code})`,
     };
+  }
+
+  #takeFollows(): Dated | undefined {
+    const follows = this.#follows;
+    this.#follows = undefined;
+    return follows;
   }
 
   #call(outer: Place, by = this.#author(), to = this.#other(by)): Part {
@@ -231,7 +334,9 @@ class ContractWriter {
     );
     this.#singles = singles;
     const roles = `{ ${by}: "${by}", ${to}: "${to}" }`;
-    return part("call", label, `choreography: ${name}, roles: ${roles}, params: () => ({})`);
+    const first = dateCode(0, outer).replace(/=> (.*)/, "=> ({ first: $1 })");
+    const params = this.#calendar ? first : "() => ({})";
+    return part("call", label, `choreography: ${name}, roles: ${roles}, params: ${params}`);
   }
 
   #race(outer: Place): Part {
@@ -240,14 +345,18 @@ class ContractWriter {
     const arbiter = this.#aware.includes("shop") && chance.happens(0.7) ? "shop" : this.#author();
     const other = this.#other(arbiter);
     const hasRivalTimer = chance.happens(0.35);
-    const race = this.#labels;
-    const blocks = [
-      this.#mainBlock({ ...outer, race, block: "main", hasRivalTimer: true }, arbiter, other),
-    ];
+    const until = hasRivalTimer ? undefined : this.#until(outer, 0.5);
+    lead.push(...(until?.lead ?? []));
+    const rival = until ? "date" : this.#happens(0.35) ? "message" : undefined;
+    const place: Place = { ...outer, race: this.#labels, ...(rival && { rival }) };
+    const main: Place = { ...place, block: "main", hasRivalTimer: true };
+    const blocks = [this.#mainBlock(main, arbiter, other)];
     const timers = [
-      this.#timerBlock({ ...outer, race, block: "timer", hasRivalTimer }, arbiter, other),
+      rival === "message"
+        ? this.#send(main, other, arbiter)
+        : this.#timerBlock({ ...place, block: "timer", hasRivalTimer }, arbiter, other, until),
     ];
-    if (hasRivalTimer) timers.push(this.#wait(arbiter, SECONDS.longTimer));
+    if (hasRivalTimer && rival === undefined) timers.push(this.#wait(arbiter, SECONDS.longTimer));
     for (const timer of timers) blocks.splice(chance.between(0, blocks.length), 0, timer);
     this.#aware = [arbiter];
     const label = blocks.map((block) => block.label).join(" || ");
@@ -259,15 +368,17 @@ class ContractWriter {
   #mainBlock(place: Place, arbiter: string, other: string): Part {
     const chance = this.#chance;
     const [by, to] = chance.happens(0.5) ? [arbiter, other] : [other, arbiter];
-    if (place.call === undefined && chance.happens(0.1)) return this.#call(place, by, to);
-    const within = chance.happens(0.6) ? `, within: ${SECONDS.longWithin}` : "";
-    const first = this.#send(place, by, to, within);
+    const hasTimer = place.rival !== "message";
+    if (place.call === undefined && chance.happens(0.1) && hasTimer)
+      return this.#call(place, by, to);
+    const within = chance.happens(0.6) && hasTimer ? `, within: ${SECONDS.longWithin}` : "";
+    const first = this.#send(place, by, to, !hasTimer || this.#happens(0.7) ? INTERRUPTS : within);
     return chance.happens(0.6) ? first : sequence([first, this.#send(place, to, by, within)]);
   }
 
   /** A timer alone, before a reminder, or on both sides of a reminder. */
-  #timerBlock(place: Place, arbiter: string, other: string): Part {
-    const parts = [this.#wait(arbiter, SECONDS.timer)];
+  #timerBlock(place: Place, arbiter: string, other: string, until?: Until): Part {
+    const parts = [this.#wait(arbiter, until ?? SECONDS.timer)];
     const length = pick(this.#chance, [1, 1, 1, 2, 3]);
     if (length > 1) parts.push(this.#send(place, arbiter, other));
     if (length > 2) parts.push(this.#wait(arbiter, SECONDS.timer));
@@ -277,6 +388,13 @@ class ContractWriter {
 
 function part(verb: string, label: string, options: string): Part {
   return { label, notation: label, code: `\n  .${verb}("${label}", { ${options} })` };
+}
+
+/** A function for the date so many slots after `params.first`. A callee's params already count the caller's iteration. */
+function dateCode(slots: number, { isInLoop, call }: Place): string {
+  const hasTurn = isInLoop === true && call === undefined;
+  const ms = `${hasTurn ? `(${slots} + turn)` : slots} * ${SECONDS.betweenDates * 1000}`;
+  return `({ params${hasTurn ? ", turn" : ""} }) => new Date(params.first.getTime() + ${ms})`;
 }
 
 function abort(by: string): Part {

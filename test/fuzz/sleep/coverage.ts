@@ -2,6 +2,7 @@
 import { FAMILY } from "../hosts/contract.ts";
 import type { Fact } from "./application.ts";
 import { SECONDS } from "./contract.ts";
+import type { Dated } from "./contract.ts";
 import type { Play } from "./play.ts";
 import type { Move, Round } from "./round.ts";
 import type { Action } from "./story.ts";
@@ -93,6 +94,51 @@ const SITUATIONS: Readonly<Record<string, Situation>> = {
     [before, round].every(({ prompts }) => prompts.some(({ action }) => isRacing(action))),
 };
 
+const DATED_SITUATIONS: Readonly<Record<string, Situation>> = {
+  "a wait until a date of the params": (round) => wakes(round, ({ source }) => source === "params"),
+  "a wait until a date of a message": (round) => wakes(round, ({ source }) => source === "message"),
+  "a wait until a date of a second iteration": (round) =>
+    wakes(round, ({ times }) => round.at >= (times[1] ?? Infinity)),
+  "a wait until a date in a call": (round) => wakes(round, ({ place }) => place.call !== undefined),
+  "a long outage over the date of a wait": (round) =>
+    isLate(round) && wakes(round, ({ times }) => times.some((date) => covers(round, date))),
+  "a long outage while a dated prompt stays open": (round, before) =>
+    isLate(round) && [before, round].every((each) => isAsking(each, isDated)),
+  "an optional message before its date": (round) =>
+    answers(round, (action) => isDated(action) && action.isOptional === true),
+  "an optional message that misses its date": ({ move }, before) =>
+    move.kind === "wait" && isAsking(before, (each) => isDated(each) && each.isOptional === true),
+  "a required message before its date": (round) =>
+    answers(round, (action) => isDated(action) && action.isOptional !== true),
+  "a required message that misses its date": (round, before) =>
+    mentions(round, " Timeout") && isAsking(before, isDated),
+  "a client's dated prompt": ({ prompts, notes }) =>
+    notes.includes("pages reopened") &&
+    prompts.some((each) => isDated(each.action) && each.user === undefined),
+  "an interrupt that is sent": (round) => answers(round, isInterrupt),
+  "an interrupt that a date closes": (round, before) =>
+    timerWins(round) &&
+    isAsking(before, (each) => isInterrupt(each) && each.place.rival === "date"),
+  "an interrupt that its rival's timeout closes": (round, before) =>
+    mentions(round, " Timeout") && isAsking(before, isInterrupt),
+  "a reassignment of an interrupt": (round) =>
+    round.move.kind === "reassign" && isAsking(round, isInterrupt),
+  "a long outage while an interrupt stays open": (round, before) =>
+    isLate(round) && [before, round].every((each) => isAsking(each, isInterrupt)),
+};
+
+const OVERDUE_SITUATIONS: Readonly<Record<string, Situation>> = {
+  "an outage over the date of an open prompt": (round, before) =>
+    isAsking(before, (action) => isOverdueIn(round, action)),
+  "an outage over the date of the server's own action": (round) =>
+    begins(round, (action) => action.kind === "instant" && isOverdueIn(round, action)),
+};
+
+export const DATED_COVERAGE: readonly string[] = [
+  ...DISTURBANCES,
+  ...Object.keys({ ...DATED_SITUATIONS, ...OVERDUE_SITUATIONS }),
+];
+
 export const COVERAGE: readonly string[] = [
   ...MOVES,
   ...FACTS,
@@ -101,17 +147,63 @@ export const COVERAGE: readonly string[] = [
 ];
 
 export function coverageOf(form: string, { rounds }: Play): readonly string[] {
-  return rounds.flatMap((round, index) => {
-    const before = rounds[index - 1];
-    return [
+  return [
+    ...rounds.flatMap((round) => [
       round.move.kind,
       ...round.facts.map(({ kind }) => kind),
       ...round.notes.map((note) => `${form}: ${note.split(" ")[0]}`),
-      ...Object.keys(SITUATIONS).filter(
-        (name) => before !== undefined && SITUATIONS[name]?.(round, before) === true,
-      ),
-    ];
+    ]),
+    ...reached(rounds, { ...SITUATIONS, ...DATED_SITUATIONS }),
+  ];
+}
+
+export function overdueCoverageOf({ rounds }: Play): readonly string[] {
+  return reached(rounds, OVERDUE_SITUATIONS);
+}
+
+function reached(
+  rounds: readonly Round[],
+  situations: Readonly<Record<string, Situation>>,
+): readonly string[] {
+  return rounds.flatMap((round, index) => {
+    const before = rounds[index - 1];
+    return Object.keys(situations).filter(
+      (name) => before !== undefined && situations[name]?.(round, before) === true,
+    );
   });
+}
+
+function isDated({ until }: Action): boolean {
+  return until !== undefined;
+}
+
+function isInterrupt({ interrupts }: Action): boolean {
+  return interrupts === true;
+}
+
+function isAsking({ prompts }: Round, fits: (action: Action) => boolean): boolean {
+  return prompts.some(({ action }) => fits(action));
+}
+
+function answers({ move }: Round, fits: (action: Action) => boolean): boolean {
+  return "task" in move && move.task !== undefined && fits(move.task.action);
+}
+
+/** Whether the round waits for a date, and begins the step after that wait. */
+function wakes(round: Round, fits: (date: Dated) => boolean): boolean {
+  const isAwaited = (date: Dated): boolean => date.times[0] !== 0 && fits(date);
+  return (
+    round.move.kind === "wait" &&
+    begins(round, ({ follows }) => follows !== undefined && isAwaited(follows))
+  );
+}
+
+function covers({ start, at }: Round, date: number): boolean {
+  return start < date && date + SECONDS.shortPause < at;
+}
+
+function isOverdueIn(round: Round, { until }: Action): boolean {
+  return isLate(round) && until?.times.some((date) => covers(round, date)) === true;
 }
 
 function begins({ facts }: Round, fits: (action: Action) => boolean): boolean {

@@ -1,7 +1,7 @@
 /** Compares the latest round of a disturbed play with the resident play. */
 import type { OpenPrompt } from "./application.ts";
 import { SECONDS } from "./contract.ts";
-import { TOLERANCE } from "./play.ts";
+import { PRECISION, TOLERANCE } from "./play.ts";
 import type { Play } from "./play.ts";
 import { untimedOf, outcomeOf } from "./round.ts";
 import type { Round } from "./round.ts";
@@ -26,6 +26,10 @@ function wrongDeadline(play: Play, round: Round, expected: Round): string | unde
     if (before !== undefined && Math.abs(deadline - before.deadline) > TOLERANCE)
       return `the deadline of ${name} moves from ${before.deadline}s to ${deadline}s`;
     if (before === undefined && deadline <= round.at) return `${name} opens after its deadline`;
+    const date = play.dates.find((each) => each === expected.prompts[index]?.deadline);
+    if (date !== undefined && deadline !== date)
+      return `${name} has ${deadline}s for its date ${date}s`;
+    if (date !== undefined) continue;
     const full = Math.min(within, (expected.prompts[index]?.deadline ?? 0) - expected.at);
     const least = Math.min(round.at + full - lost, sharedDeadline(play, expected.prompts[index]));
     if (before === undefined && deadline < least - TOLERANCE)
@@ -41,11 +45,26 @@ function sharedDeadline({ script, rounds }: Play, expected: OpenPrompt | undefin
   return rounds[index]?.prompts.find(({ name }) => name === first?.name)?.deadline ?? Infinity;
 }
 
+/** A wait for a date ends at that date, or with the outage that covers it. Only the server's own job gets the lost time back. */
+function wrongDate(play: Play, round: Round, date: number): string | undefined {
+  const { downtime = 0, jobs = [] } = play.rounds.at(-2) ?? {};
+  const isOwnJob = jobs.some(
+    ({ action }) =>
+      !play.isOnClient(action) && (action.until !== undefined || action.isLocal === true),
+  );
+  const extended = date + (isOwnJob ? round.downtime : 0);
+  const latest = Math.max(extended, round.start + round.downtime - downtime) + TOLERANCE;
+  if (round.at >= date - PRECISION && round.at <= latest) return undefined;
+  return `the wait for the date ${date}s ends at ${round.at}s`;
+}
+
 /** No timer or deadline ends earlier than in the resident play. A prompt that was left until its deadline stays open as long. */
 function wrongWait(play: Play, round: Round, expected: Round): string | undefined {
   if (round.move.kind !== "wait") return undefined;
   const deadlines = play.rounds.at(-2)?.prompts.map(({ deadline }) => deadline) ?? [];
   const due = Math.min(play.dueAt(expected, play.rounds.length - 1), ...deadlines);
   const lost = play.clientsLead;
+  const date = play.dates.find((each) => Math.abs(expected.at - each) <= PRECISION);
+  if (date !== undefined) return wrongDate(play, round, date);
   return round.at < due - lost - TOLERANCE ? `the wait ends ${due - round.at}s early` : undefined;
 }

@@ -3,6 +3,7 @@ import { FAMILY } from "../hosts/contract.ts";
 import { SERVER } from "../hosts/story.ts";
 import type { Fact } from "./application.ts";
 import { SECONDS } from "./contract.ts";
+import { DATE_INVARIANTS, hasMissedDate } from "./dates.ts";
 import type { Play } from "./play.ts";
 import { endOf } from "./round.ts";
 
@@ -40,14 +41,21 @@ const INVARIANTS: Readonly<Record<string, Invariant>> = {
   "the server starts no retry that was due after its timer had won": (facts, { app: { story } }) =>
     Object.keys(story.clients).length > 0 ||
     story.actions.some(({ place }) => place.block === "timer") ||
-    ofKind(facts, "retries").every(({ action }) => action?.pause !== SECONDS.longPause),
+    ofKind(facts, "retries").every(
+      ({ action }) => action?.pause !== SECONDS.longPause || action.place.rival === "date",
+    ),
 
   "only a person, a client or a hanging job times out": (facts, play) =>
-    endOf(facts, SERVER) !== "Timeout" || play.stage.clients.length > 0 || hasExpiredTask(play),
+    endOf(facts, SERVER) !== "Timeout" ||
+    play.stage.clients.length > 0 ||
+    hasExpiredTask(play) ||
+    hasMissedDate(play),
 };
 
 /** These also hold in the resident play, with which the other forms are compared. */
 export const PROMPT_INVARIANTS: Readonly<Record<string, Invariant>> = {
+  ...DATE_INVARIANTS,
+
   "a reassignment moves the user's prompts, for good": (_, { rounds }) =>
     rounds.every(({ move }, index) => {
       if (move.kind !== "reassign") return true;

@@ -25,6 +25,7 @@ export function longestOutage(play: Play, arrival: Arrival): number {
     ofClients(play, round),
     ...ofPeople(play, round, arrival),
     ...ofTimers(play, round, arrival),
+    ...ofDates(play, round),
   ];
   return Math.max(briefOutage(play), Math.min(...limits));
 }
@@ -33,6 +34,14 @@ export function longestOutage(play: Play, arrival: Arrival): number {
 function briefOutage({ app, stage }: Play): number {
   const isSlow = app.story.actions.some(({ kind }) => kind === "slow state");
   return isSlow && stage.clients.length > 0 ? 0 : 5;
+}
+
+/** All that the resident play does before a date must still fit before it. The wait for the date itself can be overrun. */
+function ofDates({ dates, ahead, stage }: Play, round: Round): number[] {
+  return dates.flatMap((date) => {
+    const last = ahead.findLast(({ at }) => at < date);
+    return last === undefined ? [] : date - stage.now() - (last.end - round.at) - MARGIN;
+  });
 }
 
 function ofClients(play: Play, round: Round): number {

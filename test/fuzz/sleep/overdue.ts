@@ -18,13 +18,19 @@ export async function playOverdue(play: Play, chance: Chance): Promise<string | 
   if (isServed(play)) play.stage.hasOperator = false;
   await direct(play, (move) => {
     if (move.kind === "begin" || chance.happens(0.5)) return play.make(move);
-    const seconds = pick(chance, LENGTHS);
+    const seconds = pick(chance, LENGTHS) + toNextDate(play, chance);
     const isRequest = needsServer(play, move);
     if (isServed(play) && (isRequest || chance.happens(0.3)))
       return makeWhileStalled(play, move, seconds);
     return isRequest ? play.make(move) : makeWhileDown(play, move, seconds);
   });
   return violation(play);
+}
+
+/** Some outages last beyond the next date. */
+function toNextDate({ dates, stage }: Play, chance: Chance): number {
+  const next = dates.find((date) => date > stage.now());
+  return next !== undefined && chance.happens(0.35) ? next - stage.now() : 0;
 }
 
 function isServed(play: Play): play is Play<ServiceStage> {

@@ -17,6 +17,8 @@ const SHORT_BEAT = 12;
 const GRACE = 60;
 /** The seconds by which all restarts and replays together may shift a timer or a deadline. */
 export const TOLERANCE = 180;
+/** The seconds by which a stage may notice the end of a wait late. */
+export const PRECISION = 10;
 
 export class Play<On extends Stage = Stage> {
   readonly app: Application;
@@ -40,22 +42,30 @@ export class Play<On extends Stage = Stage> {
     return this.rounds.at(-1)?.prompts ?? [];
   }
 
+  /** The dates of the contract, in seconds. */
+  get dates(): readonly number[] {
+    return this.app.story.contract.dates ?? [];
+  }
+
   /** The rounds of the script that are still to be played. */
   get ahead(): readonly Round[] {
     return this.script.slice(this.rounds.length);
   }
 
   /**
-   * When a wait of the script ends in this play, at the earliest. A running timer counts from the round in which it began.
+   * When a wait of the script ends in this play, at the earliest. A running timer counts from the round in which it began,
+   * and a date does not move.
    *
    * @param played the number of rounds before the wait
    */
-  dueAt({ at }: Round, played: number = this.rounds.length): number {
+  dueAt({ start, at }: Round, played: number = this.rounds.length): number {
     const { script, rounds } = this;
     const lag = (index: number, time: "at" | "end"): number =>
       (rounds[index]?.[time] ?? 0) - (script[index]?.[time] ?? 0);
     const timers = timersOf(script)[played - 1] ?? [];
-    return at + Math.min(lag(played - 1, "end"), ...timers.map(({ since }) => lag(since, "at")));
+    const lags = [lag(played - 1, "end"), ...timers.map(({ since }) => lag(since, "at"))];
+    const spansDate = this.dates.some((date) => start < date && date <= at);
+    return at + Math.min(...lags, spansDate ? 0 : Infinity);
   }
 
   /** The seconds by which the clients may be ahead of the server, since their timers and deadlines also begin in outages. */
@@ -145,7 +155,7 @@ export class Play<On extends Stage = Stage> {
     const isDeserted = stage.clients.some((client) => app.ended.has(client));
     if (expected === undefined)
       return stage.pass(
-        8 * SECONDS.within + (isDeserted ? 3 * SECONDS.longWithin : 0),
+        Math.max(0, ...this.dates) + 8 * SECONDS.within + (isDeserted ? 3 * SECONDS.longWithin : 0),
         () => hasHappened() || app.unwanted.length > 0,
       );
     const seconds = expected.at - expected.start;

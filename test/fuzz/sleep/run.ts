@@ -2,7 +2,7 @@
 import { Chance } from "../../../runtime/simulator/world/chance.ts";
 import { compile } from "../hosts/compile.ts";
 import { Application } from "./application.ts";
-import { coverageOf } from "./coverage.ts";
+import { coverageOf, overdueCoverageOf } from "./coverage.ts";
 import { difference } from "./difference.ts";
 import { direct } from "./director.ts";
 import { FLEET_FORMS, SERVED_FORMS } from "./forms.ts";
@@ -81,7 +81,7 @@ async function* onHost<On extends Stage>(
     const chance = new Chance(story.seed, "sleep", overdue);
     const [play, found] = await perform(overdue, (each) => playOverdue(each, chance));
     const failure = found === undefined ? undefined : `${found}\n${historyOf(play)}`;
-    yield { story, form: overdue, failure, coverage: [] };
+    yield { story, form: overdue, failure, coverage: overdueCoverageOf(play) };
   }
   const chosen = Object.entries(forms).filter(([name]) => names.includes(name));
   if (chosen.length === 0) return;
@@ -147,7 +147,7 @@ export async function playAll(
 }
 
 function titleOf(story: Story): string {
-  return `SEED=${story.seed} STORIES=1\n${storyText(story)}`;
+  return `SEED=${story.seed} STORIES=1${story.contract.dates ? " DATES=1" : ""}\n${storyText(story)}`;
 }
 
 function historyOf({ rounds }: Play): string {

@@ -2,7 +2,7 @@
 import { Chance } from "../../../runtime/simulator/world/chance.ts";
 import { FAMILY, pick } from "../hosts/contract.ts";
 import { SERVER } from "../hosts/story.ts";
-import { SECONDS, randomContract } from "./contract.ts";
+import { PARAMS, SECONDS, randomContract } from "./contract.ts";
 import type { Contract, Step } from "./contract.ts";
 
 const MEMBERS = ["guest1", "guest2"];
@@ -48,8 +48,16 @@ export interface Story {
 }
 
 export function randomStory(seed: number): Story {
+  return storyFor(seed, randomContract(Math.floor(seed / STORIES_PER_CONTRACT)));
+}
+
+/** A story whose contract also has dates and interrupts. */
+export function datedStory(seed: number): Story {
+  return storyFor(seed, randomContract(seed, true));
+}
+
+function storyFor(seed: number, contract: Contract): Story {
   const chance = new Chance(seed, "sleep", "story");
-  const contract = randomContract(Math.floor(seed / STORIES_PER_CONTRACT));
   const hasClient = chance.happens(0.3) && !contract.roles.includes("bank");
   const plain = contract.steps.find(
     ({ once, branches, place, by, isOptional }) =>
@@ -104,9 +112,13 @@ function asPrompt({ pause: _pause, throws: _throws, ...action }: Action): Action
 
 function randomAction(chance: Chance, step: Step): Action {
   const { block } = step.place;
-  const isContested = block === "main" || step.isOptional === true;
+  const isContested = block === "main" || step.isOptional === true || step.until !== undefined;
   const kind = pick(chance, kindsOf(step));
   const wait = (): number => {
+    // A server renews its lease for as long as a job runs, which is slow to play up to a date.
+    if (kind === "job" && (step.until !== undefined || step.place.rival === "date"))
+      return Number(chance.happens(0.05));
+    if (step.place.rival === "message") return pick(chance, [0, 0, 1]);
     if (block === "main") return pick(chance, [0, 1, 2]);
     if (block === "timer") return 0;
     if (kind === "job") return Number(chance.happens(isContested ? 0.2 : 0.01));
@@ -124,6 +136,8 @@ function randomAction(chance: Chance, step: Step): Action {
 /** The members of a family wait for the director, so that the speed of a host does not choose their quorum. */
 function kindsOf({ by, place, isOptional }: Step): readonly Action["kind"][] {
   if (by === FAMILY || isOptional === true) return ["prompt", "prompt", "prompt", "job"];
+  // The director orders two rival messages, and not the speed of a host.
+  if (place.rival === "message") return ["prompt"];
   if (place.block === "main") return ["prompt", "prompt", "job", "instant"];
   if (place.block === "timer") return ["instant", "instant", "job"];
   return ["instant", "instant", "prompt", "job"];
@@ -171,6 +185,10 @@ export function castOf(story: Story): Record<string, string | string[]> {
       role === FAMILY ? MEMBERS : (clientOf(story, role) ?? SERVER),
     ]),
   );
+}
+
+export function paramsOf({ contract }: Story): { readonly params?: object } {
+  return contract.dates === undefined ? {} : { params: PARAMS };
 }
 
 export function storyText({ contract, clients, actions, onReplay }: Story): string {

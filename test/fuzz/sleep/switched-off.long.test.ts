@@ -1,13 +1,15 @@
 /** The stories fail without any one of the rules that make sleep harmless. */
 import { expect, it, vi } from "vitest";
 import * as rules from "../../../runtime/session/journal/resume-rules.ts";
+import * as interrupts from "../../../runtime/session/run/race-interrupts.ts";
 import { Lateness } from "../../../runtime/wait/lateness.ts";
 import { verdicts } from "./run.ts";
-import { randomStory } from "./story.ts";
+import { datedStory, randomStory, withDeputies } from "./story.ts";
+import type { Story } from "./story.ts";
 
-async function failingForms(seed: number, forms: readonly string[]): Promise<readonly string[]> {
+async function failingForms(story: Story, forms: readonly string[]): Promise<readonly string[]> {
   const failing: string[] = [];
-  for await (const { form, failure } of verdicts([randomStory(seed)], forms))
+  for await (const { form, failure } of verdicts([story], forms))
     if (failure !== undefined) failing.push(form);
   return failing;
 }
@@ -31,8 +33,27 @@ it.each([
     seed: 219,
     forms: ["late", "fleet late"],
   },
-])("story $seed fails without the rule that $rule", async ({ switchOff, seed, forms }) => {
-  expect(await failingForms(seed, forms)).toEqual([]);
-  const spy = switchOff();
-  expect(await failingForms(seed, forms).finally(() => spy.mockRestore())).toEqual(forms);
-});
+  {
+    rule: "the server's own action gets the time that an outage over its date has taken",
+    switchOff: () => vi.spyOn(Lateness.prototype, "outagesFor").mockReturnValue([]),
+    seed: 416,
+    hasDates: true,
+    forms: ["overdue"],
+  },
+  {
+    rule: "an interrupt does not keep its race open",
+    switchOff: () => vi.spyOn(interrupts, "keepingOpen").mockImplementation((open) => open),
+    seed: 35,
+    hasDates: true,
+    forms: ["killed"],
+    failing: ["resident"],
+  },
+])(
+  "story $seed fails without the rule that $rule",
+  async ({ switchOff, seed, hasDates, forms, failing = forms }) => {
+    const story = hasDates === true ? withDeputies(datedStory(seed)) : randomStory(seed);
+    expect(await failingForms(story, forms)).toEqual([]);
+    const spy = switchOff();
+    expect(await failingForms(story, forms).finally(() => spy.mockRestore())).toEqual(failing);
+  },
+);

@@ -7,7 +7,7 @@ import type { FleetRun } from "../../../../runtime/simulator/testing.ts";
 import type { Deal } from "../../hosts/compile.ts";
 import { SERVER } from "../../hosts/story.ts";
 import type { Application, Life, OpenPrompt } from "../application.ts";
-import { castOf } from "../story.ts";
+import { castOf, paramsOf } from "../story.ts";
 import { Screens } from "./stage.ts";
 import type { Stage } from "./stage.ts";
 
@@ -43,6 +43,7 @@ export class SimulatedStage implements Stage {
     const { runs } = await this.#fleet.start(this.#protocol, {
       participants: castOf(app.story),
       server: SERVER,
+      ...paramsOf(app.story),
       inputs: () => ({}),
       actionTimeout: 0,
       actions: app.actions(app.story.contract.roles, this.#time, (self) =>

@@ -12,7 +12,7 @@ import type { Deal } from "../../hosts/compile.ts";
 import { FOLDERS, ROOM } from "../../hosts/stages/served.ts";
 import { SERVER } from "../../hosts/story.ts";
 import type { Application, Life, OpenPrompt } from "../application.ts";
-import { castOf, clientOf } from "../story.ts";
+import { castOf, clientOf, paramsOf } from "../story.ts";
 import { Screens } from "./stage.ts";
 import type { KeyedAnswer, Stage } from "./stage.ts";
 
@@ -86,7 +86,8 @@ export class ServiceStage implements Stage {
   async begin(): Promise<void> {
     await this.#serve();
     if (this.#deployment === "shared") await this.#serve();
-    await this.service.start({ id: ROOM, users: castOf(this.#app.story) });
+    const { story } = this.#app;
+    await this.service.start({ id: ROOM, users: castOf(story), ...paramsOf(story) });
     this.#hasBegun = true;
     for (const life of this.#servers) this.#awaitResult(life);
     for (const client of this.clients) this.#visit(client);
