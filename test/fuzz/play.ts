@@ -1,4 +1,6 @@
 /** Runs a choreography on the simulated world, and compares with what it means. */
+import { datesOf } from "../../dsl/dates.ts";
+import type { StepDate } from "../../dsl/dates.ts";
 import { allSteps } from "../../dsl/global.ts";
 import { isRace } from "../../dsl/races.ts";
 import type { Global } from "./steps.ts";
@@ -32,7 +34,9 @@ export function scriptsOf(global: Global): Scripts {
       const steps = changedBody(project(global, role) as ScriptBody, linked);
       const recursions = recursionsOf(global, steps) as readonly Recursion[];
       const digest = "00".repeat(32);
-      return [role, { protocol: global.name, role, digest, abort: GaveUp, steps, recursions }];
+      const script = { protocol: global.name, role, digest, abort: GaveUp, steps, recursions };
+      const dates = datesOf(global) as Readonly<Record<string, StepDate>>;
+      return [role, Object.keys(dates).length === 0 ? script : { ...script, dates }];
     }),
   );
 }
