@@ -3,6 +3,8 @@ import * as z from "zod";
 import { choreography, many, one } from "../../../dsl/index.ts";
 import { secret } from "../../../runtime/schema.ts";
 
+export const dateText = z.string().transform((text) => new Date(text));
+
 export const claim = choreography("claim", {
   roles: { claimant: one, judge: one },
   session: "Dispute . Ruling",
@@ -17,7 +19,7 @@ export const rental = choreography("rental", {
   session: "Ask . Note . Code . Pay . Stay",
   within: "7d",
 })
-  .broadcast("Ask", { by: "guest", schema: z.string().transform((text) => new Date(text)) })
+  .broadcast("Ask", { by: "guest", schema: dateText })
   .send("Note", { by: "host", to: "desk", schema: z.string() })
   .send("Code", { by: "host", to: "guest", schema: secret(z.string()), sealed: true })
   .broadcast("Pay", { by: "guest", schema: z.number() })

@@ -3,12 +3,10 @@ import * as z from "zod";
 import { event as stepEvent } from "../../../../dsl/index.ts";
 import { abortPayload as standardAbortPayload, secret } from "../../../../runtime/schema.ts";
 
+const dateText = z.string().transform((text) => new Date(text));
+
 export const stepEvents = {
-  Ask: stepEvent(
-    "Ask",
-    z.string().transform((text) => new Date(text)),
-    "device",
-  ),
+  Ask: stepEvent("Ask", dateText, "device"),
   Note: stepEvent("Note", z.string(), "device"),
   Code: stepEvent("Code", secret(z.string()), "device"),
   Pay: stepEvent("Pay", z.number(), "device"),

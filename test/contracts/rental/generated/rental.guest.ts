@@ -12,7 +12,7 @@ interface ScriptOfToday extends ScriptOf<typeof rental, "guest"> {}
 export const guest = {
   protocol: "rental",
   role: "guest",
-  digest: "474b6fab01b634b8decb7b34b682ce04c16491884e734a4c946cb7631b7ac2dd",
+  digest: "68be22a90bc1775d0814bdbd98f037ef428c523b0b4daa990409857457b26c40",
   format: 2,
   abort: stepEvents.abort,
   steps: [
