@@ -8,6 +8,7 @@ import type { KnownFacts } from "../dsl/knowledge.ts";
 import { everyone } from "../dsl/role.ts";
 import type { SourceProblem } from "./problem.ts";
 import type { SourceChoreography } from "./read/choreography.ts";
+import { FOLLOWS_ZONE } from "./reach/ambient.ts";
 import { differenceIn } from "./reach/determinism.ts";
 import type { Difference } from "./reach/determinism.ts";
 import { graphOf } from "./reach/graph.ts";
@@ -21,6 +22,7 @@ const common = ["params", "session", "participants", "cast", "turn", "last", "id
 const own = ["self", "device", "entropy", "signal", "account", "epoch"];
 
 const todo = "Let one role compute it, and broadcast it";
+const todoOfZone = "Use the getUTC and setUTC methods";
 const exemption =
   "if it cannot affect the result, as with a cache or a logger, mark its declaration /** @deterministic */";
 
@@ -53,7 +55,8 @@ export function checkActions(
       const isElsewhere = ofStep !== undefined && ofStep.file !== place.file;
       const what = `everyone computes this, and ${fault.what}`;
       const remedy =
-        (known === given ? failoverAdvice(fault.read, global.steps) : undefined) ?? usual;
+        (known === given ? failoverAdvice(fault.read, global.steps) : undefined) ??
+        (fault.what.endsWith(FOLLOWS_ZONE) ? todoOfZone : usual);
       return [
         {
           ...({ code: "AURA1807", protocol: global.name, step: step.label, what } as const),
