@@ -16,11 +16,10 @@ export function checkDelays<Code>(
     const { path, role, span } = found;
     const name = `'${path.at(-1)}'${path.length > 1 ? ` in '${step.label}'` : ""}`;
     const what = `'${role}' cannot tell when the author of ${name} can act, so the head's within has no start`;
-    return problemAt<Code>(step, {
-      code: "AURA1607",
-      what,
-      todo: `Give ${name} its own ${span.dates.length > 0 ? "until, or tell its receivers when the call is over" : "within"}`,
-      role,
-    });
+    const todo =
+      span.dates.length > 0
+        ? `Only the roles of a call can compute its dates, so give '${role}' a role in that call and end it with a broadcast, or do not send ${name} to '${role}'`
+        : `Give ${name} its own within`;
+    return problemAt<Code>(step, { code: "AURA1607", what, todo, role });
   });
 }

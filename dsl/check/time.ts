@@ -61,7 +61,8 @@ export const timeRules = Object.freeze({
       "the steps before. It cannot compute their length if that depends on a parameter, constant " +
       "or function of a called choreography, or if optional steps in a loop lengthen each " +
       "other's waits. Give the step its own within, which counts from when the receiver begins " +
-      "to wait.",
+      "to wait. No within outlasts a date in a callee: there, give the receiver a role in the " +
+      "callee and end that with a broadcast, or send the step only to the roles of the call.",
   },
   AURA1701: {
     rule: "C6",
