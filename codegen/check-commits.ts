@@ -65,7 +65,7 @@ function wordsFor(
  *
  * @param repeatsAfter whether one can repeat after the last of `steps`
  */
-function stepsBeforeAgain(
+export function stepsBeforeAgain(
   steps: Steps<unknown>,
   loops: readonly string[],
   repeatsAfter: boolean,

@@ -7,6 +7,8 @@ import { durationWarnings } from "./check-durations.ts";
 import { emptyMessageRisks } from "./check-empty.ts";
 import { localTimeWarnings } from "./check-local-time.ts";
 import { lockRisks } from "./check-locks.ts";
+import { loopDateRisks } from "./check-loop-dates.ts";
+import { payoutRisks } from "./check-payouts.ts";
 import { raceRisks } from "./check-races.ts";
 import { schemaWarnings } from "./check-schemas.ts";
 import { vetoRisks } from "./check-vetoes.ts";
@@ -68,6 +70,8 @@ function protectionWarnings(
       ...raceRisks(global),
       ...streamRisks,
       ...commitRisks(global),
+      ...payoutRisks(global),
+      ...loopDateRisks(global),
     ],
     choreography,
     named,

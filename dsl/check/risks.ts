@@ -19,6 +19,16 @@ export const riskRules = /* @__PURE__ */ Object.freeze({
       "Give the message that completes an iteration commits: true. It covers another role's side " +
       "effects only if that role's messages lead to it.",
   },
+  AURA1432: {
+    rule: "warning",
+    title: "No step can time out between a commit point and a later side effect.",
+    explanation:
+      'A timeout ends the session, also with onFailure: "stall". A payment before the commit ' +
+      "point is then neither undone nor reported, and a later refund or payout never runs. Make " +
+      "another role's step optional, or race it with a wait, and give the paying role's own " +
+      "steps no until. If nothing is owed after such a timeout, write // @allow AURA1432 in the " +
+      "step's options.",
+  },
   AURA1530: {
     rule: "warning",
     title: "A release does not run the choreography that takes the lock.",
@@ -79,5 +89,13 @@ export const riskRules = /* @__PURE__ */ Object.freeze({
       "steps; or raise it; or send the earlier message to this receiver too. Only literal " +
       "amounts are counted, and steps that all have the same deadline get no warning. If the " +
       "limit is meant for all of these steps together, write // @allow AURA1632 in the step's options.",
+  },
+  AURA1633: {
+    rule: "warning",
+    title: "A loop with side effects sleeps until a new date in each iteration.",
+    explanation:
+      "A wait until a date that has passed ends at once, so the remaining iterations would charge " +
+      "or pay on the same day. Compute the date from turn, or from a message of the iteration. " +
+      "If the loop always ends at that date, write // @allow AURA1633 in the wait's options.",
   },
 } as const);

@@ -92,6 +92,23 @@ export const protectionCases = [
     says: "warning: poll.ts:7:6: step Next: the stream repeats without a commit point, so a cancellation or failure undoes or reports 'Tick' of earlier iterations too. Give the message that completes an iteration commits: true. (AURA1431)",
   },
   {
+    code: "AURA1432",
+    text: polling("Begin . Report . Refund", [
+      `.broadcast("Begin", { by: "chair", commits: true })`,
+      `.broadcast("Report", { by: "clerk" })`,
+      `.broadcast("Refund", { by: "chair", once: true })`,
+    ]),
+    says: "warning: poll.ts:8:12: step Report: its timeout ends the session without 'Refund', and undoes nothing before the commit point 'Begin'. Make it optional, or race it with a wait at 'chair'. (AURA1432)",
+  },
+  {
+    code: "AURA1633",
+    text: polling("rec Next { Rent . Due . Next }", [
+      `.rec("Next", { until: "cancelled" }, (l) => l.broadcast("Rent", { by: "chair", once: true, commits: true })`,
+      `.wait("Due", { at: everyone, until: () => new Date(MINUTE) }).again("Next"))`,
+    ]),
+    says: "warning: poll.ts:8:7: step Due: its date is the same in every iteration of 'Next', so once it has passed, 'Rent' repeats without a pause. Compute the date from turn, or from a message of the iteration. (AURA1633)",
+  },
+  {
     code: "AURA1630",
     text: polling("Rest . Work", [cooldown(), work('"clerk"')]),
     says: "warning: poll.ts:8:8: step Work: 'clerk' can act while another role still waits for vetoes in 'Rest'. Make that wait at: everyone, or let the role that waits send 'clerk' a message after it. (AURA1630)",

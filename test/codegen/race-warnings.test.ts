@@ -1,4 +1,4 @@
-/** The generator warns of a race that needs an interrupt, and of a deadline that ends before a date. */
+/** The generator warns of a race that needs an interrupt, of a deadline that ends before a date, and of timeouts and dates that skip or repeat a payment. */
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { generate } from "../../codegen/index.ts";
 import { workbench } from "./workbench.ts";
@@ -16,6 +16,8 @@ function found(session: string, steps: string, within = '"1m"'): readonly string
 import * as z from "zod";
 export const night = choreography("night", { roles: { a: one }, session: "Sleep", params: z.object({ end: z.date() }) })
   .wait("Sleep", { at: "a", until: ({ params }) => params.end }).returns("nothing");
+export const note = choreography("note", { roles: { a: one, z: one }, session: "Note", within: "1m" })
+  .broadcast("Note", { by: "a", schema: z.int() }).returns("nothing");
 export const p = choreography("p", { roles: { a: one, b: one, c: one }, session: "${session}", params: z.object({ long: z.int(), short: z.int(), end: z.date() }), within: ${within} })
 ${steps}.returns("nothing");`,
   );
@@ -121,6 +123,82 @@ describe("a step after a date that its receiver does not see", () => {
     ]);
     expect(found("Night . Pay", call + tell("Pay", "a", END))).toEqual([]);
   });
+});
+
+describe("between a commit point and a later side effect", () => {
+  const begin = tell("Begin", "a", "commits: true");
+  const refund = (more = "") => tell("Refund", "a", `once: true, ${more}`);
+  const around = (session: string, steps: string) =>
+    found(`Begin . ${session} . Refund`, begin + steps + refund());
+  const raced = (rival: string, more: string) =>
+    around(
+      "first ( Go || Stop )",
+      `.parallel("Go || Stop", { Go: (b) => b${rival}, Stop: (b) => b${tell("Stop", "c", more)} }, { first: "a" })`,
+    );
+
+  it.each([
+    ["Go", "b", "", ["Go AURA1432"]],
+    ["Go?", "b", 'onTimeout: "absent"', []],
+    ["Go", "b", "/* @allow AURA1432 */", []],
+    ["Go", "a", "", []],
+    ["Go", "a", END, ["Go AURA1432"]],
+  ])("%s by %s with '%s' gets %j", (session, by, more, warnings) =>
+    expect(around(session, tell("Go", by, more))).toEqual(warnings),
+  );
+
+  it("a date can skip the side effect itself", () =>
+    expect(found("Begin . Refund", begin + refund(END))).toEqual(["Refund AURA1432"]));
+
+  it("a race can time out unless one of its blocks is sure to end", () => {
+    expect(raced(sleep("Go", END), "interrupts: true")).toEqual([]);
+    expect(raced(tell("Go", "b"), "interrupts: true")).toEqual(["Go AURA1432"]);
+  });
+
+  it.each([
+    ["Ask", "", '{ a: "b", z: "a" }', ["Ask AURA1432"]],
+    ["Ask?", 'onAbort: "absent"', '{ a: "b", z: "a" }', []],
+    ["Ask", "", '{ a: "a", z: "b" }', []],
+  ])("the call %s with '%s' and the roles %s gets %j", (session, more, roles, warnings) =>
+    expect(
+      around(
+        session,
+        `.call("Ask", { choreography: note, roles: ${roles}, params: () => ({}), ${more} })`,
+      ),
+    ).toEqual(warnings),
+  );
+
+  it("an earlier iteration's commit point counts only for a side effect after the loop", () => {
+    const parts = loop(tell("Go", "b") + tell("Pay", "a", "once: true, commits: true"), "a");
+    const session = "rec Loop { Go . Pay . { More . Loop | Done } }";
+    expect(found(session, parts)).toEqual([]);
+    expect(found(`${session} . Refund`, parts + refund())).toEqual(["Go AURA1432"]);
+  });
+
+  it("no step is before the commit point or after the last side effect", () =>
+    expect(
+      found("Go . Begin . Refund . Rate", tell("Go", "b") + begin + refund() + tell("Rate", "b")),
+    ).toEqual([]));
+});
+
+it.each([
+  [END, "once: true", ["Due AURA1633"]],
+  [END, "", []],
+  ["until: ({ params, turn }) => new Date(+params.end + turn * 1e9)", "once: true", []],
+  ["until: ({ Rent }) => new Date(Rent)", "once: true", []],
+])("a loop that sleeps with %s after a step with '%s' gets %j", (date, effect, warnings) =>
+  expect(
+    found(
+      "rec Loop { Rent . Due . { More . Loop | Done } }",
+      loop(tell("Rent", "a", effect) + sleep("Due", date), "a"),
+    ),
+  ).toEqual(warnings),
+);
+
+it("advises UTC for a date that follows the time zone", () => {
+  found("Stay", sleep("Stay", "until: ({ params }) => new Date(params.end.getDate())"));
+  expect(generate({ files: ["p.ts"], cwd: bench.folder }).refused).toMatchObject([
+    { todo: "Use the getUTC and setUTC methods" },
+  ]);
 });
 
 it.each([
