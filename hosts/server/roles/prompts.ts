@@ -1,9 +1,11 @@
 /** For the lease's holder: stores the prompts that the running roles open, and gives them the stored answers. */
 import { ProtocolError } from "../../../dsl/errors.ts";
 import type { Prompt } from "../../../dsl/prompt.ts";
+import { isEventWrite } from "../../../dsl/projection/script.ts";
 import { getOrMake } from "../../../runtime/get-or-make.ts";
+import { nodesAt } from "../../../runtime/interpreter/reach.ts";
 import { hasRace } from "../../../runtime/monitor/local-types.ts";
-import { deadlineOf, questionOf } from "../../../runtime/session/actions/ask.ts";
+import { closingDateOf, deadlineOf, questionOf } from "../../../runtime/session/actions/ask.ts";
 import { AcceptedAnswer } from "../../../runtime/session/actions/check-answer.ts";
 import { fieldOf } from "../../../runtime/session/host/passed-actions.ts";
 import { isSending } from "../../../runtime/session/observe/activity.ts";
@@ -53,6 +55,8 @@ export class SessionPrompts {
   readonly #delivering = new Set<string>();
   /** From the earliest answer that was taken since the roles were last idle, to the moment at which the last was. */
   #held: { readonly from: number; readonly to: number; readonly cancel: () => void } | undefined;
+  /** The latest deadline that has waited for the prompt of an early answer to open. */
+  #heldForEarly = -Infinity;
   #lastStep: string | undefined;
 
   /** @param open the prompts of the running roles */
@@ -92,8 +96,9 @@ export class SessionPrompts {
   /** An answer that was stored before a deadline counts, however late its role runs. So that deadline waits for it. */
   precedes(deadline: number): boolean {
     const { draft } = this.#scope.replica;
-    const { from = Infinity, to = 0 } = this.#held ?? {};
     if (!takesAnswers(draft)) return false;
+    this.#holdForEarly(deadline);
+    const { from = Infinity, to = 0 } = this.#held ?? {};
     // A prompt that has just opened may take an early answer.
     const answers =
       this.#unstored().length > 0
@@ -139,6 +144,23 @@ export class SessionPrompts {
     this.#held = undefined;
   }
 
+  /** A step that is reached after its date ends at once. Its prompt must open first if an early answer waits for it. */
+  #holdForEarly(deadline: number): void {
+    if (deadline <= this.#heldForEarly) return;
+    const { replica, context } = this.#scope;
+    const isDated = ({ role, step }: StoredAnswer): boolean => {
+      const script = context.protocol?.scripts[role];
+      const nodes = script === undefined ? [] : nodesAt(script, step.split("."));
+      return nodes.filter(isEventWrite).some(({ until }) => until !== undefined);
+    };
+    const early = replica.draft.inbox?.answers.find(
+      (answer) => isEarly(answer) && answer.at <= deadline && isDated(answer),
+    );
+    if (early === undefined) return;
+    this.#heldForEarly = deadline;
+    this.#hold(early.at);
+  }
+
   #hold(answeredAt: number): void {
     const { context, off, onChange } = this.#scope;
     const from = Math.min(answeredAt, this.#held?.from ?? answeredAt);
@@ -149,7 +171,7 @@ export class SessionPrompts {
     this.#held = { from, to, cancel };
   }
 
-  /** By call, the deadlines that a stall has postponed, and the routes that a deployment or an upgrade has changed. */
+  /** By call, the deadlines that a stall has postponed, the dates that a race has set, and the routes that a deployment or an upgrade has changed. */
   #amendments(): ReadonlyMap<string, Amendment> {
     const live = this.#live();
     return new Map(
@@ -157,8 +179,12 @@ export class SessionPrompts {
         const prompt = live.get(stored.call);
         if (prompt === undefined) return [];
         const [deadline, routes] = [deadlineAfterStall(stored, prompt), this.#routesOf(prompt)];
-        const isSame = deadline === stored.deadline && sameValue(routes, stored.routes);
-        return isSame ? [] : [[stored.call, { deadline, routes }] as const];
+        const until = untilOf(prompt);
+        const isSame =
+          deadline === stored.deadline &&
+          until === stored.until &&
+          sameValue(routes, stored.routes);
+        return isSame ? [] : [[stored.call, { deadline, until, routes }] as const];
       }),
     );
   }
@@ -241,6 +267,7 @@ export class SessionPrompts {
       form: forms.findIndex(({ writes }) => writes?.event === event),
       routes: this.#routesOf(prompt),
       deadline: deadline === undefined ? undefined : deadline / 1000,
+      until: untilOf(prompt),
       notice: settings.onPrompt && { at: 0, failures: 0 },
     };
     const fields = this.#fieldsOf(prompt);
@@ -297,6 +324,11 @@ function deadlineAfterStall({ id, deadline }: StoredPrompt, prompt: Prompt): num
   const last = questionOf(prompt)?.env.timeline.stalls.periods.at(-1);
   if (deadline === undefined || last === undefined || last[2] < secondOf(id)) return deadline;
   return Math.max(deadline, (prompt.deadline ?? 0) / 1000);
+}
+
+function untilOf(prompt: Prompt): number | undefined {
+  const question = questionOf(prompt);
+  return question && closingDateOf(question);
 }
 
 function turnOf({ context }: Prompt): number | undefined {

@@ -7,7 +7,14 @@ import { loggable } from "../../../runtime/value/loggable.ts";
 import { Callbacks } from "../../../runtime/wait/callbacks.ts";
 import { secondAfter } from "../../wire/seconds.ts";
 import type { Inbox, Notice, Slot, StoredAnswer, StoredPrompt } from "../state/head.ts";
-import { abandoned, holderChange, openPrompts, promptIdOf, withoutAnswer } from "../state/inbox.ts";
+import {
+  abandoned,
+  holderChange,
+  isInTime,
+  openPrompts,
+  promptIdOf,
+  withoutAnswer,
+} from "../state/inbox.ts";
 import type { SessionCopy } from "../roles/run-scope.ts";
 import { shownPrompt } from "../views.ts";
 import { UnusedAnswers } from "./unused-answers.ts";
@@ -71,7 +78,7 @@ export class InboxNotices {
     this.#attempts += 1;
     try {
       if ("ticket" in item) await this.#unused.settle(item, call);
-      else await call("onPrompt", () => this.#tellOpen(item));
+      else if (isInTime(item, time.epoch())) await call("onPrompt", () => this.#tellOpen(item));
     } catch (error) {
       const isUndo = "ticket" in item && last.name === "undo";
       reporter.error(isUndo ? this.#unused.undoError(item, error) : error, this.#unused.client);

@@ -187,6 +187,8 @@ export interface StoredPrompt extends Slot {
   readonly routes?: readonly Route[] | undefined;
   readonly isRepeated: boolean;
   readonly deadline?: number | undefined;
+  /** The date after which it takes no answer, whether or not its role can run. */
+  readonly until?: number | undefined;
   /** Each field's name, and its position in `values`. */
   readonly context: readonly (readonly [string, number])[];
   /** Set until `onPrompt` has returned. */

@@ -46,7 +46,8 @@ const MAX_MISSED = 32;
 export function openPrompts(head: Head, now = -Infinity): readonly StoredPrompt[] {
   const { inbox = EMPTY_INBOX } = head;
   if (!takesAnswers(head)) return [];
-  if (!isOverdue(head, now)) return inbox.prompts;
+  const open = inbox.prompts.filter((prompt) => isInTime(prompt, now));
+  if (!isOverdue(head, now)) return open;
   const overdue = (head.waits ?? []).filter(({ deadline }) => deadline < now);
   const asked = new Set([...inbox.prompts, ...pendingAnswers(head)].map(labelOf));
   // The wait for a `local` step's prompt has the label of the message after it.
@@ -54,7 +55,11 @@ export function openPrompts(head: Head, now = -Infinity): readonly StoredPrompt[
     overdue.some(({ step, from }) =>
       asked.has(step) ? step === labelOf(prompt) : from.includes(prompt.party),
     );
-  return inbox.prompts.filter((prompt) => (prompt.deadline ?? now) >= now || !hasTimedOut(prompt));
+  return open.filter((prompt) => (prompt.deadline ?? now) >= now || !hasTimedOut(prompt));
+}
+
+export function isInTime({ until = Infinity }: Pick<StoredPrompt, "until">, at: number): boolean {
+  return at <= until;
 }
 
 export function takesAnswers(head: Head): boolean {
@@ -212,7 +217,7 @@ export function withoutAnswer(inbox: Inbox, ticket: string): Inbox {
 }
 
 /**
- * The answer that came with the choice before it, or else the oldest early one, takes the prompt, which then never opens.
+ * The answer that came with the choice before it, or else the oldest early one that came by its date, takes the prompt, which then never opens.
  *
  * @param fields of the context, as snapshots
  */
@@ -232,7 +237,9 @@ export function withPrompt(
   const waiting = inbox.answers.filter(isAt(prompt));
   const early =
     waiting.find(isFollowing) ??
-    waiting.find((answer) => isEarly(answer) && fitsTurn(prompt, answer.turn));
+    waiting.find(
+      (answer) => isEarly(answer) && fitsTurn(prompt, answer.turn) && isInTime(prompt, answer.at),
+    );
   if (early !== undefined) {
     const answers = inbox.answers.map((each) => (each === early ? { ...each, call } : each));
     return { ...inbox, asked, answers };
@@ -248,7 +255,7 @@ export function withPrompt(
 }
 
 /** The fields of a stored prompt that its running role can correct. */
-export type Amendment = Pick<StoredPrompt, "deadline" | "routes">;
+export type Amendment = Pick<StoredPrompt, "deadline" | "until" | "routes">;
 
 /** @param amendments by the prompts' calls */
 export function withAmendments(inbox: Inbox, amendments: ReadonlyMap<string, Amendment>): Inbox {

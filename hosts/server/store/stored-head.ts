@@ -104,6 +104,7 @@ const inbox = v.object({
       routes: v.optional(v.array(route)),
       isRepeated: v.boolean(),
       deadline: time,
+      until: time,
       context: v.array(v.tuple([v.string(), v.number()])),
       notice,
     }),

@@ -122,6 +122,20 @@ export function deadlineOf(question: Question): Prompt["deadline"] {
   return epoch === Infinity ? undefined : Math.floor(epoch * epochMs);
 }
 
+/** The epoch after which no answer counts, also in an outage or a stall: the step's date, or one at which its block loses. */
+export function closingDateOf(question: Question): number | undefined {
+  const { env, step } = question;
+  const loss = env.timeline.stalls.lossOf(blockAt(env, step.label)?.ids ?? []);
+  const date = Math.min(ownDate(question) ?? Infinity, loss);
+  return date === Infinity ? undefined : date;
+}
+
+/** A `local` step before an optional message has no deadline, and outlasts that message's date. */
+function ownDate({ state, watch }: Question): number | undefined {
+  const date = nextDate(state);
+  return date === undefined || watch.deadline === Infinity ? undefined : date();
+}
+
 /** The deadline of an open prompt, which only a stall moves. */
 function movingDeadline(question: Question): () => Prompt["deadline"] {
   const stalled = (): number => stalledTime(question.env.backlog?.stallPeriods?.() ?? []);

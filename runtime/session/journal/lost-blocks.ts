@@ -16,6 +16,19 @@ export function lostKey({ session, race, iteration, block }: BlockId): string {
   return `${lostStep(race, block)} ${session} ${iteration}`;
 }
 
+/** Whether the lists have different blocks of one race. */
+export function areRivals(some: readonly BlockId[], others: readonly BlockId[]): boolean {
+  return some.some(({ session, race, iteration, block }) =>
+    others.some(
+      (other) =>
+        other.session === session &&
+        other.race === race &&
+        other.iteration === iteration &&
+        other.block !== block,
+    ),
+  );
+}
+
 /** The arbiter's signature is enough to stop a block: if its record breaks a rule, the session fails. */
 export function hasLost(
   ledger: Ledger,

@@ -6,6 +6,8 @@ import type { Script } from "../../../dsl/projection/script.ts";
 import { Notifier } from "../../time/notifier.ts";
 import { withStallPeriod } from "../../wait/stall-periods.ts";
 import type { StallPeriod } from "../../wait/stall-periods.ts";
+import { areRivals } from "./lost-blocks.ts";
+import type { BlockId } from "./lost-blocks.ts";
 
 export interface StepFailure {
   /** The step's label, or `"save"`. */
@@ -27,6 +29,15 @@ type WorkState =
   | { readonly status: "overdue" }
   | { readonly status: "stalled"; readonly failure: StepFailure; readonly retries: number };
 
+/** A `wait` until a date, in a race. A stall holds its timer, but must not let a later step of another block win. */
+export interface DatedSleep {
+  readonly date: number;
+  /** Its block, and then those around it. */
+  readonly blocks: readonly BlockId[];
+  /** Its block wins when it ends. */
+  readonly isDecisive: boolean;
+}
+
 export class Stalls {
   readonly #changes = new Notifier();
   readonly watch: Notifier["watch"] = this.#changes.watch;
@@ -35,6 +46,7 @@ export class Stalls {
   /** The stalls that have ended. The host stores them. */
   periods: readonly StallPeriod[] = [];
   readonly #states = new Map<Work, WorkState>();
+  readonly #sleeps = new Set<DatedSleep>();
   #retries = 0;
 
   /** How often the operator has retried the session. The host stores the count, and a stall lasts until it rises. */
@@ -68,6 +80,28 @@ export class Stalls {
   addPeriod(period: StallPeriod): void {
     this.periods = withStallPeriod(this.periods, period);
     this.#changes.notify();
+  }
+
+  /** Registers a running sleep, and returns how to remove it. */
+  addSleep(sleep: DatedSleep): () => void {
+    this.#sleeps.add(sleep);
+    return () => void this.#sleeps.delete(sleep);
+  }
+
+  /** Whether a stall holds a sleep that races one of these blocks, and whose date has passed. */
+  holdsRival(blocks: readonly BlockId[], now: number): boolean {
+    return (
+      this.isStalled &&
+      [...this.#sleeps].some((sleep) => sleep.date < now && areRivals(sleep.blocks, blocks))
+    );
+  }
+
+  /** The first date at which one of these blocks loses to a running sleep, or `Infinity`. */
+  lossOf(blocks: readonly BlockId[]): number {
+    const rivals = [...this.#sleeps].filter(
+      (sleep) => sleep.isDecisive && areRivals(sleep.blocks.slice(0, 1), blocks),
+    );
+    return Math.min(...rivals.map(({ date }) => date));
   }
 
   stateOf(work: Work): WorkState | undefined {

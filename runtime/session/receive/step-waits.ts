@@ -154,7 +154,7 @@ export class StepWaits {
 
   /** @throws ProtocolError `Aborted` if the session is aborted or vetoed meanwhile */
   *sleep({ label, epochs, date, veto }: Of<"WaitEpochs">): Task<void> {
-    const { time, session, secret, sleepsSince } = this.#env;
+    const { time, session, secret, sleepsSince, timeline } = this.#env;
     const counted = countedName(this.#env, label);
     const count = (this.#sleeps.get(counted) ?? 0) + 1;
     this.#sleeps.set(counted, count);
@@ -169,9 +169,21 @@ export class StepWaits {
     const isOver = secret.journal.recovered(`slept ${name}`) !== undefined;
     const block = blockAt(this.#env, label);
     const awaited = date === undefined ? pausedByStalls(this.#env, deadline - epochs) : undefined;
-    // After a restart the clock may have gone back. A member who has left since the sleep's end has not vetoed.
-    if (!isOver || nowOf(time) < deadline)
-      yield* this.#sleepUntil(label, { deadline, awaited }, isOver ? undefined : veto);
+    const removeSleep =
+      date &&
+      block &&
+      timeline.stalls.addSleep({
+        date: deadline,
+        blocks: block.ids,
+        isDecisive: block.winsAfter(session.id, label),
+      });
+    try {
+      // After a restart the clock may have gone back. A member who has left since the sleep's end has not vetoed.
+      if (!isOver || nowOf(time) < deadline)
+        yield* this.#sleepUntil(label, { deadline, awaited }, isOver ? undefined : veto);
+    } finally {
+      removeSleep?.();
+    }
     secret.journal.record(`slept ${name}`, "");
     yield* secret.journal.flush();
     block?.reach(endOf({ deadline, awaited, backlog: this.#env.backlog }));

@@ -13,6 +13,8 @@ interface RaceBlockOptions {
   /** The block around the race, in this session or in a caller. */
   readonly outer: RaceBlock | undefined;
   readonly isArbiter: boolean;
+  /** The label of the role's last step in the block. */
+  readonly lastStep: string | undefined;
   /** Called when the role comes to a step of the block, or to its end. */
   readonly onStep: (state: InterpreterState) => void;
   /** Waits until the block may go on. */
@@ -57,6 +59,12 @@ export class RaceBlock {
   /** The epoch at which its next step became due. */
   get due(): number {
     return Math.max(this.epoch, this.#start);
+  }
+
+  /** Whether the block wins when the role has performed this step. */
+  winsAfter(session: string, label: string): boolean {
+    const { id, isArbiter, lastStep } = this.options;
+    return isArbiter && id.session === session && lastStep === label;
   }
 
   reach(epoch: number): void {

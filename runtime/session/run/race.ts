@@ -160,6 +160,7 @@ export class Race {
       },
       outer: blockAt(env, node.label),
       isArbiter: this.#turns !== undefined,
+      lastStep: body.at(-1)?.label,
       awaitTurn: (occasion) => this.#awaitTurn(lane, occasion),
       suspend: (failure, awaited = []) => this.#suspend(lane, failure, awaited),
       onStep: (state) => {
@@ -207,6 +208,7 @@ export class Race {
   }
 
   *#awaitTurn(lane: Lane, occasion: Occasion): Task<void> {
+    yield* this.#awaitHeldDates(lane);
     if (occasion === "abort")
       yield* this.#turns ? this.#awaitEarlier(lane) : this.#delayAbort(lane);
     if (this.#turns !== undefined) yield* this.#turns.awaitTurn(lane.name);
@@ -220,12 +222,26 @@ export class Race {
   }
 
   /** At an arbiter that is late, a block ends only after all that was due before its last step. */
-  *#awaitEarlier({ block }: Lane): Task<void> {
-    const { env } = this.#stages;
+  *#awaitEarlier(lane: Lane): Task<void> {
+    const [{ env }, { block }] = [this.#stages, lane];
+    yield* this.#awaitHeldDates(lane);
     if (this.#isRecorded()) return;
     if (!isServer(env)) yield* awaitBacklog(this.#wait);
     env.timeline.findOverdue();
     yield* env.timeline.awaitTurn("end", block.due, () => this.#wait);
+  }
+
+  /** After the date of another block's sleep, a block waits for the end of a stall, so that the sleep ends first. */
+  *#awaitHeldDates({ block }: Lane): Task<void> {
+    const { timeline, time } = this.#stages.env;
+    const isFree = (): boolean =>
+      timeline.isReplaying ||
+      !timeline.stalls.holdsRival(block.ids, time.epoch()) ||
+      this.#isRecorded();
+    if (isFree()) return;
+    yield* waitFor({ ...this.#watch(isFree), isPassive: true });
+    timeline.findOverdue();
+    yield* timeline.awaitTurn("step", block.due, () => this.#wait);
   }
 
   /** The wait shows no deadline, so that a server keeps the role, and with it the error, in memory. */

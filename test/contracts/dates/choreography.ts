@@ -236,3 +236,84 @@ export const returns = choreography("returns", {
   })
   .broadcast("Done", { by: "shop", schema: z.string(), payload: ({ Return }) => Return ?? "kept" })
   .returns("Done");
+
+export const closing = z.object({ closes: z.date() });
+
+/** The bank's step can stall while the buyer is asked. */
+export const survey = choreography("survey", {
+  roles: { shop: one, buyer: one, bank: one },
+  session: "( Book || Rate? ) . Done",
+  params: closing,
+  within: "1h",
+})
+  .parallel("Book || Rate", {
+    Book: (b) => b.send("Book", { by: "bank", to: "shop", schema: z.int() }),
+    Rate: (b) =>
+      b.send("Rate", {
+        by: "buyer",
+        to: "shop",
+        schema: z.int(),
+        until: ({ params }) => params.closes,
+        onTimeout: "absent",
+      }),
+  })
+  .broadcast("Done", { by: "shop", schema: z.int(), payload: ({ Rate }) => Rate ?? 0 })
+  .returns("Done");
+
+/** The dated step may be reached only after its date. */
+export const invoice = choreography("invoice", {
+  roles: { shop: one, buyer: one, bank: one },
+  session: "Book . Pay . Done",
+  params: closing,
+  within: "1h",
+})
+  .broadcast("Book", { by: "bank", schema: z.int(), within: "30d" })
+  .send("Pay", {
+    by: "buyer",
+    to: "shop",
+    schema: z.int(),
+    once: true,
+    until: ({ params }) => params.closes,
+  })
+  .broadcast("Done", { by: "shop", schema: z.int(), payload: ({ Pay }) => Pay })
+  .returns("Done");
+
+/** The shop's step can stall while the buyer may cancel. */
+export const trial = choreography("trial", {
+  roles: { shop: one, buyer: one },
+  session: "( Book || first ( Period || Cancel ) ) . Done",
+  params: closing,
+  within: "1h",
+})
+  .parallel("Book || Period", {
+    Book: (b) => b.broadcast("Book", { by: "shop", schema: z.int() }),
+    Period: (race) =>
+      race.parallel(
+        "Period || Cancel",
+        {
+          Period: (b) => b.wait("Period", { at: "shop", until: ({ params }) => params.closes }),
+          Cancel: (b) => b.broadcast("Cancel", { by: "buyer", schema: z.int(), interrupts: true }),
+        },
+        { first: "shop" },
+      ),
+  })
+  .broadcast("Done", { by: "shop", schema: z.int(), payload: ({ Cancel }) => Cancel ?? 0 })
+  .returns("Done");
+
+/** The step that can stall races the date. */
+export const delivery = choreography("delivery", {
+  roles: { shop: one, buyer: one },
+  session: "first ( Period || Book ) . Done",
+  params: closing,
+  within: "30d",
+})
+  .parallel(
+    "Period || Book",
+    {
+      Period: (b) => b.wait("Period", { at: "shop", until: ({ params }) => params.closes }),
+      Book: (b) => b.broadcast("Book", { by: "shop", schema: z.int(), within: "30d" }),
+    },
+    { first: "shop" },
+  )
+  .broadcast("Done", { by: "shop", schema: z.int(), payload: ({ Book }) => Book ?? 0 })
+  .returns("Done");
