@@ -41,7 +41,7 @@ export function questionOf(prompt: Prompt): Question | undefined {
 }
 
 function* askPerson(question: Question): Task<{ readonly value: unknown } | undefined> {
-  const { env, watch, progress, keep } = question;
+  const { env, progress, keep } = question;
   if (progress === undefined) {
     throw new ProtocolError({
       code: "InvalidInput",
@@ -50,6 +50,7 @@ function* askPerson(question: Question): Task<{ readonly value: unknown } | unde
       where: placeOf(env, question.step.label),
     });
   }
+  const watch = promptWatch(question);
   const open = new OpenPrompt(question);
   const closePrompt = env.backlog?.lateness?.addPrompt(messagesAfter(question));
   const block = blockAt(env, question.step.label);
@@ -90,6 +91,15 @@ function* askPerson(question: Question): Task<{ readonly value: unknown } | unde
     // The role undoes or reports an effect whose block loses while it is journalled, so its sender must not do so too.
     open.close(block?.isLost === true ? effect : undefined);
   }
+}
+
+/** Neither a lost connection nor a stall keeps a prompt open after its date. A host that stores prompts closes them itself. */
+function promptWatch(question: Question): Question["watch"] {
+  const { watch } = question;
+  const { backlog } = watch;
+  const isStored = backlog?.lateness?.openingOf !== undefined;
+  if (backlog === undefined || isStored || ownDate(question) === undefined) return watch;
+  return { ...watch, backlog: { ...backlog, isUnread: () => false, isStalled: () => false } };
 }
 
 function messagesAfter({ env, key, idempotencyKey, step, state }: Question): Awaited {
