@@ -3,7 +3,7 @@ import * as z from "zod";
 import { choreography, many, one } from "../../../dsl/index.ts";
 import { secret } from "../../../runtime/schema.ts";
 
-export const dateText = z.string().transform((text) => new Date(text));
+const dateText = z.string().transform((text) => new Date(text));
 
 export const claim = choreography("claim", {
   roles: { claimant: one, judge: one },

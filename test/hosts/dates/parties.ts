@@ -12,7 +12,7 @@ import { Cluster } from "../server/cluster.ts";
 
 const ROLES = ["platform", "guest", "host"] as const;
 
-export type Person = "guest" | "host";
+type Person = "guest" | "host";
 
 export interface Booking {
   readonly protocol: unknown;
