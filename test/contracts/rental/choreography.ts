@@ -2,8 +2,7 @@
 import * as z from "zod";
 import { choreography, many, one } from "../../../dsl/index.ts";
 import { secret } from "../../../runtime/schema.ts";
-
-const dateText = z.string().transform((text) => new Date(text));
+import { dateText } from "./schemas.ts";
 
 export const claim = choreography("claim", {
   roles: { claimant: one, judge: one },

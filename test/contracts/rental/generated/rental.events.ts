@@ -2,8 +2,7 @@
 import * as z from "zod";
 import { event as stepEvent } from "../../../../dsl/index.ts";
 import { abortPayload as standardAbortPayload, secret } from "../../../../runtime/schema.ts";
-
-const dateText = z.string().transform((text) => new Date(text));
+import { dateText } from "../schemas.ts";
 
 export const stepEvents = {
   Ask: stepEvent("Ask", dateText, "device"),
