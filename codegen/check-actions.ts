@@ -8,7 +8,7 @@ import type { KnownFacts } from "../dsl/knowledge.ts";
 import { everyone } from "../dsl/role.ts";
 import type { SourceProblem } from "./problem.ts";
 import type { SourceChoreography } from "./read/choreography.ts";
-import { FOLLOWS_ZONE } from "./reach/ambient.ts";
+import { localTimeAt } from "./reach/ambient.ts";
 import { differenceIn } from "./reach/determinism.ts";
 import type { Difference } from "./reach/determinism.ts";
 import { graphOf } from "./reach/graph.ts";
@@ -56,7 +56,7 @@ export function checkActions(
       const what = `everyone computes this, and ${fault.what}`;
       const remedy =
         (known === given ? failoverAdvice(fault.read, global.steps) : undefined) ??
-        (fault.what.endsWith(FOLLOWS_ZONE) ? todoOfZone : usual);
+        (localTimeAt(fault.node.parent) === undefined ? usual : todoOfZone);
       return [
         {
           ...({ code: "AURA1807", protocol: global.name, step: step.label, what } as const),

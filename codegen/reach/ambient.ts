@@ -44,12 +44,10 @@ const localeMethods = /^(?:toLocale\w*|localeCompare)$/;
 const zoneMethods =
   /^(?:getTimezoneOffset|[gs]et(?:FullYear|Month|Date|Day|Hours|Minutes)|to(?:Date|Time)String)$/;
 
-export const FOLLOWS_ZONE = "which follows the device's time zone";
-
 /** How a method of this name depends on the device's settings, if it does. */
 export function localMethod(name: string): string | undefined {
   if (localeMethods.test(name)) return `${name}, which follows the device's language`;
-  return zoneMethods.test(name) ? `${name}, ${FOLLOWS_ZONE}` : undefined;
+  return zoneMethods.test(name) ? `${name}, which follows the device's time zone` : undefined;
 }
 
 /** How this node reads or builds a date in local time, if it does. */
