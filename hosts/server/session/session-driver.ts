@@ -305,7 +305,7 @@ export class SessionDriver implements SessionCopy {
       todo:
         step === undefined
           ? `Correct the cause. It is tried again by itself, or at once with service.retry(${name}), and service.cancel ends it`
-          : `Correct the cause and call service.retry(${name}), or end the session with service.cancel(${name}), which undoes only the steps after its last commit point`,
+          : `Correct the cause and call service.retry(${name}), or end the session with service.cancel(${name}), which undoes only the steps after its last commit point, and runs no later step, not even a refund`,
       cause,
     });
     reporter.error(error, clientOf(this.context, head, this.events.ledger));

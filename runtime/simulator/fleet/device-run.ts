@@ -203,7 +203,7 @@ export class DeviceRun {
     stalls.onStall = ({ step, attempts, cause: why }, cause) => {
       if (stalls.failures.some((each) => each.step === step)) return;
       const todo =
-        "Correct the cause and call retry on the server's run, or end the session with cancel, which undoes only the steps after its last commit point";
+        "Correct the cause and call retry on the server's run, or end the session with cancel, which undoes only the steps after its last commit point, and runs no later step, not even a refund";
       this.#errors.push(stalledError({ protocol, session, step, attempts, why, todo, cause }));
     };
     stalls.watch(() => {
