@@ -11,7 +11,7 @@ import { loopDateRisks } from "./check-loop-dates.ts";
 import { payoutRisks } from "./check-payouts.ts";
 import { raceRisks } from "./check-races.ts";
 import { schemaWarnings } from "./check-schemas.ts";
-import { vetoRisks } from "./check-vetoes.ts";
+import { earlyDateRisks, vetoRisks } from "./check-waits.ts";
 import { digestOf } from "./digest/digest.ts";
 import type { SourceChoreography } from "./read/choreography.ts";
 import { placeOfNode } from "./read/source.ts";
@@ -72,6 +72,7 @@ function protectionWarnings(
       ...commitRisks(global),
       ...payoutRisks(global),
       ...loopDateRisks(global),
+      ...earlyDateRisks(global),
     ],
     choreography,
     named,

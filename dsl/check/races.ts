@@ -27,7 +27,8 @@ export const raceRules = Object.freeze({
     title: "A block of a race takes no lock and commits nothing.",
     explanation:
       "A block that loses stops at any point, and its steps are undone. It would keep a lock, " +
-      "and could not take back a commit point. Put those steps before or after the race.",
+      "and could not take back a commit point. Put those steps before or after the race. " +
+      "To interrupt a loop that pays, race only the wait of each iteration, and pay after that race.",
   },
   AURA1323: {
     rule: "race",
@@ -180,7 +181,13 @@ function unstoppable<Code>(race: Race<Code>): readonly Problem<Code>[] {
     const found = [step, ...called].find((each) => "lock" in each || "commits" in each);
     if (found === undefined) return [];
     const what = `'${step.label}' ${"lock" in found ? "uses a lock" : "commits"} in a block that can lose its race`;
-    return problemAt(step, { code: "AURA1322", what, todo: "Move it before or after the race" });
+    const isRepeated = allSteps([race]).some(
+      (loop) => loop.verb === "rec" && allSteps(loop.steps).includes(step),
+    );
+    const todo = isRepeated
+      ? "Put the race inside the loop, around its wait, and this step after that race"
+      : "Move it before or after the race";
+    return problemAt(step, { code: "AURA1322", what, todo });
   });
 }
 

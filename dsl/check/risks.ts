@@ -98,4 +98,12 @@ export const riskRules = /* @__PURE__ */ Object.freeze({
       "or pay on the same day. Compute the date from turn, or from a message of the iteration. " +
       "If the loop always ends at that date, write // @allow AURA1633 in the wait's options.",
   },
+  AURA1634: {
+    rule: "warning",
+    title: "No role acts before a date that another role waits for.",
+    explanation:
+      "A role skips a wait that is at another role, so its next prompt opens, or its action runs, " +
+      "before the date. Put the wait at everyone, or let the role that waits send a message " +
+      "afterwards. If the step may come early, write // @allow AURA1634 in its options.",
+  },
 } as const);

@@ -109,6 +109,14 @@ export const protectionCases = [
     says: "warning: poll.ts:8:7: step Due: its date is the same in every iteration of 'Next', so once it has passed, 'Rent' repeats without a pause. Compute the date from turn, or from a message of the iteration. (AURA1633)",
   },
   {
+    code: "AURA1634",
+    text: polling("Lesson . Report", [
+      `.wait("Lesson", { at: "chair", until: () => new Date(MINUTE) })`,
+      `.broadcast("Report", { by: "clerk" })`,
+    ]),
+    says: "warning: poll.ts:8:12: step Report: 'clerk' can act before the date of 'Lesson', since only another role waits for it. Make that wait at: everyone, or let the role that waits send 'clerk' a message after it. (AURA1634)",
+  },
+  {
     code: "AURA1630",
     text: polling("Rest . Work", [cooldown(), work('"clerk"')]),
     says: "warning: poll.ts:8:8: step Work: 'clerk' can act while another role still waits for vetoes in 'Rest'. Make that wait at: everyone, or let the role that waits send 'clerk' a message after it. (AURA1630)",

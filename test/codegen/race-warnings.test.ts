@@ -194,6 +194,46 @@ it.each([
   ).toEqual(warnings),
 );
 
+describe("after a date that another role waits for", () => {
+  it("a role acts early unless it has been told", () => {
+    expect(found("Stay . Go", sleep("Stay", END) + tell("Go", "b"))).toEqual(["Go AURA1634"]);
+    const told = sleep("Stay", END) + tell("Over", "a") + tell("Go", "b");
+    expect(found("Stay . Over . Go", told)).toEqual([]);
+  });
+
+  it("the arbiter's record tells the roles of its race", () => {
+    const raced = `.parallel("Stay || Stop", { Stay: (b) => b${sleep("Stay", END)}, Stop: (b) => b${tell("Stop", "c", "interrupts: true")} }, { first: "a" })`;
+    expect(found("first ( Stay || Stop ) . Go", raced + tell("Go", "c"))).toEqual([]);
+  });
+});
+
+describe("instalments that can be stopped", () => {
+  const share = tell("Share", "a", "once: true, commits: true");
+  const stop = `Stop: (b) => b${tell("Stop", "c", "interrupts: true")} }, { first: "a" })`;
+  const lesson = sleep("Go", "until: ({ params, turn }) => new Date(+params.end + turn * 1e9)");
+
+  it("are refused inside the race, with advice for a loop", () => {
+    const raced = `.parallel("Go || Stop", { Go: (b) => b${loop(lesson + share, "a")}, ${stop}`;
+    found("first ( rec Loop { Go . Share . { More . Loop | Done } } || Stop )", raced);
+    expect(generate({ files: ["p.ts"], cwd: bench.folder }).refused).toMatchObject([
+      { todo: expect.stringContaining("Put the race inside the loop") },
+    ]);
+  });
+
+  it("are right with a race in each iteration", () => {
+    const steps = `.rec("Loop", { atMost: 3 }, (l) => l.parallel("Go || Stop", { Go: (b) => b${lesson}, ${stop}
+      .choice("Share | Stopped", { by: "a", branches: { Stopped: (b) => b${tell("Stopped", "a")},
+        Share: (b) => b${share}.choice("More | Done", { by: "a", branches: {
+          More: (c) => c${tell("More", "a")}.again("Loop"), Done: (c) => c${tell("Done", "a")} } }) } }))`;
+    expect(
+      found(
+        "rec Loop { first ( Go || Stop ) . { Share . { More . Loop | Done } | Stopped } } . Refund",
+        steps + tell("Refund", "a", "once: true"),
+      ),
+    ).toEqual([]);
+  });
+});
+
 it("advises UTC for a date that follows the time zone", () => {
   found("Stay", sleep("Stay", "until: ({ params }) => new Date(params.end.getDate())"));
   expect(generate({ files: ["p.ts"], cwd: bench.folder }).refused).toMatchObject([

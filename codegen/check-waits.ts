@@ -1,11 +1,12 @@
-/** Finds roles that act while another role still sleeps for vetoes. A veto cannot take their step back. */
+/** Finds roles that act while another role still sleeps, for vetoes or until a date. */
 import { allSteps, isEventStep, ownerOf, receiversOf, rolesAt } from "../dsl/global.ts";
 import type { Callee, GlobalStep, Steps } from "../dsl/global.ts";
+import { isRace, rolesIn } from "../dsl/races.ts";
 import type { Risk } from "./risks.ts";
 import { isCode } from "./source-text.ts";
 
 interface OpenWait {
-  /** The label of a `wait` with vetoes. */
+  /** The label of the `wait`. */
   readonly wait: string;
   /** A later message to the role, which it continues without after a timeout or a veto. */
   readonly optional?: string;
@@ -18,8 +19,22 @@ type Unaware = ReadonlyMap<string, OpenWait>;
 
 type Step = GlobalStep<unknown>;
 
+/** The option that marks the waits to follow. */
+type WaitOption = "vetoedBy" | "until";
+
+export function earlyDateRisks(global: Callee): readonly Risk[] {
+  const walk = new WaitWalk(Object.keys(global.roles), "until");
+  walk.sequence(global.steps, new Map());
+  return [...walk.early].map(([step, { role, ...open }]) => ({
+    code: "AURA1634",
+    step,
+    what: `'${role}' can act before the date of '${open.wait}', since only another role waits for it`,
+    todo: adviceFor(role, open),
+  }));
+}
+
 export function vetoRisks(global: Callee): readonly Risk[] {
-  const walk = new VetoWalk(Object.keys(global.roles));
+  const walk = new WaitWalk(Object.keys(global.roles), "vetoedBy");
   walk.sequence(global.steps, new Map());
   return [...walk.early].map(([step, { role, ...open }]) => ({
     code: "AURA1630",
@@ -36,14 +51,16 @@ function adviceFor(role: string, { optional, isParallel }: OpenWait): string {
     : `Make '${optional}' a required message, or let '${role}' decide by it in a choice`;
 }
 
-class VetoWalk {
+class WaitWalk {
   /** The first step in which each unaware role acts. */
   readonly early = new Map<Step, OpenWait & { readonly role: string }>();
   readonly #roles: readonly string[];
+  readonly #option: WaitOption;
   readonly #agains = new Map<string, Unaware>();
 
-  constructor(roles: readonly string[]) {
+  constructor(roles: readonly string[], option: WaitOption) {
     this.#roles = roles;
+    this.#option = option;
   }
 
   sequence(steps: Steps<unknown>, unaware: Unaware): Unaware {
@@ -53,7 +70,8 @@ class VetoWalk {
   #after(step: Step, before: Unaware): Unaware {
     if (isEventStep(step)) {
       const [sent, receivers] = [this.#act(step, before), receiversOf(step, this.#roles)];
-      if (step.onTimeout === undefined) return without(sent, receivers);
+      // The deadline of an optional message allows for earlier dates, but not for a veto.
+      if (step.onTimeout === undefined || this.#option === "until") return without(sent, receivers);
       return new Map(
         [...sent].map(([role, open]) => [
           role,
@@ -64,7 +82,7 @@ class VetoWalk {
     if ("callee" in step) return this.#call(step, before);
     switch (step.verb) {
       case "wait": {
-        if (step.vetoedBy === undefined) return before;
+        if (step[this.#option] === undefined) return before;
         const all = new Map(this.#roles.map((role) => [role, { wait: step.label }]));
         return without(all, rolesAt(step.at, this.#roles));
       }
@@ -89,10 +107,15 @@ class VetoWalk {
       case "parallel": {
         const ends = step.blocks.map(({ steps }) => this.sequence(steps, before));
         // Only one block of a race counts, so a step may end the wait in another.
-        if (step.first !== undefined) return union(ends);
-        for (const block of step.blocks) {
+        if (isRace(step)) {
+          // The arbiter's record tells the race's roles that a date has come.
+          const isTold = this.#option === "until" && !union(ends).has(step.first);
+          return without(union(ends), isTold ? rolesIn(step, this.#roles) : []);
+        }
+        // A step beside a date is meant to run before it.
+        for (const block of this.#option === "vetoedBy" ? step.blocks : []) {
           const others = step.blocks.flatMap((other) => (other === block ? [] : other.steps));
-          this.#beside(block.steps, vetoWaitIn({ steps: others }));
+          this.#beside(block.steps, waitIn({ steps: others }, this.#option));
         }
         // A role has heard of an earlier wait's end if it has in any block.
         const told = [...before.keys()].filter((role) => ends.some((end) => !end.has(role)));
@@ -108,7 +131,7 @@ class VetoWalk {
   /** A role runs its blocks concurrently, so even the one that waits can act early in another. */
   #beside(block: Steps<unknown>, wait: string | undefined): void {
     if (wait === undefined) return;
-    const walk = new VetoWalk(this.#roles);
+    const walk = new WaitWalk(this.#roles, this.#option);
     walk.sequence(block, new Map(this.#roles.map((role) => [role, { wait, isParallel: true }])));
     for (const [step, open] of walk.early) if (open.isParallel) this.early.set(step, open);
   }
@@ -128,13 +151,13 @@ class VetoWalk {
       const open = before.get(role);
       return open === undefined ? [] : [[name, open] as const];
     });
-    const inner = new VetoWalk(Object.keys(callee.roles));
+    const inner = new WaitWalk(Object.keys(callee.roles), this.#option);
     const end = inner.sequence(callee.steps, new Map(entering));
     const early = [...inner.early.values()].find(
       ({ role, wait }) => before.get(roles[role] ?? "")?.wait === wait,
     );
     if (early !== undefined) this.#act(step, before, roles[early.role]);
-    const own = vetoWaitIn(callee);
+    const own = waitIn(callee, this.#option);
     const outside =
       own === undefined ? before : new Map(this.#roles.map((role) => [role, { wait: own }]));
     const inside = new Map([...end].map(([name, open]) => [roles[name] ?? "", open]));
@@ -152,10 +175,10 @@ function mentions(step: Step, label: string | undefined): boolean {
   );
 }
 
-function vetoWaitIn({ steps }: Pick<Callee, "steps">): string | undefined {
+function waitIn({ steps }: Pick<Callee, "steps">, option: WaitOption): string | undefined {
   return allSteps(steps).flatMap((step) => {
-    if ("callee" in step) return vetoWaitIn(step.callee) ?? [];
-    return step.verb === "wait" && step.vetoedBy !== undefined ? step.label : [];
+    if ("callee" in step) return waitIn(step.callee, option) ?? [];
+    return step.verb === "wait" && step[option] !== undefined ? step.label : [];
   })[0];
 }
 
