@@ -151,7 +151,9 @@ export class SessionPrompts {
     const isDated = ({ role, step }: StoredAnswer): boolean => {
       const script = context.protocol?.scripts[role];
       const nodes = script === undefined ? [] : nodesAt(script, step.split("."));
-      return nodes.filter(isEventWrite).some(({ until }) => until !== undefined);
+      return nodes
+        .filter(isEventWrite)
+        .some(({ until, interrupts }) => (until ?? interrupts) !== undefined);
     };
     const early = replica.draft.inbox?.answers.find(
       (answer) => isEarly(answer) && answer.at <= deadline && isDated(answer),

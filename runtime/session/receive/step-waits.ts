@@ -173,7 +173,7 @@ export class StepWaits {
       date &&
       block &&
       timeline.stalls.addSleep({
-        date: deadline,
+        date: date(),
         blocks: block.ids,
         isDecisive: block.winsAfter(session.id, label),
       });

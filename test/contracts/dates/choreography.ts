@@ -317,3 +317,22 @@ export const delivery = choreography("delivery", {
   )
   .broadcast("Done", { by: "shop", schema: z.int(), payload: ({ Book }) => Book ?? 0 })
   .returns("Done");
+
+/** The shop's step can stall before the buyer may cancel. */
+export const advance = choreography("advance", {
+  roles: { shop: one, buyer: one },
+  session: "Book . first ( Period || Cancel ) . Done",
+  params: closing,
+  within: "30d",
+})
+  .broadcast("Book", { by: "shop", schema: z.int() })
+  .parallel(
+    "Period || Cancel",
+    {
+      Period: (b) => b.wait("Period", { at: "shop", until: ({ params }) => params.closes }),
+      Cancel: (b) => b.broadcast("Cancel", { by: "buyer", schema: z.int(), interrupts: true }),
+    },
+    { first: "shop" },
+  )
+  .broadcast("Done", { by: "shop", schema: z.int(), payload: ({ Cancel }) => Cancel ?? 0 })
+  .returns("Done");

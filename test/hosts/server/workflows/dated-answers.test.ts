@@ -1,6 +1,7 @@
 /** An answer counts only if it was stored by its date, also when the roles cannot run at that date. */
 import { describe, expect, vi } from "vitest";
 import { ask } from "../../../../hosts/server/index.ts";
+import { advance } from "../../../contracts/dates/generated/advance.protocol.ts";
 import { delivery } from "../../../contracts/dates/generated/delivery.protocol.ts";
 import { invoice } from "../../../contracts/dates/generated/invoice.protocol.ts";
 import { survey } from "../../../contracts/dates/generated/survey.protocol.ts";
@@ -89,6 +90,24 @@ describe.each(ANY_STORE)("with a store in %s", (store, test) => {
       expect(orphans()).toMatchObject([{ step: "Pay", answer: 7, idempotencyKey: "k" }]);
       expect(prompted()).not.toContain("Pay");
     });
+  });
+
+  describe.each(["a stall", "a slow prompt"])("a race that %s delays past its date", (cause) => {
+    for (const [day, result] of [
+      [5, 7],
+      [12, 0],
+    ] as const)
+      test(`ends with ${result} after an early interrupt on day ${day}`, async () => {
+        const Book = cause === "a stall" ? failsOnce() : ask;
+        const actions = { shop: { Book }, buyer: { Cancel: ask } };
+        const { office, retry } = await started(store, advance, actions);
+        await office.restart({}, advance, day * DAY);
+        await office.service.answer("s", "Cancel", 7, { key: "k" });
+        await office.restart({}, advance, (15 - day) * DAY);
+        await (Book === ask ? office.service.answer("s", "Book", 1) : retry());
+        await office.cluster.pass(5);
+        expect(await office.service.result("s")).toBe(result);
+      });
   });
 
   test("an early answer from before the date counts after an outage", async () => {
