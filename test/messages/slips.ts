@@ -63,22 +63,54 @@ const branches = `{
 /** One member of a family. */
 const chosen = ["({ session }) => session", "5"] as const;
 
-/** A step of a contract for each sending verb, with what the verb needs beside its schema. */
-const open = Object.entries({
+/** Each sending verb, with what it needs beside a schema and a deadline. */
+const senders = Object.entries({
   broadcast: 'by: "chair"',
   send: 'by: "chair", to: "clerk"',
   collect: 'by: "voter", atLeast: 2',
   distribute: 'by: "voter", to: "chair", atLeast: 2',
-}).map(([verb, rest]): Sample => ({
-  session: rest.includes("atLeast") ? "Ask*" : "Ask",
+}).map(([verb, rest]) => ({ verb, rest, session: rest.includes("atLeast") ? "Ask*" : "Ask" }));
+
+/** A step of a contract for each sending verb. */
+const open = senders.map(({ verb, rest, session }): Sample => ({
+  session,
   verb,
   label: "Ask",
   options: { within: [`5, ${rest}`], schema: ["Asked.schema", "5"] },
   optional: ["within", "schema"],
 }));
 
+const until = ["() => new Date(0)", '"soon"', "() => 5", "({ Later }) => Later"] as const;
+
+const dated = senders.map(({ verb, rest, session }): Sample => ({
+  session,
+  verb,
+  label: "Ask",
+  options: { schema: [`Asked.schema, ${rest}`], until },
+  optional: ["schema", "until"],
+}));
+
+const interrupts = senders.map(({ verb, rest, session }): Sample => ({
+  session: `first ( Rest || ${session} )`,
+  verb,
+  label: "Ask",
+  before: `.parallel("Rest || Ask", { Rest: (b) => b.wait("Rest", { at: "chair", epochs: 5 }), Ask: (b) => b`,
+  options: { schema: [`Asked.schema, ${rest}`], interrupts: ["true", '"yes"', "true, within: 5"] },
+  optional: ["schema", "interrupts"],
+  end: ' }, { first: "chair" })',
+}));
+
 const samples: readonly Sample[] = [
   ...open,
+  ...dated,
+  ...interrupts,
+  {
+    session: "Rest",
+    verb: "wait",
+    label: "Rest",
+    options: { at: ["everyone"], until },
+    optional: ["until"],
+  },
   ...open
     .filter(({ session }) => session === "Ask")
     .map((sample): Sample => ({
