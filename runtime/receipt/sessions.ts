@@ -1,4 +1,5 @@
 /** The sessions of a receipt: the one that it is about, and those of its calls to any depth. */
+import { afterPredecessors } from "../event/causal-order.ts";
 import type { SignedEvent } from "../event/envelope.ts";
 import { openedStep, readRecord } from "../event/record.ts";
 import { callSiteOf } from "../event/session.ts";
@@ -64,19 +65,10 @@ export function inCausalOrder(
 ): readonly SignedEvent[] {
   const depths = new Map(tree.map(({ id, path }) => [id, path.length]));
   const depthOf = ({ session }: SignedEvent): number => depths.get(session) ?? 0;
-  const unplaced = new Map(events.map((event) => [event.hash, event]));
-  const open = events.toSorted(
-    (a, b) => b.epoch - a.epoch || depthOf(b) - depthOf(a) || (a.hash < b.hash ? 1 : -1),
+  return afterPredecessors(
+    events.toSorted(
+      (a, b) => a.epoch - b.epoch || depthOf(a) - depthOf(b) || (a.hash < b.hash ? -1 : 1),
+    ),
+    ({ parents, previous }) => [...parents, previous ?? ""],
   );
-  const ordered: SignedEvent[] = [];
-  for (let next = open.at(-1); next !== undefined; next = open.at(-1)) {
-    const before = [...next.parents, next.previous ?? ""].find((hash) => unplaced.has(hash));
-    const earlier = unplaced.get(before ?? "");
-    if (earlier !== undefined) open.push(earlier);
-    else {
-      open.pop();
-      if (unplaced.delete(next.hash)) ordered.push(next);
-    }
-  }
-  return ordered;
 }

@@ -1,4 +1,5 @@
 /** Puts the events of a session and of its calls in one order. */
+import { afterPredecessors } from "../../event/causal-order.ts";
 import type { SignedEvent } from "../../event/envelope.ts";
 import type { Ledger } from "../../ledger/ledger.ts";
 
@@ -11,22 +12,11 @@ export function inHistoryOrder(
   events: readonly SignedEvent[],
   depthOf: (event: SignedEvent) => number,
 ): readonly SignedEvent[] {
-  const unvisited = new Map(events.map((event) => [event.hash, event]));
-  const all = new Set(unvisited.keys());
-  const earlierThan = (event: SignedEvent): SignedEvent | undefined => {
-    const hashes = [...event.parents, previousAmong(ledger, event, all)];
-    return unvisited.get(hashes.find((hash) => unvisited.has(hash)) ?? "");
-  };
-  const ordered: SignedEvent[] = [];
-  for (const first of events.toSorted((a, b) => a.epoch - b.epoch || depthOf(a) - depthOf(b))) {
-    const path = unvisited.delete(first.hash) ? [first] : [];
-    for (let event = path.at(-1); event !== undefined; event = path.at(-1)) {
-      const earlier = earlierThan(event);
-      if (earlier === undefined) ordered.push(...path.splice(-1));
-      else if (unvisited.delete(earlier.hash)) path.push(earlier);
-    }
-  }
-  return ordered;
+  const all = new Set(events.map(({ hash }) => hash));
+  return afterPredecessors(
+    events.toSorted((a, b) => a.epoch - b.epoch || depthOf(a) - depthOf(b)),
+    (event) => [...event.parents, previousAmong(ledger, event, all)],
+  );
 }
 
 /** Skips the author's events in unrelated sessions, as long as their time does not settle the order. */
