@@ -40,13 +40,14 @@ import { branchWritten, contributionState } from "../role/written.ts";
 import { EncodedPayload, encodePayload } from "../send/payload.ts";
 import { readBack } from "../send/send.ts";
 import { actionContext, commonContext, idempotencyKeyOf } from "./action-context.ts";
+import { withActionDeadline } from "./action-deadline.ts";
 import { isAsk } from "./asking.ts";
 import type { Audience, Question } from "./asking.ts";
 import { Attempts, OVERDUE } from "./attempts.ts";
-import { nextDate, withBlockDeadline } from "./block-deadline.ts";
 import { recordAttempt, wasCutOff } from "./cut-off.ts";
 import { DeviceUse } from "./device-use.ts";
 import { isForEmptyMessage } from "./empty-message.ts";
+import { nextDate } from "./next-writes.ts";
 import { rethrowOwn } from "./own-error.ts";
 import { watchReads } from "./reads.ts";
 import { rerunAction } from "./rerun.ts";
@@ -472,7 +473,7 @@ export class Actions {
   #watch({ step, call, state, isWritten }: OpenCall): Watch<unknown, unknown> {
     const { waits } = this.#hooks;
     const { label, open } = step;
-    const watch = withBlockDeadline(waits.answerWatch(label, open, isWritten), this.#env, {
+    const watch = withActionDeadline(waits.answerWatch(label, open, isWritten), this.#env, {
       step,
       call,
       state,

@@ -14,9 +14,9 @@ import type { Progress } from "../observe/progress.ts";
 import { blockAt, placeOf } from "../role/role-env.ts";
 import type { Question } from "./asking.ts";
 import { branchesAt, checkAnswer } from "./check-answer.ts";
-import { nextDate } from "./block-deadline.ts";
 import type { ValidAnswer } from "./check-answer.ts";
 import { laterDeadlines } from "./later-deadlines.ts";
+import { nextDate } from "./next-writes.ts";
 import { nextMessages, peersDeadline } from "./peers-deadline.ts";
 
 /**
@@ -106,18 +106,11 @@ function messagesAfter({ env, key, idempotencyKey, step, state }: Question): Awa
   const { openingOf } = env.backlog?.lateness ?? {};
   const session = env.session.id;
   const labels = [step.label, ...nextMessages({ ...state, outer: [] })];
-  const dated = nextDate(state) && { isDated: true as const };
+  const awaited = { session, labels, ...(nextDate(state) && { isDated: true as const }) };
   if (openingOf === undefined)
-    return {
-      session,
-      labels,
-      ...dated,
-      since: env.keepDeadline(`opened ${key}`, env.time.epoch()),
-    };
+    return { ...awaited, since: env.keepDeadline(`opened ${key}`, env.time.epoch()) };
   return {
-    session,
-    labels,
-    ...dated,
+    ...awaited,
     get since() {
       return openingOf(idempotencyKey);
     },

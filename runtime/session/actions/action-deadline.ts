@@ -1,12 +1,13 @@
-/** Only the arbiter can end a block of a race. So it keeps the deadlines of its own messages itself. So does an action that can stall, whose receivers may be offline, and any author whose message has a date. */
+/**
+ * The deadlines that an author enforces on its own actions, where no receiver's timeout would stop them: a message with
+ * a date, an arbiter's message in a race, and an action that can stall while its receivers are offline.
+ */
 import { ProtocolError } from "../../../dsl/errors.ts";
 import type { ErrorPlace } from "../../../dsl/errors.ts";
-import { isEventWait, isEventWrite } from "../../../dsl/projection/script.ts";
-import type { EventWrite, ScriptBody } from "../../../dsl/projection/script.ts";
+import { isEventWait } from "../../../dsl/projection/script.ts";
 import { getOrMake } from "../../get-or-make.ts";
 import { amountsOf } from "../../interpreter/amount.ts";
-import { dateAt, latestDate } from "../../interpreter/dates.ts";
-import { leading } from "../../interpreter/frames.ts";
+import { latestDate } from "../../interpreter/dates.ts";
 import type { Instruction, InterpreterState } from "../../interpreter/instruction.ts";
 import { turnIn } from "../../interpreter/turns.ts";
 import { nowOf } from "../../time/time-source.ts";
@@ -17,6 +18,7 @@ import { deadlineFor } from "../role/deadline.ts";
 import { mayStall, requiredOnServer } from "../role/overdue.ts";
 import type { RoleEnv } from "../role/role-env.ts";
 import { isAsk } from "./asking.ts";
+import { nextDate, nextWrites } from "./next-writes.ts";
 
 interface Acting {
   readonly step: Extract<Instruction, { readonly kind: "Compute" }>;
@@ -27,26 +29,25 @@ interface Acting {
 /** All attempts of one call have one deadline. */
 const deadlines = new WeakMap<InterpreterState, number>();
 
-/** Limits such an action to the `within` of the message that it leads to. */
-export function withBlockDeadline(
+/** Limits such an action to the date or the `within` of the message that it leads to. */
+export function withActionDeadline(
   watch: Watch<unknown, unknown>,
   env: RoleEnv,
   { step, call, state }: Acting,
 ): Watch<unknown, unknown> {
-  const date =
-    step.open === undefined && step.isCommon !== true && state ? nextDate(state) : undefined;
-  if (date !== undefined) return untilDate(watch, env, { step, call, state }, date);
+  if (state === undefined) return watch;
+  const isOwnStep = step.open === undefined && step.isCommon !== true;
+  const date = isOwnStep ? nextDate(state) : undefined;
+  if (date !== undefined)
+    return nextWrites(state).some(({ onTimeout }) => onTimeout)
+      ? watch
+      : untilDate(watch, env, { step, call }, date);
   const isArbiter = env.blocks.get(step.label)?.options.isArbiter === true;
   // A quorum may do without a family's member, so only a role that waits for the member stalls it.
   const isSingle = typeof env.session.participants[env.script.role] === "string";
-  const canStall =
-    isSingle &&
-    step.open === undefined &&
-    step.isCommon !== true &&
-    !isAsk(step.action) &&
-    mayStall(env);
-  const within = (isArbiter || canStall) && state && nextWithin(env, state);
-  if (typeof within !== "number" || state === undefined) return watch;
+  const canStall = isSingle && isOwnStep && !isAsk(step.action) && mayStall(env);
+  const within = isArbiter || canStall ? nextWithin(env, state) : undefined;
+  if (within === undefined) return watch;
   const proposed = Math.max(nowOf(env.time) + within, env.minDeadline ?? 0);
   const what = `its action did not answer within ${within} epochs`;
   const kept = (): number => getOrMake(deadlines, state, () => env.keepDeadline(call, proposed));
@@ -67,10 +68,9 @@ export function withBlockDeadline(
 function untilDate(
   watch: Watch<unknown, unknown>,
   env: RoleEnv,
-  { step, call, state }: Acting,
+  { step, call }: Omit<Acting, "state">,
   date: () => number,
 ): Watch<unknown, unknown> {
-  if (nextWrites(state).some(({ onTimeout }) => onTimeout)) return watch;
   const { deadline, awaited } = deadlineFor(
     env,
     { within: 0, date },
@@ -87,31 +87,6 @@ function untilDate(
 function datePassed(where: ErrorPlace): ProtocolError {
   const what = "its date has passed without an answer";
   return new ProtocolError({ code: "Timeout", what, todo: checkBeforeRepeat, where });
-}
-
-/** The date of the message that the role's actions lead to. At a choice, the latest, if every branch has one. */
-export function nextDate(state: InterpreterState): (() => number) | undefined {
-  if (state.script.dates === undefined) return undefined;
-  const names = nextWrites(state).map(({ until }) => until);
-  const dates = names.filter((name) => name !== undefined);
-  if (dates.length === 0 || dates.length < names.length) return undefined;
-  // The date may read a value that everyone has yet to compute.
-  const first = ahead(state).find((node) => node.instruction !== "Compute" || "given" in node);
-  if (first?.instruction === "Compute") return undefined;
-  return () => Math.max(...dates.map((name) => dateAt(name, state)));
-}
-
-function ahead(state: InterpreterState | undefined): ScriptBody {
-  return (state?.frames ?? [])
-    .toReversed()
-    .flatMap(({ body, index }, depth) => body.slice(depth === 0 ? index : index + 1));
-}
-
-/** The messages that the role can send next, if only actions lie before them. */
-function nextWrites(state: InterpreterState | undefined): readonly EventWrite[] {
-  return leading(ahead(state).filter(({ instruction }) => instruction !== "Compute")).filter(
-    isEventWrite,
-  );
 }
 
 /** `undefined` unless only actions lie between here and a required message. At a choice, the slowest branch counts. */

@@ -1,0 +1,31 @@
+/** Looks ahead from an action to the messages that it leads to. */
+import { isEventWrite } from "../../../dsl/projection/script.ts";
+import type { EventWrite, ScriptBody } from "../../../dsl/projection/script.ts";
+import { dateAt } from "../../interpreter/dates.ts";
+import { leading } from "../../interpreter/frames.ts";
+import type { InterpreterState } from "../../interpreter/instruction.ts";
+
+/** The date of the message that the role's actions lead to. At a choice, the latest, if every branch has one. */
+export function nextDate(state: InterpreterState): (() => number) | undefined {
+  if (state.script.dates === undefined) return undefined;
+  const names = nextWrites(state).map(({ until }) => until);
+  const dates = names.filter((name) => name !== undefined);
+  if (dates.length === 0 || dates.length < names.length) return undefined;
+  // The date may read a value that everyone has yet to compute.
+  const first = ahead(state).find((node) => node.instruction !== "Compute" || "given" in node);
+  if (first?.instruction === "Compute") return undefined;
+  return () => Math.max(...dates.map((name) => dateAt(name, state)));
+}
+
+function ahead(state: InterpreterState): ScriptBody {
+  return state.frames
+    .toReversed()
+    .flatMap(({ body, index }, depth) => body.slice(depth === 0 ? index : index + 1));
+}
+
+/** The messages that the role can send next, if only actions lie before them. */
+export function nextWrites(state: InterpreterState): readonly EventWrite[] {
+  return leading(ahead(state).filter(({ instruction }) => instruction !== "Compute")).filter(
+    isEventWrite,
+  );
+}
