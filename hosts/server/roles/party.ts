@@ -5,7 +5,9 @@ import type { Participants } from "../../../dsl/role.ts";
 import { recordsIn } from "../../../runtime/ledger/role-records.ts";
 import { thrownCause } from "../../../runtime/session/actions/own-error.ts";
 import { abortCauseOf } from "../../../runtime/session/role/abort-record.ts";
+import { RunHistory } from "../../../runtime/session/history/run-history.ts";
 import { withCount } from "../../../runtime/session/history/tallies.ts";
+import type { Count } from "../../../runtime/session/history/tallies.ts";
 import { SessionHost } from "../../../runtime/session/host/session-host.ts";
 import type { HostOptions } from "../../../runtime/session/host/session-host.ts";
 import { causeOf, Reported } from "../../../runtime/session/journal/cause.ts";
@@ -56,7 +58,7 @@ const NOT_SAVED: Ending = { reason: "SaveFailed", why: "it could not save the re
 export class ServerParty {
   readonly id: string;
   readonly host: SessionHost;
-  readonly progress = new Progress();
+  readonly progress = new Progress(new RunHistory((count) => this.#storeCount(count)));
   readonly reporter: Reporter;
   readonly #scope: PartyScope;
   readonly #cancelling = new AbortController();
@@ -86,11 +88,6 @@ export class ServerParty {
       }),
     };
     this.host = new SessionHost(options, hosting);
-    this.progress.history.count = (count) =>
-      scope.replica.update((head) => {
-        const tallies = withCount(head.tallies ?? [], count, ledger);
-        return tallies === head.tallies ? head : { ...head, tallies };
-      });
     for (const source of [reporter.returns, this.host.settlement, this.progress])
       source.watch(onChange);
   }
@@ -320,6 +317,14 @@ export class ServerParty {
     const { application, events, before } = this.#scope;
     if (this.#stage === "joining" || this.#stage === "stopped" || before.isDone) return false;
     return application.save !== "failed" && !this.#cancelling.signal.aborted && !events.isAborted;
+  }
+
+  #storeCount(count: Count): void {
+    const { replica, ledger } = this.#scope;
+    replica.update((head) => {
+      const tallies = withCount(head.tallies ?? [], count, ledger);
+      return tallies === head.tallies ? head : { ...head, tallies };
+    });
   }
 
   #orphanHandler(): HostOptions["onOrphan"] {

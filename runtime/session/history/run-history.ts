@@ -12,13 +12,11 @@ interface RunSource extends Pick<HistorySource, "ledger" | "session" | "scripts"
   readonly device: string;
 }
 
-export class RunHistory {
-  /** A host that stores its tallies replaces this. */
-  count = (count: Count, ledger: Ledger): void => {
-    this.#tallies = withCount(this.#tallies, count, ledger);
-    this.#changes.notify();
-  };
+/** Adds a count to the tallies that a host stores. */
+type StoreCount = (count: Count) => void;
 
+export class RunHistory {
+  readonly #store: StoreCount | undefined;
   /** While the roles replay, their tallies are incomplete. */
   #phase: "replaying" | "live" | "over" = "replaying";
   #source: HistorySource | undefined;
@@ -26,6 +24,17 @@ export class RunHistory {
   /** By session, the sealed values by the hashes of their events. A sender cannot decrypt one, nor a receiver after the end. */
   readonly #sealed = new Map<string, Map<string, unknown>>();
   readonly #changes = new Notifier();
+
+  /** @param store by default, the tallies are kept in memory */
+  constructor(store?: StoreCount) {
+    this.#store = store;
+  }
+
+  count(count: Count, ledger: Ledger): void {
+    if (this.#store !== undefined) return this.#store(count);
+    this.#tallies = withCount(this.#tallies, count, ledger);
+    this.#changes.notify();
+  }
 
   /** A simulated device calls this again after each restart, with its new ledger. */
   begin({ device, ...source }: RunSource): void {

@@ -52,7 +52,7 @@ export class Progress implements RunProgress {
   open: readonly Prompt[] = [];
   /** From the start of a run until its roles have reached the point where they stopped, and show their prompts. */
   isReplaying = false;
-  readonly history = new RunHistory();
+  readonly history: RunHistory;
   readonly #notices: Notice[] = [];
   readonly #pauses = new Map<string, Pause | undefined>();
   /** The roles whose latest pause has ended. */
@@ -62,6 +62,10 @@ export class Progress implements RunProgress {
   #isOver = false;
   #dropped = 0;
   #answers = 0;
+
+  constructor(history = new RunHistory()) {
+    this.history = history;
+  }
 
   get latest(): Notice | undefined {
     return this.#notices.at(-1);
