@@ -1,6 +1,6 @@
 /** Runs the state machine of one session in this process: gathers a report after each change, and carries out the transition's commands. */
 import { ProtocolError } from "../../../dsl/errors.ts";
-import { stalledError } from "../../../runtime/session/host/stall.ts";
+import { EFFECT_OF_CANCEL, stalledError } from "../../../runtime/session/host/stall.ts";
 import { Notifier } from "../../../runtime/time/notifier.ts";
 import { nowOf } from "../../../runtime/time/time-source.ts";
 import { waitUntil } from "../../../runtime/time/wait-until.ts";
@@ -305,7 +305,7 @@ export class SessionDriver implements SessionCopy {
       todo:
         step === undefined
           ? `Correct the cause. It is tried again by itself, or at once with service.retry(${name}), and service.cancel ends it`
-          : `Correct the cause and call service.retry(${name}), or end the session with service.cancel(${name}), which undoes only the steps after its last commit point, and runs no later step, not even a refund`,
+          : `Correct the cause and call service.retry(${name}), or end the session with service.cancel(${name}), ${EFFECT_OF_CANCEL}`,
       cause,
     });
     reporter.error(error, clientOf(this.context, head, this.events.ledger));

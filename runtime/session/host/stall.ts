@@ -11,6 +11,10 @@ const AFTER_CRASHES: BackoffPolicy = { first: 120, factor: 4, max: 24 * 60 * 60 
 /** After so many crashes in a row, a session is taken to cause them. */
 export const CULPRIT = 3;
 
+/** For a stalled step's advice, which names `cancel` as a way out. */
+export const EFFECT_OF_CANCEL =
+  "which undoes only the steps after its last commit point, and runs no later step, not even a refund";
+
 interface StallReport {
   readonly protocol: string;
   readonly session: string;

@@ -9,7 +9,7 @@ import { abortCauseOf } from "../../session/role/abort-record.ts";
 import { lateRejection, serverEnd } from "../../session/finish/served.ts";
 import type { PromptingRun, RunOptions } from "../../session/host/run.ts";
 import { SessionHost } from "../../session/host/session-host.ts";
-import { stalledError } from "../../session/host/stall.ts";
+import { EFFECT_OF_CANCEL, stalledError } from "../../session/host/stall.ts";
 import type { HostSettings } from "../../session/journal/hosting.ts";
 import { sessionOn } from "../../session/journal/opened-session.ts";
 import { isOverFor } from "../../session/undo/erase.ts";
@@ -202,8 +202,7 @@ export class DeviceRun {
     stalls.periods = this.#stalls.periods;
     stalls.onStall = ({ step, attempts, cause: why }, cause) => {
       if (stalls.failures.some((each) => each.step === step)) return;
-      const todo =
-        "Correct the cause and call retry on the server's run, or end the session with cancel, which undoes only the steps after its last commit point, and runs no later step, not even a refund";
+      const todo = `Correct the cause and call retry on the server's run, or end the session with cancel, ${EFFECT_OF_CANCEL}`;
       this.#errors.push(stalledError({ protocol, session, step, attempts, why, todo, cause }));
     };
     stalls.watch(() => {
