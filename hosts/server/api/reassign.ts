@@ -32,8 +32,8 @@ const HINDRANCES: Readonly<Record<Hindrance, ProtocolErrorInit>> = {
   },
   member: {
     code: "InvalidInput",
-    what: "the user in to is already a member of the same family, and would count twice",
-    todo: "Pass a user who is not in that family, or call service.leave for the user in from",
+    what: "the user in to is or was another member of the same family, and would count twice",
+    todo: "Pass a user who has not been in that family, or call service.leave for the user in from",
   },
   full: {
     code: "InvalidState",

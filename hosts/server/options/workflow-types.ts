@@ -211,7 +211,7 @@ export interface Workflows<Given, Who, Result, Asked, User> {
    * Gives all of a user's roles on the server, in this session, to another user, with their open prompts. Resolves once
    * that is stored. A repeat does nothing. With `role`, only that one moves.
    *
-   * @throws ProtocolError `NotAdmitted` if `from` has no role on the server; `InvalidInput` if `to` is already in one of
+   * @throws ProtocolError `NotAdmitted` if `from` has no role on the server; `InvalidInput` if `to` is or was another member of one of
    *   its families; `InvalidState` if the session has ended, or `from` has left it
    */
   reassign(

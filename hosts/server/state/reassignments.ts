@@ -14,7 +14,7 @@ export interface Transfer {
   readonly at: number;
 }
 
-/** Why no role moves. A `stranger` has none on the server, and a `member` is in one of the families already. */
+/** Why no role moves. A `stranger` has none on the server, and a `member` is or was another member of one of the families. */
 export type Hindrance = "stranger" | "ended" | "left" | "member" | "full";
 
 /** Each write of the session repeats them. */
@@ -35,12 +35,11 @@ export function reassigned(head: Head, { from, to, role: only, at }: Transfer): 
   if (!takesAnswers(head)) return "ended";
   if (moved.length === 0) return "left";
   if (from === to.owner) return head;
-  if (
-    start.users.some(
-      (user) => user.owner === to.owner && moved.some(({ role }) => role === user.role),
-    )
-  )
-    return "member";
+  // A former member's contributions still count.
+  const isOtherMember = (user: Seating & Pick<Assignee, "owner">): boolean =>
+    user.owner === to.owner &&
+    moved.some(({ role, party }) => role === user.role && party !== user.party);
+  if ([...start.users, ...reassignments].some(isOtherMember)) return "member";
   if (reassignments.length + moved.length > MAX_REASSIGNMENTS) return "full";
   const isMoved = (seating: Seating): boolean => moved.some(isSeatedAt(seating));
   const added = moved.map(({ party, role, owner, user }) => {

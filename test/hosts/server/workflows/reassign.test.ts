@@ -169,6 +169,16 @@ describe.each(ALL_STORES)("a reassignment on %s", (store, test) => {
     ]);
   });
 
+  test("lets a former member return only to its own place", async () => {
+    const { service } = await reviewing(store);
+    await service.answer("p", "Note", "sound", { user: "ann" });
+    await service.reassign("p", { from: "ann", to: "dan" });
+    await refused(service.reassign("p", { from: "ben", to: "ann" }), "InvalidInput");
+    await service.reassign("p", { from: "dan", to: "ann" });
+    await refused(service.reassign("p", { from: "ben", to: "dan" }), "InvalidInput");
+    expect((await service.prompts()).map(({ user }) => user)).toEqual(["ben", "cy"]);
+  });
+
   test("keeps who has answered, also if the role returns to its first user", async () => {
     const office = await officeOf(store, haggle, { actions: { host, desk } });
     await office.service.start({ id: "s", params: { rounds: 3 }, users: { host: "ann" } });
