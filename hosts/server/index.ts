@@ -191,7 +191,7 @@ class ProtocolService implements WorkflowService {
   }
 
   reassign(id: unknown, options: unknown): Promise<void> {
-    return this.#inTime("reassignment", reassignRoles(this.#sessions, id, options));
+    return this.#inTime("reassignment", reassignRoles(this.#context, this.#sessions, id, options));
   }
 
   result(id: unknown, options: unknown = {}): Promise<unknown> {

@@ -4,11 +4,12 @@ import type { ProtocolErrorInit } from "../../../dsl/errors.ts";
 import {
   afterWrite,
   fieldsOf,
-  optionalText,
   requireOwner,
+  requireRole,
   requireText,
   unknownSession,
 } from "./arguments.ts";
+import type { ServiceContext } from "../options/context.ts";
 import type { ServedSessions } from "../registry/served-sessions.ts";
 import { storedUser } from "../state/owner.ts";
 import { MAX_REASSIGNMENTS } from "../state/reassignments.ts";
@@ -44,6 +45,7 @@ const HINDRANCES: Readonly<Record<Hindrance, ProtocolErrorInit>> = {
 };
 
 export async function reassignRoles(
+  { served }: ServiceContext,
   sessions: ServedSessions,
   givenId: unknown,
   options: unknown,
@@ -53,7 +55,8 @@ export async function reassignRoles(
   const from = requireOwner("the user in from", fields["from"]);
   const name = "the user in to";
   const to = { owner: requireOwner(name, fields["to"]), user: storedUser(fields["to"], name) };
-  const role = optionalText("role", fields["role"]);
+  // An empty field of a form must not move every role.
+  const role = "role" in fields ? requireRole(served, fields["role"]) : undefined;
   let mayBeStored = false;
   const outcome = await sessions
     .lookUp(id, (rowId) =>

@@ -169,6 +169,20 @@ describe.each(ALL_STORES)("a reassignment on %s", (store, test) => {
     ]);
   });
 
+  test("refuses a role that is misspelt or undefined", async () => {
+    const { service } = await reviewing(store);
+    await refused(
+      service.reassign("p", { from: "ann", to: "dan", role: "reviwer" }),
+      "InvalidInput",
+      {
+        todo: "Choose from these roles: editor, reviewer",
+      },
+    );
+    const lacking = { from: "ann", to: "dan", role: undefined };
+    await refused(service.reassign("p", lacking as never), "InvalidInput");
+    expect((await service.prompts()).map(({ user }) => user)).toEqual(["ann", "ben", "cy"]);
+  });
+
   test("lets a former member return only to its own place", async () => {
     const { service } = await reviewing(store);
     await service.answer("p", "Note", "sound", { user: "ann" });
