@@ -4,6 +4,7 @@ import { rolesPlayedBy } from "../../event/session.ts";
 import type { Ledger } from "../../ledger/ledger.ts";
 import { Notifier } from "../../time/notifier.ts";
 import { HistoryFeed } from "./feed.ts";
+import { readAhead } from "./read-ahead.ts";
 import type { HistorySource } from "./reader.ts";
 import { withCount } from "./tallies.ts";
 import type { Count, Tally } from "./tallies.ts";
@@ -68,7 +69,12 @@ export class RunHistory {
     this.#changes.notify();
   }
 
-  async *entries(): AsyncGenerator<HistoryEntry, void> {
+  /** The ledger drops a stream's old segments, so their messages must not wait there for a slow reader. */
+  entries(): AsyncGenerator<HistoryEntry, void> {
+    return readAhead(this.#follow());
+  }
+
+  async *#follow(): AsyncGenerator<HistoryEntry, void> {
     const feed = new HistoryFeed(() => this.#changes.notify());
     try {
       for (let isLast = false; !isLast;) {

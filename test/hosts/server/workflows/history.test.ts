@@ -240,6 +240,21 @@ describe.each(ANY_STORE)("the history on %s", (store, test) => {
     expect(served.map(({ step }) => step)).toEqual(expected.map((line) => line.split(" ")[0]));
     expect(served[0]).toMatchObject({ status: "counted", user: { id: "ann" } });
   });
+
+  test("keeps a stream's messages for a reader that is slow", async () => {
+    const { cluster } = await officeOf(store, chat, { role: "model", actions: { model } });
+    let turns = 0;
+    const Prompt = ({ turn }: { turn: number }) => ((turns = turn) < 30 ? "short" : "long");
+    const options = { role: "user", actions: { user: { Prompt, Stop: ask } } };
+    const { run } = cluster.connect(options, chat);
+    const reader = run.history()[Symbol.asyncIterator]();
+    const first = reader.next();
+    await expect.poll(async () => (await cluster.pass(), turns), { timeout: 60_000 }).toBe(30);
+    const entries: HistoryEntry[] = [(await first).value];
+    while (entries.at(-1)?.value !== "long") entries.push((await reader.next()).value);
+    const turn = ["Prompt short counted", "Token w0 counted", "Done {} counted"];
+    expect(lines(entries.slice(0, -1))).toEqual(Array.from({ length: 30 }, () => turn).flat());
+  });
 });
 
 describe.each(STORES)("reading a history on %s", (store, test) => {
