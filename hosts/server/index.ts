@@ -18,7 +18,7 @@ import { reasonText, unconfirmed } from "./api/arguments.ts";
 import type { WritingMethod } from "./api/arguments.ts";
 import { Handshakes } from "./admission/handshakes.ts";
 import { forgetLostKey, forgetSession } from "./api/forget.ts";
-import { historyOf } from "./api/history.ts";
+import { historyOf, unreadHistory } from "./api/history.ts";
 import { leaveSession } from "./api/leave.ts";
 import { listActive, listPrompts, listSessions } from "./api/list.ts";
 import { reassignRoles } from "./api/reassign.ts";
@@ -68,7 +68,7 @@ export type {
 
 /** How long `close` waits, after its deadline, for the callbacks and the messages that report what was cut off. */
 const REPORT_SECONDS = 2;
-/** How long `start`, `answer`, `leave`, `reassign` and `forget` wait for a store that fails. */
+/** How long `start`, `answer`, `leave`, `reassign`, `forget` and `history` wait for a store that fails. */
 const STORE_SECONDS = 20;
 
 /**
@@ -199,7 +199,7 @@ class ProtocolService implements WorkflowService {
   }
 
   history(id: unknown, filter: unknown = {}): Promise<readonly HistoryEntry[]> {
-    return historyOf(this.#context, this.#sessions, id, filter);
+    return this.#inTime("history", historyOf(this.#context, this.#sessions, id, filter));
   }
 
   list(filter: unknown): Promise<readonly ListedSession[]>;
@@ -258,11 +258,12 @@ class ProtocolService implements WorkflowService {
   }
 
   /** A session keeps trying to write, but a request must get its response. */
-  #inTime<Result>(method: WritingMethod, work: Promise<Result>): Promise<Result> {
+  #inTime<Result>(method: WritingMethod | "history", work: Promise<Result>): Promise<Result> {
     const { time } = this.#context;
     return new Promise((resolve, reject) => {
+      const when = `within ${STORE_SECONDS} s`;
       const cancel = time.at(secondAfter(time, STORE_SECONDS), () =>
-        reject(unconfirmed(method, `within ${STORE_SECONDS} s`)),
+        reject(method === "history" ? unreadHistory(when) : unconfirmed(method, when)),
       );
       work.finally(cancel).then(resolve, reject);
     });

@@ -33,7 +33,11 @@ export async function historyOf(
   // A field that is there and empty is an error: a request without a login must not get every message.
   const owner = "user" in fields ? requireOwner("the user", fields["user"]) : undefined;
   const role = "role" in fields ? requireRole(served, fields["role"]) : undefined;
-  const loaded = await sessions.lookUp(id, (rowId) => sessions.store.load(rowId));
+  const loaded = await sessions.lookUp(id, async (rowId) => {
+    // Roles run ahead of the store, and an action must find the messages that led to it.
+    await sessions.resident.get(rowId)?.flushed();
+    return sessions.store.load(rowId);
+  });
   if (loaded === undefined) throw unknownSession(id);
   const { head } = loaded.revision;
   if (head.isOpened !== true) return [];
@@ -67,6 +71,14 @@ export async function historyOf(
     entries.push({ ...entry, ...present({ user: senderOf(message.event, entry.role) }) });
   }
   return entries;
+}
+
+export function unreadHistory(when: string): ProtocolError {
+  return new ProtocolError({
+    code: "Storage",
+    what: `the store has not provided the session's latest messages ${when}`,
+    todo: "Repeat the call later. The server's onError has the store's errors",
+  });
 }
 
 function playersOf({ participants }: Session): readonly Viewer[] {

@@ -5,6 +5,7 @@ import { accepted, uncounted } from "../../../../dsl/index.ts";
 import type { HistoryEntry } from "../../../../dsl/index.ts";
 import type { Secret } from "../../../../dsl/secret.ts";
 import { ask } from "../../../../hosts/server/index.ts";
+import { expense } from "../../../contracts/office/generated/expense.protocol.ts";
 import { chat } from "../../../contracts/rental/generated/chat.protocol.ts";
 import { rental } from "../../../contracts/rental/generated/rental.protocol.ts";
 import { retrial } from "../../../contracts/rental/generated/retrial.protocol.ts";
@@ -200,6 +201,32 @@ describe.each(ANY_STORE)("the history on %s", (store, test) => {
     expect(await office.entries({ user: "ann" })).toEqual([]);
   });
 
+  test("gives an action the messages that led to it, with who has sent them", async () => {
+    const seen: string[][] = [];
+    const reading = (value: unknown) => async () => {
+      const entries = await office.service.history("s");
+      seen.push(
+        entries.map(({ step, user = "nobody", status }) => `${step} ${user as string} ${status}`),
+      );
+      return value;
+    };
+    const office = await officeOf(store, expense, {
+      actions: {
+        manager: { Approve: ask },
+        provider: { Settled: ask },
+        finance: { Payout: reading(30), Done: reading("paid") },
+      },
+    });
+    await office.service.start({ id: "s", params: { cents: 30 }, users: { manager: "mia" } });
+    await office.service.answer("s", "Approve", { note: "fine" }, { user: "mia" });
+    await office.service.reassign("s", { from: "mia", to: "max" });
+    await office.service.answer("s", "Settled", "done", { key: "k" });
+    expect(await office.service.result("s")).toBe("paid");
+    const approved = "Approve mia counted";
+    expect(seen.at(0)).toEqual([approved]);
+    expect(seen.at(-1)).toEqual([approved, "Payout nobody counted", "Settled nobody counted"]);
+  });
+
   test("refuses a filter that would show too much, and an unknown session", async () => {
     const { service } = await booking(store);
     for (const filter of [{ user: undefined }, { role: undefined }, { usr: "ann" }, "ann", null])
@@ -258,6 +285,24 @@ describe.each(ANY_STORE)("the history on %s", (store, test) => {
 });
 
 describe.each(STORES)("reading a history on %s", (store, test) => {
+  test("fails if the store does not take the latest messages", async () => {
+    let pay = (_: number): void => undefined;
+    const Pay = () => new Promise((resolve) => (pay = resolve));
+    const actions = { guest: { ...guest, Pay }, host, desk: { Stay: { Ruling: ask } } };
+    const office = await begin(store, rental, actions);
+    const { cluster } = office;
+    await cluster.pass();
+    cluster.first.machine.database = "down";
+    pay(90);
+    await cluster.pass();
+    const reading = refused(office.service.history("s"), "Storage");
+    await cluster.pass(21);
+    await reading;
+    cluster.first.machine.database = "up";
+    await cluster.pass(2);
+    expect(await office.read()).toContain("Pay 90 counted");
+  });
+
   test("runs no role, also in another process", async () => {
     const office = await booking(store);
     await office.cluster.pass(10);
