@@ -5,7 +5,10 @@ import { dateAt } from "../../interpreter/dates.ts";
 import { leading } from "../../interpreter/frames.ts";
 import type { InterpreterState } from "../../interpreter/instruction.ts";
 
-/** The date of the message that the role's actions lead to. At a choice, the latest, if every branch has one. */
+/**
+ * The date of the message that the role's actions lead to. At a choice, the latest, if every message has one. A branch
+ * that aborts does not count, because the receivers wait only for the messages.
+ */
 export function nextDate(state: InterpreterState): (() => number) | undefined {
   if (state.script.dates === undefined) return undefined;
   const names = nextWrites(state).map(({ until }) => until);

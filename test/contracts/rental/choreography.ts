@@ -85,3 +85,29 @@ export const chat = choreography("chat", {
       .again("Chat"),
   )
   .returns("nothing");
+
+/** The arbiter decides a choice whose only message has a date. */
+export const renewal = choreography("renewal", {
+  roles: { tenant: one, landlord: one },
+  session: "first ( { Renew | abort } || Notice )",
+  params: z.object({ last: z.date() }),
+  within: "30d",
+})
+  .parallel(
+    "Renew || Notice",
+    {
+      Renew: (block) =>
+        block.choice("Renew | abort", {
+          by: "tenant",
+          branches: {
+            Renew: (b) =>
+              b.broadcast("Renew", { by: "tenant", until: ({ params }) => params.last }),
+            abort: (b) => b.abort("abort", { by: "tenant", reason: "moving out" }),
+          },
+        }),
+      Notice: (b) =>
+        b.broadcast("Notice", { by: "landlord", schema: z.string(), interrupts: true }),
+    },
+    { first: "tenant" },
+  )
+  .returns("nothing");

@@ -8,6 +8,7 @@ import { lodging } from "../../contracts/dates/generated/lodging.protocol.ts";
 import { rent } from "../../contracts/dates/generated/rent.protocol.ts";
 import { returns } from "../../contracts/dates/generated/returns.protocol.ts";
 import { tender } from "../../contracts/dates/generated/tender.protocol.ts";
+import { renewal } from "../../contracts/rental/generated/renewal.protocol.ts";
 import { open } from "../races/world.ts";
 
 const [HOUR, DAY] = [3600, 86_400];
@@ -153,6 +154,15 @@ describe.each(["peers", "server"] as const)("under the rule of the %s", (rule) =
     await expect(prompt?.answer("Return")).rejects.toMatchObject({ code: "InvalidInput" });
     await world.answer("Return | Keep", "Keep");
     expect(world.ends).toEqual({ buyer: "kept", shop: "kept" });
+  });
+
+  it("a choice between a dated message and an abort ends at that date", async () => {
+    const actions = { tenant: { "Renew | abort": ask }, landlord: { Notice: ask } };
+    const world = await open(rule, renewal, actions, {}, { last: day(14) });
+    await world.skipTo(14 * DAY - 1);
+    expect(deadlines(world)).toMatchObject({ "Renew | abort": day(14).getTime() });
+    await world.skipTo(14 * DAY + 100);
+    expect(world.ends).toEqual({ tenant: "Timeout", landlord: "Timeout" });
   });
 
   it("a collect continues at its date with the contributions so far", async () => {
