@@ -36,6 +36,11 @@ export function dateAt(name: string, scope: DateScope): number {
   });
 }
 
+/** Whether an answer in this epoch comes before the date, if there is one. */
+export function isInTime(epoch: number, date = Infinity): boolean {
+  return epoch < date;
+}
+
 /** For a monitor, which follows a role without its values: the date if it depends on none, and else 0. */
 export function certainDate(name: string, scope: DateScope): number {
   const date = scope.script.dates?.[name];

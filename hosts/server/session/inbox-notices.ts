@@ -3,18 +3,12 @@ import { ProtocolError } from "../../../dsl/errors.ts";
 import { stallPause } from "../../../runtime/session/host/stall.ts";
 import { causeOf } from "../../../runtime/session/journal/cause.ts";
 import { PRESETS } from "../../../runtime/session/journal/hosting.ts";
+import { isInTime } from "../../../runtime/interpreter/dates.ts";
 import { loggable } from "../../../runtime/value/loggable.ts";
 import { Callbacks } from "../../../runtime/wait/callbacks.ts";
 import { secondAfter } from "../../wire/seconds.ts";
 import type { Inbox, Notice, Slot, StoredAnswer, StoredPrompt } from "../state/head.ts";
-import {
-  abandoned,
-  holderChange,
-  isInTime,
-  openPrompts,
-  promptIdOf,
-  withoutAnswer,
-} from "../state/inbox.ts";
+import { abandoned, holderChange, openPrompts, promptIdOf, withoutAnswer } from "../state/inbox.ts";
 import type { SessionCopy } from "../roles/run-scope.ts";
 import { shownPrompt } from "../views.ts";
 import { UnusedAnswers } from "./unused-answers.ts";
@@ -78,7 +72,8 @@ export class InboxNotices {
     this.#attempts += 1;
     try {
       if ("ticket" in item) await this.#unused.settle(item, call);
-      else if (isInTime(item, time.epoch())) await call("onPrompt", () => this.#tellOpen(item));
+      else if (isInTime(time.epoch(), item.until))
+        await call("onPrompt", () => this.#tellOpen(item));
     } catch (error) {
       const isUndo = "ticket" in item && last.name === "undo";
       reporter.error(isUndo ? this.#unused.undoError(item, error) : error, this.#unused.client);

@@ -1,4 +1,5 @@
 /** How the answer to a branch's first message also answers the choice. */
+import { isInTime } from "../../../runtime/interpreter/dates.ts";
 import { snapshotOf } from "../../../runtime/value/snapshot.ts";
 import type { Route, Slot, StoredAnswer, StoredPrompt } from "./head.ts";
 
@@ -19,7 +20,7 @@ export function branchesOf({ step, routes }: StoredPrompt): readonly string[] | 
 
 /** The prompt without the routes whose dates have passed. */
 export function openAt<Target extends Choice>(prompt: Target, now: number): Target {
-  const routes = prompt.routes?.filter(({ until = Infinity }) => now < until);
+  const routes = prompt.routes?.filter(({ until }) => isInTime(now, until));
   return routes?.length === prompt.routes?.length ? prompt : { ...prompt, routes };
 }
 

@@ -2,6 +2,7 @@
  * A session's open prompts, and the answers that its roles have not taken yet. Any process can add an answer. Only the
  * lease's holder opens and closes prompts.
  */
+import { isInTime } from "../../../runtime/interpreter/dates.ts";
 import { fateOfUnused } from "../../../runtime/session/undo/unused-answer.ts";
 import { leadsTo } from "./choices.ts";
 import { assigneeAt, hasLeft, isOpen, isOverdue } from "./head.ts";
@@ -46,7 +47,7 @@ const MAX_MISSED = 32;
 export function openPrompts(head: Head, now = -Infinity): readonly StoredPrompt[] {
   const { inbox = EMPTY_INBOX } = head;
   if (!takesAnswers(head)) return [];
-  const open = inbox.prompts.filter((prompt) => isInTime(prompt, now));
+  const open = inbox.prompts.filter((prompt) => isInTime(now, prompt.until));
   if (!isOverdue(head, now)) return open;
   const overdue = (head.waits ?? []).filter(({ deadline }) => deadline < now);
   const asked = new Set([...inbox.prompts, ...pendingAnswers(head)].map(labelOf));
@@ -56,10 +57,6 @@ export function openPrompts(head: Head, now = -Infinity): readonly StoredPrompt[
       asked.has(step) ? step === labelOf(prompt) : from.includes(prompt.party),
     );
   return open.filter((prompt) => (prompt.deadline ?? now) >= now || !hasTimedOut(prompt));
-}
-
-export function isInTime({ until = Infinity }: Pick<StoredPrompt, "until">, at: number): boolean {
-  return at <= until;
 }
 
 export function takesAnswers(head: Head): boolean {
@@ -238,7 +235,8 @@ export function withPrompt(
   const early =
     waiting.find(isFollowing) ??
     waiting.find(
-      (answer) => isEarly(answer) && fitsTurn(prompt, answer.turn) && isInTime(prompt, answer.at),
+      (answer) =>
+        isEarly(answer) && fitsTurn(prompt, answer.turn) && isInTime(answer.at, prompt.until),
     );
   if (early !== undefined) {
     const answers = inbox.answers.map((each) => (each === early ? { ...each, call } : each));

@@ -6,6 +6,7 @@ import { ProtocolError } from "../../../dsl/errors.ts";
 import type { AnswerIssue, ErrorPlace } from "../../../dsl/errors.ts";
 import type { AnyEvent, PayloadSchema, SchemaIssue } from "../../../dsl/event.ts";
 import { addressedStep } from "../../event/addressed.ts";
+import { isInTime } from "../../interpreter/dates.ts";
 import { nodeOf } from "../../interpreter/frames.ts";
 import { closingOf, openBranches } from "../../interpreter/open-branches.ts";
 import { settled } from "../../task.ts";
@@ -93,8 +94,8 @@ export function* checkAnswer(question: Question, answer: unknown): Task<ValidAns
 /** The `branches` of a prompt. */
 export function branchesAt({ env, step, state }: Question): readonly string[] | undefined {
   if (step.purpose !== "branch") return undefined;
-  const open = openBranches(state, state.session).filter(
-    (branch) => env.time.epoch() < (closingOf(branch, state) ?? Infinity),
+  const open = openBranches(state, state.session).filter((branch) =>
+    isInTime(env.time.epoch(), closingOf(branch, state)),
   );
   return Object.freeze(open.map(({ name }) => name));
 }
