@@ -22,7 +22,7 @@ export interface ServedPrompt<
    * out, and `onError` is told.
    */
   readonly context: Context;
-  /** Of a choice: the branches that are open. A loop's last iteration lacks those that would exceed `atMost`. */
+  /** Of a choice: the branches that are open. A loop's last iteration lacks those that would exceed `atMost`, and a branch closes at its first message's date. */
   readonly branches?: readonly Branch[];
   /** When the first peer may stop waiting, in milliseconds like `Date.now()`. */
   readonly deadline: number | undefined;

@@ -223,7 +223,7 @@ export function encodeHead(value: Head): Uint8Array {
   return utf8ToBytes(JSON.stringify({ version: versionOf(value), ...value }));
 }
 
-/** The lowest that holds the head, so that earlier releases can run the other sessions, beside this one or after a rollback. */
+/** An earlier release refuses a higher version, so only the sessions that it would run wrongly get one. */
 function versionOf(value: Head): number {
   if (value.reassignments !== undefined) return VERSION;
   return isWorkflow(value) ? 2 : 1;
