@@ -11,6 +11,7 @@ import type { ErrorPlace } from "../../dsl/errors.ts";
 import type { Device } from "../event/device.ts";
 import { signEvent } from "../event/envelope.ts";
 import type { EventBody } from "../event/envelope.ts";
+import type { Session } from "../event/session.ts";
 import type { Ledger } from "./ledger.ts";
 import { FORMAT, FORMAT_SESSION } from "../format.ts";
 
@@ -41,6 +42,13 @@ export function formatOf(ledger: Ledger, device: string): number {
 export function mayReadComputed(ledger: Ledger, device: string): boolean {
   const steps = advertisedSteps(ledger, device);
   return steps.length === 0 || steps.includes(WITH_COMPUTED);
+}
+
+/** Otherwise a participant runs a release whose monitor would report a `SessionComputed` record as a fault. */
+export function allReadComputed(ledger: Ledger, { participants }: Session): boolean {
+  return Object.values(participants)
+    .flat()
+    .every((device) => mayReadComputed(ledger, device));
 }
 
 function advertisedSteps(ledger: Ledger, device: string): readonly string[] {

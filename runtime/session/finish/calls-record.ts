@@ -1,9 +1,9 @@
 /** Counts a role's completed calls just before its completion, so that a receipt which leaves one out shows that. */
-import { callsStep, SessionComputed } from "../../event/computed.ts";
+import { callsStep } from "../../event/computed.ts";
 import { callSiteOf } from "../../event/session.ts";
-import { mayReadComputed } from "../../ledger/format-support.ts";
-import { ownEnd } from "../../ledger/role-records.ts";
+import { allReadComputed } from "../../ledger/format-support.ts";
 import type { RoleEnv } from "../role/role-env.ts";
+import { writeEntries } from "../send/tally.ts";
 import type { EventWriter } from "../send/write.ts";
 
 interface Caller {
@@ -21,10 +21,7 @@ export function recordCalls({ env, writer, callees }: Caller): void {
     const site = segment === undefined ? callSiteOf(origin) : undefined;
     if (site !== undefined) counts.set(site.label, (counts.get(site.label) ?? 0) + 1);
   }
-  if (counts.size === 0 || !rules.comparesResults || ownEnd(env).hasEnded) return;
-  const players = Object.values(session.participants).flat();
-  if (!players.every((device) => mayReadComputed(ledger, device))) return;
-  const hashes = Object.fromEntries([...counts].map(([label, count]) => [label, String(count)]));
-  const step = callsStep(script.role);
-  writer.writeStep({ label: step, step, iteration: 0, event: SessionComputed, wire: { hashes } });
+  if (counts.size === 0 || !rules.comparesResults || !allReadComputed(ledger, session)) return;
+  const entries = [...counts].map(([label, count]) => [label, String(count)] as const);
+  writeEntries({ env, writer }, callsStep(script.role), entries);
 }

@@ -3,14 +3,14 @@
  * that the step is over. Such a collector lists these steps in a record when it starts, and writes a tally after each.
  */
 import type { Script } from "../../../dsl/projection/script.ts";
-import { isComputedPayload, SessionComputed } from "../../event/computed.ts";
+import { isComputedPayload } from "../../event/computed.ts";
 import { membersOf } from "../../event/session.ts";
 import { leading, nodeAfter } from "../../interpreter/frames.ts";
 import type { InterpreterState, Wanted } from "../../interpreter/instruction.ts";
 import { scriptFacts } from "../../interpreter/script-facts.ts";
 import type { EventsWait } from "../../interpreter/wait-rule.ts";
-import { mayReadComputed } from "../../ledger/format-support.ts";
-import { ownEnd, recordsIn } from "../../ledger/role-records.ts";
+import { allReadComputed } from "../../ledger/format-support.ts";
+import { recordsIn } from "../../ledger/role-records.ts";
 import type { Task } from "../../task.ts";
 import { abortWatch } from "../../wait/aborts.ts";
 import type { SessionWait } from "../../wait/aborts.ts";
@@ -18,7 +18,7 @@ import { waitFor } from "../../wait/watch.ts";
 import type { Watch } from "../../wait/watch.ts";
 import type { Receiver } from "../role/receivers.ts";
 import type { RoleEnv } from "../role/role-env.ts";
-import { hasTally, tallyStep } from "../send/tally.ts";
+import { hasTally, tallyStep, writeEntries } from "../send/tally.ts";
 import type { EventWriter } from "../send/write.ts";
 import { quorumWatch } from "./quorum.ts";
 import type { QuorumWait } from "./quorum.ts";
@@ -30,13 +30,10 @@ const CHECKS = "checks";
 export function announceChecks(env: RoleEnv, writer: EventWriter): void {
   const { ledger, session, script, device } = env;
   const checked = checkedSteps(script);
-  if (checked.length === 0 || ownEnd(env).hasEnded) return;
+  if (checked.length === 0) return;
   const step = tallyStep(script.role, CHECKS);
   const isWritten = ledger.events({ session: session.id, step, authors: [device.id] }).length > 0;
-  const players = Object.values(session.participants).flat();
-  if (isWritten || !players.every((each) => mayReadComputed(ledger, each))) return;
-  const wire = { hashes: Object.fromEntries(checked) };
-  writer.writeStep({ label: step, step, iteration: 0, event: SessionComputed, wire });
+  if (!isWritten && allReadComputed(ledger, session)) writeEntries({ env, writer }, step, checked);
 }
 
 /** The quorums of other roles that have a passed `accept`: each one's path, such as `Stay.Bid`, and the role that collects there. */

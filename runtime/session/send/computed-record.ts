@@ -11,7 +11,7 @@ import {
 } from "../../event/computed.ts";
 import type { ComputedPayload } from "../../event/computed.ts";
 import type { Awaitable } from "../../../dsl/action.ts";
-import { mayReadComputed } from "../../ledger/format-support.ts";
+import { allReadComputed } from "../../ledger/format-support.ts";
 import type { Task } from "../../task.ts";
 import { isPlainObject } from "../../value/plain.ts";
 import { nodesOf } from "../role/computed.ts";
@@ -90,8 +90,7 @@ export function* writeComputed(
   writer: Pick<EventWriter, "writeStep">,
 ): Task<void> {
   const { ledger, session } = env;
-  const players = Object.values(session.participants).flat();
-  if (!players.every((device) => mayReadComputed(ledger, device))) return;
+  if (!allReadComputed(ledger, session)) return;
   const slot = { step: computedStep(step), iteration };
   const sealed = yield* sealToEach(secrets, { ...slot, event: SealedHashes }, env);
   const wire = { hashes, ...(Object.keys(sealed).length > 0 && { sealed }) };

@@ -41,12 +41,27 @@ export function hasTally(
 
 /** Writes nothing after the role's end. */
 export function writeNote(
-  { env, writer }: Author,
+  role: Author,
   step: string,
   iteration = 0,
   events: readonly Contribution<unknown>[] = [],
 ): void {
-  const hashes = Object.fromEntries(events.map(({ author, hash }) => [author, hash]));
+  writeEntries(
+    role,
+    step,
+    events.map(({ author, hash }) => [author, hash]),
+    iteration,
+  );
+}
+
+/** As `writeNote`, with any pairs of texts. They go in the field `hashes`, the only one that earlier releases allow. */
+export function writeEntries(
+  { env, writer }: Author,
+  step: string,
+  entries: readonly (readonly [string, string])[],
+  iteration = 0,
+): void {
+  const wire = { hashes: Object.fromEntries(entries) };
   if (!ownEnd(env).hasEnded)
-    writer.writeStep({ label: step, step, iteration, event: SessionComputed, wire: { hashes } });
+    writer.writeStep({ label: step, step, iteration, event: SessionComputed, wire });
 }

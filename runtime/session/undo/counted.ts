@@ -3,7 +3,7 @@ import { addressedStep } from "../../event/addressed.ts";
 import { membersOf } from "../../event/session.ts";
 import { voteStep } from "../../event/vote.ts";
 import { majorityOf } from "../../interpreter/wait-rule.ts";
-import { mayReadComputed } from "../../ledger/format-support.ts";
+import { allReadComputed } from "../../ledger/format-support.ts";
 import { recordsIn } from "../../ledger/role-records.ts";
 import type { RoleEnd } from "../../ledger/role-records.ts";
 import { standingOf } from "../receive/votes.ts";
@@ -43,8 +43,7 @@ export function messageOf(
 /** Writes nothing if a participant runs a release whose monitor would report the record as a fault. */
 export function requestTallies(role: Finishing): void {
   const { ledger, session } = role.env;
-  const players = Object.values(session.participants).flat();
-  if (players.every((device) => mayReadComputed(ledger, device))) writeNote(role, REQUEST);
+  if (allReadComputed(ledger, session)) writeNote(role, REQUEST);
 }
 
 export function eventOf(env: Author, { step, iteration }: Message): SignedEvent | undefined {
