@@ -56,15 +56,18 @@ export function latestDate(name: string, scope: DateScope): number {
   const date = scope.script.dates?.[name];
   const { loops = [], atMost } = date ?? {};
   const earlier = scope.earlierDates?.[name] ?? 0;
-  if (atMost === undefined || counts(scope.turns, loops.at(-1)))
-    return Math.max(earlier, evaluate(date, around(scope, loops)).epoch ?? 0);
+  if (atMost === undefined || countsIterationsOf(scope.turns, loops.at(-1)))
+    return Math.max(earlier, evaluate(date, withinLoops(scope, loops)).epoch ?? 0);
   const bound = amountsOf({ instruction: "Loop", label: "", atMost, steps: [] }, scope.session, 0);
   const count = "what" in bound ? 1 : bound.atMost;
   let latest = earlier;
   for (let turn = 0; turn < count; turn += 1) {
     let reads = 0;
     const get = (): number => ((reads += 1), turn);
-    latest = Math.max(latest, evaluate(date, around(scope, loops), { turn: { get } }).epoch ?? 0);
+    latest = Math.max(
+      latest,
+      evaluate(date, withinLoops(scope, loops), { turn: { get } }).epoch ?? 0,
+    );
     if (reads === 0) break;
     if (count > MAX_ITERATIONS) return Infinity;
   }
@@ -74,7 +77,7 @@ export function latestDate(name: string, scope: DateScope): number {
 /** The epoch by which the author of a step can act, if it may be waiting for a date. Otherwise 0. */
 export function afterDates(delay: Delay<AnyAmount> | undefined, scope: DateScope): number {
   const ends = datesIn(delay).map(({ date, earlier, plus }) => {
-    const epoch = counts(scope.turns, earlier)
+    const epoch = countsIterationsOf(scope.turns, earlier)
       ? (scope.earlierDates?.[date] ?? 0)
       : latestDate(date, scope);
     return epoch === 0 ? 0 : epoch + delayOf(plus, scope.session, turnIn(scope));
@@ -104,12 +107,12 @@ export function datesBefore(
   return passed.length === 0 ? earlierDates : { ...earlierDates, ...Object.fromEntries(passed) };
 }
 
-function counts(turns: readonly Turn[], loop: string | undefined): boolean {
+function countsIterationsOf(turns: readonly Turn[], loop: string | undefined): boolean {
   return turns.some((turn) => turn.loop === loop && turn.atMost !== undefined);
 }
 
 /** Without the role's loops that the date is not in. */
-function around(scope: DateScope, loops: readonly string[]): DateScope {
+function withinLoops(scope: DateScope, loops: readonly string[]): DateScope {
   return { ...scope, turns: scope.turns.filter(({ loop }) => loops.includes(loop)) };
 }
 

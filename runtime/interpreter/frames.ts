@@ -78,3 +78,10 @@ export function leading(body: ScriptBody): ScriptBody {
   if (first.instruction === "Branch") return Object.values(first.branches).flatMap(leading);
   return [first];
 }
+
+/** The current node and those after it. */
+export function remaining(frames: Frames): ScriptBody {
+  return frames
+    .toReversed()
+    .flatMap(({ body, index }, depth) => body.slice(depth === 0 ? index : index + 1));
+}

@@ -9,6 +9,11 @@ import { turnIn } from "./turns.ts";
 
 type Timed = Pick<ScriptNode, "instruction"> & Timing & { readonly delay?: Delay<AnyAmount> };
 
+/** Whether the wait is for an interrupt, which has no deadline of its own. */
+export function awaitsInterrupt({ within }: Pick<WaitTimes, "within">): boolean {
+  return within === Infinity;
+}
+
 /** @param within the node's `within` in epochs, with its delay */
 export function timesOf(
   { until, interrupts, delay }: Timed,

@@ -12,6 +12,7 @@ import { blocksOf } from "../event/race.ts";
 import { membersOf } from "../event/session.ts";
 import type { InstructionResult, RaceRun, Wanted } from "../interpreter/instruction.ts";
 import { authorsOf, majorityOf, quorumOf } from "../interpreter/wait-rule.ts";
+import { awaitsInterrupt } from "../interpreter/wait-times.ts";
 import type { Condition } from "./condition.ts";
 import { callQuorum } from "./each.ts";
 import { activePlaces, allPlaces, followedBlocks } from "./place.ts";
@@ -102,7 +103,7 @@ export class Planner {
       case "AwaitBranch":
         return [
           ...this.#offered(standing, pending),
-          ...(pending.within === Infinity ? this.#ended(standing) : this.#givingUp(standing)),
+          ...(awaitsInterrupt(pending) ? this.#ended(standing) : this.#givingUp(standing)),
         ];
       case "AwaitAbort": {
         const among = membersOf(place.state.session.participants, pending.from);
@@ -452,7 +453,7 @@ export class Planner {
 
   /** Ways to end a wait for nothing. An interrupt has no deadline. */
   #givingUp(standing: Standing, pending?: Waiting): readonly PlannedMove[] {
-    if (pending?.onTimeout !== undefined || pending?.within === Infinity)
+    if (pending !== undefined && (pending.onTimeout !== undefined || awaitsInterrupt(pending)))
       return this.#ended(standing, pending);
     const late = this.#late([
       { ...this.#fails(standing, [], "Timeout", "times out"), isTimeout: true },

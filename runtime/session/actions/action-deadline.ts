@@ -77,7 +77,7 @@ function untilDate(
     {
       slot: call,
       labels: [],
-      isRequired: true,
+      lastsUntilMinDeadline: true,
       awaitedSince: (since) => requiredOnServer(env, env.script.role, since, [step.label]),
     },
   );

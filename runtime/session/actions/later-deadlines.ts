@@ -56,7 +56,7 @@ function endOfStop(env: RoleEnv, state: InterpreterState, stop: Stop, role: stri
   if (calls.some(({ onAbort, each }) => (onAbort ?? each) !== undefined)) return Infinity;
   // Only the roles of a call know its params.
   if (calls.some(({ script }) => usesParams(script))) return Infinity;
-  if ([...omitted, stop].some((each) => hasNoLength(each, each === stop && calls.length === 0)))
+  if ([...omitted, stop].some((each) => hasUnknownEnd(each, each === stop && calls.length === 0)))
     return Infinity;
   const [path] = pathsTo((each) => each === (calls[0] ?? node), env.scripts[role]?.steps ?? []);
   if (path === undefined) return Infinity;
@@ -74,7 +74,7 @@ function endOfStop(env: RoleEnv, state: InterpreterState, stop: Stop, role: stri
 }
 
 /** Whether the wait has no deadline, or one that depends on a date which `endOfWait` does not evaluate. */
-function hasNoLength({ node, calls }: Place, isEvaluated: boolean): boolean {
+function hasUnknownEnd({ node, calls }: Place, isEvaluated: boolean): boolean {
   const delays = [node, ...calls].flatMap((each) =>
     Object.values("delays" in each ? each.delays : {}),
   );

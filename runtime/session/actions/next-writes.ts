@@ -1,8 +1,8 @@
 /** Looks ahead from an action to the messages that it leads to. */
 import { isEventWrite } from "../../../dsl/projection/script.ts";
-import type { EventWrite, ScriptBody } from "../../../dsl/projection/script.ts";
+import type { EventWrite } from "../../../dsl/projection/script.ts";
 import { dateAt } from "../../interpreter/dates.ts";
-import { leading } from "../../interpreter/frames.ts";
+import { leading, remaining } from "../../interpreter/frames.ts";
 import type { InterpreterState } from "../../interpreter/instruction.ts";
 
 /**
@@ -15,20 +15,16 @@ export function nextDate(state: InterpreterState): (() => number) | undefined {
   const dates = names.filter((name) => name !== undefined);
   if (dates.length === 0 || dates.length < names.length) return undefined;
   // The date may read a value that everyone has yet to compute.
-  const first = ahead(state).find((node) => node.instruction !== "Compute" || "given" in node);
+  const first = remaining(state.frames).find(
+    (node) => node.instruction !== "Compute" || "given" in node,
+  );
   if (first?.instruction === "Compute") return undefined;
   return () => Math.max(...dates.map((name) => dateAt(name, state)));
 }
 
-function ahead(state: InterpreterState): ScriptBody {
-  return state.frames
-    .toReversed()
-    .flatMap(({ body, index }, depth) => body.slice(depth === 0 ? index : index + 1));
-}
-
 /** The messages that the role can send next, if only actions lie before them. */
 export function nextWrites(state: InterpreterState): readonly EventWrite[] {
-  return leading(ahead(state).filter(({ instruction }) => instruction !== "Compute")).filter(
-    isEventWrite,
-  );
+  return leading(
+    remaining(state.frames).filter(({ instruction }) => instruction !== "Compute"),
+  ).filter(isEventWrite);
 }

@@ -15,6 +15,7 @@ import { iterationOf } from "../../interpreter/counts.ts";
 import { latestDate } from "../../interpreter/dates.ts";
 import { foldBack, skip, visit } from "../../interpreter/fold.ts";
 import type { Cases } from "../../interpreter/fold.ts";
+import { remaining } from "../../interpreter/frames.ts";
 import type { InterpreterState } from "../../interpreter/instruction.ts";
 import { scriptFacts } from "../../interpreter/script-facts.ts";
 import { turnIn } from "../../interpreter/turns.ts";
@@ -87,14 +88,7 @@ export function peersDeadline(question: Question): number {
 
 /** The labels of the messages that the role may send next. */
 export function nextMessages(state: InterpreterState): readonly string[] {
-  return firstWrites(remaining(state));
-}
-
-/** The current node and those after it. */
-function remaining({ outer, frames }: InterpreterState): ScriptBody {
-  return [...outer, ...frames]
-    .toReversed()
-    .flatMap(({ body, index }, depth) => body.slice(depth === 0 ? index : index + 1));
+  return firstWrites(remaining([...state.outer, ...state.frames]));
 }
 
 /** The labels that the role may write first. */

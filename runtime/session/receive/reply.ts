@@ -2,6 +2,7 @@
  * Postpones a client's deadline. A wait counts from the delivery of a message that waited for a connection, because
  * nobody could reply before. A required wait also outlasts an action of the server that may yet stall.
  */
+import { awaitsInterrupt } from "../../interpreter/wait-times.ts";
 import type { Task } from "../../task.ts";
 import { nowOf } from "../../time/time-source.ts";
 import { endOf, waitFor } from "../../wait/watch.ts";
@@ -25,7 +26,7 @@ export function* awaitReply<End>(
   watchUntil: (deadline: number) => Watch<End, End>,
 ): Task<End> {
   const lateDelivery = backlog?.lateDelivery;
-  if (lateDelivery === undefined || within === Infinity)
+  if (lateDelivery === undefined || awaitsInterrupt({ within }))
     return yield* waitFor(watchUntil(deadline));
   const lastStall = isRequired === true && within > 0 ? backlog?.lastStall : undefined;
   const postponed = (watch: Watch<End, End>): number => {

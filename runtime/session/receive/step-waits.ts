@@ -244,7 +244,7 @@ export class StepWaits {
         slot,
         // A caller's delays are for the receivers.
         labels: [],
-        isRequired: false,
+        lastsUntilMinDeadline: false,
         known: this.#deadlines.get(slot),
         awaitedSince: (since) =>
           contributedOnServer(this.#env, label, awaitedOnServer(this.#env, roles, since, [label])),
@@ -350,7 +350,7 @@ export class StepWaits {
     const { deadline, within, awaited } = deadlineFor(this.#env, wait, {
       slot,
       labels,
-      isRequired: !isOptional,
+      lastsUntilMinDeadline: !isOptional,
       known,
       awaitedSince: (since) =>
         isRequired

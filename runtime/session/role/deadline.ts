@@ -18,8 +18,8 @@ export interface WaitFor {
   readonly slot: string;
   /** The steps that can end the wait. */
   readonly labels: readonly string[];
-  /** It is not ended before the role's `minDeadline`, unless by a date. */
-  readonly isRequired: boolean;
+  /** Only a date ends it before the role's `minDeadline`. */
+  readonly lastsUntilMinDeadline: boolean;
   readonly awaitedSince: (since: number) => Awaited | undefined;
   /** The deadline, if the wait has begun already. */
   readonly known?: number | undefined;
@@ -30,7 +30,7 @@ const CATCH_UP = 60;
 
 export function deadlineFor(env: RoleEnv, times: WaitTimes, wait: WaitFor): Deadline {
   const { time, call, keepDeadline, minDeadline = 0 } = env;
-  const { slot, labels, isRequired, awaitedSince, known } = wait;
+  const { slot, labels, lastsUntilMinDeadline, awaitedSince, known } = wait;
   if (times.date !== undefined) return atDate(env, times.date(), wait);
   const delay = call ? Math.max(0, ...labels.map((label) => call.delayAt?.(label) ?? 0)) : 0;
   const within = times.within + delay;
@@ -39,7 +39,7 @@ export function deadlineFor(env: RoleEnv, times: WaitTimes, wait: WaitFor): Dead
       nowOf(time) + within,
       (times.notBefore?.() ?? 0) + delay,
       ...labels.map((label) => (call?.afterDatesAt?.(label) ?? 0) + times.within),
-      isRequired ? minDeadline : 0,
+      lastsUntilMinDeadline ? minDeadline : 0,
     );
   const deadline = known ?? keepDeadline(slot, fresh());
   return { deadline, within, awaited: awaitedSince(deadline - within) };

@@ -9,6 +9,7 @@ import { membersOf } from "../../event/session.ts";
 import type { Instruction, Wanted } from "../../interpreter/instruction.ts";
 import { recordsIn } from "../../ledger/role-records.ts";
 import type { Task } from "../../task.ts";
+import { awaitsInterrupt } from "../../interpreter/wait-times.ts";
 import { nowOf } from "../../time/time-source.ts";
 import { abortWatch, checkBeforeRepeat } from "../../wait/aborts.ts";
 import { endOf, waitFor } from "../../wait/watch.ts";
@@ -80,7 +81,7 @@ export function* awaitLeader(stages: Stages, stream: Stream, wait: Wait): Task<W
   const limit = deadlineFor(env, wait, {
     slot,
     labels,
-    isRequired: true,
+    lastsUntilMinDeadline: true,
     awaitedSince: (since) =>
       isRequired
         ? requiredOnServer(env, from, since, labels)
@@ -107,7 +108,7 @@ export function* awaitLeader(stages: Stages, stream: Stream, wait: Wait): Task<W
   });
   const end = endOf({ ...scope, deadline, awaited });
   if (hasLeft) return undefined;
-  if (wait.date !== undefined || within === Infinity) return wait;
+  if (wait.date !== undefined || awaitsInterrupt(wait)) return wait;
   return { ...wait, within: Math.max(0, end - nowOf(time)) - (within - wait.within) };
 }
 
