@@ -274,10 +274,10 @@ describe.each(ANY_STORE)("the history on %s", (store, test) => {
     const Prompt = ({ turn }: { turn: number }) => ((turns = turn) < 30 ? "short" : "long");
     const options = { role: "user", actions: { user: { Prompt, Stop: ask } } };
     const { run } = cluster.connect(options, chat);
-    const reader = run.history()[Symbol.asyncIterator]();
+    const reader: AsyncIterator<HistoryEntry, HistoryEntry> = run.history()[Symbol.asyncIterator]();
     const first = reader.next();
     await expect.poll(async () => (await cluster.pass(), turns), { timeout: 60_000 }).toBe(30);
-    const entries: HistoryEntry[] = [(await first).value];
+    const entries = [(await first).value];
     while (entries.at(-1)?.value !== "long") entries.push((await reader.next()).value);
     const turn = ["Prompt short counted", "Token w0 counted", "Done {} counted"];
     expect(lines(entries.slice(0, -1))).toEqual(Array.from({ length: 30 }, () => turn).flat());
@@ -286,7 +286,7 @@ describe.each(ANY_STORE)("the history on %s", (store, test) => {
 
 describe.each(STORES)("reading a history on %s", (store, test) => {
   test("fails if the store does not take the latest messages", async () => {
-    let pay = (_: number): void => undefined;
+    let pay: (cents: number) => void = () => undefined;
     const Pay = () => new Promise((resolve) => (pay = resolve));
     const actions = { guest: { ...guest, Pay }, host, desk: { Stay: { Ruling: ask } } };
     const office = await begin(store, rental, actions);
