@@ -10,6 +10,7 @@ import type { RunScope } from "./run-scope.ts";
 export class RolePositions {
   readonly #scope: RunScope;
   readonly #positions = new Map<string, Position>();
+  #marked: readonly Position["state"][] = [];
 
   constructor(scope: RunScope) {
     this.#scope = scope;
@@ -17,6 +18,19 @@ export class RolePositions {
 
   readonly of = (party: string, role: string): Position =>
     getOrMake(this.#positions, `${party} ${role}`, () => new Position());
+
+  /** Whether a role has come to another step since the last `mark`. */
+  get hasMoved(): boolean {
+    const states = statesOf([...this.#positions.values()]);
+    return (
+      states.length !== this.#marked.length ||
+      states.some((state, index) => state !== this.#marked[index])
+    );
+  }
+
+  mark(): void {
+    this.#marked = statesOf([...this.#positions.values()]);
+  }
 
   mayBeAsked({ party, role, step, turn }: Slot): boolean {
     const { ledger, before, client } = this.#scope;
@@ -26,4 +40,8 @@ export class RolePositions {
       .map((each) => this.of(SERVER, each));
     return mayBeAsked(this.of(party, role), peers, { path: step.split("."), turn });
   }
+}
+
+function statesOf(positions: readonly Position[]): readonly Position["state"][] {
+  return positions.flatMap(({ state, inner }) => [state, ...statesOf(inner)]);
 }

@@ -1,9 +1,7 @@
 /** For the lease's holder: stores the prompts that the running roles open, and gives them the stored answers. */
 import { ProtocolError } from "../../../dsl/errors.ts";
 import type { Prompt } from "../../../dsl/prompt.ts";
-import { isEventWrite } from "../../../dsl/projection/script.ts";
 import { getOrMake } from "../../../runtime/get-or-make.ts";
-import { nodesAt } from "../../../runtime/interpreter/reach.ts";
 import { hasRace } from "../../../runtime/monitor/local-types.ts";
 import { closingDateOf, deadlineOf, questionOf } from "../../../runtime/session/actions/ask.ts";
 import { AcceptedAnswer } from "../../../runtime/session/actions/check-answer.ts";
@@ -34,6 +32,7 @@ import { placeAt, secondOf } from "../state/lists.ts";
 import { awaitsHandOver, handedOver, hasOpenTenure, leftBehind } from "../state/reassignments.ts";
 import { askedSteps } from "../options/asked-steps.ts";
 import { routesOf } from "./branch-routes.ts";
+import { mayHaveDate, racesDate } from "./dated-steps.ts";
 import { RolePositions } from "./positions.ts";
 import type { RunScope } from "./run-scope.ts";
 
@@ -55,8 +54,6 @@ export class SessionPrompts {
   readonly #delivering = new Set<string>();
   /** From the earliest answer that was taken since the roles were last idle, to the moment at which the last was. */
   #held: { readonly from: number; readonly to: number; readonly cancel: () => void } | undefined;
-  /** The latest deadline that has waited for the prompt of an early answer to open. */
-  #heldForEarly = -Infinity;
   #lastStep: string | undefined;
 
   /** @param open the prompts of the running roles */
@@ -98,13 +95,12 @@ export class SessionPrompts {
     const { draft } = this.#scope.replica;
     if (!takesAnswers(draft)) return false;
     this.#holdForEarly(deadline);
-    const { from = Infinity, to = 0 } = this.#held ?? {};
     // A prompt that has just opened may take an early answer.
     const answers =
       this.#unstored().length > 0
         ? (draft.inbox?.answers ?? [])
         : pendingAnswers(draft).filter((answer) => !isFollowing(answer));
-    return answers.some(({ at }) => at <= deadline) || (from <= deadline && deadline <= to);
+    return answers.some(({ at }) => at <= deadline) || this.#holds(deadline);
   }
 
   /**
@@ -119,7 +115,8 @@ export class SessionPrompts {
     const closed = this.#storedCalls().filter((call) => !live.has(call));
     if (closed.length > 0) this.#change((inbox) => withClosedCalls(inbox, closed));
     this.#giveUp(leftBehind(replica.draft));
-    for (const [call, prompt] of this.#unstored()) this.#store(call, prompt);
+    for (const [call, prompt] of this.#unstored())
+      if (!isSending(activity) || !this.#lacksDate(prompt)) this.#store(call, prompt);
     const amendments = this.#amendments();
     if (amendments.size > 0) this.#change((inbox) => withAmendments(inbox, amendments));
     this.#giveUp([...this.#stranded(), ...this.#cutOff(activity)]);
@@ -142,33 +139,47 @@ export class SessionPrompts {
   release(): void {
     this.#held?.cancel();
     this.#held = undefined;
+    this.positions.mark();
   }
 
-  /** A step that is reached after its date ends at once. Its prompt must open first if an early answer waits for it. */
+  /**
+   * A step that is reached after its date ends at once. Its prompt must open first if an early answer waits for it.
+   * Several such steps can have one deadline, so the timers are held again whenever a role has moved since their release.
+   */
   #holdForEarly(deadline: number): void {
-    if (deadline <= this.#heldForEarly) return;
+    if (this.#holds(deadline) || !this.positions.hasMoved) return;
     const { replica, context } = this.#scope;
     const isDated = ({ role, step }: StoredAnswer): boolean => {
       const script = context.protocol?.scripts[role];
-      const nodes = script === undefined ? [] : nodesAt(script, step.split("."));
-      return nodes
-        .filter(isEventWrite)
-        .some(({ until, interrupts }) => (until ?? interrupts) !== undefined);
+      return script !== undefined && mayHaveDate(script, step.split("."));
     };
     const early = replica.draft.inbox?.answers.find(
       (answer) => isEarly(answer) && answer.at <= deadline && isDated(answer),
     );
-    if (early === undefined) return;
-    this.#heldForEarly = deadline;
-    this.#hold(early.at);
+    if (early !== undefined) this.#hold(early.at);
+  }
+
+  /** Whether the arbiter has yet to reach the `wait` that gives this interrupt its date. Until then, it would take an answer from after that date. */
+  #lacksDate(prompt: Prompt): boolean {
+    const { before, context } = this.#scope;
+    const scripts = before.serverRoles.flatMap((role) => context.protocol?.scripts[role] ?? []);
+    return (
+      scripts.some((script) => racesDate(script, prompt.step.split("."))) &&
+      untilOf(prompt) === undefined
+    );
+  }
+
+  #holds(deadline: number): boolean {
+    const { from = Infinity, to = 0 } = this.#held ?? {};
+    return from <= deadline && deadline <= to;
   }
 
   #hold(answeredAt: number): void {
     const { context, off, onChange } = this.#scope;
     const from = Math.min(answeredAt, this.#held?.from ?? answeredAt);
     const to = nowOf(context.time);
-    this.release();
     if (off.aborted) return;
+    this.#held?.cancel();
     const cancel = context.time.at(to + HOLD_SECONDS, () => (this.release(), onChange()));
     this.#held = { from, to, cancel };
   }
