@@ -1,5 +1,5 @@
 /** Compares the latest round of a disturbed play with the resident play. */
-import type { OpenPrompt } from "./application.ts";
+import type { Fact, OpenPrompt } from "./application.ts";
 import { SECONDS } from "./contract.ts";
 import { PRECISION, TOLERANCE } from "./play.ts";
 import type { Play } from "./play.ts";
@@ -12,9 +12,29 @@ export function difference(play: Play): string | undefined {
   const expected = resident[play.rounds.length - 1];
   if (round === undefined || expected === undefined) throw new RangeError("no such round");
   if (outcomeOf(round) !== outcomeOf(expected)) return "the last round differs";
-  if (round.move.kind === "end" && untimedOf(play.rounds) !== untimedOf(resident))
-    return `the resident play ${untimedOf(resident) || "has no orphans"}`;
+  const untimed = untimedOf([...resident, { facts: undecidedAnswers(play) }]);
+  if (round.move.kind === "end" && untimedOf(play.rounds) !== untimed)
+    return `the play should have ${untimed || "no orphans"}`;
   return wrongDeadline(play, round, expected) ?? wrongWait(play, round, expected);
+}
+
+/**
+ * The orphans that a broken `actions` function adds. An `undo` in it would make a step `once`, so the server keeps a refused
+ * answer to a step that has had no prompt.
+ */
+function undecidedAnswers({ rounds, app }: Play): readonly Fact[] {
+  return rounds.flatMap(({ move, facts, isBroken }, index): Fact[] => {
+    const isRefused = facts.some(({ kind, text }) => kind === "replies" && text === "TooLate");
+    if (move.kind !== "early answer" || !isBroken || !isRefused) return [];
+    const { step } = move.answer;
+    const isOnce = app.story.actions.some(({ label, once }) => label === step && once);
+    const wasAsked = rounds
+      .slice(0, index)
+      .some(
+        (each) => each.move.kind === "branch answer" && each.move.message.action.label === step,
+      );
+    return isOnce || wasAsked ? [] : [{ kind: "orphans", text: step }];
+  });
 }
 
 /** A prompt gets its full time from when it opens, and keeps its deadline. Only a client's deadline runs in an outage. */

@@ -24,6 +24,7 @@ it.each([
 it.each([
   [26, "fleet late", "a job that an outage cut off runs beside another block's late job"],
   [134, "crashed", "the job of a member who has left is undone although a crash cut it off"],
+  [1012, "stalled", "a refused answer is reported if broken actions may hide its step's undo"],
   [2013, "stalled", "a cancellation at an optional step does not fail a stalled session"],
   [2061, "crashed", "a lost block's orphan is reported although a crash cut save off"],
   [224, "closed", "a client that aborts while it reconnects undoes its steps"],

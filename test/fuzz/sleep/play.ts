@@ -31,6 +31,7 @@ export class Play<On extends Stage = Stage> {
   readonly #asked = new Set<string>();
   #notes: string[] = [];
   #activity = 0;
+  #wasBroken = false;
 
   constructor(app: Application, stage: On, resident: readonly Round[] = []) {
     this.script = [...resident];
@@ -85,6 +86,7 @@ export class Play<On extends Stage = Stage> {
   /** Does not wait for the move's consequences. */
   async make(move: Move): Promise<void> {
     const { app, stage } = this;
+    this.#wasBroken = stage.isBroken === true;
     if ("answer" in move) this.#reply(stage.post?.(move.answer));
     else if (move.kind === "begin") await stage.begin();
     else if (move.kind === "finish") app.finish(move.task.name);
@@ -200,6 +202,7 @@ export class Play<On extends Stage = Stage> {
       at,
       end: stage.now(),
       downtime: this.downtime,
+      isBroken: this.#wasBroken,
       facts: app.facts,
       prompts,
       jobs,

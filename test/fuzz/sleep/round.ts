@@ -27,6 +27,8 @@ export interface Round {
   readonly end: number;
   /** The seconds of all outages and stalls up to its end. */
   readonly downtime: number;
+  /** Whether the server's `actions` function threw when the move was made. */
+  readonly isBroken: boolean;
   readonly facts: readonly Fact[];
   readonly prompts: readonly OpenPrompt[];
   readonly jobs: readonly Task[];
@@ -73,7 +75,7 @@ export function endOf(facts: readonly Fact[], who: string): string | undefined {
     ?.text.slice(who.length + 1);
 }
 
-export function untimedOf(rounds: readonly Round[]): string {
+export function untimedOf(rounds: readonly Pick<Round, "facts">[]): string {
   const untimed = rounds.flatMap(({ facts }) => facts).filter(isUntimed);
   return untimed.map(factText).toSorted().join(", ");
 }

@@ -14,6 +14,8 @@ export interface KeyedAnswer {
 export interface Stage {
   /** The parties outside the server, whose deadlines keep running while it is down. */
   readonly clients: readonly string[];
+  /** Whether the server's `actions` function throws. */
+  readonly isBroken?: boolean;
   /** Seconds since the start. */
   now(): number;
   /** Does all that is due. Then time passes until the condition holds, for at most so many seconds. */
