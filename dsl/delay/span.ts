@@ -178,14 +178,20 @@ export class Span<Leaf> {
 
   /** A bound that also holds in another iteration, or after the current call. */
   elsewhere(): Span<Leaf> {
-    const moved = ({ times, factors }: Term<Leaf>): readonly Term<Leaf>[] =>
-      times < 0 && factors.some(({ elsewhere }) => elsewhere !== undefined)
+    const isLocal = ({ factors }: Term<Leaf>): boolean =>
+      factors.some(({ elsewhere }) => elsewhere !== undefined);
+    const moved = (term: Term<Leaf>): readonly Term<Leaf>[] =>
+      term.times < 0 && isLocal(term)
         ? []
-        : [{ times, factors: factors.map((each) => each.elsewhere ?? each) }];
-    return new Span(
-      this.#sums.map((sum) => sumOf([...sum.values()].flatMap(moved))),
-      this.#dates.map(([date, span]) => [date, span.elsewhere()]),
+        : [{ ...term, factors: term.factors.map((each) => each.elsewhere ?? each) }];
+    const sums = this.#sums.map((sum) =>
+      [...sum.values()].some(isLocal) ? sumOf([...sum.values()].flatMap(moved)) : sum,
     );
+    const dates = this.#dates.map(([date, span]) => [date, span.elsewhere()] as const);
+    const isSame =
+      sums.every((sum, at) => sum === this.#sums[at]) &&
+      dates.every(([, span], at) => span === this.#dates[at]?.[1]);
+    return isSame ? this : new Span(sums, dates);
   }
 
   /** What its literals come to, in epochs of one second. */
@@ -255,14 +261,20 @@ function envelope<Leaf>(a: Sum<Leaf>, b: Sum<Leaf>): Sum<Leaf> {
   return combined(a, new Map([...difference(b, a)].filter(([, { times }]) => times > 0)), 1);
 }
 
-/** Term by term, except that a longer duration makes up for a shorter one. */
+/** Term by term, except that a longer duration makes up for a shorter one. Most of a walk's time is spent here. */
 function isAtMost<Leaf>(a: Sum<Leaf>, b: Sum<Leaf>): boolean {
-  const secondsOf = ({ factors }: Term<Leaf>): number =>
-    factors.length === 1 ? (factors[0]?.seconds ?? 0) : 0;
+  if (a === b) return true;
+  const durations: (readonly [seconds: number, times: number])[] = [];
+  for (const sum of [a, b])
+    for (const [key, { factors }] of sum) {
+      if (sum === b && a.has(key)) continue;
+      const times = (b.get(key)?.times ?? 0) - (a.get(key)?.times ?? 0);
+      const seconds = factors.length === 1 ? (factors[0]?.seconds ?? 0) : 0;
+      if (seconds > 0) durations.push([seconds, times]);
+      else if (times < 0) return false;
+    }
   let spare = 0;
-  return [...difference(b, a).values()]
-    .toSorted((x, y) => secondsOf(y) - secondsOf(x))
-    .every((term) => (secondsOf(term) > 0 ? (spare += term.times) : term.times) >= 0);
+  return durations.toSorted(([x], [y]) => y - x).every(([, times]) => (spare += times) >= 0);
 }
 
 function weightOf<Leaf>(sum: Sum<Leaf>): number {
