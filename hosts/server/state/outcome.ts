@@ -66,11 +66,14 @@ export function withPromptNamed(error: ProtocolError, head: Head): ProtocolError
   const [prompt] = open.toSorted(
     ({ deadline: one = NEVER }, { deadline: other = NEVER }) => one - other,
   );
+  // The cause of a race's timeout is that of a block, whose prompts have closed.
+  const inner =
+    cause instanceof ProtocolError && cause.code === code ? cause.where.step : undefined;
   const isOwn = ownParties(head).some(({ id }) => missing.includes(id));
   if (code !== "Timeout" || reason !== "Timeout" || !isOwn || !isWorkflow(head)) return error;
   const what =
-    prompt === undefined
-      ? "the deadline passed without the messages that this step needs"
+    prompt === undefined || inner !== undefined
+      ? `the deadline passed without the messages that ${inner === undefined ? "this step" : `'${inner}'`} needs`
       : `the deadline passed while ${prompt.role} had not answered '${prompt.step}'`;
   return new ProtocolError({
     code: "Timeout",

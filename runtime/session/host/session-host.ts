@@ -315,13 +315,21 @@ export class SessionHost {
   }
 }
 
-/** A role that has timed out gets the error of the action that it has waited for. */
+/**
+ * A role that has timed out gets the error of the action that it has waited for. One that has only read that a race's
+ * blocks have lost gets the error of a role that knows why.
+ */
 function withSiblingsCause(error: unknown, failures: readonly PromiseRejectedResult[]): unknown {
   if (!(error instanceof ProtocolError) || error.code !== "Timeout" || error.cause !== undefined)
     return error;
-  const [value] = failures.flatMap(({ reason }) =>
-    reason instanceof ProtocolError ? (reason.cause ?? []) : [],
+  const explained = failures.flatMap(({ reason }) =>
+    reason instanceof ProtocolError && reason.cause !== undefined ? reason : [],
   );
+  const atSameStep = explained.find(
+    ({ reason, where }) => reason === error.reason && where.step === error.where.step,
+  );
+  if (atSameStep?.code === error.code) return atSameStep;
+  const value = explained[0]?.cause;
   if (value !== undefined) Reflect.defineProperty(error, "cause", { value, configurable: true });
   return error;
 }

@@ -13,7 +13,12 @@ export interface Loss {
   readonly openedAt?: number | undefined;
 }
 
-export function allBlocksLost(all: readonly Loss[], where: ErrorPlace): ProtocolError {
+/** @param arbiter absent at the arbiter itself */
+export function allBlocksLost(
+  all: readonly Loss[],
+  where: ErrorPlace,
+  arbiter: string | undefined,
+): ProtocolError {
   const losses = all.filter(
     ({ failure, uncounted, openedAt }) => (failure ?? uncounted ?? openedAt) !== undefined,
   );
@@ -23,9 +28,14 @@ export function allBlocksLost(all: readonly Loss[], where: ErrorPlace): Protocol
     uncounted !== undefined ? [] : (failure ?? []),
   );
   const missing = [...new Set(timeouts.flatMap((error) => error.missing))];
+  const isUnexplained = arbiter !== undefined && steps.length + timeouts.length === 0;
   const what = [
     `every block of the race has ${timeouts.length === losses.length ? "timed out" : "lost"}`,
     ...steps.map((step) => `too few messages counted at '${step}'`),
+    ...timeouts.flatMap(({ where: { step } }) =>
+      step === undefined ? [] : `the deadline passed at '${step}'`,
+    ),
+    ...(isUnexplained ? [`only its arbiter, ${arbiter}, knows at which step`] : []),
     ...(missing.length === 0 ? [] : [`not heard from: ${missing.join(", ")}`]),
   ].join("; ");
   const kind =
@@ -33,7 +43,8 @@ export function allBlocksLost(all: readonly Loss[], where: ErrorPlace): Protocol
       ? ({ code: "Aborted", reason: "NoQuorum" } as const)
       : ({ code: "Timeout" } as const);
   const todo = checkBeforeRepeat;
-  return new ProtocolError({ ...kind, what, todo, where, missing, cause: errors[0] });
+  const cause = timeouts[0] ?? errors[0];
+  return new ProtocolError({ ...kind, what, todo, where, missing, cause });
 }
 
 export function arbiterSilent(

@@ -451,7 +451,7 @@ export class Race {
     const isSilent = this.#turns === undefined && this.#open().length > 0;
     return isSilent
       ? arbiterSilent(this.#arbiter, this.#lanes, place)
-      : allBlocksLost(this.#lanes, place);
+      : allBlocksLost(this.#lanes, place, this.#turns ? undefined : this.#arbiter);
   }
 
   /**

@@ -336,3 +336,29 @@ export const advance = choreography("advance", {
   )
   .broadcast("Done", { by: "shop", schema: z.int(), payload: ({ Cancel }) => Cancel ?? 0 })
   .returns("Done");
+
+/** The payment has a date, and the guest may cancel until check-in. */
+export const prepayment = choreography("prepayment", {
+  roles: { guest: one, host: one, platform: one },
+  session: "first ( Pay . CheckIn || Cancel ) . Done",
+  params: dates,
+  within: "1h",
+})
+  .parallel(
+    "Pay || Cancel",
+    {
+      Pay: (b) =>
+        b
+          .send("Pay", {
+            by: "guest",
+            to: "platform",
+            schema: z.int(),
+            until: ({ params }) => params.checkIn,
+          })
+          .wait("CheckIn", { at: "platform", until: ({ params }) => params.checkIn }),
+      Cancel: (b) => b.broadcast("Cancel", { by: "guest", schema: z.string(), interrupts: true }),
+    },
+    { first: "platform" },
+  )
+  .broadcast("Done", { by: "platform", schema: z.int(), payload: ({ Pay }) => Pay ?? 0 })
+  .returns("Done");

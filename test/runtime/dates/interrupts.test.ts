@@ -3,6 +3,7 @@ import { describe, expect, it } from "vitest";
 import { ask } from "../../../index.ts";
 import { beacon } from "../../contracts/dates/generated/beacon.protocol.ts";
 import { match } from "../../contracts/dates/generated/match.protocol.ts";
+import { prepayment } from "../../contracts/dates/generated/prepayment.protocol.ts";
 import { reservation } from "../../contracts/dates/generated/reservation.protocol.ts";
 import { open } from "../races/world.ts";
 import type { Rule } from "../races/world.ts";
@@ -40,6 +41,18 @@ describe.each(["peers", "server"] as const)("under the rule of the %s", (rule) =
     const world = await reserve(rule);
     await world.skipTo(DAY + 10);
     expect([world.asked(), world.ends]).toEqual([[], everyone("Timeout")]);
+  });
+
+  it("a missed date fails the race with the step's name, or else with the arbiter's", async () => {
+    const actions = { platform: {}, guest: { Pay: ask, Cancel: ask }, host: {} };
+    const world = await open(rule, prepayment, actions, {}, { ...terms, checkOut: terms.checkIn });
+    await world.skipTo(91 * DAY);
+    const causes = { platform: "'Pay'", guest: "'Pay'", host: "its arbiter, platform," };
+    for (const [role, cause] of Object.entries(causes))
+      await expect(world.runs[role]?.result).rejects.toMatchObject({
+        code: "Timeout",
+        what: expect.stringContaining(cause),
+      });
   });
 
   it("its block keeps the race open once it has been sent", async () => {

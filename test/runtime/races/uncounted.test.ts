@@ -68,7 +68,7 @@ describe.each(["peers", "server"] as const)("under the rule of the %s", (rule) =
     expect(world.ends).toEqual(all("Timeout", "rider", "dispatch"));
     await expect(world.runs["dispatch"]?.result).rejects.toMatchObject({
       code: "Timeout",
-      what: "every block of the race has lost; too few messages counted at 'Cancel'; not heard from: rider",
+      what: "every block of the race has lost; too few messages counted at 'Cancel'; the deadline passed at 'Arrived'; not heard from: rider",
     });
   });
 

@@ -3,6 +3,7 @@ import { describe, expect, vi } from "vitest";
 import { ask } from "../../../../hosts/server/index.ts";
 import { deposit } from "../../../contracts/dates/generated/deposit.protocol.ts";
 import { lodging } from "../../../contracts/dates/generated/lodging.protocol.ts";
+import { prepayment } from "../../../contracts/dates/generated/prepayment.protocol.ts";
 import { reservation } from "../../../contracts/dates/generated/reservation.protocol.ts";
 import { returns } from "../../../contracts/dates/generated/returns.protocol.ts";
 import type { StoreName } from "../cluster.ts";
@@ -98,6 +99,19 @@ describe.each(ANY_STORE)("with a store in %s", (store, test) => {
     await office.cluster.pass(5);
     expect([await office.service.result("b"), Pay.mock.calls.length]).toEqual([90, 1]);
   });
+
+  for (const downtime of [0, DAY + 60])
+    test(`a race names the step that has missed its date, after ${downtime} s of outage`, async () => {
+      const actions = { guest: { Pay: ask, Cancel: ask }, host: {}, platform: {} };
+      const office = await officeOf(store, prepayment, { actions });
+      await office.service.start({ id: "b", params: { ...params, checkIn: day(1) } });
+      await office.cluster.pass();
+      await office.restart({}, prepayment, downtime);
+      await office.cluster.pass(DAY + 120 - downtime);
+      await refused(office.service.result("b"), "Timeout", {
+        what: "the deadline passed without the messages that 'Pay' needs",
+      });
+    });
 
   test("a prompt does not open after its date", async () => {
     const onPrompt = vi.fn<() => void>();
