@@ -62,7 +62,7 @@ export function entryOf(id: string, head: Head, protocol: string | undefined): E
     stalled,
     running,
     ...rest
-  } = listed(id, { ...head, stall: storedStall(head) }, head.waits ?? [], new Map());
+  } = listed(id, { ...head, stall: storedStall(head) }, new Map());
   const users = playersOf(head);
   const { error } = isOpen(head) ? {} : outcomeOf(head, protocol ?? "");
   const detail = error?.reason === "AbortStep" ? error.detail : undefined;

@@ -5,6 +5,7 @@ import { fromHex } from "../../runtime/crypto/hash.ts";
 import type { SignedEvent } from "../../runtime/event/envelope.ts";
 import { openedStep, readRecord } from "../../runtime/event/record.ts";
 import { readOrigin } from "../../runtime/event/session.ts";
+import { isInTime } from "../../runtime/interpreter/dates.ts";
 import type { Ledger } from "../../runtime/ledger/ledger.ts";
 import { joinedParams, parsedParams, withParsedParams } from "../../runtime/origin/params.ts";
 import { versionFor } from "../../runtime/session/open/versions.ts";
@@ -66,9 +67,10 @@ export function clientOf(
   return loggable({ user: users[0]?.[1], params, session: id, participants, ...inRoom });
 }
 
-/** @param waits those of the server's role */
-export function listed(id: string, head: Head, waits: readonly Wait[], known: Users): OpenSession {
-  const { room, session, seats, since, stall, running = [] } = head;
+/** @param now leaves out the prompts whose dates have passed by then */
+export function listed(id: string, head: Head, known: Users, now = -Infinity): OpenSession {
+  const { room, session, seats, since, stall, running = [], waits = [] } = head;
+  const prompts = openPrompts(head).filter(({ until }) => isInTime(now, until));
   const rolesOf = (party: string): readonly string[] =>
     [...ownParties(head), ...seats].find((each) => each.id === party)?.roles ?? [];
   const shown = ({ step, from, deadline }: Wait): OpenSession["waiting"][number] => ({
@@ -94,7 +96,7 @@ export function listed(id: string, head: Head, waits: readonly Wait[], known: Us
       room !== undefined && isGathering(head)
         ? [{ roles: vacancies(head), from: [], deadline: dateOf(room.deadline) }]
         : [
-            ...openPrompts(head).map(({ step, role, party, deadline = NEVER }) => ({
+            ...prompts.map(({ step, role, party, deadline = NEVER }) => ({
               step,
               roles: [role],
               from: [party],

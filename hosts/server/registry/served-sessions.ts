@@ -93,7 +93,7 @@ export class ServedSessions {
   listed({ id, head: stored, users = new Map() }: HeadRow): OpenSession {
     const stall = stallOf(stored, this.#context.served);
     const head = { ...stored, stall, ...this.resident.get(id)?.activity };
-    return listed(id, head, head.waits ?? [], users);
+    return listed(id, head, users, this.#context.time.epoch());
   }
 
   /**

@@ -40,9 +40,13 @@ describe.each(ANY_STORE)("with a store in %s", (store, test) => {
   ] as const)("%s in a stall", (step, protocol, actions) => {
     test("closes at the date", async () => {
       const { office, retry } = await started(store, protocol, actions());
+      const listed = async () =>
+        (await office.service.list()).flatMap(({ waiting }) => waiting.map((each) => each.step));
       expect(await office.steps()).toEqual([step]);
+      expect(await listed()).toContain(step);
       await office.restart({}, protocol, 15 * DAY);
       expect(await office.steps()).toEqual([]);
+      expect(await listed()).not.toContain(step);
       await refused(office.service.answer("s", step, 7), "InvalidState");
       await retry();
       expect(await office.service.result("s")).toBe(0);
