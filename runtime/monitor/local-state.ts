@@ -65,6 +65,8 @@ export interface World {
   readonly awaited: (wait: EventsWait) => "met" | "short" | "late" | "missing";
   /** The blocks that the role can have been told are the winner. */
   readonly winners: (race: RaceRun) => readonly string[];
+  /** Of the members that `only` or `toOnly` can select in this state, those to follow. All, if it is absent. */
+  readonly selected?: (state: InterpreterState, members: readonly string[]) => readonly string[];
   /** The search goes past this instruction, which the role cannot. */
   readonly passes: (instruction: Passed) => boolean;
 }
@@ -161,7 +163,8 @@ class Search {
       case "Compute": {
         const node = nodeOf(state.frames);
         const branches = node?.instruction === "Branch" ? Object.keys(node.branches) : [undefined];
-        const values = instruction.names ?? branches;
+        const { names: members } = instruction;
+        const values = members ? (this.#world.selected?.(state, members) ?? members) : branches;
         const ways = values.map((value) => this.#after(here, { kind: "Computed", value }));
         // A collect that is over without it: its author goes on from there.
         const isOptional = instruction.open !== undefined;

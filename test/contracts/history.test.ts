@@ -7,6 +7,7 @@ import { fleet } from "../../runtime/simulator/testing.ts";
 import { World } from "../hosts/device/world/world.ts";
 import { chair, member } from "./council/actions.ts";
 import { council } from "./council/generated/council.protocol.ts";
+import { debate } from "./election/generated/debate.protocol.ts";
 import { rental } from "./rental/generated/rental.protocol.ts";
 import { tender } from "./rental/generated/tender.protocol.ts";
 import { DAY_OF_STAY, guest, host, lines } from "./rental/roles.ts";
@@ -46,6 +47,23 @@ it("gives each message once across a restart, and again after the end", async ()
     for await (const entry of run.history())
       if (entry.step === "Code") revealed.push(entry.value?.reveal());
   expect(revealed).toEqual(["4711", "4711"]);
+});
+
+it("gives the turn of each message if the members of a family take turns to decide", async () => {
+  const said = ["Speak", "Rest", "Speak", "Speak", "Rest", "Rest", "Speak", "Adjourn"] as const;
+  const { runs } = await fleet("ann", "bob", "cat", "clerk").start(debate, {
+    participants: { member: ["ann", "bob", "cat"], clerk: "clerk" },
+    actions: {
+      member: { "Speak | Rest | Adjourn": ({ turn }) => said[turn] ?? "Adjourn" },
+      clerk: { Minutes: () => "closed" },
+    },
+  });
+  const live = await Promise.all(Object.values(runs).map((run) => all(run)));
+  for (const entries of [...live, await all(runs.clerk)])
+    expect(entries.map(({ step, turn, status }) => `${step} ${turn} ${status}`)).toEqual([
+      ...said.map((step, turn) => `${step} ${turn} counted`),
+      "Minutes 0 counted",
+    ]);
 });
 
 it("shows a bidder none of the other bids before their quorum", async () => {

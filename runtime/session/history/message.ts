@@ -29,7 +29,7 @@ export interface Message {
   readonly races: readonly RaceSite[];
 }
 
-/** Call after the monitor has judged the event. It is `undefined` for a record, and for a step that is not its author's. */
+/** Call after the scope has followed the event. It is `undefined` for a record, and for a step that is not its author's. */
 export function messageOf(event: SignedEvent, scope: HistoryScope): Message | undefined {
   const { session, scripts } = scope;
   const label = labelOf(event.step);

@@ -1,8 +1,11 @@
 /** Finds where an author stood when it wrote an event, among the states that the monitor has reached for it. */
+import type { Script } from "../../../dsl/projection/script.ts";
 import { addressedStep } from "../../event/addressed.ts";
 import type { SignedEvent } from "../../event/envelope.ts";
 import { iterationOf } from "../../interpreter/counts.ts";
-import type { InterpreterState, Turn } from "../../interpreter/instruction.ts";
+import { nodeOf } from "../../interpreter/frames.ts";
+import type { InterpreterState, Step, Turn } from "../../interpreter/instruction.ts";
+import { proceed } from "../../interpreter/interpreter.ts";
 import { scriptFacts } from "../../interpreter/script-facts.ts";
 import type { Ledger } from "../../ledger/ledger.ts";
 import type { LocalState } from "../../monitor/local-state.ts";
@@ -33,6 +36,43 @@ export function inDecidersOrder(world: SeenWorld, ledger: Ledger, session: strin
     );
   };
   return { ...world, branches };
+}
+
+/** Whether `only` selects the decider of a choice in a loop. */
+export function hasChangingDecider(script: Script): boolean {
+  return scriptFacts(script).looped.some(
+    (node) => node.instruction === "Branch" && node.only !== undefined,
+  );
+}
+
+/** The monitor lets `only` select any member. The decider of a choice is the one who has sent its next message first. */
+export function withDeciders(world: SeenWorld, ledger: Ledger, session: string): SeenWorld {
+  const selected: SeenWorld["selected"] = (state, members) => {
+    if (nodeOf(state.frames)?.instruction !== "Branch") return members;
+    const events = members.flatMap((member) =>
+      firstSlots(proceed(state, { kind: "Computed", value: member })).flatMap(
+        ({ step, iteration }) => ledger.events({ session, step, iteration, authors: [member] }),
+      ),
+    );
+    return ledger
+      .ordered(session, events)
+      .slice(0, 1)
+      .map(({ author }) => author);
+  };
+  return { ...world, selected };
+}
+
+/** The slots of the messages with which the branches of a choice begin. */
+function firstSlots({
+  instruction,
+  state,
+}: Step): readonly Pick<SignedEvent, "step" | "iteration">[] {
+  if (instruction.kind === "Compute") return instruction.firsts ?? [];
+  if (instruction.kind !== "AwaitBranch") return [];
+  return instruction.alternatives.map(({ wanted: { label, iteration, addressed } }) => ({
+    step: addressed === undefined ? label : addressedStep(label, state.session.self ?? ""),
+    iteration,
+  }));
 }
 
 /**

@@ -108,7 +108,7 @@ export class HistoryReader {
     const depthOf = ({ session }: SignedEvent): number => this.#scopes.get(session)?.depth ?? 0;
     for (const event of inHistoryOrder(ledger, [...this.#unread.values()], depthOf)) {
       const scope = ledger.get(event.hash) && this.#scopes.get(event.session);
-      if (scope?.monitor.judge(event).status === "waiting") continue;
+      if (scope?.follow(event).status === "waiting") continue;
       this.#unread.delete(event.hash);
       if (scope === undefined) continue;
       scope.positions.set(event.hash, (this.#position += 1));

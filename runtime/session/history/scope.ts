@@ -9,9 +9,11 @@ import type { Ledger } from "../../ledger/ledger.ts";
 import { calledScripts } from "../../monitor/local-types.ts";
 import type { ScriptsByRole } from "../../monitor/local-types.ts";
 import { SessionMonitor } from "../../monitor/monitor.ts";
+import type { MonitorOptions } from "../../monitor/monitor.ts";
+import type { Conformance } from "../../monitor/rules.ts";
 import { joinedParams, withParsedParams } from "../../origin/params.ts";
 import { parseAccepted } from "../../value/parse.ts";
-import { inDecidersOrder, placeIn } from "./place.ts";
+import { hasChangingDecider, inDecidersOrder, placeIn, withDeciders } from "./place.ts";
 import type { Place } from "./place.ts";
 
 /** How a session was opened by the one around it. */
@@ -41,12 +43,17 @@ export class HistoryScope {
   readonly positions = new Map<string, number>();
   /** The position of its first event. */
   position = Infinity;
+  /**
+   * Finds places where the deciders must be read from the ledger. Its verdicts are not used, because a member that writes
+   * out of turn would make honest messages look faulty.
+   */
+  readonly #placer: SessionMonitor | undefined;
 
   constructor(ledger: Ledger, session: Session, scripts: ScriptsByRole, caller?: Caller) {
     [this.ledger, this.session, this.scripts, this.caller] = [ledger, session, scripts, caller];
     const lacksParams = session.params === WITHHELD_PARAMS;
     const [script] = Object.values(scripts);
-    this.monitor = new SessionMonitor({
+    const options: MonitorOptions = {
       session: lacksParams ? session : withParsedParams(session, script, joinedParams),
       scripts,
       lacksParams,
@@ -61,7 +68,22 @@ export class HistoryScope {
         });
         if (place !== undefined) this.places.set(event.hash, place);
       },
-    });
+    };
+    this.monitor = new SessionMonitor(options);
+    this.#placer = Object.values(scripts).some(hasChangingDecider)
+      ? new SessionMonitor({
+          ...options,
+          narrow: (world) =>
+            withDeciders(inDecidersOrder(world, ledger, session.id), ledger, session.id),
+        })
+      : undefined;
+  }
+
+  /** Judges an event, and notes its place. */
+  follow(event: SignedEvent): Conformance {
+    const conformance = this.monitor.judge(event);
+    this.#placer?.judge(event);
+    return conformance;
   }
 
   get depth(): number {

@@ -59,3 +59,39 @@ export const election = choreography("election", {
     atLeast: ({ participants }) => Math.floor(participants.member.length / 2) + 1,
   })
   .returns("Leader");
+
+/** The members take turns to decide whether the debate goes on. */
+export const debate = choreography("debate", {
+  roles: { clerk: one, member: many },
+  session: "rec Round { { Speak . Round | Rest . Round | Adjourn } } . Minutes",
+  within: "10s",
+})
+  .rec("Round", { atMost: 9 }, (round) =>
+    round.choice("Speak | Rest | Adjourn", {
+      by: "member",
+      only: ({ participants, turn }) => participants.member[turn % 3] ?? "",
+      branches: {
+        Speak: (b) =>
+          b
+            .broadcast("Speak", {
+              by: "member",
+              only: ({ participants, turn }) => participants.member[turn % 3] ?? "",
+            })
+            .again("Round"),
+        Rest: (b) =>
+          b
+            .broadcast("Rest", {
+              by: "member",
+              only: ({ participants, turn }) => participants.member[turn % 3] ?? "",
+            })
+            .again("Round"),
+        Adjourn: (b) =>
+          b.broadcast("Adjourn", {
+            by: "member",
+            only: ({ participants, turn }) => participants.member[turn % 3] ?? "",
+          }),
+      },
+    }),
+  )
+  .broadcast("Minutes", { by: "clerk", schema: z.string() })
+  .returns("Minutes");

@@ -19,14 +19,6 @@ function stepAt(global: Global, [label, ...rest]: readonly string[]): Step | und
   return step?.verb === "call" ? stepAt(step.choreography as Global, rest) : step;
 }
 
-function hasMembersChoice({ steps }: Global): boolean {
-  return allSteps(steps).some((step) =>
-    step.verb === "call"
-      ? hasMembersChoice(step.choreography as Global)
-      : step.verb === "choice" && "only" in step,
-  );
-}
-
 function keyOf({ role, step, author, to, value }: Omit<HistoryEntry, "turn" | "at" | "status">) {
   return `${role} ${author} ${step} to ${to ?? "all"}: ${JSON.stringify(value)}`;
 }
@@ -58,12 +50,8 @@ export class Observer {
     // A pin has no action, and is a broadcast.
     const entries = history.filter(({ value }) => !Array.isArray(value));
     const shown = new Set(entries.map(keyOf));
-    // The ledger does not show which member `only` has selected to decide, which leaves a loop's turn open.
-    const hasTurns = !hasMembersChoice(this.#global);
     const isSent = (entry: HistoryEntry): boolean =>
-      own.some(
-        ({ key, turn = entry.turn }) => key === keyOf(entry) && (turn === entry.turn || !hasTurns),
-      );
+      own.some(({ key, turn = entry.turn }) => key === keyOf(entry) && turn === entry.turn);
     const text = JSON.stringify(history);
     const faults = [
       ...entries

@@ -3,6 +3,7 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { generate } from "../../../codegen/generate.ts";
 import { checkGlobal } from "../../../dsl/check/check.ts";
+import { allSteps } from "../../../dsl/global.ts";
 import { sized } from "../../seed.ts";
 import { root } from "../../tidy/source.ts";
 import { isBlurred } from "../blurred.ts";
@@ -19,12 +20,19 @@ export interface Program {
   readonly protocol: Deal;
 }
 
+function hasMembersChoiceInLoop({ steps }: Global): boolean {
+  return allSteps(steps)
+    .flatMap((step) => (step.verb === "rec" ? allSteps(step.steps) : []))
+    .some((step) => step.verb === "choice" && "only" in step);
+}
+
 function globalsFrom(first: number, count: number): readonly (readonly [number, Global])[] {
   const found: [number, Global][] = [];
   for (let seed = first; found.length < count; seed += 1) {
     const needsCall = found.length % 2 === 0;
     const global = needsCall ? randomCaller(seed) : randomChoreography(seed);
     if (needsCall && global.steps[0]?.verb !== "call") continue;
+    if (found.length % 4 === 1 && !hasMembersChoiceInLoop(global)) continue;
     // The generator takes many seconds for deeply nested calls.
     if (contractSource(global, new Style(seed, false)).length > sized(3000, Infinity)) continue;
     const isValid = checkGlobal(global).length === 0 && !isBlurred(global);
