@@ -139,7 +139,9 @@ export class Settlement {
 
   /** Starts no further `once` action. The roles wait there until they are stopped. */
   hold(): void {
+    if (this.#effects.isHeld) return;
     this.#effects.isHeld = true;
+    for (const role of this.#effects.roles) role.onHold?.();
   }
 
   /** Reports the running `once` actions as unknown, for a process that may exit now. A later answer is reported too. */

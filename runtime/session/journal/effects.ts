@@ -25,6 +25,8 @@ export interface TrackedRole {
   /** A peer's records must still show whether a step is an orphan. */
   readonly awaitsRecords?: boolean;
   abandon?(): void;
+  /** Called when `isHeld` is set. */
+  onHold?(): void;
   reportRunning?(): void;
   review?(): void;
 }

@@ -55,6 +55,12 @@ export class Compensation {
     return due.size > 0 || this.#doubts.isBusy;
   }
 
+  /** A server with a store that shuts down leaves the next attempt at an `undo` to the next process. */
+  get #isHandingOver(): boolean {
+    const { hosting, isHeld, keepsJournals } = this.#review.table.device;
+    return isHeld && keepsJournals && hosting.rule.decider === "server";
+  }
+
   /** For a host that loses its journals: reports the steps that are left. A server first undoes for a moment. */
   abandon(): void {
     const { owner, review } = this.#settling;
@@ -143,8 +149,9 @@ export class Compensation {
       if (isLast) return "failed";
       this.#enter("resting");
       const pause = backoff(attempt - 1, { first: 1, max: MAX_PAUSE });
-      yield* this.#wait(() => !due.has(effect), pause);
+      yield* this.#wait(() => !due.has(effect) || this.#isHandingOver, pause);
       this.#enter("working");
+      if (due.has(effect) && this.#isHandingOver) return "failed";
     }
     return "impossible";
   }

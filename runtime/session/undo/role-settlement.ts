@@ -129,6 +129,10 @@ export class RoleSettlement implements TrackedRole {
     return (key) => values.has(key) || calls.has(key) || sites.has(actionOf(key));
   }
 
+  onHold(): void {
+    this.#review.changes.notify();
+  }
+
   abandon(): void {
     const table = this.#table;
     const review = this.#review;

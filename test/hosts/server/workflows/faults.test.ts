@@ -110,6 +110,33 @@ describe.each(STORES)("a wake-up on %s", (store, test) => {
     expect(isClosed).toBe(true);
   });
 
+  for (const end of ["a cancellation", "a timeout"])
+    test(`closes between two attempts at an undo after ${end}, and the next process undoes`, async () => {
+      const undo = vi.fn<() => Promise<void>>().mockRejectedValue(new Error("down"));
+      const office = await expenses(store, { actions: expenseActions({ run: () => 30, undo }) });
+      const { service, cluster } = office;
+      await service.start(taxi);
+      await cluster.pass();
+      await service.answer("taxi", "Approve", FINE, { user: mia });
+      await cluster.pass();
+      if (end === "a cancellation") void service.cancel("taxi");
+      else await office.restart({}, expense, 7 * DAY);
+      await cluster.pass(end === "a timeout" ? 60 : 0, () => undo.mock.calls.length > 0);
+      const closing = watched(office.service.close());
+      await cluster.pass();
+      await expect.poll(() => closing.isOver).toBe(true);
+      expect(undo).toHaveBeenCalledOnce();
+      undo.mockResolvedValue();
+      await office.restart();
+      await cluster.pass(120);
+      expect([undo.mock.calls.length, cluster.orphans, cluster.outcomes]).toEqual([
+        2,
+        [],
+        ["aborted"],
+      ]);
+      expect(await office.service.list()).toEqual([]);
+    });
+
   test("does not repeat a side effect that came too late for its step", async () => {
     const calls: string[] = [];
     const run = ({ signal }: { signal: AbortSignal }) => (
