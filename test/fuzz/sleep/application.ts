@@ -52,6 +52,13 @@ export interface Fact {
   readonly action?: Action;
   /** The idempotency key of the call that the fact is about. */
   readonly key?: string;
+  /** The step that an outcome's error names, without the calls around it. */
+  readonly step?: string | undefined;
+}
+
+export interface TimedFact extends Fact {
+  /** In seconds. */
+  readonly at: number;
 }
 
 interface Call {
@@ -69,7 +76,9 @@ export class Application {
   /** The clients that have given up on the server, and can resume from their folders. */
   readonly disconnected = new Set<string>();
   /** The facts of the current round. */
-  facts: Fact[] = [];
+  facts: TimedFact[] = [];
+  /** The stage's clock. */
+  now = (): number => 0;
   round = 0;
   /** It grows with each new prompt, and each fact but an orphan. */
   activity = 0;
@@ -96,7 +105,7 @@ export class Application {
   }
 
   record(fact: Fact): void {
-    this.facts.push(fact);
+    this.facts.push({ ...fact, at: this.now() });
     if (fact.kind !== "orphans") this.activity += 1;
   }
 
@@ -146,14 +155,15 @@ export class Application {
   }
 
   follow(who: string, life: Life, result: Promise<unknown>): void {
-    const end = (outcome: string): void => {
+    const end = (outcome: string, step?: string): void => {
       if (life.isDead || this.ended.has(who)) return;
       (outcome === "Disconnected" && who !== SERVER ? this.disconnected : this.ended).add(who);
-      this.record({ kind: "ends", text: `${who} ${outcome}` });
+      this.record({ kind: "ends", text: `${who} ${outcome}`, step });
     };
     result.then(
       (value) => end(`with ${textOf(value)}`),
-      (error: unknown) => end(reasonOf(error)),
+      (error: unknown) =>
+        end(reasonOf(error), error instanceof ProtocolError ? error.where.step : undefined),
     );
   }
 

@@ -65,6 +65,16 @@ export interface Contract {
   readonly reruns: boolean;
   /** The dates of all steps and iterations, in seconds. Absent if the contract has no params. */
   readonly dates?: readonly number[];
+  readonly datedTimers?: readonly DatedTimer[];
+}
+
+/** A race's block that begins with a wait until a date. */
+export interface DatedTimer {
+  readonly race: Place["race"];
+  readonly arbiter: string;
+  readonly date: Dated;
+  /** A wait of fixed length follows its reminder. */
+  readonly waitsAgain: boolean;
 }
 
 interface Until {
@@ -93,6 +103,7 @@ class ContractWriter {
   readonly #chance: Chance;
   readonly #calendar: Chance | undefined;
   readonly #dates: number[] = [];
+  readonly #datedTimers: DatedTimer[] = [];
   readonly #hasFamily: boolean;
   readonly #reruns: boolean;
   readonly #steps: Step[] = [];
@@ -129,7 +140,7 @@ class ContractWriter {
     if (chance.happens(0.35)) parts.push(this.#optional({}, "buyer"));
     const deal = this.#choreography("deal", roles, sequence(parts), result.label);
     const source = [...this.#callees, deal].join("\n");
-    const dates = this.#calendar && { dates: this.#dates };
+    const dates = this.#calendar && { dates: this.#dates, datedTimers: this.#datedTimers };
     return { source, roles, steps: this.#steps, reruns: this.#reruns, ...dates };
   }
 
@@ -382,6 +393,13 @@ class ContractWriter {
     const length = pick(this.#chance, [1, 1, 1, 2, 3]);
     if (length > 1) parts.push(this.#send(place, arbiter, other));
     if (length > 2) parts.push(this.#wait(arbiter, SECONDS.timer));
+    if (until !== undefined)
+      this.#datedTimers.push({
+        race: place.race,
+        arbiter,
+        date: until.date,
+        waitsAgain: length > 2,
+      });
     return sequence(parts);
   }
 }

@@ -1,13 +1,26 @@
 /** The rules for dates and interrupts. They compare a play with the dates that its contract was written for. */
 import { SERVER } from "../hosts/story.ts";
-import type { Fact } from "./application.ts";
+import type { Fact, TimedFact } from "./application.ts";
 import type { Dated } from "./contract.ts";
 import { PRECISION, TOLERANCE } from "./play.ts";
 import type { Play } from "./play.ts";
 import { begunIn, endOf } from "./round.ts";
 import type { Round } from "./round.ts";
+import type { Action } from "./story.ts";
+import { timersOf } from "./timers.ts";
 
 type Invariant = (facts: readonly Fact[], play: Play) => boolean;
+
+/** In seconds: when the server's roles were due, and when they ran. */
+interface Delay {
+  readonly from: number;
+  readonly to: number;
+}
+
+/** The seconds after an outage in which the server's own action can still begin, although its date has passed. */
+const CATCH_UP = 60;
+/** The seconds that a new process may wait for the lease of a dead one. They prolong an outage. */
+const TAKEOVER = 35;
 
 export const DATE_INVARIANTS: Readonly<Record<string, Invariant>> = {
   "a dated prompt shows its date, and closes at it": (_, { rounds }) =>
@@ -35,17 +48,21 @@ export const DATE_INVARIANTS: Readonly<Record<string, Invariant>> = {
       return round.downtime > 0 || timesIn(follows, turnOf(first.text)).some(isAtDate);
     }),
 
-  "only the server's own action begins after its date, and only after an outage": (_, play) =>
+  "only the server's own action begins after its date, in the time that an outage has taken": (
+    _,
+    play,
+  ) =>
     play.rounds.every((round) =>
-      begunIn(round).every(({ action, text }) => {
-        const { until, kind } = action;
-        if (until === undefined) return true;
-        const times = timesIn(until, turnOf(text));
+      begunIn(round).every((fact) => {
+        const { action, kind, at } = fact;
+        if (action.until === undefined) return true;
+        const date = dateAt(play, action, action.until, fact);
         // A client acts while the server is down, so at any time in the round.
-        if (play.isOnClient(action)) return times.some((date) => round.start < date);
-        const isExcused = (date: number): boolean =>
-          kind !== "prompt" && play.rounds.some((each) => hasOutageOver(play, each, date));
-        return times.some((date) => round.at < date || isExcused(date));
+        if (play.isOnClient(action)) return round.start < date;
+        if (round.at < date) return true;
+        const { from = date, to = -Infinity } = delayOver(play, date) ?? {};
+        const allowed = kind === "calls" ? CATCH_UP : date - from;
+        return kind !== "asks" && at <= to + TAKEOVER + allowed;
       }),
     ),
 
@@ -54,42 +71,86 @@ export const DATE_INVARIANTS: Readonly<Record<string, Invariant>> = {
       prompts.every(({ action, deadline }) => action.interrupts !== true || deadline === Infinity),
     ),
 
-  // A client closes its prompts only when it hears from the server.
-  "an unsent interrupt closes at the deadline of its rival's prompt": (_, { rounds, stage }) =>
-    rounds.every(({ prompts, move, start, at, downtime }, index) => {
-      const before = rounds[index - 1];
-      const racing = before?.prompts.filter(({ action }) => action.place.rival === "message") ?? [];
-      if (move.kind !== "wait" || racing.length < 2 || stage.clients.length > 0) return true;
+  "an unsent interrupt closes at the deadline of its rival's prompt": (_, { rounds }) =>
+    rounds.every((round, index) => {
+      const { prompts, move, at } = round;
+      const racing =
+        rounds[index - 1]?.prompts.filter(({ action }) => action.place.rival === "message") ?? [];
+      if (racing.length < 2 || racing.every(({ action }) => action.interrupts !== true))
+        return true;
       const open = racing.filter(({ key }) => prompts.some((each) => each.key === key));
       const deadline = Math.min(...racing.map((each) => each.deadline));
-      const due = Math.max(deadline, start + downtime - (before?.downtime ?? 0));
-      return open.length !== 1 && at <= due + TOLERANCE;
+      if (at < deadline - PRECISION) return move.kind !== "wait" || open.length === racing.length;
+      return open.length === 0 && at <= Math.max(deadline, backAt(rounds, round)) + TOLERANCE;
     }),
 };
 
 /**
- * Whether the session has ended after the date of a required message that could not be sent in time. An outage over the
- * date is no reason if only sleeps and the server's own actions lay before the message.
+ * Whether the session has timed out at a required message whose date had passed. That must not happen to a prompt with an
+ * early answer from before the date. The server's own action must begin in the catch-up after an outage, and get its time.
  */
 export function hasMissedDate(play: Play): boolean {
   const { rounds, app } = play;
-  const last = rounds.findIndex(({ facts }) => endOf(facts, SERVER) !== undefined);
-  return app.story.actions.some(({ until, isOptional, kind }) =>
-    (isOptional === true ? [] : (until?.times ?? [])).some((date) => {
-      const index = rounds.findIndex(({ end }) => date <= end);
-      const round = rounds[index];
-      if (round === undefined || index > last) return false;
-      if (kind === "prompt" || !hasOutageOver(play, round, date)) return true;
-      return rounds
-        .slice(index, last)
-        .some(({ prompts, jobs }) => prompts.length + jobs.length > 0);
-    }),
+  const end = rounds
+    .flatMap(({ facts }) => facts)
+    .find((fact) => endOf([fact], SERVER) !== undefined);
+  const action = app.story.actions.find(({ label }) => label === end?.step);
+  if (end === undefined || action?.until === undefined || action.isOptional === true) return false;
+  const date = dateAt(play, action, action.until, end);
+  if (end.at + PRECISION < date) return false;
+  if (action.kind === "prompt") return !hasEarlyAnswer(play, action, date);
+  const delay = delayOver(play, date);
+  if (delay === undefined) return true;
+  const hasBegun = rounds
+    .flatMap(begunIn)
+    .some((each) => each.action === action && each.at >= delay.to);
+  return end.at > delay.to + (hasBegun ? date - delay.from - TAKEOVER : CATCH_UP);
+}
+
+/** Only a loop's first iteration takes an early answer. */
+function hasEarlyAnswer({ rounds }: Play, { label, until }: Action, date: number): boolean {
+  return (
+    date === until?.times[0] &&
+    rounds.some(
+      ({ move, start }) =>
+        move.kind === "early answer" && move.answer.step === label && start < date,
+    )
   );
 }
 
-function hasOutageOver({ rounds }: Play, round: Round, date: number): boolean {
-  const before = rounds[rounds.indexOf(round) - 1]?.downtime ?? 0;
-  return round.start < date && date <= round.start + round.downtime - before;
+/** The outage in which the server's roles were due before this date, and ran only after it. */
+function delayOver({ rounds, dates }: Play, date: number): Delay | undefined {
+  const index = rounds.findIndex((round) => round.start < date && date <= backAt(rounds, round));
+  const [before, round] = [rounds[index - 1], rounds[index]];
+  if (before === undefined || round === undefined) return undefined;
+  const { move, start } = round;
+  const hasInput = before.jobs.length > 0 || "task" in move || "answer" in move || "who" in move;
+  const from = Math.min(
+    hasInput ? start : Infinity,
+    ...(timersOf(rounds)[index - 1] ?? []).map(({ end }) => end),
+    ...before.prompts.map(({ deadline }) => deadline),
+    ...dates.filter((each) => each > start),
+  );
+  return from < date ? { from, to: backAt(rounds, round) } : undefined;
+}
+
+/** The end of the round's outage, or its start if it has none. */
+export function backAt(rounds: readonly Round[], round: Round): number {
+  return round.start + round.downtime - (rounds[rounds.indexOf(round) - 1]?.downtime ?? 0);
+}
+
+/** The date in the iteration that the action's loop has at this fact. A loop's first choice ends its first iteration. */
+export function dateAt(
+  { rounds, app }: Play,
+  action: Action,
+  { times }: Dated,
+  fact: TimedFact,
+): number {
+  const { actions } = app.story;
+  const choice = actions.slice(actions.indexOf(action)).find(({ repeats }) => repeats === true);
+  const facts = rounds.flatMap((round) => round.facts);
+  const isSecond = facts.slice(0, facts.indexOf(fact)).some((each) => each.action === choice);
+  return times.at(isSecond ? -1 : 0) ?? 0;
 }
 
 /** A step in a call does not know the iteration of a loop around the call. */

@@ -3,6 +3,7 @@ import { FAMILY } from "../hosts/contract.ts";
 import { SERVER } from "../hosts/story.ts";
 import type { Fact } from "./application.ts";
 import { SECONDS } from "./contract.ts";
+import { DATED_RETRY_INVARIANTS } from "./dated-retries.ts";
 import { DATE_INVARIANTS, hasMissedDate } from "./dates.ts";
 import type { Play } from "./play.ts";
 import { endOf } from "./round.ts";
@@ -37,8 +38,13 @@ const INVARIANTS: Readonly<Record<string, Invariant>> = {
     app.story.contract.source.includes("commits") ||
     effects(facts).every((effect) => isCompensated(facts, effect)),
 
+  ...DATED_RETRY_INVARIANTS,
+
   // A client learns of a timer only from its arbiter. A reminder keeps the race open after its timer.
-  "the server starts no retry that was due after its timer had won": (facts, { app: { story } }) =>
+  "the server starts no retry that was due after a timer of fixed length had won": (
+    facts,
+    { app: { story } },
+  ) =>
     Object.keys(story.clients).length > 0 ||
     story.actions.some(({ place }) => place.block === "timer") ||
     ofKind(facts, "retries").every(

@@ -37,6 +37,7 @@ export class Play<On extends Stage = Stage> {
     this.script = [...resident];
     this.app = app;
     this.stage = stage;
+    app.now = () => stage.now();
   }
 
   get prompts(): readonly OpenPrompt[] {
@@ -74,7 +75,7 @@ export class Play<On extends Stage = Stage> {
     return this.stage.clients.length === 0 ? 0 : this.downtime;
   }
 
-  isOnClient({ by }: Action): boolean {
+  isOnClient({ by }: Pick<Action, "by">): boolean {
     const users = [castOf(this.app.story)[by] ?? []].flat();
     return users.some((user) => this.stage.clients.includes(user));
   }

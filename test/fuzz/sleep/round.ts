@@ -1,6 +1,6 @@
 /** A play is a list of rounds: one move from outside, and all that the application sees until the session rests again. */
 import { FAMILY } from "../hosts/contract.ts";
-import type { Fact, OpenPrompt, Task } from "./application.ts";
+import type { Fact, OpenPrompt, Task, TimedFact } from "./application.ts";
 import type { KeyedAnswer } from "./stages/stage.ts";
 import type { Action } from "./story.ts";
 
@@ -19,6 +19,9 @@ export type Move =
       readonly task?: Task;
     };
 
+/** An attempt or a prompt. */
+export type Begun = TimedFact & { readonly action: Action };
+
 export interface Round {
   readonly move: Move;
   /** Seconds: when the round began, when its move was made or its wait was over, and when it ended. */
@@ -29,7 +32,7 @@ export interface Round {
   readonly downtime: number;
   /** Whether the server's `actions` function threw when the move was made. */
   readonly isBroken: boolean;
-  readonly facts: readonly Fact[];
+  readonly facts: readonly TimedFact[];
   readonly prompts: readonly OpenPrompt[];
   readonly jobs: readonly Task[];
   /** The jobs whose signal has fired. */
@@ -62,10 +65,8 @@ export function merged(first: Round, next: Round): Round {
 }
 
 /** The attempts and prompts that began in the round, in order. */
-export function begunIn({ facts }: Round): readonly (Fact & { action: Action })[] {
-  return facts.filter((fact): fact is Fact & { action: Action } =>
-    ["calls", "retries", "asks"].includes(fact.kind),
-  );
+export function begunIn({ facts }: Round): readonly Begun[] {
+  return facts.filter((fact): fact is Begun => ["calls", "retries", "asks"].includes(fact.kind));
 }
 
 /** The outcome of a client or of the server, if it is among these facts. */
@@ -75,7 +76,7 @@ export function endOf(facts: readonly Fact[], who: string): string | undefined {
     ?.text.slice(who.length + 1);
 }
 
-export function untimedOf(rounds: readonly Pick<Round, "facts">[]): string {
+export function untimedOf(rounds: readonly { readonly facts: readonly Fact[] }[]): string {
   const untimed = rounds.flatMap(({ facts }) => facts).filter(isUntimed);
   return untimed.map(factText).toSorted().join(", ");
 }

@@ -48,6 +48,20 @@ it.each([
     forms: ["killed"],
     failing: ["resident"],
   },
+  {
+    rule: "an interrupt closes with its rival, also beside a client",
+    switchOff: () => vi.spyOn(interrupts, "keepingOpen").mockImplementation((open) => open),
+    seed: 1004,
+    hasDates: true,
+    forms: ["overdue"],
+  },
+  {
+    rule: "an overdue retry comes before a later date",
+    switchOff: () => vi.spyOn(rules, "waitsForEarlier").mockReturnValue(false),
+    seed: 244,
+    hasDates: true,
+    forms: ["overdue"],
+  },
 ])(
   "story $seed fails without the rule that $rule",
   async ({ switchOff, seed, hasDates, forms, failing = forms }) => {
