@@ -1,10 +1,14 @@
 /** For the lease's holder: stores the prompts that the running roles open, and gives them the stored answers. */
 import { ProtocolError } from "../../../dsl/errors.ts";
 import type { Prompt } from "../../../dsl/prompt.ts";
+import { isEventWrite } from "../../../dsl/projection/script.ts";
+import type { Script } from "../../../dsl/projection/script.ts";
 import { getOrMake } from "../../../runtime/get-or-make.ts";
+import { nodesAt } from "../../../runtime/interpreter/reach.ts";
 import { hasRace } from "../../../runtime/monitor/local-types.ts";
-import { closingDateOf, deadlineOf, questionOf } from "../../../runtime/session/actions/ask.ts";
+import { deadlineOf, promptClosesAt, questionOf } from "../../../runtime/session/actions/ask.ts";
 import { AcceptedAnswer } from "../../../runtime/session/actions/check-answer.ts";
+import { rivalDateOf } from "../../../runtime/session/actions/rival-dates.ts";
 import { fieldOf } from "../../../runtime/session/host/passed-actions.ts";
 import { isSending } from "../../../runtime/session/observe/activity.ts";
 import type { Activity } from "../../../runtime/session/observe/activity.ts";
@@ -32,7 +36,6 @@ import { placeAt, secondOf } from "../state/lists.ts";
 import { awaitsHandOver, handedOver, hasOpenTenure, leftBehind } from "../state/reassignments.ts";
 import { askedSteps } from "../options/asked-steps.ts";
 import { routesOf } from "./branch-routes.ts";
-import { mayHaveDate, racesDate } from "./dated-steps.ts";
 import { RolePositions } from "./positions.ts";
 import type { RunScope } from "./run-scope.ts";
 
@@ -115,8 +118,7 @@ export class SessionPrompts {
     const closed = this.#storedCalls().filter((call) => !live.has(call));
     if (closed.length > 0) this.#change((inbox) => withClosedCalls(inbox, closed));
     this.#giveUp(leftBehind(replica.draft));
-    for (const [call, prompt] of this.#unstored())
-      if (!isSending(activity) || !this.#lacksDate(prompt)) this.#store(call, prompt);
+    for (const [call, prompt] of this.#unstored()) this.#store(call, prompt);
     const amendments = this.#amendments();
     if (amendments.size > 0) this.#change((inbox) => withAmendments(inbox, amendments));
     this.#giveUp([...this.#stranded(), ...this.#cutOff(activity)]);
@@ -159,16 +161,6 @@ export class SessionPrompts {
     if (early !== undefined) this.#hold(early.at);
   }
 
-  /** Whether the arbiter has yet to reach the `wait` that gives this interrupt its date. Until then, it would take an answer from after that date. */
-  #lacksDate(prompt: Prompt): boolean {
-    const { before, context } = this.#scope;
-    const scripts = before.serverRoles.flatMap((role) => context.protocol?.scripts[role] ?? []);
-    return (
-      scripts.some((script) => racesDate(script, prompt.step.split("."))) &&
-      untilOf(prompt) === undefined
-    );
-  }
-
   #holds(deadline: number): boolean {
     const { from = Infinity, to = 0 } = this.#held ?? {};
     return from <= deadline && deadline <= to;
@@ -192,12 +184,13 @@ export class SessionPrompts {
         const prompt = live.get(stored.call);
         if (prompt === undefined) return [];
         const [deadline, routes] = [deadlineAfterStall(stored, prompt), this.#routesOf(prompt)];
-        const until = untilOf(prompt);
+        const { until, rivalDate } = datesOf(prompt);
         const isSame =
           deadline === stored.deadline &&
           until === stored.until &&
+          rivalDate === stored.rivalDate &&
           sameValue(routes, stored.routes);
-        return isSame ? [] : [[stored.call, { deadline, until, routes }] as const];
+        return isSame ? [] : [[stored.call, { deadline, until, rivalDate, routes }] as const];
       }),
     );
   }
@@ -280,7 +273,7 @@ export class SessionPrompts {
       form: forms.findIndex(({ writes }) => writes?.event === event),
       routes: this.#routesOf(prompt),
       deadline: deadline === undefined ? undefined : deadline / 1000,
-      until: untilOf(prompt),
+      ...datesOf(prompt),
       notice: settings.onPrompt && { at: 0, failures: 0 },
     };
     const fields = this.#fieldsOf(prompt);
@@ -333,15 +326,25 @@ export class SessionPrompts {
   }
 }
 
+/** Whether the role's message has a date, or is an interrupt and so may race one. */
+function mayHaveDate(script: Script, path: readonly string[]): boolean {
+  return nodesAt(script, path)
+    .filter(isEventWrite)
+    .some(({ until, interrupts }) => (until ?? interrupts) !== undefined);
+}
+
 function deadlineAfterStall({ id, deadline }: StoredPrompt, prompt: Prompt): number | undefined {
   const last = questionOf(prompt)?.env.timeline.stalls.periods.at(-1);
   if (deadline === undefined || last === undefined || last[2] < secondOf(id)) return deadline;
   return Math.max(deadline, (prompt.deadline ?? 0) / 1000);
 }
 
-function untilOf(prompt: Prompt): number | undefined {
+function datesOf(prompt: Prompt): Pick<StoredPrompt, "until" | "rivalDate"> {
   const question = questionOf(prompt);
-  return question && closingDateOf(question);
+  return {
+    until: question && promptClosesAt(question),
+    rivalDate: question && rivalDateOf(question),
+  };
 }
 
 function turnOf({ context }: Prompt): number | undefined {

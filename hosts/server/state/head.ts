@@ -189,6 +189,8 @@ export interface StoredPrompt extends Slot {
   readonly deadline?: number | undefined;
   /** The date after which it takes no answer, whether or not its role can run. */
   readonly until?: number | undefined;
+  /** The date of the `wait` that ends another block of its race, also before that has begun. */
+  readonly rivalDate?: number | undefined;
   /** Each field's name, and its position in `values`. */
   readonly context: readonly (readonly [string, number])[];
   /** Set until `onPrompt` has returned. */

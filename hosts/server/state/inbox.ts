@@ -47,7 +47,9 @@ const MAX_MISSED = 32;
 export function openPrompts(head: Head, now = -Infinity): readonly StoredPrompt[] {
   const { inbox = EMPTY_INBOX } = head;
   if (!takesAnswers(head)) return [];
-  const open = inbox.prompts.filter((prompt) => isInTime(now, prompt.until));
+  const open = inbox.prompts.filter((prompt) =>
+    isInTime(now, isBehind(head, now) ? earliestDate(prompt) : prompt.until),
+  );
   if (!isOverdue(head, now)) return open;
   const overdue = (head.waits ?? []).filter(({ deadline }) => deadline < now);
   const asked = new Set([...inbox.prompts, ...pendingAnswers(head)].map(labelOf));
@@ -57,6 +59,16 @@ export function openPrompts(head: Head, now = -Infinity): readonly StoredPrompt[
       asked.has(step) ? step === labelOf(prompt) : from.includes(prompt.party),
     );
   return open.filter((prompt) => (prompt.deadline ?? now) >= now || !hasTimedOut(prompt));
+}
+
+/** Whether the session waits for the server's own work, and not only for people, clients and timers. */
+function isBehind({ stall, isPaused, wake = Infinity }: Head, now: number): boolean {
+  return stall !== undefined || isPaused === true || wake <= now;
+}
+
+/** While the roles are behind, the other block of a race has yet to reach its `wait`. That must not give an answer more time. */
+function earliestDate({ until = Infinity, rivalDate = Infinity }: Amendment): number {
+  return Math.min(until, rivalDate);
 }
 
 export function takesAnswers(head: Head): boolean {
@@ -236,7 +248,9 @@ export function withPrompt(
     waiting.find(isFollowing) ??
     waiting.find(
       (answer) =>
-        isEarly(answer) && fitsTurn(prompt, answer.turn) && isInTime(answer.at, prompt.until),
+        isEarly(answer) &&
+        fitsTurn(prompt, answer.turn) &&
+        isInTime(answer.at, earliestDate(prompt)),
     );
   if (early !== undefined) {
     const answers = inbox.answers.map((each) => (each === early ? { ...each, call } : each));
@@ -253,7 +267,7 @@ export function withPrompt(
 }
 
 /** The fields of a stored prompt that its running role can correct. */
-export type Amendment = Pick<StoredPrompt, "deadline" | "until" | "routes">;
+export type Amendment = Pick<StoredPrompt, "deadline" | "until" | "rivalDate" | "routes">;
 
 /** @param amendments by the prompts' calls */
 export function withAmendments(inbox: Inbox, amendments: ReadonlyMap<string, Amendment>): Inbox {

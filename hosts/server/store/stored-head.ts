@@ -105,6 +105,7 @@ const inbox = v.object({
       isRepeated: v.boolean(),
       deadline: time,
       until: time,
+      rivalDate: time,
       context: v.array(v.tuple([v.string(), v.number()])),
       notice,
     }),

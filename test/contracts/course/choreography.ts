@@ -88,3 +88,26 @@ export const dues = choreography("dues", {
   )
   .broadcast("Refund", { by: "pupil", schema: z.int() })
   .returns("Refund");
+
+/** The date to cancel by comes after other steps of its block, and the race after a message that can stall. */
+export const enrolment = choreography("enrolment", {
+  roles: { school: one, pupil: one },
+  session: "Mail . first ( Pay . Seat . Start || Cancel ) . End",
+  params: z.object({ start: z.date() }),
+  within: "1h",
+})
+  .broadcast("Mail", { by: "school", schema: z.int() })
+  .parallel(
+    "Pay || Cancel",
+    {
+      Pay: (b) =>
+        b
+          .broadcast("Pay", { by: "pupil", schema: z.int(), until: ({ params }) => params.start })
+          .broadcast("Seat", { by: "school", schema: z.int() })
+          .wait("Start", { at: "school", until: ({ params }) => params.start }),
+      Cancel: (b) => b.broadcast("Cancel", { by: "pupil", schema: z.string(), interrupts: true }),
+    },
+    { first: "school" },
+  )
+  .broadcast("End", { by: "school", schema: z.string(), payload: ({ Cancel }) => Cancel ?? "kept" })
+  .returns("End");

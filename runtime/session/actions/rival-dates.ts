@@ -1,0 +1,40 @@
+/** Finds the dates at which the other blocks of a step's races end, also before the arbiter has reached their `wait`. */
+import { isRaceNode } from "../../../dsl/projection/race-node.ts";
+import { latestDate } from "../../interpreter/dates.ts";
+import type { InterpreterState } from "../../interpreter/instruction.ts";
+import type { BlockId } from "../journal/lost-blocks.ts";
+import { nodesOf } from "../role/computed.ts";
+import { blockAt } from "../role/role-env.ts";
+import type { RoleEnv } from "../role/role-env.ts";
+import type { Question } from "./asking.ts";
+
+/** The first of those dates that the role can compute. The races around its calls count too. */
+export function rivalDateOf({ env, state, step }: Question): number | undefined {
+  const date = firstRivalDate(env, state, step.label);
+  return date === Infinity ? undefined : date;
+}
+
+function firstRivalDate(env: RoleEnv, state: InterpreterState, label: string): number {
+  const own = (blockAt(env, label)?.ids ?? [])
+    .filter(({ session }) => session === env.session.id)
+    .flatMap((block) => datesOfRivals(env, block))
+    // The date may follow from a message of the other block.
+    .map((name) => Math.max(latestDate(name, state), env.dates.get(name) ?? 0) || Infinity);
+  const from = env.call?.from;
+  return Math.min(...own, from ? firstRivalDate(from.env, from.state, from.label) : Infinity);
+}
+
+/** The names of the dates of the waits with which the arbiter ends the other blocks. */
+function datesOfRivals({ scripts }: RoleEnv, { race, block }: BlockId): readonly string[] {
+  return Object.values(scripts)
+    .flatMap((script) =>
+      nodesOf(script, race)
+        .filter(isRaceNode)
+        .filter(({ first }) => first === script.role),
+    )
+    .flatMap(({ blocks }) => Object.entries(blocks))
+    .flatMap(([name, body]) => {
+      const last = body.at(-1);
+      return name !== block && last?.instruction === "WaitEpochs" ? (last.until ?? []) : [];
+    });
+}
