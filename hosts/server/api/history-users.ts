@@ -5,7 +5,7 @@ import { restore } from "../../../runtime/value/snapshot.ts";
 import { assigneeAt } from "../state/head.ts";
 import type { Head } from "../state/head.ts";
 import { reassignmentsAt } from "../state/reassignments.ts";
-import type { LoadedSession } from "../store/session-store.ts";
+import type { StoredSession } from "../store/session-store.ts";
 
 /** A user from whom a role was reassigned reads none of it. */
 export function rolesOfUser({ start, seats }: Head, owner: string): readonly Viewer[] {
@@ -21,8 +21,9 @@ export function rolesOfUser({ start, seats }: Head, owner: string): readonly Vie
 /** Returns a function that gives the user for whom an event was written, in a role of the outermost session. */
 export function sendersIn({
   record: { users: clients },
-  revision: { head, events },
-}: LoadedSession): (event: SignedEvent, role: string) => unknown {
+  head,
+  events,
+}: StoredSession): (event: SignedEvent, role: string) => unknown {
   const counts = new Map(Object.entries(head.dropped?.counts ?? {}));
   const ordinals = new Map<string, number>();
   for (const { author, hash } of events) {

@@ -20,7 +20,7 @@ import {
   unknownSession,
 } from "./arguments.ts";
 import { rolesOfUser, sendersIn } from "./history-users.ts";
-import { storedLedger, unsealer } from "./stored-messages.ts";
+import { readSession, storedLedger, unsealer } from "./stored-messages.ts";
 
 export async function historyOf(
   { served, time }: ServiceContext,
@@ -33,15 +33,11 @@ export async function historyOf(
   // A field that is there and empty is an error: a request without a login must not get every message.
   const owner = "user" in fields ? requireOwner("the user", fields["user"]) : undefined;
   const role = "role" in fields ? requireRole(served, fields["role"]) : undefined;
-  const loaded = await sessions.lookUp(id, async (rowId) => {
-    // Roles run ahead of the store, and an action must find the messages that led to it.
-    await sessions.resident.get(rowId)?.flushed();
-    return sessions.store.load(rowId);
-  });
-  if (loaded === undefined) throw unknownSession(id);
-  const { head } = loaded.revision;
+  const stored = await sessions.lookUp(id, (rowId) => readSession(sessions, rowId));
+  if (stored === undefined) throw unknownSession(id);
+  const { head } = stored;
   if (head.isOpened !== true) return [];
-  const ledger = storedLedger(loaded);
+  const ledger = storedLedger(stored);
   const session = sessionOn(ledger, head.session ?? "");
   if (session === undefined) return [];
   const { scripts } = versionFor(served, head.digest) ?? unknownVersion(id);
@@ -61,9 +57,9 @@ export async function historyOf(
       tallies: () => head.tallies ?? [],
       origin: "stored",
     },
-    unseal: unsealer(loaded, sessions.resident.get(loaded.record.id)),
+    unseal: unsealer(stored),
   });
-  const senderOf = sendersIn(loaded);
+  const senderOf = sendersIn(stored);
   const entries = [];
   for (const message of reader.news()) {
     const entry = await reader.entryOf(message);

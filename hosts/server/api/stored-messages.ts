@@ -9,15 +9,30 @@ import { withSealingSecret } from "../../../runtime/session/parties/sealing.ts";
 import { awaited, parseAccepted } from "../../../runtime/value/parse.ts";
 import { PartyLedger } from "../../wire/ledger.ts";
 import { SERVER } from "../../wire/roles.ts";
+import type { ServedSessions } from "../registry/served-sessions.ts";
 import { SEALING_SECRET } from "../roles/devices.ts";
-import type { ServerSession } from "../session/server-session.ts";
 import { partiesOf } from "../state/gathering.ts";
 import { isOwnParty } from "../state/head.ts";
 import { SessionSecrets } from "../store/session-secrets.ts";
-import type { LoadedSession } from "../store/session-store.ts";
+import type { StoredSession } from "../store/session-store.ts";
+
+/** Reads this process's copy if it has one. That works while the service closes, for the actions that it waits for. */
+export async function readSession(
+  { resident, store }: ServedSessions,
+  rowId: string,
+): Promise<StoredSession | undefined> {
+  const own = await resident.get(rowId)?.stored();
+  if (own !== undefined) return own;
+  const loaded = await store.load(rowId);
+  if (loaded === undefined) return undefined;
+  const { head, events, secrets: edits } = loaded.revision;
+  const secrets = new SessionSecrets(() => undefined);
+  secrets.apply(edits);
+  return { record: loaded.record, head, events, sealingSecret: secrets.load(SEALING_SECRET) };
+}
 
 /** The log has only admitted events, so their signatures are not verified again. */
-export function storedLedger({ record, revision: { head, events } }: LoadedSession): Ledger {
+export function storedLedger({ record, head, events }: StoredSession): Ledger {
   const { ledger } = new PartyLedger(partiesOf(head, record.key.signing.publicKey), SERVER);
   ledger.hasGaps = head.dropped !== undefined;
   for (const event of events) {
@@ -27,18 +42,12 @@ export function storedLedger({ record, revision: { head, events } }: LoadedSessi
   return ledger;
 }
 
-/**
- * Decrypts the messages that are sealed to the server's parties, until the session's end erases their key.
- *
- * @param resident has that key if the store is memory
- */
-export function unsealer(
-  { record, revision: { head, secrets: edits } }: LoadedSession,
-  resident: ServerSession | undefined,
-): HistorySource["unseal"] {
-  const secrets = new SessionSecrets(() => undefined);
-  secrets.apply(edits);
-  const secret = record.store.isDurable ? secrets.load(SEALING_SECRET) : resident?.sealingSecret;
+/** Decrypts the messages that are sealed to the server's parties, until the session's end erases their key. */
+export function unsealer({
+  record,
+  head,
+  sealingSecret: secret,
+}: StoredSession): HistorySource["unseal"] {
   return async ({ event: { step, iteration, author, payload }, node, scope, receivers }) => {
     const [to = ""] = receivers[0]?.devices ?? [];
     if (secret === undefined || !isOwnParty(head, to)) return undefined;

@@ -38,6 +38,7 @@ import {
 import { retriedBy, storedStall } from "../state/stall.ts";
 import { isAtRest } from "../state/transition.ts";
 import type { Revision } from "../store/session-row.ts";
+import type { SessionRecord, StoredSession } from "../store/session-store.ts";
 import { DELETED } from "../store/session-tables.ts";
 import { SessionDriver } from "./session-driver.ts";
 import type { DriverOptions } from "./session-driver.ts";
@@ -52,20 +53,18 @@ export class ServerSession {
   readonly context: SessionContext;
   readonly #driver: SessionDriver;
   readonly #replica: SessionReplica;
+  readonly #record: SessionRecord;
 
   /** @param first the head of a new session, or what the store has */
   constructor(first: Head | Revision, options: DriverOptions) {
     this.context = options.context;
     this.#driver = new SessionDriver(first, options);
     this.#replica = this.#driver.replica;
+    this.#record = options.record;
   }
 
   get head(): Head {
     return this.#replica.head;
-  }
-
-  get sealingSecret(): Uint8Array | undefined {
-    return this.#replica.secrets.load(SEALING_SECRET);
   }
 
   /** Whether it still takes calls. */
@@ -109,6 +108,14 @@ export class ServerSession {
       this.#driver.calls -= 1;
       this.#driver.onChange();
     }
+  }
+
+  /** What the store has, once the changes so far are in it. It is `undefined` if the session leaves memory first. */
+  async stored(): Promise<StoredSession | undefined> {
+    const replica = this.#replica;
+    if (!(await replica.flushed()) || !(await replica.refresh())) return undefined;
+    const sealingSecret = replica.secrets.load(SEALING_SECRET);
+    return { record: this.#record, head: replica.head, events: [...replica.events], sealingSecret };
   }
 
   /** Stores a new session. Resolves with false if another has its id or its room. */

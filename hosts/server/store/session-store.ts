@@ -45,6 +45,13 @@ export interface SessionStore {
   close(): Promise<void>;
 }
 
+/** A session's content at one version, for reading. */
+export interface StoredSession extends Pick<Revision, "head" | "events"> {
+  readonly record: SessionRecord;
+  /** Until the session's end erases it. */
+  readonly sealingSecret: Uint8Array | undefined;
+}
+
 export interface LoadedSession {
   readonly record: SessionRecord;
   readonly revision: Revision;

@@ -227,6 +227,29 @@ describe.each(ANY_STORE)("the history on %s", (store, test) => {
     expect(seen.at(-1)).toEqual([approved, "Payout nobody counted", "Settled nobody counted"]);
   });
 
+  test("can be read by an action that close waits for", async () => {
+    let resume: (value: unknown) => void = () => undefined;
+    const Payout = async () => {
+      await new Promise((resolve) => (resume = resolve));
+      return (await office.service.history("s")).length;
+    };
+    const office = await officeOf(store, expense, {
+      actions: {
+        manager: { Approve: ask },
+        provider: { Settled: ask },
+        finance: { Payout, Done: ask },
+      },
+    });
+    await office.service.start({ id: "s", params: { cents: 30 } });
+    await office.service.answer("s", "Approve", { note: "fine" });
+    const closing = office.service.close();
+    resume(undefined);
+    await closing;
+    await office.restart();
+    await office.cluster.pass();
+    expect((await office.service.history("s")).at(-1)).toMatchObject({ step: "Payout", value: 1 });
+  });
+
   test("refuses a filter that would show too much, and an unknown session", async () => {
     const { service } = await booking(store);
     for (const filter of [{ user: undefined }, { role: undefined }, { usr: "ann" }, "ann", null])
