@@ -7,6 +7,7 @@ import type { ActionsOfRole, StepsOfContract } from "./projection/actions-type.t
 /**
  * Whether a message has counted. Only `counted` says that it has.
  *
+ * - `early`: `service.answer` has stored it, and its step has not been reached. Only a service lists it.
  * - `sent`: no receiver's verdict is known here.
  * - `provisional`: it has counted in a race's block or an optional call that is still open.
  * - `discarded`: that block has lost, or that call has failed.
@@ -14,6 +15,7 @@ import type { ActionsOfRole, StepsOfContract } from "./projection/actions-type.t
  * - `disputed`: one receiving role has counted it, and another has continued without it.
  */
 export type MessageStatus =
+  | "early"
   | "sent"
   | "counted"
   | "provisional"

@@ -1,4 +1,5 @@
 /** The users in a session's history: which roles one may read, and who has sent a message. */
+import type { HistoryEntry } from "../../../dsl/history.ts";
 import type { SignedEvent } from "../../../runtime/event/envelope.ts";
 import type { Viewer } from "../../../runtime/session/history/verdict.ts";
 import { restore } from "../../../runtime/value/snapshot.ts";
@@ -6,6 +7,8 @@ import { assigneeAt } from "../state/head.ts";
 import type { Head } from "../state/head.ts";
 import { reassignmentsAt } from "../state/reassignments.ts";
 import type { StoredSession } from "../store/session-store.ts";
+
+export type ServedEntry = HistoryEntry & { readonly user?: unknown };
 
 /** A user from whom a role was reassigned reads none of it. */
 export function rolesOfUser({ start, seats }: Head, owner: string): readonly Viewer[] {

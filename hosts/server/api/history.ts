@@ -1,16 +1,18 @@
 /** `service.history`. It reads the stored session, and neither wakes it nor takes its lease. */
-import type { HistoryEntry } from "../../../dsl/history.ts";
 import { ProtocolError } from "../../../dsl/errors.ts";
 import { present } from "../../../dsl/present.ts";
 import { membersOf } from "../../../runtime/event/session.ts";
 import type { Session } from "../../../runtime/event/session.ts";
 import { HistoryReader } from "../../../runtime/session/history/reader.ts";
+import type { HistorySource } from "../../../runtime/session/history/reader.ts";
 import type { Viewer } from "../../../runtime/session/history/verdict.ts";
 import { sessionOn } from "../../../runtime/session/journal/opened-session.ts";
 import { versionFor } from "../../../runtime/session/open/versions.ts";
 import type { ServiceContext } from "../options/context.ts";
 import type { ServedSessions } from "../registry/served-sessions.ts";
 import { ownParties } from "../state/head.ts";
+import { isEarly } from "../state/inbox.ts";
+import type { StoredSession } from "../store/session-store.ts";
 import {
   fieldsOf,
   quoted,
@@ -19,7 +21,9 @@ import {
   requireText,
   unknownSession,
 } from "./arguments.ts";
+import { earlyEntry } from "./history-early.ts";
 import { rolesOfUser, sendersIn } from "./history-users.ts";
+import type { ServedEntry } from "./history-users.ts";
 import { readSession, storedLedger, unsealer } from "./stored-messages.ts";
 
 export async function historyOf(
@@ -27,7 +31,7 @@ export async function historyOf(
   sessions: ServedSessions,
   given: unknown,
   filter: unknown,
-): Promise<readonly (HistoryEntry & { readonly user?: unknown })[]> {
+): Promise<readonly ServedEntry[]> {
   const id = requireText("session's id", given);
   const fields = fieldsOf("history", filter, ["user", "role"]);
   // A field that is there and empty is an error: a request without a login must not get every message.
@@ -36,21 +40,43 @@ export async function historyOf(
   const stored = await sessions.lookUp(id, (rowId) => readSession(sessions, rowId));
   if (stored === undefined) throw unknownSession(id);
   const { head } = stored;
+  const own = owner === undefined ? undefined : rolesOfUser(head, owner);
+  const isShown = (viewer: Viewer): boolean =>
+    viewer.role === (role ?? viewer.role) &&
+    (own?.some((each) => each.role === viewer.role && each.device === viewer.device) ?? true);
+  const early = (head.inbox?.answers ?? []).filter(
+    (answer) => isEarly(answer) && isShown({ role: answer.role, device: answer.party }),
+  );
+  if (head.isOpened !== true && early.length === 0) return [];
+  const { scripts } = versionFor(served, head.digest) ?? unknownVersion(id);
+  const reading = { scripts, epochMs: time.epochMs };
+  const entries = await sentMessages(
+    stored,
+    reading,
+    (owner ?? role) === undefined ? undefined : isShown,
+  );
+  const waiting = await Promise.all(
+    early.map((answer) => earlyEntry(head, scripts, answer, time.epochMs)),
+  );
+  return [...entries, ...waiting.filter((entry) => entry !== undefined)];
+}
+
+/** @param isShown selects the viewers. Without it, every message is shown */
+async function sentMessages(
+  stored: StoredSession,
+  reading: Pick<HistorySource, "scripts" | "epochMs">,
+  isShown: ((viewer: Viewer) => boolean) | undefined,
+): Promise<readonly ServedEntry[]> {
+  const { head } = stored;
   if (head.isOpened !== true) return [];
   const ledger = storedLedger(stored);
   const session = sessionOn(ledger, head.session ?? "");
   if (session === undefined) return [];
-  const { scripts } = versionFor(served, head.digest) ?? unknownVersion(id);
-  const viewers = owner === undefined ? playersOf(session) : rolesOfUser(head, owner);
   const reader = new HistoryReader({
+    ...reading,
     ledger,
     session,
-    scripts,
-    epochMs: time.epochMs,
-    viewers:
-      (owner ?? role) === undefined
-        ? undefined
-        : viewers.filter((each) => each.role === (role ?? each.role)),
+    viewers: isShown && playersOf(session).filter(isShown),
     witness: {
       // An earlier release stored no tallies.
       devices: head.tallies === undefined ? [] : ownParties(head).map((party) => party.id),

@@ -12,6 +12,7 @@ import { closingOf, openBranches } from "../../interpreter/open-branches.ts";
 import { settled } from "../../task.ts";
 import type { Task } from "../../task.ts";
 import { parseTask } from "../../value/parse.ts";
+import type { Parsed } from "../../value/parse.ts";
 import { FLATTEN, TOO_DEEP, mutableCopy } from "../../value/plain.ts";
 import { restore, snapshotOf } from "../../value/snapshot.ts";
 import { mayVary } from "../../value/varying.ts";
@@ -144,6 +145,16 @@ export function* acceptAnswer(
   if ("issue" in parsed) throw refusal(where, parsed.issue, "Answer again", [], parsed.cause);
   const entry = readingOf(snapshotOf(fromWire(wire)), parsed.value);
   return { value: snapshot, reading: requireSnapshot({ wire, entry }, where) };
+}
+
+/** The value that the receivers would get of an answer that `acceptAnswer` has taken. */
+export function* readAnswer(
+  writes: NonNullable<Expected["writes"]>,
+  answer: unknown,
+  where: ErrorPlace,
+): Task<Parsed> {
+  const wire = yield* encodeAlone(writes, payloadOf(writes.event, answer, where), where);
+  return yield* parseTask(writes.event.schema, fromWire(wire));
 }
 
 function payloadOf(event: AnyEvent, answer: unknown, where: ErrorPlace): unknown {

@@ -52,6 +52,32 @@ async function stalled(store: StoreName, stallsAt: "Mail" | "Seat", seatSeconds 
 }
 
 describe.each(ANY_STORE)("with a store in %s", (store, test) => {
+  test("history has them for their senders, with the time at which they were stored", async () => {
+    const office = await stalled(store, "Mail");
+    await office.cancelAt(START + DAY);
+    const early = [
+      {
+        role: "pupil",
+        step: "Pay",
+        turn: 0,
+        value: 90,
+        at: new Date(0),
+        status: "early",
+        user: "pia",
+      },
+      { step: "Cancel", value: "ill", at: new Date((START + DAY) * 1000), status: "early" },
+    ];
+    for (const filter of [{}, { user: "pia" }, { role: "pupil" }])
+      expect(await office.service.history("s", filter)).toMatchObject(early);
+    for (const filter of [{ user: "sam" }, { role: "school" }, { user: "eve" }])
+      expect(await office.service.history("s", filter)).toEqual([]);
+    await office.retry();
+    const entries = await office.service.history("s", { user: "pia" });
+    expect(entries.map(({ step, status }) => `${step} ${status}`)).toEqual(
+      ["Mail", "Pay", "Seat", "End"].map((step) => `${step} counted`),
+    );
+  });
+
   for (const [step, seconds] of STALLS)
     for (const [late, result] of CANCELLATIONS)
       test(`after a stall at ${step}, an interrupt ${late} s after the other block's date gives ${result}, if Seat takes ${seconds} s`, async () => {

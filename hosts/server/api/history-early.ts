@@ -1,0 +1,51 @@
+/** The answers that wait for their steps, as the last entries of `service.history`. Only their senders know them. */
+import { present } from "../../../dsl/present.ts";
+import type { ScriptsByRole } from "../../../runtime/monitor/local-types.ts";
+import { readAnswer } from "../../../runtime/session/actions/check-answer.ts";
+import { drive } from "../../../runtime/task.ts";
+import type { Parsed } from "../../../runtime/value/parse.ts";
+import { restore } from "../../../runtime/value/snapshot.ts";
+import { askedSteps } from "../options/asked-steps.ts";
+import type { Head, StoredAnswer } from "../state/head.ts";
+import { askedAt } from "../state/inbox.ts";
+import { senderOf } from "../state/reassignments.ts";
+import type { ServedEntry } from "./history-users.ts";
+
+/** It is `undefined` if the step is no message, or its schema no longer takes the answer. */
+export async function earlyEntry(
+  head: Head,
+  scripts: ScriptsByRole,
+  answer: StoredAnswer,
+  epochMs = 1000,
+): Promise<ServedEntry | undefined> {
+  const parsed = await valueOf(scripts, answer);
+  if (parsed === undefined) return undefined;
+  const { role, step, party, at, turn = (askedAt(head, answer)?.turn ?? -1) + 1 } = answer;
+  const sender = senderOf(head, answer);
+  return {
+    role,
+    step,
+    turn,
+    at: new Date(at * epochMs),
+    value: parsed.value,
+    status: "early",
+    author: party,
+    ...present({ user: sender === undefined ? undefined : restore(sender) }),
+  };
+}
+
+/** By the first of the step's schemas that takes the answer. */
+async function valueOf(
+  scripts: ScriptsByRole,
+  { role, step, value }: StoredAnswer,
+): Promise<Extract<Parsed, { readonly value: unknown }> | undefined> {
+  const script = scripts[role];
+  if (script === undefined) return undefined;
+  const where = { protocol: script.protocol, role, step };
+  for (const { writes } of askedSteps(script).get(step) ?? []) {
+    const parsed =
+      writes && (await drive(readAnswer(writes, restore(value), where)).catch(() => undefined));
+    if (parsed !== undefined && "value" in parsed) return parsed;
+  }
+  return undefined;
+}
