@@ -24,6 +24,7 @@ import {
   isFollowing,
   openPrompts,
   pendingAnswers,
+  refusing,
   takesAnswers,
   withAmendments,
   withClosedCalls,
@@ -117,7 +118,10 @@ export class SessionPrompts {
     const live = this.#live();
     const closed = this.#storedCalls().filter((call) => !live.has(call));
     if (closed.length > 0) this.#change((inbox) => withClosedCalls(inbox, closed));
-    this.#giveUp(leftBehind(replica.draft));
+    const former = leftBehind(replica.draft);
+    this.#giveUp(former);
+    // The next user may repeat such a key, and must not take its answer for stored.
+    if (former.length > 0) this.#change((inbox) => refusing(inbox, former));
     for (const [call, prompt] of this.#unstored()) this.#store(call, prompt);
     const amendments = this.#amendments();
     if (amendments.size > 0) this.#change((inbox) => withAmendments(inbox, amendments));

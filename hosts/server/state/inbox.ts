@@ -207,10 +207,14 @@ export function withRefused(
     promptId !== undefined && answer.turn === undefined
       ? mayHaveAnswer(inbox, answer, promptId)
       : hasAnswer(inbox, answer);
-  const next = withAnswer(inbox, asUnused(answer, isFurther));
-  const tickets = new Set(next.tickets);
-  const refused = [...(inbox.refused ?? []), answer.ticket].filter((each) => tickets.has(each));
-  return { ...next, refused };
+  return refusing(withAnswer(inbox, asUnused(answer, isFurther)), [answer.ticket]);
+}
+
+/** A repeat of these answers is refused as too late. */
+export function refusing(inbox: Inbox, added: readonly string[]): Inbox {
+  const tickets = new Set(inbox.tickets);
+  const refused = [...(inbox.refused ?? []), ...added].filter((each) => tickets.has(each));
+  return { ...inbox, refused };
 }
 
 /** A role has taken the answer, in this iteration. */

@@ -250,6 +250,11 @@ describe.each(ALL_STORES)("a reassignment on %s", (store, test) => {
     await service.answer("taxi", "Approve", FINE);
     expect(await office.steps()).toEqual(["Settled"]);
     expect(cluster.orphans).toMatchObject([{ idempotencyKey: "k", answer: "tx1", user: mia }]);
+    const repeat = service.answer("taxi", "Settled", "tx1", { user: toMax.to, key: "k" });
+    await refused(repeat, "InvalidState", { reason: "TooLate" });
+    await service.answer("taxi", "Settled", "tx2", { user: toMax.to, key: "other" });
+    expect(await service.result("taxi")).toContain("tx2");
+    expect(cluster.orphans).toHaveLength(1);
   });
 
   test("counts a key once for the role, whichever user repeats it", async () => {
