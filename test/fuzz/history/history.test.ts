@@ -86,7 +86,8 @@ it("on runs, while they go on and after their end", { timeout }, async () => {
   const findings = new Findings();
   for (const program of programs) {
     const [observer, players] = [new Observer(program), playersOf(program)];
-    const { runs } = await fleet(...players.map(([, name]) => name)).start(program.protocol, {
+    const devices = fleet(...players.map(([, name]) => name));
+    const { runs } = await devices.start(program.protocol, {
       participants: castOf(program),
       inputs: (() => ({})) as never,
       actions: observer.actions,
@@ -94,6 +95,8 @@ it("on runs, while they go on and after their end", { timeout }, async () => {
     const read = () => Promise.all(players.map(([, name]) => all(runs[name]?.history() ?? [])));
     const live = await read();
     const failures = await Promise.all(Object.values(runs).map(({ result }) => fails(result)));
+    // A run can end before the others' records of an optional call have reached its device.
+    await devices.skip(10);
     const played = { program, observer, hasFailed: failures.includes(true) };
     for (const histories of [live, await read()])
       for (const [at, player] of players.entries())
