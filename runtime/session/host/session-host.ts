@@ -140,13 +140,19 @@ export class SessionHost {
       shared,
       group: this.group,
       ...this.#account,
-      // A derived signal: Node warns of a leak when one signal has many listeners.
-      ...(off === undefined ? {} : { off: anySignal([off]) }),
     };
     const open = this.#effects.isJoinable(session.id)
       ? await this.#rolesToRejoin(session, own)
       : own;
-    const roleOptions = open.map((script) => ({ ...common, session, script, scripts, inputs }));
+    const roleOptions = open.map((script) => ({
+      ...common,
+      session,
+      script,
+      scripts,
+      inputs,
+      // A signal for each role: Node warns of a leak when one signal has many listeners.
+      ...(off === undefined ? {} : { off: anySignal([off]) }),
+    }));
     const endings = await Promise.allSettled(
       roleOptions.map((role) => {
         const tell = (pause?: Pause): void => more.progress?.pause(role.script.role, pause);

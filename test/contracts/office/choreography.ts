@@ -107,3 +107,12 @@ export const tender = choreography("tender", {
     within: "2d",
   })
   .returns("nothing");
+
+/** One server plays many roles at once. */
+export const circular = choreography("circular", {
+  roles: { a: one, b: one, c: one, d: one, e: one, f: one },
+  session: "Notice",
+  within: "1d",
+})
+  .broadcast("Notice", { by: "a", schema: z.string(), once: true, commits: true })
+  .returns("Notice");

@@ -2,6 +2,7 @@
 import { once } from "node:events";
 import { describe, expect, vi } from "vitest";
 import { ask } from "../../../../hosts/server/index.ts";
+import { circular } from "../../../contracts/office/generated/circular.protocol.ts";
 import { expense } from "../../../contracts/office/generated/expense.protocol.ts";
 import { hiring } from "../../../contracts/office/generated/hiring.protocol.ts";
 import { order, shop } from "../../../contracts/versions/served.ts";
@@ -186,6 +187,17 @@ describe.each(STORES)("a call on %s", (store, test) => {
     machine.database = "up";
     await cluster.pass(2);
     expect(await result).toBe("fine tx1");
+  });
+
+  test("runs many roles without a warning of leaked listeners", async () => {
+    const warnings: string[] = [];
+    const note = ({ name }: Error) => void warnings.push(name);
+    process.on("warning", note);
+    const { service } = await officeOf(store, circular, { actions: { a: { Notice: ask } } });
+    await service.start({ id: "s" });
+    await service.answer("s", "Notice", "closed on Monday");
+    await service.result("s").finally(() => process.off("warning", note));
+    expect(warnings).not.toContain("MaxListenersExceededWarning");
   });
 
   test("reaches a session of an earlier version, in a process that has it", async () => {
