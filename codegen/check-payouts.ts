@@ -3,7 +3,7 @@ import { isCommitPoint } from "../dsl/check/commits.ts";
 import { isDated } from "../dsl/dates.ts";
 import { allSteps, canBeMissing, goesOn, isEventStep, ownerOf, partsOf } from "../dsl/global.ts";
 import type { GlobalStep, GlobalType, Steps } from "../dsl/global.ts";
-import { isInterrupting, isRace } from "../dsl/races.ts";
+import { isInterrupting, isRace, openingSteps } from "../dsl/races.ts";
 import type { Risk } from "./risks.ts";
 
 type Step = GlobalStep<unknown>;
@@ -15,10 +15,17 @@ interface Around {
   readonly commit?: Step | undefined;
   /** A side effect of the role that can come after it. */
   readonly effect?: Step | undefined;
+  /** The first messages of branches. They cannot be optional. */
+  readonly firsts: ReadonlySet<Step>;
 }
 
 export function payoutRisks({ roles, steps }: GlobalType<unknown>): readonly Risk[] {
-  const risks = Object.keys(roles).flatMap((role) => risksIn(steps, { role }));
+  const firsts = new Set(
+    allSteps(steps).flatMap((step) =>
+      step.verb === "choice" ? step.branches.flatMap(openingSteps) : [],
+    ),
+  );
+  const risks = Object.keys(roles).flatMap((role) => risksIn(steps, { role, firsts }));
   return risks.filter((risk) => risk === risks.find(({ step }) => step === risk.step));
 }
 
@@ -29,7 +36,7 @@ function risksIn(steps: Steps<unknown>, outer: Around): readonly Risk[] {
     const commit = stepsOf(role, before).findLast(isCommitPoint) ?? outer.commit;
     const continues = allSteps(after).some(({ verb }) => verb === "again") || after.every(goesOn);
     const effect = stepsOf(role, after).find(hasEffect) ?? (continues ? outer.effect : undefined);
-    return risksAt(step, { role, commit, effect });
+    return risksAt(step, { ...outer, commit, effect });
   });
 }
 
@@ -48,14 +55,15 @@ function risksAt(step: Step, around: Around): readonly Risk[] {
   if (commit === undefined || missed === undefined || !canTimeOut(step, role)) return [];
   const skipped = missed === step ? "its side effect" : `'${missed.label}'`;
   const what = `its timeout ends the session without ${skipped}, and undoes nothing before the commit point '${commit.label}'`;
-  return [{ code: "AURA1432", step, what, todo: adviceFor(step, role) }];
+  return [{ code: "AURA1432", step, what, todo: adviceFor(step, around) }];
 }
 
-function adviceFor(step: Step, role: string): string {
+function adviceFor(step: Step, { role, firsts }: Around): string {
   if ("callee" in step)
     return 'Make the steps of other roles in it optional, or give it onAbort: "absent"';
-  return ownerOf(step) === role
-    ? "Remove its until, so that it runs however late it is reached"
+  if (ownerOf(step) === role) return "Remove its until, so that it runs however late it is reached";
+  return firsts.has(step)
+    ? `Race its choice with a wait at '${role}'`
     : `Make it optional, or race it with a wait at '${role}'`;
 }
 

@@ -101,6 +101,16 @@ export const protectionCases = [
     says: "warning: poll.ts:8:12: step Report: its timeout ends the session without 'Refund', and undoes nothing before the commit point 'Begin'. Make it optional, or race it with a wait at 'chair'. (AURA1432)",
   },
   {
+    code: "AURA1432",
+    text: polling("Begin . { Report | abort } . Refund", [
+      `.broadcast("Begin", { by: "chair", commits: true })`,
+      `.choice("Report | abort", { by: "clerk", branches: { Report: (b) => b.broadcast("Report", { by: "clerk" }),`,
+      `abort: (b) => b.abort("abort", { by: "clerk", reason: "none" }) } })`,
+      `.broadcast("Refund", { by: "chair", once: true })`,
+    ]),
+    says: "warning: poll.ts:8:83: step Report: its timeout ends the session without 'Refund', and undoes nothing before the commit point 'Begin'. Race its choice with a wait at 'chair'. (AURA1432)",
+  },
+  {
     code: "AURA1633",
     text: polling("rec Next { Rent . Due . Next }", [
       `.rec("Next", { until: "cancelled" }, (l) => l.broadcast("Rent", { by: "chair", once: true, commits: true })`,
