@@ -33,7 +33,7 @@ export function openBranches(place: Place, session: ScriptSession): readonly Ope
 }
 
 /** The epoch at which the branch closes, if its first message has a date. */
-export function closingOf({ first }: OpenBranch, state: InterpreterState): number | undefined {
+export function branchClosesAt({ first }: OpenBranch, state: InterpreterState): number | undefined {
   const node = nodeOf(first.frames);
   if (node?.instruction !== "WriteToLedger" || node.until === undefined) return undefined;
   return latestDate(node.until, { ...state, turns: first.turns }) || undefined;

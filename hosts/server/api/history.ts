@@ -5,7 +5,7 @@ import { membersOf } from "../../../runtime/event/session.ts";
 import type { Session } from "../../../runtime/event/session.ts";
 import { HistoryReader } from "../../../runtime/session/history/reader.ts";
 import type { HistorySource } from "../../../runtime/session/history/reader.ts";
-import type { Viewer } from "../../../runtime/session/history/verdict.ts";
+import type { Viewer } from "../../../runtime/session/history/status.ts";
 import { sessionOn } from "../../../runtime/session/journal/opened-session.ts";
 import { versionFor } from "../../../runtime/session/open/versions.ts";
 import type { ServiceContext } from "../options/context.ts";
@@ -77,10 +77,10 @@ async function sentMessages(
     ledger,
     session,
     viewers: isShown && playersOf(session).filter(isShown),
-    witness: {
-      // An earlier release stored no tallies.
-      devices: head.tallies === undefined ? [] : ownParties(head).map((party) => party.id),
-      tallies: () => head.tallies ?? [],
+    host: {
+      // An earlier release stored no counts.
+      devices: head.stepCounts === undefined ? [] : ownParties(head).map((party) => party.id),
+      stepCounts: () => head.stepCounts ?? [],
       origin: "stored",
     },
     unseal: unsealer(stored),

@@ -154,7 +154,16 @@ export class ServedSessions {
     if (isFull()) return "full";
     if (this.store.isDurable || own.start !== undefined) this.#requireRunning();
     const [{ digest }, since, isDone] = [protocol, time.epoch(), roles.length === 0];
-    const head = { digest, since, order, activeAt: since, sealingKey, isDone, tallies: [], ...own };
+    const head = {
+      digest,
+      since,
+      order,
+      activeAt: since,
+      sealingKey,
+      isDone,
+      stepCounts: [],
+      ...own,
+    };
     const session = this.#add(record, head);
     this.#unstored.add(session);
     return session.use(() => making.store(session, secret), true);

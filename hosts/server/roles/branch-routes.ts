@@ -3,7 +3,7 @@ import { present } from "../../../dsl/present.ts";
 import { isEventWrite } from "../../../dsl/projection/script.ts";
 import { nodeOf } from "../../../runtime/interpreter/frames.ts";
 import type { InterpreterState } from "../../../runtime/interpreter/instruction.ts";
-import { closingOf, openBranches } from "../../../runtime/interpreter/open-branches.ts";
+import { branchClosesAt, openBranches } from "../../../runtime/interpreter/open-branches.ts";
 import type { Place } from "../../../runtime/interpreter/reach.ts";
 import { isAsk } from "../../../runtime/session/actions/asking.ts";
 import type { Question } from "../../../runtime/session/actions/asking.ts";
@@ -27,7 +27,7 @@ function routesFrom(place: Place, state: InterpreterState): readonly Route[] {
         decisions: [decision, ...inner.decisions],
       }));
     const write = node !== undefined && isEventWrite(node) ? node : undefined;
-    const route = { decisions: [decision], ...present({ until: closingOf(branch, state) }) };
+    const route = { decisions: [decision], ...present({ until: branchClosesAt(branch, state) }) };
     if (isAsk(write?.payload)) return [{ ...route, payload: "asked" }];
     const isEmpty = write === undefined ? node?.instruction === "Abort" : isEmptyEvent(write.event);
     return [{ ...route, payload: isEmpty ? "empty" : "computed" }];

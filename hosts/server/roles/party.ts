@@ -6,8 +6,8 @@ import { recordsIn } from "../../../runtime/ledger/role-records.ts";
 import { thrownCause } from "../../../runtime/session/actions/own-error.ts";
 import { abortCauseOf } from "../../../runtime/session/role/abort-record.ts";
 import { RunHistory } from "../../../runtime/session/history/run-history.ts";
-import { withCount } from "../../../runtime/session/history/tallies.ts";
-import type { Count } from "../../../runtime/session/history/tallies.ts";
+import { withCount } from "../../../runtime/session/history/step-counts.ts";
+import type { Count } from "../../../runtime/session/history/step-counts.ts";
 import { SessionHost } from "../../../runtime/session/host/session-host.ts";
 import type { HostOptions } from "../../../runtime/session/host/session-host.ts";
 import { causeOf, Reported } from "../../../runtime/session/journal/cause.ts";
@@ -322,8 +322,8 @@ export class ServerParty {
   #storeCount(count: Count): void {
     const { replica, ledger } = this.#scope;
     replica.update((head) => {
-      const tallies = withCount(head.tallies ?? [], count, ledger);
-      return tallies === head.tallies ? head : { ...head, tallies };
+      const stepCounts = withCount(head.stepCounts ?? [], count, ledger);
+      return stepCounts === head.stepCounts ? head : { ...head, stepCounts };
     });
   }
 

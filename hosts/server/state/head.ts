@@ -1,6 +1,6 @@
 /** The state of a served session beside its events. It changes only through pure functions, which a store can apply again after a conflict. */
 import type { ProtocolError } from "../../../dsl/errors.ts";
-import type { Tally } from "../../../runtime/session/history/tallies.ts";
+import type { StepCount } from "../../../runtime/session/history/step-counts.ts";
 import type { UnusedAnswer } from "../../../runtime/session/undo/unused-answer.ts";
 import type { StepFailure } from "../../../runtime/session/journal/stalls.ts";
 import type { Attempt } from "../../../runtime/task.ts";
@@ -26,7 +26,7 @@ export interface Head {
   readonly reassignments?: readonly Reassignment[] | undefined;
   readonly departures?: readonly Departure[] | undefined;
   /** Which messages the server's roles have counted. Absent if an earlier release wrote the head. */
-  readonly tallies?: readonly Tally[] | undefined;
+  readonly stepCounts?: readonly StepCount[] | undefined;
   /** A snapshot of what the server's roles have returned, if it is kept. */
   readonly result?: string | undefined;
   readonly isCompleted?: boolean | undefined;

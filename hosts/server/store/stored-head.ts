@@ -148,7 +148,7 @@ const error = v.object({
   step: text,
   role: text,
 });
-const tally = v.object({
+const stepCount = v.object({
   session: v.string(),
   role: v.string(),
   label: v.string(),
@@ -165,7 +165,7 @@ const head = v.object({
   inbox: v.optional(inbox),
   reassignments: v.optional(v.array(reassignment)),
   departures: v.optional(v.array(v.object({ party: v.string(), why: v.string(), at: v.number() }))),
-  tallies: v.optional(v.array(tally)),
+  stepCounts: v.optional(v.array(stepCount)),
   result: text,
   isCompleted: flag,
   error: v.optional(error),

@@ -128,7 +128,7 @@ export function deadlineOf(question: Question): Prompt["deadline"] {
 /** The epoch after which no answer counts, also in an outage or a stall: the step's date, or one at which its block loses. */
 export function promptClosesAt(question: Question): number | undefined {
   const { env, step } = question;
-  const loss = env.timeline.stalls.lossOf(blockAt(env, step.label)?.ids ?? []);
+  const loss = env.timeline.stalls.losesAt(blockAt(env, step.label)?.ids ?? []);
   const date = Math.min(ownDate(question) ?? Infinity, loss);
   return date === Infinity ? undefined : date;
 }

@@ -8,7 +8,7 @@ import type { AnyEvent, PayloadSchema, SchemaIssue } from "../../../dsl/event.ts
 import { addressedStep } from "../../event/addressed.ts";
 import { isInTime } from "../../interpreter/dates.ts";
 import { nodeOf } from "../../interpreter/frames.ts";
-import { closingOf, openBranches } from "../../interpreter/open-branches.ts";
+import { branchClosesAt, openBranches } from "../../interpreter/open-branches.ts";
 import { settled } from "../../task.ts";
 import type { Task } from "../../task.ts";
 import { parseTask } from "../../value/parse.ts";
@@ -96,7 +96,7 @@ export function* checkAnswer(question: Question, answer: unknown): Task<ValidAns
 export function branchesAt({ env, step, state }: Question): readonly string[] | undefined {
   if (step.purpose !== "branch") return undefined;
   const open = openBranches(state, state.session).filter((branch) =>
-    isInTime(env.time.epoch(), closingOf(branch, state)),
+    isInTime(env.time.epoch(), branchClosesAt(branch, state)),
   );
   return Object.freeze(open.map(({ name }) => name));
 }

@@ -15,8 +15,8 @@ import { messageOf, valueOf } from "./message.ts";
 import type { Message } from "./message.ts";
 import { inHistoryOrder } from "./order.ts";
 import { HistoryScope } from "./scope.ts";
-import { concerns, isKnownTo, statusOf } from "./verdict.ts";
-import type { Viewer, Witness } from "./verdict.ts";
+import { concerns, isKnownTo, statusOf } from "./status.ts";
+import type { Viewer, HostKnowledge } from "./status.ts";
 
 export interface HistorySource {
   readonly ledger: Ledger;
@@ -26,7 +26,7 @@ export interface HistorySource {
   readonly epochMs: number | undefined;
   /** Without any, the history has every message. */
   readonly viewers: readonly Viewer[] | undefined;
-  readonly witness: Witness;
+  readonly host: HostKnowledge;
   /** The value of a sealed message, or `undefined` if the host cannot read it. */
   readonly unseal: (message: Message) => unknown;
   /** The ids of calls that the ledger may have archived. */
@@ -62,11 +62,11 @@ export class HistoryReader {
 
   /** The messages that a viewer has come to know since the last call. */
   news(): readonly Message[] {
-    const { viewers, witness } = this.source;
+    const { viewers, host } = this.source;
     this.#read();
     const messages = this.#unknown.splice(0).filter((message) => this.isKept(message));
     return messages.filter((message) => {
-      const isKnown = viewers?.some((viewer) => isKnownTo(message, viewer, witness)) ?? true;
+      const isKnown = viewers?.some((viewer) => isKnownTo(message, viewer, host)) ?? true;
       if (!isKnown) this.#unknown.push(message);
       return isKnown;
     });
@@ -79,7 +79,7 @@ export class HistoryReader {
 
   statusOf(message: Message): MessageStatus {
     this.#read();
-    return statusOf(message, this.source.witness);
+    return statusOf(message, this.source.host);
   }
 
   /** It is `undefined` if the payload does not have its schema's type, so that no role can have read it. */

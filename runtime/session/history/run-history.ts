@@ -6,34 +6,34 @@ import { Notifier } from "../../time/notifier.ts";
 import { HistoryFeed } from "./feed.ts";
 import { readAhead } from "./read-ahead.ts";
 import type { HistorySource } from "./reader.ts";
-import { withCount } from "./tallies.ts";
-import type { Count, Tally } from "./tallies.ts";
+import { withCount } from "./step-counts.ts";
+import type { Count, StepCount } from "./step-counts.ts";
 
 interface RunSource extends Pick<HistorySource, "ledger" | "session" | "scripts" | "epochMs"> {
   readonly device: string;
 }
 
-/** Adds a count to the tallies that a host stores. */
+/** Adds a count to the counts that a host stores. */
 type StoreCount = (count: Count) => void;
 
 export class RunHistory {
   readonly #store: StoreCount | undefined;
-  /** While the roles replay, their tallies are incomplete. */
+  /** While the roles replay, their counts are incomplete. */
   #phase: "replaying" | "live" | "over" = "replaying";
   #source: HistorySource | undefined;
-  #tallies: readonly Tally[] = [];
+  #stepCounts: readonly StepCount[] = [];
   /** By session, the sealed values by the hashes of their events. A sender cannot decrypt one, nor a receiver after the end. */
   readonly #sealed = new Map<string, Map<string, unknown>>();
   readonly #changes = new Notifier();
 
-  /** @param store by default, the tallies are kept in memory */
+  /** @param store by default, the counts are kept in memory */
   constructor(store?: StoreCount) {
     this.#store = store;
   }
 
   count(count: Count, ledger: Ledger): void {
     if (this.#store !== undefined) return this.#store(count);
-    this.#tallies = withCount(this.#tallies, count, ledger);
+    this.#stepCounts = withCount(this.#stepCounts, count, ledger);
     this.#changes.notify();
   }
 
@@ -43,7 +43,7 @@ export class RunHistory {
     this.#source = {
       ...source,
       viewers: roles.map((role) => ({ role, device })),
-      witness: { devices: [device], tallies: () => this.#tallies, origin: "rebuilt" },
+      host: { devices: [device], stepCounts: () => this.#stepCounts, origin: "rebuilt" },
       unseal: ({ event }) => this.#sealed.get(event.session)?.get(event.hash),
       calls: { [Symbol.iterator]: () => this.#sealed.keys() },
     };

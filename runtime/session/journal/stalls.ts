@@ -97,7 +97,7 @@ export class Stalls {
   }
 
   /** The first date at which one of these blocks loses to a running sleep, or `Infinity`. */
-  lossOf(blocks: readonly BlockId[]): number {
+  losesAt(blocks: readonly BlockId[]): number {
     const rivals = [...this.#sleeps].filter(
       (sleep) => sleep.isDecisive && areRivals(sleep.blocks.slice(0, 1), blocks),
     );

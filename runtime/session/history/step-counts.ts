@@ -1,6 +1,6 @@
 /**
  * Which messages a host's roles have counted. The ledger cannot show that: it also holds the messages that an `accept`
- * refused, and those that arrived after their wait. Tallies are plain data without payloads, so a server stores them.
+ * refused, and those that arrived after their wait. Counts are plain data without payloads, so a server stores them.
  */
 import { openedStep } from "../../event/record.ts";
 import type { Ledger } from "../../ledger/ledger.ts";
@@ -13,7 +13,7 @@ interface Wait {
   readonly label: string;
 }
 
-export interface Tally extends Wait {
+export interface StepCount extends Wait {
   /** The role cannot complete without every message of the step. */
   readonly isRequired: boolean;
   /** For each device in the role, the first iteration whose wait it has not ended. */
@@ -23,24 +23,24 @@ export interface Tally extends Wait {
 }
 
 /** The end of one wait on one device. */
-export interface Count extends Wait, Pick<Tally, "isRequired"> {
+export interface Count extends Wait, Pick<StepCount, "isRequired"> {
   readonly device: string;
   readonly iteration: number;
   readonly authors: readonly string[];
 }
 
-export function tallyOf(tallies: readonly Tally[], wait: Wait): Tally | undefined {
+export function stepCountOf(stepCounts: readonly StepCount[], wait: Wait): StepCount | undefined {
   const { session, role, label } = wait;
-  return tallies.findLast(
+  return stepCounts.findLast(
     (each) => each.label === label && each.role === role && each.session === session,
   );
 }
 
-export function hasEndedWait({ next }: Tally, device: string, iteration: number): boolean {
+export function hasEndedWait({ next }: StepCount, device: string, iteration: number): boolean {
   return next.some(([each, open]) => each === device && iteration < open);
 }
 
-export function hasCounted({ counted }: Tally, author: string, iteration: number): boolean {
+export function hasCounted({ counted }: StepCount, author: string, iteration: number): boolean {
   return counted.some(([each, first, last]) => {
     return each === author && first <= iteration && iteration <= last;
   });
@@ -48,27 +48,31 @@ export function hasCounted({ counted }: Tally, author: string, iteration: number
 
 /** Returns the same list if the count adds nothing, as in a replay. */
 export function withCount(
-  tallies: readonly Tally[],
+  stepCounts: readonly StepCount[],
   { device, iteration, authors, ...wait }: Count,
   ledger: Ledger,
-): readonly Tally[] {
-  const known = tallyOf(tallies, wait);
+): readonly StepCount[] {
+  const known = stepCountOf(stepCounts, wait);
   const before = known ?? { ...wait, next: [], counted: [] };
   const added = authors.filter((author) => !hasCounted(before, author, iteration));
   const hasEnded = hasEndedWait(before, device, iteration);
-  if (hasEnded && added.length === 0) return tallies;
+  if (hasEnded && added.length === 0) return stepCounts;
   const others = before.next.filter(([each]) => each !== device);
-  const tally: Tally = {
+  const stepCount: StepCount = {
     ...before,
     next: hasEnded ? before.next : [...others, [device, iteration + 1]],
     counted: added.reduce((ranges, author) => extended(ranges, author, iteration), before.counted),
   };
-  if (known !== undefined) return tallies.map((each) => (each === known ? tally : each));
-  if (!isNeeded(tally, ledger)) return tallies;
-  return [...tallies.filter((each) => isNeeded(each, ledger)), tally];
+  if (known !== undefined) return stepCounts.map((each) => (each === known ? stepCount : each));
+  if (!isNeeded(stepCount, ledger)) return stepCounts;
+  return [...stepCounts.filter((each) => isNeeded(each, ledger)), stepCount];
 }
 
-function extended(ranges: Tally["counted"], author: string, iteration: number): Tally["counted"] {
+function extended(
+  ranges: StepCount["counted"],
+  author: string,
+  iteration: number,
+): StepCount["counted"] {
   const at = ranges.findLastIndex(([each, , last]) => each === author && last === iteration - 1);
   const range = ranges[at];
   return range === undefined
@@ -77,7 +81,7 @@ function extended(ranges: Tally["counted"], author: string, iteration: number): 
 }
 
 /** A role's completion shows that it has counted every required message. A stream's old segments leave the ledger. */
-function isNeeded({ session, role, isRequired, next }: Tally, ledger: Ledger): boolean {
+function isNeeded({ session, role, isRequired, next }: StepCount, ledger: Ledger): boolean {
   if (ledger.events({ session, step: openedStep }).length === 0) return false;
   const records = recordsIn(ledger, session);
   return !isRequired || !next.every(([device]) => records.endOf(role, device).isCompleted);

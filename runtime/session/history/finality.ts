@@ -12,20 +12,20 @@ import type { HistoryScope } from "./scope.ts";
 import { isRepeated, racesAround } from "./steps.ts";
 import type { RaceSite } from "./steps.ts";
 
-type Standing = "discarded" | "provisional" | "settled";
+type Finality = "discarded" | "provisional" | "settled";
 
-export function standingOf(message: Message): Standing {
+export function finalityOf(message: Message): Finality {
   const all = new Set([...inOwnRaces(message), ...inCallers(message.scope)]);
   if (all.has("discarded")) return "discarded";
   return all.has("provisional") ? "provisional" : "settled";
 }
 
-/** Its standing in each race of its own session. */
-export function inOwnRaces({ event, scope, races }: Message): readonly Standing[] {
+/** Its finality in each race of its own session. */
+export function inOwnRaces({ event, scope, races }: Message): readonly Finality[] {
   return races.map((site) => inRace(scope, site, scope.positions.get(event.hash) ?? Infinity));
 }
 
-function inCallers(scope: HistoryScope): readonly Standing[] {
+function inCallers(scope: HistoryScope): readonly Finality[] {
   const { caller, position } = scope;
   if (caller === undefined) return [];
   const races = racesAround(caller.scope.scripts, caller.label);
@@ -37,7 +37,7 @@ function inCallers(scope: HistoryScope): readonly Standing[] {
 }
 
 /** A collector that has its quorum aborts the other members' sessions, even one that its member has completed. */
-function inOptionalCall(scope: HistoryScope): Standing {
+function inOptionalCall(scope: HistoryScope): Finality {
   const { ledger, session, caller } = scope;
   const { status } = ledger.state.session(session.id) ?? {};
   const singles = Object.entries(session.participants).filter(([, id]) => typeof id === "string");
@@ -51,7 +51,7 @@ function inOptionalCall(scope: HistoryScope): Standing {
   return isLeft ? "discarded" : "provisional";
 }
 
-function inRace(scope: HistoryScope, site: RaceSite, position: number): Standing {
+function inRace(scope: HistoryScope, site: RaceSite, position: number): Finality {
   const { ledger, session } = scope;
   const { race, block, iteration = runAt(scope, site, position) } = site;
   const arbiter = membersOf(session.participants, race.first).join();

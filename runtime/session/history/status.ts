@@ -3,16 +3,16 @@ import type { MessageStatus } from "../../../dsl/history.ts";
 import type { SignedEvent } from "../../event/envelope.ts";
 import { recordsIn } from "../../ledger/role-records.ts";
 import type { Message, Receiver } from "./message.ts";
-import { hasAborted, inOwnRaces, standingOf } from "./standing.ts";
-import { hasCounted, hasEndedWait, tallyOf } from "./tallies.ts";
-import type { Tally } from "./tallies.ts";
+import { hasAborted, inOwnRaces, finalityOf } from "./finality.ts";
+import { hasCounted, hasEndedWait, stepCountOf } from "./step-counts.ts";
+import type { StepCount } from "./step-counts.ts";
 
 /** What a host knows of its own roles, beyond the ledger. */
-export interface Witness {
-  /** The devices whose waits are in the tallies. */
+export interface HostKnowledge {
+  /** The devices whose waits are in the counts. */
   readonly devices: readonly string[];
-  readonly tallies: () => readonly Tally[];
-  /** Tallies that a replay has `rebuilt` lack the lost blocks and the failed calls, which it skips. */
+  readonly stepCounts: () => readonly StepCount[];
+  /** Counts that a replay has `rebuilt` lack the lost blocks and the failed calls, which it skips. */
   readonly origin: "stored" | "rebuilt";
 }
 
@@ -23,13 +23,13 @@ export interface Viewer {
 }
 
 /** `passed`: the ledger shows that the wait is over, but not whether it has used the message. */
-type Verdict = "counted" | "uncounted" | "passed" | "open";
+type WaitOutcome = "counted" | "uncounted" | "passed" | "open";
 
-export function statusOf(message: Message, witness: Witness): MessageStatus {
-  const standing = standingOf(message);
-  if (standing === "discarded") return standing;
-  const status = receiversStatus(message, witness);
-  return status === "counted" && standing === "provisional" ? standing : status;
+export function statusOf(message: Message, host: HostKnowledge): MessageStatus {
+  const finality = finalityOf(message);
+  if (finality === "discarded") return finality;
+  const status = receiversStatus(message, host);
+  return status === "counted" && finality === "provisional" ? finality : status;
 }
 
 /** Whether the message is one that the viewer sends or waits for. */
@@ -38,16 +38,16 @@ export function concerns(message: Message, viewer: Viewer): boolean {
 }
 
 /** A receiver knows a message once it has counted it. One on another host is taken to know each message that it is sent. */
-export function isKnownTo(message: Message, viewer: Viewer, witness: Witness): boolean {
+export function isKnownTo(message: Message, viewer: Viewer, host: HostKnowledge): boolean {
   if (isAuthor(message, viewer)) return true;
   const receiver = receiverFor(message, viewer);
   if (receiver === undefined) return false;
-  const verdict = verdictOf(message, receiver, viewer.device, witness);
-  if (verdict === "counted" || verdict === "passed") return true;
+  const outcome = outcomeOf(message, receiver, viewer.device, host);
+  if (outcome === "counted" || outcome === "passed") return true;
   // A member must not see the others' contributions while it can still choose its own.
   if (isFaulty(message) || (receiver.isCollecting && receiver.role === message.role)) return false;
-  if (!witness.devices.includes(viewer.device)) return true;
-  return witness.origin === "rebuilt" && standingOf(message) === "discarded";
+  if (!host.devices.includes(viewer.device)) return true;
+  return host.origin === "rebuilt" && finalityOf(message) === "discarded";
 }
 
 function isAuthor({ event, scope, role }: Message, viewer: Viewer): boolean {
@@ -61,18 +61,18 @@ function receiverFor({ scope, receivers }: Message, viewer: Viewer): Receiver | 
 }
 
 /** A member nearly always counts its own contribution, so the author's family decides only if no other role receives it. */
-function receiversStatus(message: Message, witness: Witness): MessageStatus {
+function receiversStatus(message: Message, host: HostKnowledge): MessageStatus {
   const others = message.receivers.filter(({ role }) => role !== message.role);
   const deciders = others.length > 0 ? others : message.receivers;
   if (deciders.length === 0) return "counted";
-  const verdicts = deciders.map((each) => roleVerdict(message, each, witness));
-  const having = (verdict: Verdict): readonly Receiver[] =>
-    deciders.filter((_, at) => verdicts[at] === verdict);
-  const [isCounted, refusing] = [verdicts.includes("counted"), having("uncounted")];
+  const outcomes = deciders.map((each) => roleOutcome(message, each, host));
+  const having = (outcome: WaitOutcome): readonly Receiver[] =>
+    deciders.filter((_, at) => outcomes[at] === outcome);
+  const [isCounted, refusing] = [outcomes.includes("counted"), having("uncounted")];
   if (refusing.length > 0)
     return isCounted && refusing.every(({ isPartial }) => isPartial) ? "disputed" : "uncounted";
   const isOwn = ({ devices }: Receiver): boolean =>
-    devices.some((device) => witness.devices.includes(device));
+    devices.some((device) => host.devices.includes(device));
   const open = having("open").filter(isOwn);
   if (isCounted) return open.length === 0 ? "counted" : "sent";
   const isOver = open.length > 0 && open.every(({ role }) => hasAborted(message.scope, role));
@@ -80,28 +80,27 @@ function receiversStatus(message: Message, witness: Witness): MessageStatus {
 }
 
 /** A family has counted a message if any of its members has. */
-function roleVerdict(message: Message, receiver: Receiver, witness: Witness): Verdict {
-  const verdicts = new Set<Verdict>();
+function roleOutcome(message: Message, receiver: Receiver, host: HostKnowledge): WaitOutcome {
+  const outcomes = new Set<WaitOutcome>();
   for (const device of receiver.devices)
-    if (verdicts.add(verdictOf(message, receiver, device, witness)).has("counted"))
-      return "counted";
-  return verdicts.has("uncounted") ? "uncounted" : verdicts.has("passed") ? "passed" : "open";
+    if (outcomes.add(outcomeOf(message, receiver, device, host)).has("counted")) return "counted";
+  return outcomes.has("uncounted") ? "uncounted" : outcomes.has("passed") ? "passed" : "open";
 }
 
-function verdictOf(
+function outcomeOf(
   message: Message,
   receiver: Receiver,
   device: string,
-  witness: Witness,
-): Verdict {
+  host: HostKnowledge,
+): WaitOutcome {
   const { role, isPartial } = receiver;
   const { event, scope, node } = message;
   const [{ ledger, monitor }, { session, author, iteration }] = [scope, event];
   if (ledger.equivocation(event).length > 0) return "uncounted";
   const { label } = node;
-  const tally = tallyOf(witness.tallies(), { session, role, label });
-  if (tally !== undefined && hasEndedWait(tally, device, iteration))
-    return hasCounted(tally, author, iteration) ? "counted" : "uncounted";
+  const stepCount = stepCountOf(host.stepCounts(), { session, role, label });
+  if (stepCount !== undefined && hasEndedWait(stepCount, device, iteration))
+    return hasCounted(stepCount, author, iteration) ? "counted" : "uncounted";
   const hasPassed =
     recordsIn(ledger, session).endOf(role, device).hasReturned ||
     monitor.hasWaited({ role, device }, { label, iteration }, scope.heads);
