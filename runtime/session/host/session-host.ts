@@ -144,15 +144,9 @@ export class SessionHost {
     const open = this.#effects.isJoinable(session.id)
       ? await this.#rolesToRejoin(session, own)
       : own;
-    const roleOptions = open.map((script) => ({
-      ...common,
-      session,
-      script,
-      scripts,
-      inputs,
-      // A signal for each role: Node warns of a leak when one signal has many listeners.
-      ...(off === undefined ? {} : { off: anySignal([off]) }),
-    }));
+    const roleOptions = open.map((script) =>
+      withOwnOff({ ...common, session, script, scripts, inputs }),
+    );
     const endings = await Promise.allSettled(
       roleOptions.map((role) => {
         const tell = (pause?: Pause): void => more.progress?.pause(role.script.role, pause);
@@ -349,4 +343,9 @@ function confirmEpochs(
   time: TimeSource,
 ): number | undefined {
   return within === undefined ? undefined : epochsOf("confirmWithin", within, time);
+}
+
+/** Node warns of a leak when one signal has many listeners, so each role gets a derived one. */
+function withOwnOff<Role extends Pick<RoleOptions, "off">>(role: Role): Role {
+  return role.off === undefined ? role : { ...role, off: anySignal([role.off]) };
 }
