@@ -5,7 +5,7 @@ import { storyText } from "../hosts/story.ts";
 import { storyOf } from "../hosts/upset.ts";
 import { fromHosts } from "./from-hosts.ts";
 import { playAll } from "./run.ts";
-import { randomStory } from "./story.ts";
+import { datedStory, randomStory, withDeputies } from "./story.ts";
 
 it.each([
   [5009, "A . B . C?", "bob restarts at C; app restarts at B; ann throws at C"],
@@ -48,4 +48,8 @@ it.each([
   ],
 ])("story %i, %s: %s", async (seed, form) => {
   expect((await playAll([randomStory(seed)], [form])).failed).toEqual([]);
+});
+
+it("story 70040, stalled: a stall during a sleep extends the deadline of the job after it", async () => {
+  expect((await playAll([withDeputies(datedStory(70_040))], ["stalled"])).failed).toEqual([]);
 });

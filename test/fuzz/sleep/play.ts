@@ -162,13 +162,28 @@ export class Play<On extends Stage = Stage> {
         () => hasHappened() || app.unwanted.length > 0,
       );
     const seconds = expected.at - expected.start;
-    if (!isSilent(expected)) return stage.pass(seconds + TOLERANCE, hasHappened);
+    if (!isSilent(expected)) return stage.pass(seconds + this.#bonus() + TOLERANCE, hasHappened);
     // An outage extends an optional job's time, which ends with its signal.
     if (expected.unwanted.some(({ action }) => action.isOptional === true))
       return stage.pass(seconds + TOLERANCE, () => hasHappened() || app.hasSignalledJob);
     // At most a job has lost its race, which a job that was cut off does not see.
     const end = this.dueAt(expected) + GRACE;
     return stage.pass(Math.max(0, end - stage.now()), hasHappened);
+  }
+
+  /**
+   * The further seconds that a running job has. An outage during the sleep before it does not delay the sleep's end, but
+   * extends the deadline of the role that already waits for the job's message.
+   */
+  #bonus(): number {
+    const { rounds, script } = this;
+    if (rounds.at(-1)?.jobs.length === 0) return 0;
+    const overlapAt = (index: number): number => {
+      const { downtime = 0, end = 0 } = rounds[index] ?? {};
+      return downtime - (end - (script[index]?.end ?? 0));
+    };
+    const since = rounds.findLastIndex(({ move }) => "task" in move);
+    return Math.max(0, overlapAt(rounds.length - 1) - overlapAt(since));
   }
 
   /** A page that has just been opened may still be replaying. */
