@@ -31,7 +31,9 @@ const INVARIANTS: Readonly<Record<string, Invariant>> = {
     facts,
   ) =>
     !hasCompleted(facts, SERVER) ||
-    ofKind(facts, "undoes").every((undo) => mayBeLeftOut(undo) && !isSeen(facts, undo)),
+    ofKind(facts, "undoes").every((undo) =>
+      isUnprompted(undo) ? !isMentioned(facts, undo) : mayBeLeftOut(undo) && !isSeen(facts, undo),
+    ),
 
   "a session that fails without a commit undoes or reports each effect": (facts, { app }) =>
     hasCompleted(facts, SERVER) ||
@@ -109,13 +111,26 @@ function hasCompleted(facts: readonly Fact[], who: string): boolean {
   return endOf(facts, who)?.startsWith("with ") === true;
 }
 
+/** An undo has the sender's key only if no prompt has taken the answer, as after a reassignment or in a branch that was not taken. */
+function isUnprompted({ key }: Fact): boolean {
+  return key === "early answer" || key === "late answer";
+}
+
+function isMentioned(facts: readonly Fact[], undo: Fact): boolean {
+  return facts.some((fact) => fact !== undo && fact.text.includes(valueOf(undo)));
+}
+
+function valueOf({ text }: Fact): string {
+  return text.slice(text.indexOf("=") + 1);
+}
+
 function mayBeLeftOut({ action }: Fact): boolean {
   return action?.place.block !== undefined || action?.isOptional === true;
 }
 
 /** Whether a single role had the undone value in a step outside any race. Inside a call, iterations share their values' names. */
 function isSeen(facts: readonly Fact[], undo: Fact): boolean {
-  const value = undo.text.slice(undo.text.indexOf("=") + 1);
+  const value = valueOf(undo);
   const begun = [...ofKind(facts, "calls"), ...ofKind(facts, "asks")];
   if (begun.filter(({ text }) => text.startsWith(`${value}(`)).length > 1) return false;
   return begun

@@ -50,6 +50,9 @@ it.each([
   expect((await playAll([randomStory(seed)], [form])).failed).toEqual([]);
 });
 
-it("story 70040, stalled: a stall during a sleep extends the deadline of the job after it", async () => {
-  expect((await playAll([withDeputies(datedStory(70_040))], ["stalled"])).failed).toEqual([]);
+it.each([
+  [70_040, "stalled", "a stall during a sleep extends the deadline of the job after it"],
+  [71_153, "overdue", "a reassignment undoes the former user's early answer to a required step"],
+])("story %i with dates, %s: %s", async (seed, form) => {
+  expect((await playAll([withDeputies(datedStory(seed))], [form])).failed).toEqual([]);
 });
