@@ -108,7 +108,7 @@ export const protectionCases = [
       `abort: (b) => b.abort("abort", { by: "clerk", reason: "none" }) } })`,
       `.broadcast("Refund", { by: "chair", once: true })`,
     ]),
-    says: "warning: poll.ts:8:83: step Report: its timeout ends the session without 'Refund', and undoes nothing before the commit point 'Begin'. Race its choice with a wait at 'chair'. (AURA1432)",
+    says: "warning: poll.ts:8:81: step Report: its timeout ends the session without 'Refund', and undoes nothing before the commit point 'Begin'. Race its choice with a wait at 'chair'. (AURA1432)",
   },
   {
     code: "AURA1633",
