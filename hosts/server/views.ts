@@ -177,7 +177,7 @@ export async function detailsOf(
     users: Object.fromEntries(users),
     ...(overAt !== undefined && {
       endedAt: dateOf(overAt),
-      ...outcomeOf(head, served.name),
+      ...outcomeOf(head, served.name, served.scripts),
       ...present({ cause: failureCause(head) }),
     }),
   };

@@ -25,7 +25,7 @@ export async function resultOf(
     throw invalidArgument("the option signal is invalid", "Pass an AbortSignal");
   const head = await sessions.lookUp(id, (rowId) => lastHead(context, sessions, rowId, signal));
   if (head === undefined) throw unknownSession(id);
-  const outcome = outcomeOf(head, context.served.name);
+  const outcome = outcomeOf(head, context.served.name, context.served.scripts);
   if (outcome.error !== undefined) throw outcome.error;
   if ("result" in outcome) return outcome.result;
   throw new ProtocolError({

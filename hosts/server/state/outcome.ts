@@ -1,7 +1,9 @@
 /** Stores a session's result or error in its head, from which any process can read it. */
 import { ProtocolError } from "../../../dsl/errors.ts";
 import { present } from "../../../dsl/present.ts";
+import type { ScriptsByRole } from "../../../runtime/monitor/local-types.ts";
 import { concealed } from "../../../runtime/session/actions/own-error.ts";
+import { adviceAfterCancel } from "../../../runtime/session/run/cancel.ts";
 import { restore } from "../../../runtime/value/snapshot.ts";
 import { checkBeforeRepeat } from "../../../runtime/wait/aborts.ts";
 import type { AbortCause } from "../../../runtime/wait/aborts.ts";
@@ -109,12 +111,19 @@ export function isDecided(head: Head): boolean {
 }
 
 /** For a session that is decided, or not open. */
-export function outcomeOf(head: Head, protocol: string): SessionOutcome {
+export function outcomeOf(
+  head: Head,
+  protocol: string,
+  scripts: ScriptsByRole = {},
+): SessionOutcome {
   const { isCompleted, result } = head;
   const failure = isCompleted === true ? undefined : (head.error ?? unrecordedError(head));
   if (failure === undefined) return result === undefined ? {} : { result: restore(result) };
   const { step, role, ...rest } = failure;
-  return { error: new ProtocolError({ ...rest, where: { protocol, ...present({ step, role }) } }) };
+  const todo = failure.reason === "Cancelled" ? adviceAfterCancel(scripts) : failure.todo;
+  return {
+    error: new ProtocolError({ ...rest, todo, where: { protocol, ...present({ step, role }) } }),
+  };
 }
 
 /** Of a session that no role of this release has ended. */

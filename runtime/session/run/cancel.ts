@@ -1,6 +1,8 @@
 /** Stops a role when the application cancels it or shuts down. */
 import { ProtocolError } from "../../../dsl/errors.ts";
 import type { ErrorPlace, ProtocolErrorReason } from "../../../dsl/errors.ts";
+import { hasCommitPoint } from "../../monitor/local-types.ts";
+import type { ScriptsByRole } from "../../monitor/local-types.ts";
 import { checkBeforeRepeat } from "../../wait/aborts.ts";
 import type { RoleAbort } from "../finish/abort.ts";
 import { placeOf } from "../role/role-env.ts";
@@ -19,7 +21,7 @@ export function obeySignals(
 ): () => void {
   const stop = (): void => {
     if (off?.aborted === true) role.interrupt();
-    else role.abort(cancelled(signal?.reason, placeOf(role.env, step())));
+    else role.abort(cancelled(signal?.reason, placeOf(role.env, step()), role.env.scripts));
   };
   if (signal?.aborted === true) stop();
   for (const each of [signal, off]) each?.addEventListener("abort", stop);
@@ -47,8 +49,19 @@ export function cancelRun(
   run.cancel(new Cancellation(reason, detail));
 }
 
+/** After a commit point, a cancellation can leave money where it is, and no orphan reports that. */
+export function adviceAfterCancel(scripts: ScriptsByRole): string {
+  return Object.values(scripts).some(hasCommitPoint)
+    ? `The steps before a commit point stay done, and no later step runs, not even a refund. ${checkBeforeRepeat}`
+    : checkBeforeRepeat;
+}
+
 /** The error of a role whose signal fired with `given`. */
-export function cancelled(given: unknown, where: ErrorPlace): ProtocolError {
+export function cancelled(
+  given: unknown,
+  where: ErrorPlace,
+  scripts: ScriptsByRole = {},
+): ProtocolError {
   const isOwn = given instanceof Cancellation;
   const { reason, detail } = isOwn
     ? given
@@ -61,7 +74,7 @@ export function cancelled(given: unknown, where: ErrorPlace): ProtocolError {
     reason,
     detail,
     what: why === undefined ? ending : `${ending}: ${why}`,
-    todo: checkBeforeRepeat,
+    todo: adviceAfterCancel(scripts),
     where,
     cause: isOwn ? why : given,
   });

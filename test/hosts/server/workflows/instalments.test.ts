@@ -71,6 +71,19 @@ const PLOTS = (["school", "pupil"] as const).flatMap((payer) =>
 );
 
 describe.each(ANY_STORE)("with a store in %s", (store, test) => {
+  test("the error of a cancellation says that it skips the refund", async () => {
+    const actions = { school: { Share: () => 1, Refund: () => 0 }, pupil: { Stop: ask } };
+    const office = await officeOf(store, course, { actions });
+    await office.service.start({ id: "s", params });
+    await office.restart({}, course, 15 * DAY);
+    await office.cluster.pass(5);
+    await office.service.cancel("s");
+    await expect(office.service.result("s")).rejects.toThrow("not even a refund");
+    expect(office.cluster.errors.map(String)).toEqual([
+      expect.stringContaining("not even a refund"),
+    ]);
+  });
+
   for (const plot of PLOTS) {
     const { payer, cause, stop, seconds } = plot;
     test(`after ${cause}, the ${payer} pays what was due by a Stop on day ${stop}, in ${seconds} s each`, async () => {
