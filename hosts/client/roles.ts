@@ -2,7 +2,7 @@
 import type { ProtocolError } from "../../dsl/errors.ts";
 import type { Device } from "../../runtime/event/device.ts";
 import type { SignedEvent } from "../../runtime/event/envelope.ts";
-import { readOrigin } from "../../runtime/event/session.ts";
+import { sentParams } from "../../runtime/event/session.ts";
 import type { Session } from "../../runtime/event/session.ts";
 import { recordsIn } from "../../runtime/ledger/role-records.ts";
 import { serverEnd } from "../../runtime/session/finish/served.ts";
@@ -89,7 +89,7 @@ export class ClientRoles {
       stored?.roster !== undefined,
     ));
     const versions = version === protocol ? undefined : protocol.versions;
-    const params = versions?.paramsFor(session.params, readOrigin(session.origin)?.params);
+    const params = versions?.paramsFor(session.params, sentParams(session));
     this.session = { ...session, params: params ?? session.params };
     this.reportWait = options.room === undefined ? undefined : reportWaits(options.progress, link);
     const own: HostOptions = {

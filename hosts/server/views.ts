@@ -4,7 +4,6 @@ import type { Participants } from "../../dsl/role.ts";
 import { fromHex } from "../../runtime/crypto/hash.ts";
 import type { SignedEvent } from "../../runtime/event/envelope.ts";
 import { openedStep, readRecord } from "../../runtime/event/record.ts";
-import { readOrigin } from "../../runtime/event/session.ts";
 import { isInTime } from "../../runtime/interpreter/dates.ts";
 import type { Ledger } from "../../runtime/ledger/ledger.ts";
 import { joinedParams, parsedParams, withParsedParams } from "../../runtime/origin/params.ts";
@@ -56,7 +55,7 @@ export function clientOf(
     wasJoined === true || (room ?? start) !== undefined ? joinedParams : undefined,
   );
   const versions = protocol === undefined || digest === served.digest ? undefined : served.versions;
-  const params = versions === undefined ? own : versions.paramsFor(own, readOrigin(origin)?.params);
+  const params = versions === undefined ? own : versions.paramsFor(own, record.session.params);
   const named = (start?.users ?? []).flatMap(({ role, isMember, party, user }) => {
     const name = isMember ? party : role;
     return name === undefined ? [] : [[name, restore(user)] as const];

@@ -5,7 +5,7 @@ import { CONTINUED } from "../../runtime/event/continued.ts";
 import { EVENT_LIMITS, readEvent } from "../../runtime/event/envelope.ts";
 import type { SignedEvent } from "../../runtime/event/envelope.ts";
 import { openedStep, readRecord } from "../../runtime/event/record.ts";
-import type { Session } from "../../runtime/event/session.ts";
+import type { OpenedSession } from "../../runtime/event/session.ts";
 import { FixedLedger } from "../../runtime/ledger/fixed.ts";
 import { assumeCurrentFormat } from "../../runtime/ledger/format-support.ts";
 import type { WriteEvents } from "../../runtime/ledger/memory.ts";
@@ -33,7 +33,7 @@ export class PartyLedger {
   /** In the order of admission. */
   readonly events: SignedEvent[] = [];
   /** Set by the first opening event. */
-  session: Omit<Session, "account" | "origin"> | undefined;
+  session: OpenedSession | undefined;
   /** If set, no other session can be opened. */
   expected: string | undefined;
   readonly #parties: readonly Party[];
@@ -116,7 +116,7 @@ export class PartyLedger {
   #add(event: SignedEvent): void {
     this.events.push(event);
     this.#mayDrop ||= event.type === CONTINUED;
-    this.session ??= openedBy(event);
+    this.session ??= rootOpenedBy(event);
   }
 
   #belongs(event: SignedEvent): boolean {
@@ -124,7 +124,7 @@ export class PartyLedger {
     const ids = this.#parties.map(({ id }) => id);
     if (author === this.#self || !ids.includes(author)) return false;
     if (session === this.ledger.account || authorization.kind !== "device") return false;
-    const opened = openedBy(event);
+    const opened = rootOpenedBy(event);
     if (this.session !== undefined) return opened === undefined || session === this.session.id;
     if (session !== (this.expected ?? session)) return false;
     // No member of the roster may read along without a role.
@@ -161,7 +161,7 @@ export function firstBatch(
   return events.slice(0, end < 0 ? undefined : end).map(({ bytes }) => bytes);
 }
 
-function openedBy(event: SignedEvent): PartyLedger["session"] {
+function rootOpenedBy(event: SignedEvent): OpenedSession | undefined {
   const record = event.step === openedStep ? readRecord(event) : undefined;
   return record?.kind === "opened" && record.origin.kind === "opened" ? record.session : undefined;
 }

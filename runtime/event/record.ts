@@ -6,8 +6,8 @@ import { event } from "../../dsl/event.ts";
 import type { AnyEvent } from "../../dsl/event.ts";
 import type { Blame } from "../../dsl/errors.ts";
 import type { SignedEvent } from "./envelope.ts";
-import { readOrigin } from "./session.ts";
-import type { Session, SessionOrigin } from "./session.ts";
+import { openedBy } from "./session.ts";
+import type { OpenedSession, SessionOrigin } from "./session.ts";
 import { parse } from "../value/parse.ts";
 import type { Unparsed } from "../value/parse.ts";
 import { fromWire } from "../value/wire.ts";
@@ -113,9 +113,6 @@ export function plainBlames(blamed: readonly Blame[]): Blame[] {
   }));
 }
 
-/** A session, as those read it who were not there when it was opened. */
-type OpenedSession = Omit<Session, "account" | "origin">;
-
 /** What an event says of its session as a whole. */
 export type SessionRecord =
   | { readonly kind: "opened"; readonly session: OpenedSession; readonly origin: SessionOrigin }
@@ -137,7 +134,7 @@ export function readRecord({ session, step, type, payload }: SignedEvent): Sessi
   }
   if (step === openedStep) {
     if (!v.is(originShape, payload)) return MALFORMED;
-    const opened = readOrigin(payload);
+    const opened = openedBy(payload);
     return opened?.id === session
       ? { kind: "opened", session: opened, origin: payload }
       : MALFORMED;

@@ -117,8 +117,28 @@ const shapes = Object.freeze({
 });
 const limits = Object.freeze({ maxBytes: 256 * 1024, maxDepth: 32 });
 
-/** The session that these bytes make, with its params decoded but not parsed; `undefined` where they make none. */
-export function readOrigin(origin: SessionOrigin): Omit<Session, "account" | "origin"> | undefined {
+/** A session as its origin has it, with its params decoded but not parsed. */
+export type OpenedSession = Omit<Session, "account" | "origin">;
+
+/** A ledger has one origin object for each opening event, and passes it on in every `Session` that it gives out. */
+const decoded = new WeakMap<SessionOrigin, OpenedSession>();
+
+/** {@link readOrigin}, once for each origin. Each caller gets its own copy of the values that cannot be frozen. */
+export function openedBy(origin: SessionOrigin): OpenedSession | undefined {
+  const session = decoded.get(origin) ?? readOrigin(origin);
+  if (session === undefined) return undefined;
+  if (Object.isFrozen(origin)) decoded.set(origin, session);
+  const { params, groupKey } = session;
+  return { ...session, params: detached(params), ...present({ groupKey: detached(groupKey) }) };
+}
+
+/** A session's params as its opener sent them, before any schema. */
+export function sentParams({ origin }: Pick<Session, "origin">): unknown {
+  return openedBy(origin)?.params;
+}
+
+/** Decodes and hashes an origin. The result is `undefined` if its bytes make no session. */
+export function readOrigin(origin: SessionOrigin): OpenedSession | undefined {
   const reading = readCbor(origin.bytes, limits);
   if (!reading.ok) return undefined;
   const parsed = v.safeParse(shapes[origin.kind], reading.value);

@@ -4,7 +4,7 @@ import type { Script } from "../../dsl/projection/script.ts";
 import { rulesFor } from "../compat/rules.ts";
 import { detached } from "../event/detached.ts";
 import { EVENT_LIMITS } from "../event/envelope.ts";
-import { readOrigin } from "../event/session.ts";
+import { sentParams } from "../event/session.ts";
 import type { Session } from "../event/session.ts";
 import type { CborValue } from "../value/cbor.ts";
 import { exposed } from "../value/outgoing.ts";
@@ -66,7 +66,7 @@ export function withParsedParams<S extends Pick<Session, "digest" | "params" | "
   if (script?.params === undefined) return session;
   try {
     const head = { ...script, digest: session.digest };
-    return { ...session, params: parsedParams(head, readOrigin(session.origin)?.params, parser) };
+    return { ...session, params: parsedParams(head, sentParams(session), parser) };
   } catch (error) {
     if (error instanceof ProtocolError) return session;
     throw error;

@@ -7,7 +7,7 @@ import { isOver } from "../../account/sessions.ts";
 import type { SessionState } from "../../account/sessions.ts";
 import { peerText } from "../../event/peer-text.ts";
 import { openedStep, readRecord } from "../../event/record.ts";
-import { readOrigin, rolesPlayedBy } from "../../event/session.ts";
+import { rolesPlayedBy, sentParams } from "../../event/session.ts";
 import type { Session } from "../../event/session.ts";
 import type { Ledger } from "../../ledger/ledger.ts";
 import { recentSessions } from "../../ledger/live.ts";
@@ -214,7 +214,7 @@ export class Invitations<Params, Who extends Participants, Device, Result, Actio
     const names = Object.entries(session.participants).flat(2);
     if (names.some((name) => peerText(name) !== name)) return "invalid participants";
     return session.digest === protocol.digest && resumed !== true
-      ? paramsFault(protocol, readOrigin(session.origin)?.params)
+      ? paramsFault(protocol, sentParams(session))
       : undefined;
   }
 
@@ -224,7 +224,7 @@ export class Invitations<Params, Who extends Participants, Device, Result, Actio
   ): Pick<Invitation<unknown, Participants, unknown, unknown>, "session" | "earlier"> {
     const { versions, digest } = this.#protocol;
     if (versions === undefined || session.digest === digest) return { session };
-    const params = versions.paramsFor(session.params, readOrigin(session.origin)?.params);
+    const params = versions.paramsFor(session.params, sentParams(session));
     return { session: { ...session, params }, earlier: { session, versions } };
   }
 

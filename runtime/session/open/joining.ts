@@ -6,7 +6,7 @@ import type { Protocol } from "../../../dsl/protocol.ts";
 import type { Participants } from "../../../dsl/role.ts";
 import { peerText } from "../../event/peer-text.ts";
 import type { Session } from "../../event/session.ts";
-import { readOrigin } from "../../event/session.ts";
+import { sentParams } from "../../event/session.ts";
 import { drive } from "../../task.ts";
 import { bindRoles, fieldOf, ownActions, unattended } from "../host/passed-actions.ts";
 import type { PromptingRun, RunOptions } from "../host/run.ts";
@@ -51,7 +51,7 @@ export function joinOn<Params, Who extends Participants, Inputs, Result, Actions
   requireAwaited(invitation, host.options.device.id);
   requireSameVersion(invitation, host.options.device.id);
   const { protocol, session } = invitation;
-  if (invitation.resumed !== true) requireParams(protocol, readOrigin(session.origin)?.params);
+  if (invitation.resumed !== true) requireParams(protocol, sentParams(session));
   const { earlier } = invitation;
   if (earlier === undefined) return host.play(protocol, session, joining);
   const actions = earlier.versions.actionsFor(

@@ -6,7 +6,7 @@
 import type { Script, ScriptNode } from "../../../dsl/projection/script.ts";
 import { labelled, toHex } from "../../crypto/hash.ts";
 import { TEXT_DIGITS } from "../../event/computed.ts";
-import { readOrigin } from "../../event/session.ts";
+import { sentParams } from "../../event/session.ts";
 import type { Session } from "../../event/session.ts";
 import type { Facts, Knowledge } from "../../interpreter/instruction.ts";
 import { scriptFacts } from "../../interpreter/script-facts.ts";
@@ -48,7 +48,7 @@ export class ComputedValues {
       const isShared = node.instruction === "Compute" && node.given !== undefined;
       if (isShared || node.instruction === "RunSubProtocol") this.labels.add(node.label);
     }
-    if (isCopyOf(session.params, readOrigin(session.origin)?.params)) return;
+    if (isCopyOf(session.params, sentParams(session))) return;
     this.labels.add("params");
     describer.describe(session.params);
   }
