@@ -63,6 +63,19 @@ export interface HostOptions extends OrphanHandlers {
 /** The work of a role for its device's account. */
 type AccountHooks = Pick<DriverOptions, "drafts" | "renewKey">;
 
+/** What a run adds to the options of each of its roles. */
+interface RoleSettings {
+  readonly signal?: AbortSignal;
+  readonly observe?: Observer;
+  readonly progress?: Progress;
+  readonly save?: (result: unknown) => Awaitable<void>;
+  readonly onOrphan?: OrphanHandlers["onOrphan"];
+  readonly waitUntil?: number | undefined;
+  readonly sleepsSince?: RunOptions<unknown>["sleepsSince"];
+  readonly confirmWithin?: number | undefined;
+  readonly isDeclined?: boolean;
+}
+
 export class SessionHost {
   /** Signs threshold events. It is set after construction, because it needs the agent. */
   group: Group | undefined;
@@ -105,20 +118,20 @@ export class SessionHost {
     session: Session,
     scripts: Scripts,
     inputs: unknown,
-    more: {
-      readonly signal?: AbortSignal;
-      readonly observe?: Observer;
-      readonly progress?: Progress;
-      readonly save?: (result: unknown) => Awaitable<void>;
-      readonly onOrphan?: OrphanHandlers["onOrphan"];
-      readonly waitUntil?: number | undefined;
-      readonly sleepsSince?: RunOptions<unknown>["sleepsSince"];
-      readonly confirmWithin?: number | undefined;
-      readonly isDeclined?: boolean;
-    },
+    more: RoleSettings,
     own = this.#bound(scripts, session, undefined),
   ): Promise<OutcomesByRole<Scripts>> {
     requireRunnable(Object.values(scripts), session);
+    return this.#runChecked(session, scripts, inputs, more, own);
+  }
+
+  async #runChecked<const Scripts extends ScriptsByRole>(
+    session: Session,
+    scripts: Scripts,
+    inputs: unknown,
+    more: RoleSettings,
+    own: readonly Script[],
+  ): Promise<OutcomesByRole<Scripts>> {
     const { off } = this.options;
     if (own.length > 0) announce({ ...this.options, session });
     const refusal = await groupKeyFault(session, this.options);
@@ -145,7 +158,7 @@ export class SessionHost {
       ? await this.#rolesToRejoin(session, own)
       : own;
     const roleOptions = open.map((script) =>
-      withOwnOff({ ...common, session, script, scripts, inputs }),
+      withOwnOff<DriverOptions>({ ...common, session, script, scripts, inputs, isRunnable: true }),
     );
     const endings = await Promise.allSettled(
       roleOptions.map((role) => {
@@ -208,7 +221,7 @@ export class SessionHost {
     // Registered before the session is announced, so that it never appears as an invitation.
     this.playing.set(session.id, run);
     const signals = [cancelling.signal, ...(signal === undefined ? [] : [signal])];
-    const running = this.run(
+    const running = this.#runChecked(
       session,
       scripts,
       inputs,

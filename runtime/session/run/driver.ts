@@ -136,7 +136,7 @@ export function* beginRole(
 ): Task<{ readonly options: DriverOptions; readonly secret: RoleSecret }> {
   const { script, scripts = {} } = options;
   let session = caller === undefined ? withParsedParams(options.session, script) : options.session;
-  requireRunnable([script, ...Object.values(scripts)], session);
+  if (options.isRunnable !== true) requireRunnable([script, ...Object.values(scripts)], session);
   const secret =
     caller === undefined ? yield* beginSecret(options) : nestedSecret(caller.env.secret, options);
   if (caller === undefined && mayVary(script.params)) {

@@ -68,6 +68,8 @@ export interface DriverOptions extends RoleOptions {
   readonly shared?: SharedRun;
   /** Publishes the next sealing key in the account. A web client has no account. */
   readonly renewKey?: typeof renewKey;
+  /** The host has called `requireRunnable` for all of its roles. */
+  readonly isRunnable?: true;
   /** The role has neither actions nor inputs, so it runs no `undo`. */
   readonly isDeclined?: boolean;
 }
