@@ -1,6 +1,8 @@
 /** The members of a private ledger. */
 import { accountRoster } from "../../account/authority.ts";
 import type { AccountRoster } from "../../account/authority.ts";
+import { boundedCache } from "../../bounded-cache.ts";
+import { toHex } from "../../crypto/hash.ts";
 
 export interface Party {
   readonly id: string;
@@ -12,6 +14,11 @@ export interface Party {
 /** The name by which a session refers to each party's only sealing key. */
 export const PARTY_KEY = "party";
 
+/** A server has the same roster in all of its workflows, or one for each size of a family. */
+const rosters = /* @__PURE__ */ boundedCache<AccountRoster>(32);
+
 export function rosterOf(parties: readonly Party[]): AccountRoster {
-  return accountRoster(parties.map(({ id, key }) => ({ id, kind: "device", signingKey: key })));
+  return rosters.getOrMake(JSON.stringify(parties.map(({ id, key }) => [id, toHex(key)])), () =>
+    accountRoster(parties.map(({ id, key }) => ({ id, kind: "device", signingKey: key }))),
+  );
 }
