@@ -40,8 +40,10 @@ export class Journal {
   readonly #afterSync: (() => void)[] = [];
   /** The entries begin at page `first`. A crash may have left the pages from `stale` up to there. */
   #start = { first: 0, stale: 1 };
-  /** The page at which the journal has doubled since its last compaction. */
-  #compactAt = 2;
+  /** The characters of all keys and entries, including those that later entries have replaced. */
+  #size = 0;
+  /** A stream in another parallel block shares the journal. */
+  #isCompacting = false;
 
   constructor(store: ErasableSecrets, name: string, isCompacted = false) {
     this.#recorded = isCompacted ? new Map() : undefined;
@@ -72,6 +74,7 @@ export class Journal {
         throw damaged(this.#pageName(index - 1));
       for (const [key, offset, length, part] of linesOf(text, this.#pageName(index))) {
         entry = offset === 0 ? part : entry + part;
+        this.#size += part.length + (offset === 0 ? key.length : 0);
         if (entry.length === length) this.#recovered.set(key, entry);
       }
       this.#page = { index, text };
@@ -93,6 +96,7 @@ export class Journal {
 
   /** As {@link record}, even if the journal has the entry. */
   #write(key: string, entry: string): void {
+    this.#size += key.length + entry.length;
     for (let offset = 0; offset === 0 || offset < entry.length; offset += PART_LENGTH) {
       const part = entry.slice(offset, offset + PART_LENGTH);
       this.#unsaved.push(JSON.stringify([key, offset, entry.length, part]));
@@ -121,19 +125,22 @@ export class Journal {
   }
 
   /**
-   * Drops the entries that are not needed, if the journal has grown enough. The others are first written to new pages, so
-   * a crash loses none.
+   * Drops the entries that are not needed, if they are a third of the journal and at least a page. That depends only on
+   * the journal's content, so a restart causes no compaction. The others are first written to new pages, so a crash loses none.
    */
   *compact(isNeeded: (key: string, has: (key: string) => boolean) => boolean): Task<void> {
     yield* this.flush();
-    const first = this.#page.index + 1;
-    if (this.#recorded === undefined || first < this.#compactAt) return;
-    // A stream in another parallel block shares the journal.
-    this.#compactAt = Infinity;
-    this.#page = { index: first, text: HEADER };
+    if (this.#recorded === undefined || this.#isCompacting) return;
     const all = new Map([...this.#recovered, ...this.#recorded]);
+    const kept = new Map([...all].filter(([key]) => isNeeded(key, (other) => all.has(other))));
+    const size = [...kept].reduce((sum, [key, entry]) => sum + key.length + entry.length, 0);
+    if (this.#size - size < Math.max(PAGE_LENGTH, this.#size / 3)) return;
+    const first = this.#page.index + 1;
+    this.#isCompacting = true;
+    this.#page = { index: first, text: HEADER };
+    this.#size = 0;
     for (const [key, entry] of all) {
-      if (isNeeded(key, (other) => all.has(other))) this.#write(key, entry);
+      if (kept.has(key)) this.#write(key, entry);
       else for (const entries of [this.#recovered, this.#recorded]) entries.delete(key);
     }
     yield* this.flush();
@@ -146,7 +153,7 @@ export class Journal {
       yield* settled(store.discard === undefined ? store.erase(old) : store.discard(old));
     }
     this.#start = { first, stale: first };
-    this.#compactAt = 2 * this.#page.index - first + 3;
+    this.#isCompacting = false;
   }
 
   /** Erases from the end, so that the pages that a crash leaves are found again. */

@@ -66,3 +66,27 @@ it("loses no needed entry, and leaves no page that erasing misses", async () => 
     expect([...pages.keys(), ...resumed.keys()]).toEqual([]);
   }
 });
+
+it("writes nothing after a restart, unless it can drop enough", async () => {
+  const pages = new Map<string, Uint8Array>();
+  let written = 0;
+  const store = {
+    load: (name: string) => pages.get(name),
+    save: (name: string, page: Uint8Array) =>
+      void ((written += page.length), pages.set(name, page)),
+    erase: (name: string) => void pages.delete(name),
+  };
+  const first = new Journal(store, "role", true);
+  for (let at = 0; at < 60; at += 1) first.record(`${at}`, text);
+  await drive(first.flush());
+  const restartFrom = async (oldest: number): Promise<number> => {
+    written = 0;
+    const journal = new Journal(store, "role", true);
+    await drive(journal.recover());
+    await drive(journal.compact((key) => Number(key) >= oldest));
+    return written;
+  };
+  expect([await restartFrom(0), await restartFrom(10)]).toEqual([0, 0]);
+  expect(await restartFrom(30)).toBeGreaterThan(30 * text.length);
+  expect(await restartFrom(30)).toBe(0);
+});
