@@ -43,6 +43,7 @@ import {
 import type { Objection, Reply } from "../state/inbox.ts";
 import { ownershipOf } from "../state/owner.ts";
 import { firstOwnerAt } from "../state/reassignments.ts";
+import { TICKET_BYTES } from "../state/tickets.ts";
 
 interface Request extends Omit<Reply, "slots" | "ticket"> {
   readonly value: unknown;
@@ -112,7 +113,7 @@ export async function answerPrompt(
       "Pass the number in an action's context.turn",
     );
   const owner = "user" in fields ? (ownershipOf(fields["user"]).owner ?? "") : undefined;
-  const nonce = random(12);
+  const nonce = random(TICKET_BYTES.random);
   const request = { step, value: mutableCopy(given.value), owner, nonce, key, promptId, turn };
   for (let isFirst = true; ; isFirst = false) {
     const attempt = await sessions
@@ -176,7 +177,7 @@ function ticketOf({ head, context }: ServerSession, request: Request): string {
       askedOf(protocol, each.role).some((asked) => [asked, ...branchSteps(asked)].includes(step)),
   );
   const first = tenure === undefined ? owner : firstOwnerAt(head, tenure);
-  return toHex(labelled("aura/web/answer/v1", first, step, key).subarray(0, 12));
+  return toHex(labelled("aura/web/answer/v1", first, step, key).subarray(0, TICKET_BYTES.keyed));
 }
 
 /** The answer to a step without a prompt only names a branch. */

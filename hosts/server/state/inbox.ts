@@ -7,6 +7,7 @@ import { fateOfUnused } from "../../../runtime/session/undo/unused-answer.ts";
 import { leadsTo } from "./choices.ts";
 import { assigneeAt, hasLeft, isOpen, isOverdue } from "./head.ts";
 import type { AskedSlot, Head, Inbox, Slot, Stall, StoredAnswer, StoredPrompt } from "./head.ts";
+import { keptTickets } from "./tickets.ts";
 import { hasTurn, withTurn, withoutTurn } from "./turn-set.ts";
 
 /** A call of `service.answer`, by a user who may answer at these slots. */
@@ -39,8 +40,6 @@ export const EMPTY_INBOX: Inbox = {
 export const MAX_EARLY_ANSWERS = 100;
 /** Each write of the session repeats them. */
 const MAX_EARLY_LENGTH = 4 * 1024 * 1024;
-/** A stream has no last answer. */
-const MAX_TICKETS = 1000;
 const MAX_MISSED = 32;
 
 /** A prompt's deadline is only an estimate, so it closes the prompt only if a wait for that prompt is overdue too. */
@@ -190,11 +189,12 @@ export function hasRoom({ answers }: Inbox): boolean {
 }
 
 export function withAnswer(inbox: Inbox, answer: StoredAnswer): Inbox {
-  return {
+  const next = {
     ...withoutPrompts(inbox, ({ call }) => call === answer.call),
     answers: [...inbox.answers, answer],
-    tickets: [...inbox.tickets, answer.ticket].slice(-MAX_TICKETS),
+    tickets: [...inbox.tickets, answer.ticket],
   };
+  return { ...next, tickets: keptTickets(next) };
 }
 
 /** Keeps the answer of a call that is refused as too late, until it is undone or reported. */
