@@ -30,17 +30,30 @@ interface Found {
   readonly protocol: string | undefined;
 }
 
+/** An entry stands in for its head, which may be large. */
+interface Ranked {
+  readonly rank: number;
+  readonly entry: Entry;
+}
+
+interface Group {
+  count: number;
+  kept: Ranked[];
+  /** No session from this rank on can be shown. */
+  cutOff: number;
+}
+
 export async function listingOf(
   services: readonly ServiceReader[],
   filter: Filter,
 ): Promise<Listing> {
   const states = filter.state === undefined ? STATES : [filter.state];
-  const groups = new Map<State, { count: number; kept: Found[] }>(
-    states.map((state) => [state, { count: 0, kept: [] }]),
+  const groups = new Map<State, Group>(
+    states.map((state) => [state, { count: 0, kept: [], cutOff: Infinity }]),
   );
   const unreadable = new Map<string, { count: number; error: string }>();
-  const first = (found: readonly Found[]): Found[] =>
-    found.toSorted((a, b) => rankOf(a.head) - rankOf(b.head)).slice(0, filter.limit);
+  const first = (ranked: readonly Ranked[]): Ranked[] =>
+    ranked.toSorted((a, b) => a.rank - b.rank).slice(0, filter.limit);
   for await (const found of matching(services, filter)) {
     if (found instanceof ProtocolError) {
       getOrMake(unreadable, found.code, () => ({ count: 0, error: found.message })).count += 1;
@@ -49,11 +62,16 @@ export async function listingOf(
     const group = groups.get(stateOf(found.head));
     if (group === undefined) continue;
     group.count += 1;
-    if (group.kept.push(found) > 2 * filter.limit) group.kept = first(group.kept);
+    const rank = rankOf(found.head);
+    if (rank >= group.cutOff) continue;
+    group.kept.push({ rank, entry: entryOf(found.id, found.head, found.protocol) });
+    if (group.kept.length <= 2 * filter.limit) continue;
+    group.kept = first(group.kept);
+    group.cutOff = group.kept.at(-1)?.rank ?? -Infinity;
   }
   const shown = [...groups.values()].flatMap(({ kept }) => first(kept));
   return {
-    sessions: shown.map(({ id, head, protocol }) => entryOf(id, head, protocol)),
+    sessions: shown.map(({ entry }) => entry),
     counts: Object.fromEntries([...groups].map(([state, { count }]) => [state, count])),
     unreadable: [...unreadable.values()],
   };

@@ -25,7 +25,6 @@ interface Filter {
   readonly after: string | undefined;
 }
 
-const [MIN_PAGE, MAX_PAGE] = [32, 500];
 const COMMON = ["id", "user", "limit", "after"];
 
 export async function listPrompts(
@@ -59,10 +58,12 @@ export async function listPrompts(
 
 /** The open and the stalled sessions, oldest first. */
 export async function listActive(sessions: ServedSessions): Promise<readonly OpenSession[]> {
-  const rows = await sessions.store.active();
-  return [...new Map(rows.map((row) => [sessionPlace(row.id, row.head), row]))]
+  const byPlace = new Map<string, OpenSession>();
+  for await (const row of sessions.store.active())
+    byPlace.set(sessionPlace(row.id, row.head), sessions.listed(row));
+  return [...byPlace]
     .toSorted(([one], [other]) => (one < other ? -1 : 1))
-    .map(([, row]) => sessions.listed(row));
+    .map(([, session]) => session);
 }
 
 export async function listSessions(
@@ -75,29 +76,31 @@ export async function listSessions(
   if (ended !== undefined && typeof ended !== "boolean")
     throw invalidArgument("the option ended is invalid", "Pass true or false");
   const isEnded = ended ?? (id === undefined ? false : undefined);
-  const matching = (row: HeadRow | undefined): readonly HeadRow[] => {
+  const entriesOf = async (row: HeadRow | undefined): Promise<readonly ListedSession[]> => {
     if (row === undefined || isOpen(row.head) === isEnded) return [];
-    return owner === undefined || ownersOf(row.head).includes(owner) ? [row] : [];
+    if (owner === undefined) return [await entryOf(context, sessions, row)];
+    if (!ownersOf(row.head).includes(owner)) return [];
+    return [withoutCauses(await entryOf(context, sessions, row))];
   };
-  let rows: readonly HeadRow[];
-  if (id === undefined) {
-    const last = after === undefined ? undefined : await find(sessions, after);
-    if (after !== undefined && last === undefined) throw unknownSession(after);
-    const range = { limit, after: last && sessionPlace(last.id, last.head), isReversed: ended };
-    await sessions.store.indexEarlier();
-    rows = await collect(sessions, sessionList(ended === true, owner), range, matching);
-  } else rows = after === undefined ? matching(await find(sessions, id)) : [];
-  const list: ListedSession[] = [];
-  for (const row of rows) {
-    const details = await detailsOf(
-      context,
-      row.head,
-      async () => (await sessions.store.load(row.id))?.revision.events ?? [],
-    );
-    const session = { ...sessions.listed(row), ...details };
-    list.push(owner === undefined ? session : withoutCauses(session));
-  }
-  return list;
+  if (id !== undefined) return after === undefined ? entriesOf(await find(sessions, id)) : [];
+  const last = after === undefined ? undefined : await find(sessions, after);
+  if (after !== undefined && last === undefined) throw unknownSession(after);
+  const range = { limit, after: last && sessionPlace(last.id, last.head), isReversed: ended };
+  await sessions.store.indexEarlier();
+  return collect(sessions, sessionList(ended === true, owner), range, entriesOf);
+}
+
+async function entryOf(
+  context: ServiceContext,
+  sessions: ServedSessions,
+  row: HeadRow,
+): Promise<ListedSession> {
+  const details = await detailsOf(
+    context,
+    row.head,
+    async () => (await sessions.store.load(row.id))?.revision.events ?? [],
+  );
+  return { ...sessions.listed(row), ...details };
 }
 
 /** A field that is there and empty is an error: a request without a login must not get everybody's entries. */
@@ -117,26 +120,24 @@ function find(sessions: ServedSessions, id: string): Promise<HeadRow | undefined
   return sessions.lookUp(id, (rowId) => sessions.store.head(rowId));
 }
 
-/** The head decides what is listed. The index only finds it. */
+/** The head decides what is listed. The index only finds it. Items must not refer to their head, which may be large. */
 async function collect<Item>(
   sessions: ServedSessions,
   list: string,
   range: Pick<Filter, "limit" | "after"> & { readonly isReversed?: boolean | undefined },
-  itemsOf: (row: HeadRow, place: string) => readonly Item[],
+  itemsOf: (row: HeadRow, place: string) => readonly Item[] | Promise<readonly Item[]>,
 ): Promise<readonly Item[]> {
   const { limit, isReversed = false } = range;
   const items: Item[] = [];
   let last = range.after ?? (isReversed ? "~" : "");
-  for (let size = Math.min(limit, MAX_PAGE); ; size = Math.max(size, MIN_PAGE)) {
-    const [above, below] = isReversed ? [list, list + last] : [list + last, `${list}~`];
-    const page = await sessions.store.indexed({ above, below, isReversed, limit: size });
-    for (const { key, row } of page) {
-      const place = key.slice(list.length);
-      if (row !== undefined && place !== last) items.push(...itemsOf(row, place));
-      last = place;
-    }
-    if (page.length < size || items.length >= limit) return items.slice(0, limit);
+  const [above, below] = isReversed ? [list, list + last] : [list + last, `${list}~`];
+  for await (const { key, row } of sessions.store.indexed({ above, below, isReversed, limit })) {
+    const place = key.slice(list.length);
+    if (row !== undefined && place !== last) items.push(...(await itemsOf(row, place)));
+    if (items.length >= limit) break;
+    last = place;
   }
+  return items.slice(0, limit);
 }
 
 /** An application may send a user's list to that user, who must not read what an action threw. */

@@ -9,11 +9,11 @@ import { stallOf } from "../state/stall.ts";
 import type { DatabaseLocation } from "./database-location.ts";
 import { detached } from "./detached.ts";
 import { indexEarlierSessions } from "./earlier-sessions.ts";
+import { indexPagesOf, pagesOf } from "./head-pages.ts";
 import { MissingKeys } from "./missing-keys.ts";
 import { RetentionPeriod } from "./retention-period.ts";
 import { Retention } from "./retention.ts";
 import type { ServerKey } from "./server-keys.ts";
-import { pagesOf } from "./session-queries.ts";
 import { SessionRow, kindOf, roomHash } from "./session-row.ts";
 import type { HeadRow } from "./session-row.ts";
 import { CLOSED } from "./session-store.ts";
@@ -127,13 +127,13 @@ export class DatabaseStore implements SessionStore {
     return (await this.open()).find(by, by === "room" ? roomHash(value) : value);
   }
 
-  async indexed(range: KeyRange): Promise<readonly IndexEntry[]> {
+  async *indexed(range: KeyRange): AsyncIterable<IndexEntry> {
     const tables = await this.open();
-    const opened = new Map<string, HeadRow | undefined>();
-    return (await tables.indexed(range)).map(({ key, row }) => ({
-      key,
-      row: row && getOrMake(opened, row.id, () => this.#opened(tables, row)),
-    }));
+    for await (const page of indexPagesOf(tables, range)) {
+      const opened = new Map<string, HeadRow | undefined>();
+      for (const { key, row } of page)
+        yield { key, row: row && getOrMake(opened, row.id, () => this.#opened(tables, row)) };
+    }
   }
 
   async indexEarlier(): Promise<void> {
@@ -145,9 +145,10 @@ export class DatabaseStore implements SessionStore {
     });
   }
 
-  async active(): Promise<readonly HeadRow[]> {
+  async *active(): AsyncIterable<HeadRow> {
     const tables = await this.open();
-    return [...(await this.#active(tables, "list")), ...(await this.#active(tables, "unsettled"))];
+    yield* this.#active(tables, "list");
+    yield* this.#active(tables, "unsettled");
   }
 
   /** The tables keep an ended session whole. */
@@ -218,7 +219,7 @@ export class DatabaseStore implements SessionStore {
     const { name } = this.#context.served;
     const counts = new Map(await this.#counts(tables));
     if (dueBy === Infinity)
-      for (const { kind } of await this.#active(tables, "unsettled"))
+      for await (const { kind } of this.#active(tables, "unsettled"))
         counts.set(kind, (counts.get(kind) ?? 0) + 1);
     this.#missingKeys.check([...counts.keys(), ...(await tables.endedKinds())]);
     for (const [kind, count] of counts) {
@@ -237,12 +238,13 @@ export class DatabaseStore implements SessionStore {
     }
   }
 
-  async #active(tables: SessionTables, which: "list" | "unsettled"): Promise<readonly OpenedRow[]> {
-    const rows: OpenedRow[] = [];
-    for await (const page of pagesOf(tables[which]))
-      rows.push(...page.flatMap((row) => this.#opened(tables, row) ?? []));
+  async *#active(tables: SessionTables, which: "list" | "unsettled"): AsyncIterable<OpenedRow> {
     const { served } = this.#context;
-    return rows.filter(({ head }) => isOpen(head) || stallOf(head, served) !== undefined);
+    for await (const page of pagesOf(tables[which]))
+      for (const stored of page) {
+        const row = this.#opened(tables, stored);
+        if (row && (isOpen(row.head) || stallOf(row.head, served) !== undefined)) yield row;
+      }
   }
 
   /** @throws ProtocolError `Storage` for a session under another key */

@@ -1,7 +1,7 @@
 /** Adds the sessions of releases without an index to the lists. It changes no session, and can be repeated or interrupted. */
 import { indexKeys } from "../state/lists.ts";
+import { pagesOf } from "./head-pages.ts";
 import type { ServerKey } from "./server-keys.ts";
-import { pagesOf } from "./session-queries.ts";
 import type { HeadRow } from "./session-row.ts";
 import type { SessionTables, StoredHead } from "./session-tables.ts";
 

@@ -44,7 +44,7 @@ export class MemoryStore implements SessionStore {
   async countOf(owner: string): Promise<number> {
     const isOwn = ({ head }: HeadRow): boolean =>
       isOpen(head) && head.seats.some((seat) => countedOwner(head, seat) === owner);
-    return (await this.active()).filter(isOwn).length;
+    return [...this.#live.values()].filter(isOwn).length;
   }
 
   async create(id: string): Promise<SessionRecord | undefined> {
@@ -66,16 +66,15 @@ export class MemoryStore implements SessionStore {
   }
 
   /** Only the lists of ended sessions are read in reverse. */
-  async indexed({ above, below, isReversed, limit }: KeyRange): Promise<readonly IndexEntry[]> {
-    return (isReversed ? this.#all() : [...this.#live.values()])
+  async *indexed({ above, below, isReversed }: KeyRange): AsyncIterable<IndexEntry> {
+    yield* (isReversed ? this.#all() : [...this.#live.values()])
       .flatMap((row) => indexKeys(row.id, row.head).map((key) => ({ key, row })))
       .filter(({ key }) => above < key && key < below)
-      .toSorted((one, other) => (one.key < other.key === isReversed ? 1 : -1))
-      .slice(0, limit);
+      .toSorted((one, other) => (one.key < other.key === isReversed ? 1 : -1));
   }
 
-  async active(): Promise<readonly HeadRow[]> {
-    return [...this.#live.values()].filter(
+  async *active(): AsyncIterable<HeadRow> {
+    yield* [...this.#live.values()].filter(
       ({ head }) => isOpen(head) || failedReport(head) !== undefined,
     );
   }

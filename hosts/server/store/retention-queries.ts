@@ -5,6 +5,7 @@
  * of years. So no table is altered, the column's index still serves, and a process of 0.3 deletes no such row.
  */
 import * as v from "valibot";
+import { withHeads } from "./head-pages.ts";
 import type { SessionDatabase } from "./session-database.ts";
 import { storedHeads } from "./session-queries.ts";
 import type { RetentionQueries } from "./session-tables.ts";
@@ -16,9 +17,11 @@ export const IS_EXPIRED: string = `service = $1 AND expires >= ${LOWEST} AND exp
 
 const PAGE = 100;
 /** Two queries, so that each reads one range of the index. The second finds sessions that were to be kept forever. */
-const EARLIER = [`< ${LOWEST}`, `> ${HIGHEST}`].map(
-  (range) => `SELECT id, version, kind, head, expires FROM aura_sessions
-    WHERE service = $1 AND expires ${range} ORDER BY expires LIMIT ${PAGE}`,
+const EARLIER = [`< ${LOWEST}`, `> ${HIGHEST}`].map((range) =>
+  withHeads(
+    `SELECT id, expires FROM aura_sessions WHERE service = $1 AND expires ${range} ORDER BY expires LIMIT ${PAGE}`,
+    "expires",
+  ),
 );
 const ID_PARAMETERS = Array.from({ length: PAGE }, (_, at) => 2 * at + 2);
 /** An id can be used again after a deletion, so a row that has changed to the new form, or has not ended, is left alone. */

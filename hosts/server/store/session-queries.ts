@@ -1,13 +1,12 @@
 /** The queries of `SessionTables` that are the same on both databases. */
 import * as v from "valibot";
 import { isBytes, isArrayBuffer } from "../../../dsl/built-ins.ts";
+import { withHeads } from "./head-pages.ts";
 import { STAMP } from "./session-database.ts";
 import type { SessionDatabase } from "./session-database.ts";
 import { STAMP_BYTES } from "./session-tables.ts";
 import type { RetentionQueries, SessionTables, StoredHead } from "./session-tables.ts";
 
-/** Each query is short, so that it holds up no checkpoint or vacuum. */
-const PAGE = 500;
 /** The head comes once, before the entries. */
 const READ = `
   SELECT 0 AS place, version, kind, head AS bytes, NULL AS secrets FROM aura_sessions WHERE service = $1 AND id = $2
@@ -26,23 +25,15 @@ const FIND = {
 const DUE = `
   SELECT id, due FROM aura_sessions WHERE service = $1 AND kind = $2 AND due IS NOT NULL AND (due, id) > ($3, $4)
   ORDER BY due, id LIMIT $5`;
-const LIST = `
-  SELECT id, version, kind, head FROM aura_sessions WHERE service = $1 AND id > $2 AND is_open ORDER BY id LIMIT $3`;
+const IDS = "SELECT id FROM aura_sessions WHERE service = $1";
+const NEXT_IDS = "id > $2 ORDER BY id LIMIT $3";
+const LIST = withHeads(`${IDS} AND is_open AND ${NEXT_IDS}`, "id");
 /** Materialized, so that the index of due sessions is read, and not all sessions in the order of their ids. */
 const UNSETTLED = `
-  WITH ended AS MATERIALIZED (SELECT id FROM aura_sessions WHERE service = $1 AND due IS NOT NULL AND NOT is_open)
-  SELECT id, version, kind, head FROM aura_sessions
-  WHERE service = $1 AND id IN (SELECT id FROM ended WHERE id > $2 ORDER BY id LIMIT $3) ORDER BY id`;
-const ALL = `
-  SELECT id, version, kind, head FROM aura_sessions WHERE service = $1 AND id > $2 ORDER BY id LIMIT $3`;
-/** Subqueries, because with stale statistics a join may read all of the service's sessions. */
-const INDEXED = `
-  SELECT token, id, ${["version", "kind", "head"]
-    .map(
-      (name) => `(SELECT ${name} FROM aura_sessions WHERE service = $1 AND id = k.id) AS ${name}`,
-    )
-    .join()}
-  FROM aura_session_seats k WHERE token > $2 AND token < $3 ORDER BY token`;
+  WITH ended AS MATERIALIZED (${IDS} AND due IS NOT NULL AND NOT is_open)
+  ${withHeads(`SELECT id FROM ended WHERE ${NEXT_IDS}`, "id")}`;
+const ALL = withHeads(`${IDS} AND ${NEXT_IDS}`, "id");
+const KEYS = "SELECT token, id FROM aura_session_seats WHERE token > $2 AND token < $3";
 const KEYS_AT_ONCE = 200;
 const ADD_KEYS = `INSERT INTO aura_session_seats (service, id, token)
   SELECT service, id, column2 FROM (VALUES ${Array.from({ length: KEYS_AT_ONCE }, (_, at) => `($${2 * at + 2}, $${2 * at + 3})`).join()}) AS k
@@ -116,7 +107,8 @@ export function sessionQueries(query: SessionDatabase["query"], service: string)
     unsettled: async (after, limit) => storedHeads(await query(UNSETTLED, [service, after, limit])),
     all: async (after, limit) => storedHeads(await query(ALL, [service, after, limit])),
     indexed: async ({ above, below, isReversed, limit }) => {
-      const sql = `${INDEXED} ${isReversed ? "DESC" : "ASC"} LIMIT $4`;
+      const order = isReversed ? "token DESC" : "token";
+      const sql = withHeads(`${KEYS} ORDER BY ${order} LIMIT $4`, order);
       const rows = await query(sql, [service, service + above, service + below, limit]);
       return v.parse(keyed, rows).map((row) => ({
         key: row.token.slice(service.length),
@@ -147,14 +139,6 @@ export function sessionQueries(query: SessionDatabase["query"], service: string)
       return setting(name);
     },
   };
-}
-
-export async function* pagesOf(page: SessionTables["list"]): AsyncIterable<readonly StoredHead[]> {
-  for (let last: string | undefined = ""; last !== undefined;) {
-    const rows = await page(last, PAGE);
-    yield rows;
-    last = rows[PAGE - 1]?.id;
-  }
 }
 
 export function storedHeads(rows: unknown): readonly StoredHead[] {

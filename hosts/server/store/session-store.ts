@@ -30,12 +30,15 @@ export interface SessionStore {
   head(id: string): Promise<HeadRow | undefined>;
   /** The id of the session with this seat, of this room's open session, or of this session on the ledger. */
   find(by: "token" | "room" | "session", value: string): Promise<string | undefined>;
-  /** The index keys in a range, in order. A session that this process cannot read has no row. */
-  indexed(range: KeyRange): Promise<readonly IndexEntry[]>;
+  /**
+   * All index keys in a range, in order. A session that this process cannot read has no row. The range's `limit` is how
+   * many the caller expects to take.
+   */
+  indexed(range: KeyRange): AsyncIterable<IndexEntry>;
   /** Resolves once the index has the sessions of earlier releases too. */
   indexEarlier(): Promise<void>;
   /** The open and the stalled sessions. One that ends meanwhile may come twice. */
-  active(): Promise<readonly HeadRow[]>;
+  active(): AsyncIterable<HeadRow>;
   /** Why the session of this token has ended, if the store has kept only that. */
   endingOf(token: string): Refusal | undefined;
   /** Deletes the sessions of a key that is not among `keys`, and returns their number. */

@@ -66,6 +66,12 @@ export interface KeyRange {
   readonly limit: number;
 }
 
+/** An index key, with its session unless that was deleted without its keys. */
+export interface KeyedHead {
+  readonly key: string;
+  readonly row: StoredHead | undefined;
+}
+
 export interface DueSession {
   readonly id: string;
   readonly due: number;
@@ -124,16 +130,14 @@ export interface SessionTables extends RetentionQueries {
     after: DueSession | undefined,
     limit: number,
   ) => Promise<readonly DueSession[]>;
-  /** The open sessions, ordered by id. */
+  /** A page of the open sessions, ordered by id. Large heads end a page before its limit, as `head-pages.ts` defines. */
   readonly list: (after: string, limit: number) => Promise<readonly StoredHead[]>;
   /** The same for those that have ended and still need a process. */
   readonly unsettled: SessionTables["list"];
   /** The same for all sessions. */
   readonly all: SessionTables["list"];
-  /** The keys in a range, in order, each with its session unless that was deleted without its keys. */
-  readonly indexed: (
-    range: KeyRange,
-  ) => Promise<readonly { readonly key: string; readonly row: StoredHead | undefined }[]>;
+  /** A page of the keys in a range, in order. */
+  readonly indexed: (range: KeyRange) => Promise<readonly KeyedHead[]>;
   /** Adds index keys to the sessions that exist and lack them. */
   readonly addKeys: (
     keys: readonly { readonly id: string; readonly key: string }[],

@@ -3,6 +3,7 @@ import { existsSync, readFileSync, readdirSync, symlinkSync, writeFileSync } fro
 import { join } from "node:path";
 import Sqlite from "libsql";
 import { afterAll, describe, expect, onTestFinished, test, vi } from "vitest";
+import { indexPagesOf, pagesOf } from "../../../hosts/server/store/head-pages.ts";
 import { openSessionTables } from "../../../hosts/server/store/open-tables.ts";
 import { endMark } from "../../../hosts/server/store/retention-queries.ts";
 import type { SessionWrite } from "../../../hosts/server/store/session-tables.ts";
@@ -78,6 +79,36 @@ describe.each(stores)("index keys on %s", (name, it) => {
     const found = await tables.indexed(range);
     expect(found.map(({ key, row }) => ({ id: row?.id, key }))).toEqual(keys.toReversed());
     expect(await other.indexed(range)).toEqual([]);
+  });
+});
+
+describe.each(stores)("pages of heads on %s", (name, it) => {
+  it("end at 4 MiB, hold at least one head, and leave none out", async () => {
+    const tables = await open(await fresh(name));
+    const mebibytes = { a: 5, b: 1, c: 2, d: 1, e: 3, f: 0, g: 2 };
+    for (const [id, size] of Object.entries(mebibytes)) {
+      const head = new Uint8Array(size * 2 ** 20);
+      const seats = [{ token: `${tables.service}list:${id}`, owner: undefined }];
+      await tables.put(id, 1, { head, seats });
+      await tables.put(id.toUpperCase(), 1, { head, isOpen: false, due: 1, expires: size });
+    }
+    const idsIn = async <Row>(
+      pages: AsyncIterable<readonly Row[]>,
+      idOf: (row: Row) => unknown,
+    ) => {
+      const ids: string[] = [];
+      for await (const page of pages) ids.push(page.map(idOf).join(""));
+      return ids.join(" ").trim();
+    };
+    const listed = (query: typeof tables.list) => idsIn(pagesOf(query), ({ id }) => id);
+    const range = { above: "list:", below: "list:~", limit: Infinity };
+    const indexed = (isReversed: boolean) =>
+      idsIn(indexPagesOf(tables, { ...range, isReversed }), ({ row }) => row?.id);
+    expect(await listed(tables.list)).toBe("a bcd efg");
+    expect(await listed(tables.unsettled)).toBe("A BCD EFG");
+    expect(await listed(tables.all)).toBe("A BCD EFG a bcd efg");
+    expect([await indexed(false), await indexed(true)]).toEqual(["a bcd efg", "gfe dcb a"]);
+    expect((await tables.undated()).map(({ expires }) => expires)).toEqual([0, 1, 1, 2]);
   });
 });
 

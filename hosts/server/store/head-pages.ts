@@ -1,0 +1,58 @@
+/** Reads the heads of many sessions in pages. A head may have megabytes, so a page is bounded in rows and in bytes. */
+import type { KeyRange, KeyedHead, SessionTables, StoredHead } from "./session-tables.ts";
+
+/** Each query is short, so that it holds up no checkpoint or vacuum. */
+const PAGE_ROWS = 500;
+/** A page ends with the head that reaches this size. */
+const PAGE_BYTES = 4 * 1024 * 1024;
+/** For a caller that wanted fewer keys, but has skipped some. */
+const MIN_FURTHER_ROWS = 32;
+
+/**
+ * A query that adds `version`, `kind` and `head` to the first rows of another, until the page is full. Both databases
+ * know the length of a head without reading it.
+ *
+ * @param rows selects the `id` of sessions of the service `$1`, with a limit
+ */
+export function withHeads(rows: string, order: string): string {
+  // Subqueries, because with stale statistics a join may read all of the service's sessions.
+  const own = (column: string): string =>
+    `(SELECT ${column} FROM aura_sessions WHERE service = $1 AND id = page.id)`;
+  return `
+    SELECT page.*, ${own("version")} AS version, ${own("kind")} AS kind, ${own("head")} AS head
+    FROM (
+      SELECT page.*, sum(size) OVER (ORDER BY ${order} ROWS BETWEEN UNBOUNDED PRECEDING AND 1 PRECEDING) AS earlier
+      FROM (SELECT page.*, ${own("length(head)")} AS size FROM (${rows}) AS page) AS page
+    ) AS page
+    WHERE coalesce(earlier, 0) < ${PAGE_BYTES} ORDER BY ${order}`;
+}
+
+export async function* pagesOf(page: SessionTables["list"]): AsyncIterable<readonly StoredHead[]> {
+  for (let last: string | undefined = ""; last !== undefined;) {
+    const rows = await page(last, PAGE_ROWS);
+    yield rows;
+    last = isFull(rows, PAGE_ROWS) ? rows.at(-1)?.id : undefined;
+  }
+}
+
+/** All keys of the range. Its `limit` only sizes the pages. */
+export async function* indexPagesOf(
+  tables: SessionTables,
+  range: KeyRange,
+): AsyncIterable<readonly KeyedHead[]> {
+  const { isReversed } = range;
+  let { above, below } = range;
+  for (let limit = Math.min(range.limit, PAGE_ROWS); ; limit = Math.max(limit, MIN_FURTHER_ROWS)) {
+    const page = await tables.indexed({ above, below, isReversed, limit });
+    yield page;
+    const [rows, last] = [page.map(({ row }) => row), page.at(-1)?.key];
+    if (last === undefined || !isFull(rows, limit)) return;
+    if (isReversed) below = last;
+    else above = last;
+  }
+}
+
+function isFull(rows: readonly (StoredHead | undefined)[], limit: number): boolean {
+  const bytes = rows.reduce((sum, row) => sum + (row?.head.length ?? 0), 0);
+  return rows.length >= limit || bytes >= PAGE_BYTES;
+}

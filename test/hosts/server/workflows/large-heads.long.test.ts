@@ -1,0 +1,73 @@
+/** Reading many sessions takes memory for one page of heads, however many there are. */
+import { setImmediate as nextTurn } from "node:timers/promises";
+import { setFlagsFromString } from "node:v8";
+import { runInNewContext } from "node:vm";
+import { describe, expect, onTestFinished } from "vitest";
+import { listingOf } from "../../../../cli/sessions/listing.ts";
+import type { Head } from "../../../../hosts/server/state/head.ts";
+import { SessionRow } from "../../../../hosts/server/store/session-row.ts";
+import { readStore } from "../../../../hosts/server/store/store-reader.ts";
+import { ANY_STORE, usePostgres } from "../cluster.ts";
+import { expenses, mia, taxi } from "./office.ts";
+
+usePostgres();
+
+setFlagsFromString("--expose-gc");
+const collectGarbage = runInNewContext("gc") as () => void;
+
+const IDS = Array.from({ length: 48 }, (_, at) => `claim-${at}`);
+/** A head has the params in hex and in its prompt, so 22 of them fill a page. */
+const params = { cents: 30, currency: "x".repeat(64_000) };
+
+/** Returns what `read` returns, and the most decoded heads that were alive at once, during it or afterwards. */
+async function headsHeld<Result>(read: () => Promise<Result>) {
+  const headOf = Reflect.get(SessionRow.prototype, "headOf");
+  const heads: WeakRef<Head>[] = [];
+  let most = 0;
+  const count = (): void => {
+    collectGarbage();
+    most = Math.max(most, heads.filter((head) => head.deref() !== undefined).length);
+  };
+  // A spy would keep its results alive.
+  SessionRow.prototype.headOf = function (row) {
+    const head = headOf.call(this, row);
+    if (heads.push(new WeakRef(head)) % 16 === 0) setImmediate(count);
+    return head;
+  };
+  onTestFinished(() => void (SessionRow.prototype.headOf = headOf));
+  const result = await read();
+  await nextTurn();
+  SessionRow.prototype.headOf = headOf;
+  count();
+  return { result, most };
+}
+
+describe.each(ANY_STORE)("sessions with large heads on %s", (store, test) => {
+  test("are listed without holding more than a page of them", async () => {
+    const office = await expenses(store);
+    for (const id of IDS) await office.service.start({ ...taxi, id, params });
+    await office.restart();
+    const { service, cluster } = office;
+    const keys = { given: [], usesStoredKey: true };
+    const reads = {
+      list: () => service.list(),
+      "a user's list": () => service.list({ user: mia }),
+      prompts: () => service.prompts({ user: mia }),
+      "a filtered list": () => service.list({ ended: false }),
+      "aura sessions": () =>
+        readStore(cluster.store ?? "", keys, async (services) => {
+          return (await listingOf(services, { limit: 50 })).sessions;
+        }),
+    };
+    for (const [name, read] of Object.entries(reads)) {
+      const { result, most } = await headsHeld<readonly { readonly id: string }[]>(read);
+      expect(
+        result.map(({ id }) => id),
+        name,
+      ).toEqual(IDS);
+      expect(most, name).toBeLessThanOrEqual(23);
+    }
+    const page = await service.list({ after: "claim-2", limit: 40 });
+    expect(page.map(({ id }) => id)).toEqual(IDS.slice(3, 43));
+  });
+});
