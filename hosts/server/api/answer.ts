@@ -117,11 +117,30 @@ export async function answerPrompt(
   const request = { step, value: mutableCopy(given.value), owner, nonce, key, promptId, turn };
   for (let isFirst = true; ; isFirst = false) {
     const attempt = await sessions
-      .lookUp(id, (rowId) => sessions.use(rowId, (session) => offer(session, request)))
+      .lookUp(id, (rowId) =>
+        sessions.use(
+          rowId,
+          (session) => offer(session, request),
+          (session) => offerToCached(session, request),
+        ),
+      )
       .catch((error: unknown) => Promise.reject(isFirst ? error : afterWrite("answer", error)));
     if (attempt === undefined) throw unknownSession(id);
     if (await attempt.stored) return;
   }
+}
+
+/** A cached copy may be out of date. The answer's write shows that, and a read does if the answer causes none. */
+async function offerToCached(
+  session: ServerSession,
+  request: Request,
+): Promise<Attempt | undefined> {
+  const attempt = await offer(session, request).catch(async (error: unknown) => {
+    if (await session.refreshed()) throw error;
+  });
+  if (attempt === undefined) return undefined;
+  const stored = session.refreshed().then((isCurrent) => isCurrent && attempt.stored);
+  return handledLater(stored);
 }
 
 /** It returns before the write, so that the session can leave memory with that write. */
@@ -160,9 +179,13 @@ async function offer(session: ServerSession, request: Request): Promise<Attempt 
     // The call that this one repeats may have been refused after all.
     return isStored();
   });
-  // The caller attaches its handler a moment later.
-  judged.catch(() => undefined);
-  return { stored: judged };
+  return handledLater(judged);
+}
+
+/** The caller attaches its handler a moment later. */
+function handledLater(stored: Promise<boolean>): Attempt {
+  stored.catch(() => undefined);
+  return { stored };
 }
 
 /** A key belongs to the role's first user, so that a webhook's repeat counts once, whichever of the role's users it names. */

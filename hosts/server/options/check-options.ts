@@ -142,10 +142,15 @@ function limitsOf({ limits: given, store }: Settings): ServiceContext["limits"] 
     sessionsPerUser = store === undefined ? Infinity : 100,
     sessionBytes = 4 * 1024 * 1024,
     wakesPerSecond = 50,
+    cachedSessions = 500,
+    cachedBytes = 32 * 1024 * 1024,
   } = given ?? {};
   const limits = { handshakes, sessions, sessionsPerUser, sessionBytes, wakesPerSecond };
   for (const [name, limit] of Object.entries(limits)) requirePositive(`limits.${name}`, limit);
-  return limits;
+  const cache = { cachedSessions, cachedBytes };
+  for (const [name, limit] of Object.entries(cache))
+    if (limit !== 0) requirePositive(`limits.${name}`, limit);
+  return { ...limits, ...cache };
 }
 
 function secondsOf(settings: Settings, time: TimeSource): ServiceContext["seconds"] {

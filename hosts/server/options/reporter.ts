@@ -18,12 +18,12 @@ export class Reporter {
   /** The callbacks that have not returned. */
   #running = 0;
   readonly returns = new Notifier();
-  readonly #follow: (returned: unknown) => unknown;
+  readonly #invoke: (callback: () => unknown) => unknown;
 
-  /** @param follow wraps what each callback returns */
-  constructor({ onError }: Settings, follow = (returned: unknown): unknown => returned) {
+  /** @param invoke calls each callback */
+  constructor({ onError }: Settings, invoke = (callback: () => unknown): unknown => callback()) {
     this.#onError = onError;
-    this.#follow = follow;
+    this.#invoke = invoke;
   }
 
   get isBusy(): boolean {
@@ -67,7 +67,7 @@ export class Reporter {
 
   /** Rejects with the callback's error. */
   async track(callback: () => unknown): Promise<void> {
-    const running = new Promise((resolve) => resolve(this.#follow(callback())));
+    const running = new Promise((resolve) => resolve(this.#invoke(callback)));
     this.#running += 1;
     await running.finally(() => {
       this.#running -= 1;

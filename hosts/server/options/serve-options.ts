@@ -115,6 +115,10 @@ export interface ServeLimits {
   readonly sessionBytes?: number;
   /** Stored sessions that one process wakes in a second because they are due. Defaults to 50. */
   readonly wakesPerSecond?: number;
+  /** Stored sessions that stay in memory for a minute after a call, so that the next needs no replay. Defaults to 500. 0 keeps none. */
+  readonly cachedSessions?: number;
+  /** The heap that those sessions may take together, as estimated from their roles and data. Defaults to 32 MiB. */
+  readonly cachedBytes?: number;
 }
 
 /**

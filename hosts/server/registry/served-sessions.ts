@@ -23,6 +23,7 @@ import type { HeadRow, Revision } from "../store/session-row.ts";
 import { CLOSED } from "../store/session-store.ts";
 import type { SessionRecord, SessionStore } from "../store/session-store.ts";
 import { listed } from "../views.ts";
+import { SessionCache } from "./session-cache.ts";
 import { Turns } from "./turns.ts";
 import { SessionWatchers } from "./watchers.ts";
 
@@ -34,12 +35,15 @@ interface NewSession<Result> {
   readonly store: (session: ServerSession, sealingSecret?: Uint8Array) => Result | Promise<Result>;
 }
 
+type Work<Result> = (session: ServerSession) => Result | undefined | Promise<Result | undefined>;
+
 /** A store or a login service that fails does so for every session, and is reported this seldom. */
 const QUIET_SECONDS = 60;
 
 export class ServedSessions {
   /** By id. This includes ended sessions whose actions or callbacks still run. */
   readonly resident = new Map<string, ServerSession>();
+  readonly cache: SessionCache;
   readonly changes = new Notifier();
   readonly watchers = new SessionWatchers();
   readonly store: SessionStore;
@@ -53,19 +57,22 @@ export class ServedSessions {
   /** @param keeping the database, or the key of a service that keeps its sessions in memory */
   constructor(context: ServiceContext, keeping: DatabaseLocation | ServerKey) {
     this.#context = context;
+    this.cache = new SessionCache(context);
     this.store =
       "signing" in keeping
         ? new MemoryStore(context, keeping)
         : new DatabaseStore(context, keeping, {
             onWrite: (id, version) => {
-              this.resident.get(id)?.hear(version);
+              (this.resident.get(id) ?? this.cache.get(id))?.hear(version);
               this.watchers.tell(id, version);
             },
             onReconnect: () => {
+              this.cache.clear();
               this.resident.forEach((session) => session.hear());
               this.watchers.wakeAll();
             },
-            watched: () => new Set([...this.resident.keys(), ...this.watchers.ids]),
+            watched: () =>
+              new Set([...this.resident.keys(), ...this.cache.ids, ...this.watchers.ids]),
             onDue: (id) => this.#attend(id),
             onError: (error) => this.reportSeldom(error),
           });
@@ -99,17 +106,21 @@ export class ServedSessions {
   /**
    * Runs the work on the session, which it loads if necessary, and again if the work returns nothing.
    *
+   * @param optimistic replaces the work on a cached copy, and saves the read before it. It must confirm its result.
    * @returns nothing if there is no such session
    */
   async use<Result>(
     id: string,
-    work: (session: ServerSession) => Result | undefined | Promise<Result | undefined>,
+    work: Work<Result>,
+    optimistic?: Work<Result>,
   ): Promise<Result | undefined> {
     for (;;) {
       const known = this.resident.get(id);
-      const session = known ?? (await this.#loads.take(id, () => this.#load(id)));
+      const cached = optimistic && this.#revive(id);
+      const session = known ?? cached ?? (await this.#loads.take(id, () => this.#load(id)));
       if (session === undefined) return undefined;
-      const result = await session.use(() => work(session), known === undefined);
+      const chosen = (cached && optimistic) ?? work;
+      const result = await session.use(() => chosen(session), known === undefined);
       if (result !== undefined) return result;
       await session.gone();
     }
@@ -181,6 +192,7 @@ export class ServedSessions {
   /** No session enters memory after this. */
   stop(): void {
     this.#isClosing = true;
+    this.cache.clear();
     this.store.stop();
   }
 
@@ -192,7 +204,18 @@ export class ServedSessions {
     return this.use(id, (session) => session.attend());
   }
 
+  #revive(id: string): ServerSession | undefined {
+    const session = this.cache.get(id);
+    if (session === undefined) return undefined;
+    this.cache.remove(id);
+    this.resident.set(id, session);
+    session.revive();
+    return session;
+  }
+
   async #load(id: string): Promise<ServerSession | undefined> {
+    const cached = this.cache.get(id);
+    if (cached !== undefined && (await cached.isCurrent())) this.#revive(id);
     if (this.resident.has(id)) return this.resident.get(id);
     // A write may follow the read, before there is a session to tell.
     const heard: number[] = [];
@@ -211,6 +234,7 @@ export class ServedSessions {
 
   #add(record: SessionRecord, first: Head | Revision): ServerSession {
     const { id } = record;
+    this.cache.get(id)?.drop();
     const session: ServerSession = new ServerSession(first, {
       context: this.#contextOf(record, "head" in first ? first.head : first),
       record,
@@ -218,12 +242,22 @@ export class ServedSessions {
         this.#unstored.delete(session);
         this.watchers.tell(id, version, head);
       },
-      onStoreError: (error) => this.reportSeldom(error),
+      onStoreError: (error) => {
+        // A call that must load its session fails at once, while one that writes waits for the store.
+        this.cache.clear();
+        this.reportSeldom(error);
+      },
+      onCached: () => {
+        if (this.#isClosing) return session.drop();
+        this.resident.delete(id);
+        this.cache.add(id, session);
+      },
       // If this fails, the store wakes the session and reports the error.
       onOvertaken: () => void this.#attend(id).catch(() => undefined),
       onGone: () => {
         this.#unstored.delete(session);
         this.resident.delete(id);
+        this.cache.remove(id);
         this.changes.notify();
       },
     });

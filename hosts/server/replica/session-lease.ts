@@ -39,6 +39,11 @@ export class SessionLease {
     this.claim = claim;
   }
 
+  /** The roles stay in memory without the lease. Their timers wait until it is claimed again. */
+  giveUp(): void {
+    this.end = undefined;
+  }
+
   runDeferred(): void {
     for (const run of this.#deferred) if (this.isValid && this.#deferred.delete(run)) run();
   }

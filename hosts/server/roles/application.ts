@@ -8,6 +8,7 @@ import { causeOf, Reported } from "../../../runtime/session/journal/cause.ts";
 import type { Orphan } from "../../../runtime/session/journal/orphan.ts";
 import { Cancellation, cancelled } from "../../../runtime/session/run/cancel.ts";
 import { isSealed } from "../../../runtime/session/sealing/offers.ts";
+import { isPromise } from "../../../runtime/task.ts";
 import { snapshotOf } from "../../../runtime/value/snapshot.ts";
 import type { Callbacks } from "../../../runtime/wait/callbacks.ts";
 import { secondAfter } from "../../wire/seconds.ts";
@@ -36,6 +37,8 @@ export class ApplicationCalls {
   save: "unused" | "running" | "returned" | "failed" = "unused";
   /** Whether no client waits for the roles to begin, so that a failure of `inputs` or `actions` can stall the session. */
   readonly isWoken: boolean;
+  /** Whether `inputs` or `actions` has returned a promise. Such a function may load data that changes between calls. */
+  hasLoaded = false;
   readonly #scope: RunScope;
   readonly #made = new Map<string, Promise<unknown>>();
 
@@ -66,15 +69,17 @@ export class ApplicationCalls {
     const option = this.#scope.context.settings[name];
     if (typeof option !== "function") return option;
     const call = (): Promise<unknown> =>
-      getOrMake(this.#made, name, async (): Promise<unknown> =>
-        Reflect.apply(option, undefined, [caller.client]),
-      );
+      getOrMake(this.#made, name, async (): Promise<unknown> => {
+        const value: unknown = Reflect.apply(option, undefined, [caller.client]);
+        this.hasLoaded ||= isPromise(value);
+        return value;
+      });
     return this.isWoken ? this.#callToResume(name, call, caller) : this.#callToBegin(call, caller);
   }
 
   /** @param flush resolves when the head's changes are stored */
   async saveResult(result: unknown, caller: Caller, flush?: () => Promise<void>): Promise<void> {
-    const { context, replica, events, before } = this.#scope;
+    const { context, replica, events, before, callerContext } = this.#scope;
     const { settings, protocol } = context;
     const { client, cancelling, abandoned, callbacks } = caller;
     // A result that follows from sealed steps would outlast their keys, so only a workflow keeps one.
@@ -96,7 +101,8 @@ export class ApplicationCalls {
     const onError = (error: unknown): void => void (stalls(error) || caller.onError(error));
     try {
       // The call can outlast this method, which is all that the host follows.
-      const call = (): unknown => callbacks.follow(client.session, settings.save?.(result, client));
+      const save = (): unknown => settings.save?.(result, client);
+      const call = (): unknown => callbacks.follow(client.session, callerContext.run(save));
       await this.#callUntil(abandoned, call, { ...caller, onError });
       this.save = "returned";
     } catch (error) {

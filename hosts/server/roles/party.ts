@@ -72,8 +72,11 @@ export class ServerParty {
     const { context, ledger, lease, backlog, client, off, onChange } = (this.#scope = scope);
     const { observe } = context.settings;
     this.id = id;
-    const reporter = (this.reporter = new Reporter(context.settings, (returned) =>
-      this.host.settlement.callbacks.follow(client?.session ?? "", returned),
+    const reporter = (this.reporter = new Reporter(context.settings, (callback) =>
+      this.host.settlement.callbacks.follow(
+        client?.session ?? "",
+        scope.callerContext.run(callback),
+      ),
     ));
     const options: HostOptions = {
       device: deviceOf(scope, id),

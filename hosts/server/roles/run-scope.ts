@@ -6,6 +6,7 @@ import type { SessionLedger } from "../replica/session-ledger.ts";
 import type { SessionReplica } from "../replica/session-replica.ts";
 import type { Head } from "../state/head.ts";
 import type { Client } from "../views.ts";
+import type { CallerContext } from "./caller-context.ts";
 
 /** This process's copy of a session. */
 export interface SessionCopy {
@@ -13,6 +14,7 @@ export interface SessionCopy {
   readonly replica: SessionReplica;
   readonly lease: SessionLease;
   readonly events: SessionLedger;
+  readonly callerContext: CallerContext;
   /** Asks for another transition. */
   readonly onChange: () => void;
 }

@@ -63,8 +63,8 @@ export class RoleRunner {
   readonly #off = new AbortController();
   readonly #abandoning = new AbortController();
   readonly #leadEnd = new AbortController();
-  /** Ends the outage that lasts from when the roles were due until they have replayed. */
-  readonly #endOutage: () => void;
+  /** Ends the outage that lasts from when the roles were due until they have replayed or resumed. */
+  #endOutage: () => void;
   #state: RunState = { stage: "playing" };
   #cancelTimer: (() => void) | undefined;
   /** How many reassignments the callbacks' argument shows. */
@@ -140,6 +140,14 @@ export class RoleRunner {
     return this.#application.save !== "unused" || this.settlements.some(({ hasBegun }) => hasBegun);
   }
 
+  /** Whether the roles can be left as they are, and continue later as roles that have replayed would. */
+  get maySuspend(): boolean {
+    const { report } = this;
+    if (report.stage !== "playing" || report.activity !== "idle" || report.isActing) return false;
+    const isStalled = report.hang !== undefined || report.stalls?.failures.length !== 0;
+    return !isStalled && !this.#application.hasLoaded;
+  }
+
   get settlements(): readonly Settlement[] {
     return this.#parties.map(({ host }) => host.settlement);
   }
@@ -173,6 +181,13 @@ export class RoleRunner {
     const { lateness } = this.#backlog;
     if (this.#parties.every(({ activity }) => activity === "idle")) lateness.stopProbing();
     else lateness.probe();
+  }
+
+  /** Continues roles that have been without the lease since all their changes were stored. */
+  resume(): void {
+    const { context, replica } = this.#scope;
+    this.#endOutage = this.#backlog.lateness.begin(dueSince(replica.draft, context.time.epoch()));
+    for (const settlement of this.settlements) settlement.markStored();
   }
 
   cancel(ending: Ending): void {
@@ -366,7 +381,7 @@ export class RoleRunner {
   }
 
   #hosting(party: string): Hosting {
-    const { context, replica, before } = this.#scope;
+    const { context, replica, before, callerContext } = this.#scope;
     const shared = this.#shared;
     const rule: Hosting["rule"] = {
       decider: "server",
@@ -387,6 +402,7 @@ export class RoleRunner {
       shared,
       settings: { ...PRESETS.store, distrustsCutOff, onFailure: context.settings.onFailure },
       flush: () => this.#flush(),
+      drive: callerContext.drive,
     };
   }
 

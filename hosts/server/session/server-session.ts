@@ -40,6 +40,7 @@ import { isAtRest } from "../state/transition.ts";
 import type { Revision } from "../store/session-row.ts";
 import type { SessionRecord, StoredSession } from "../store/session-store.ts";
 import { DELETED } from "../store/session-tables.ts";
+import { footprintOf } from "./footprint.ts";
 import { SessionDriver } from "./session-driver.ts";
 import type { DriverOptions } from "./session-driver.ts";
 
@@ -86,6 +87,11 @@ export class ServerSession {
     return report && "activity" in report ? { waits: report.waits, running: report.running } : {};
   }
 
+  /** An estimate of the heap that it takes while its roles are in memory. */
+  get bytes(): number {
+    return footprintOf(this.#replica);
+  }
+
   get callbacks(): readonly Callbacks[] {
     const { notices, roles } = this.#driver;
     return [notices, ...(roles?.settlements ?? [])].map(({ callbacks }) => callbacks);
@@ -94,12 +100,13 @@ export class ServerSession {
   /**
    * Runs the work once the session is up to date, and keeps the session in memory meanwhile.
    *
-   * @param isFresh whether it was just made or read
+   * @param isFresh whether it was just made or read, or the work itself confirms that it is up to date
    */
   async use<Result>(
     work: () => Result | Promise<Result>,
     isFresh: boolean,
   ): Promise<Result | undefined> {
+    if (this.#driver.residency === "leaving") return undefined;
     this.#driver.calls += 1;
     try {
       const isCurrent = isFresh || (await this.#replica.refresh());
@@ -143,7 +150,7 @@ export class ServerSession {
       throw error;
     }
     void this.create(sealingSecret);
-    driver.lease.follow(this.#replica.draft, "assumed");
+    driver.followLease(this.#replica.draft, "assumed");
     return this.#storedAndRested();
   }
 
@@ -156,7 +163,7 @@ export class ServerSession {
     const isFree = (replica.draft.lease ?? replica.draft.stall) === undefined;
     if (isFree && replica.isCollecting && residency === "resident" && !clients.report.isConnected) {
       replica.update((head) => claimed(head, context, nowOf(context.time)));
-      lease.follow(replica.draft, "assumed");
+      this.#driver.followLease(replica.draft, "assumed");
       if (lease.claim === "assumed") replica.speculate();
     }
     return (await this.#storedAndRested()) ? (objection() ?? "stored") : undefined;
@@ -231,7 +238,19 @@ export class ServerSession {
 
   /** Another process may have written this version, or deleted the session. */
   hear(version = Infinity): void {
-    if (version > this.#replica.version || version === DELETED) void this.#replica.refresh();
+    if (version <= this.#replica.version && version !== DELETED) return;
+    if (this.#driver.residency === "cached") this.drop();
+    else void this.#replica.refresh();
+  }
+
+  /** Reads whether a cached copy is still what the store has. Unlike `refreshed`, it rejects if the store fails. */
+  isCurrent(): Promise<boolean> {
+    return this.#record.isCurrent();
+  }
+
+  /** Takes a cached copy into use. Until its roles have written, a write by another process makes it leave memory. */
+  revive(): void {
+    this.#driver.revive();
   }
 
   /** Resolves when the changes so far are stored. */
@@ -244,9 +263,9 @@ export class ServerSession {
     return this.#replica.refresh();
   }
 
-  /** Resolves when the session has left memory. */
+  /** Resolves when a session that is leaving memory has done so. Another call may have revived it by then. */
   gone(): Promise<void> {
-    return this.#driver.until(() => false);
+    return this.#driver.until(({ residency }) => residency !== "leaving");
   }
 
   /** Resolves when the work that is due has begun. */

@@ -9,12 +9,13 @@ import type { SessionContext } from "../replica/session-context.ts";
 import { SessionLease } from "../replica/session-lease.ts";
 import { SessionLedger } from "../replica/session-ledger.ts";
 import { SessionReplica } from "../replica/session-replica.ts";
+import { CallerContext } from "../roles/caller-context.ts";
 import { SEALING_SECRET } from "../roles/devices.ts";
 import type { SessionCopy } from "../roles/run-scope.ts";
 import { RoleRunner } from "../roles/runner.ts";
 import type { Change, Ending, Head, Stall } from "../state/head.ts";
 import { pendingAnswers } from "../state/inbox.ts";
-import { dueTime, isHolder, needingRoles, released } from "../state/lease.ts";
+import { dueTime, isHolder, mayBeCached, needingRoles, released } from "../state/lease.ts";
 import { phaseOf } from "../state/phase.ts";
 import { hasActed } from "../state/progress.ts";
 import { ended } from "../state/refusals.ts";
@@ -37,6 +38,8 @@ export interface DriverOptions {
   readonly onStoreError: (error: unknown) => void;
   /** The session has left this process's memory. */
   readonly onGone: () => void;
+  /** The session has left use with its roles suspended. It stays as it is until `revive` or `drop`. */
+  readonly onCached: () => void;
   /** Called after `onGone`, if an answer was stored while this process released the lease. */
   readonly onOvertaken: () => void;
 }
@@ -50,11 +53,14 @@ export class SessionDriver implements SessionCopy {
   readonly notices: InboxNotices;
   /** Set while this process runs the roles. */
   roles: RoleRunner | undefined;
-  residency: Report["residency"] | "gone" = "resident";
+  readonly callerContext = new CallerContext();
+  residency: Report["residency"] | "cached" | "gone" = "resident";
   /** The calls in progress, which keep the session in memory. */
   calls = 0;
   readonly #options: DriverOptions;
   readonly #steps = new Notifier();
+  /** Roles that have stayed in memory without the lease. They are void as soon as another process writes. */
+  #suspended: RoleRunner | undefined;
   #step: "none" | "scheduled" | "running" = "none";
   #timer: { readonly at: number; readonly cancel: () => void } | undefined;
 
@@ -75,7 +81,8 @@ export class SessionDriver implements SessionCopy {
       onGone: () => this.drop(),
       onError: onStoreError,
     }));
-    this.lease = new SessionLease(context, () => replica.touch());
+    // A timer of suspended roles makes the session due, so the store wakes it.
+    this.lease = new SessionLease(context, () => void (this.#suspended ?? replica.touch()));
     this.events = new SessionLedger({
       context,
       replica,
@@ -98,7 +105,8 @@ export class SessionDriver implements SessionCopy {
 
   /** Absent once the session has left memory. */
   get report(): Report | undefined {
-    return this.residency === "gone" ? undefined : this.#report(this.residency);
+    const { residency } = this;
+    return residency === "gone" || residency === "cached" ? undefined : this.#report(residency);
   }
 
   get hasActed(): boolean {
@@ -109,7 +117,7 @@ export class SessionDriver implements SessionCopy {
   readonly onChange = (): void => {
     if (this.#step !== "none" || this.residency === "gone") return;
     this.#step = "scheduled";
-    const take = (): void => this.#takeStep();
+    const take = (): void => this.callerContext.run(() => this.#takeStep());
     // The roles do not act on a client's message until the sockets have been polled.
     soon(() => (this.clients.backlog.status === "polling" ? soon(take) : take()));
   };
@@ -125,6 +133,7 @@ export class SessionDriver implements SessionCopy {
     await waitUntil(
       () =>
         this.residency === "gone" ||
+        this.residency === "cached" ||
         (this.#step === "none" && condition(this.#report(this.residency))),
       { watch: this.#steps.watch, deadline: { time: this.context.time, epoch } },
     );
@@ -139,23 +148,37 @@ export class SessionDriver implements SessionCopy {
     });
   }
 
+  /** Takes a cached copy into use again. It may be out of date. */
+  revive(): void {
+    this.residency = "resident";
+    this.callerContext.capture();
+  }
+
+  /** As `SessionLease.follow`. Suspended roles continue as soon as the lease is valid. */
+  followLease(head: Head, claim: "assumed" | "stored"): void {
+    this.lease.follow(head, claim);
+    if (this.#suspended === undefined || !this.lease.isValid) return;
+    if (this.residency !== "resident") return this.#stopSuspended();
+    [this.roles, this.#suspended] = [this.#suspended, undefined];
+    this.roles.resume();
+  }
+
   /** Leaves memory without another write. */
   drop(): void {
     if (this.residency === "gone") return;
     this.residency = "gone";
     this.replica.close();
-    this.#timer?.cancel();
     this.roles?.stop();
+    this.#stopSuspended();
     this.notices.stop();
     this.clients.disconnect();
-    this.#options.record.unload(dueTime(this.replica.head, this.context));
-    this.#options.onGone();
-    this.#steps.notify();
+    this.#unload(this.#options.onGone);
   }
 
   #takeStep(): void {
     const { context, replica, residency } = this;
     if (residency === "gone") return;
+    if (residency === "cached") return this.#checkCached();
     try {
       this.#step = "running";
       this.#exchange();
@@ -204,11 +227,11 @@ export class SessionDriver implements SessionCopy {
   }
 
   #perform(command: Command): void {
-    const { context, replica, lease, events, onChange, roles } = this;
+    const { context, replica, lease, events, callerContext, onChange, roles } = this;
     switch (command) {
       case "startRoles":
         this.roles = new RoleRunner(
-          { context, replica, lease, events, onChange },
+          { context, replica, lease, events, callerContext, onChange },
           this.clients.backlog,
         );
         return;
@@ -243,15 +266,51 @@ export class SessionDriver implements SessionCopy {
   }
 
   async #leave(): Promise<void> {
-    const { replica } = this;
+    const { replica, roles, residency } = this;
+    const isCacheable = residency === "resident" && mayBeCached(replica.draft, this.context);
     this.residency = "leaving";
-    this.roles?.stop();
+    if (isCacheable && roles?.maySuspend === true) this.#suspend();
+    else roles?.stop();
     this.clients.handOver();
     replica.commit();
     if (await replica.flushed()) this.clients.update();
+    if (this.#suspended !== undefined) return this.#cache();
     this.drop();
     const hasAnswer = !isStalled(replica.head) && pendingAnswers(replica.head).length > 0;
     if (hasAnswer && this.lease.claim === "stored") this.#options.onOvertaken();
+  }
+
+  #suspend(): void {
+    [this.#suspended, this.roles] = [this.roles, undefined];
+    this.lease.giveUp();
+  }
+
+  #stopSuspended(): void {
+    this.#suspended?.stop();
+    this.#suspended = undefined;
+  }
+
+  #cache(): void {
+    this.residency = "cached";
+    this.lease.claim = "none";
+    this.replica.speculate();
+    this.#unload(this.#options.onCached);
+  }
+
+  /** A cached copy writes nothing, so a change makes it useless. */
+  #checkCached(): void {
+    this.#step = "none";
+    if (this.replica.status === "dirty") this.drop();
+    this.#steps.notify();
+  }
+
+  /** The store wakes the session from now on. */
+  #unload(tell: () => void): void {
+    this.#timer?.cancel();
+    this.#timer = undefined;
+    this.#options.record.unload(dueTime(this.replica.head, this.context));
+    tell();
+    this.#steps.notify();
   }
 
   #wakeAt(at: number, now: number): void {
@@ -267,7 +326,9 @@ export class SessionDriver implements SessionCopy {
   }
 
   #onWritten(head: Head, before: Head | undefined): void {
-    this.lease.follow(head, "stored");
+    this.followLease(head, "stored");
+    // Suspended roles would miss the events of a write by another process.
+    if (this.#suspended !== undefined && this.residency !== "leaving") this.replica.speculate();
     this.#options.onWritten(this.replica.version, head);
     if (this.residency === "resident") this.clients.update();
     if (isNewCulprit(head, before)) this.#reportStall(head);
@@ -278,6 +339,7 @@ export class SessionDriver implements SessionCopy {
   /** A copy whose lease another process has taken is dropped. */
   #onRead(head: Head): void {
     const { context } = this;
+    if (this.residency === "leaving") this.#stopSuspended();
     if (this.lease.claim !== "stored" || isHolder(head, context)) return;
     if (this.residency !== "leaving" && this.roles?.isActing === true)
       context.reporter.error(

@@ -179,6 +179,7 @@ export class DatabaseStore implements SessionStore {
       store: { isDurable: true, isShared: tables.isShared, opening: tables.opening },
       users: new Map(),
       read: (after) => row.read(after),
+      isCurrent: async () => (await row.read(NO_ENTRIES)) === "current",
       write: async (revision, options) => {
         if (!(await row.write(revision, options))) return false;
         const wasOpen = options.before !== undefined && isOpen(options.before);

@@ -101,6 +101,7 @@ export class MemoryStore implements SessionStore {
       store: TRAITS,
       users,
       read: async () => "current",
+      isCurrent: async () => true,
       write: async (revision, options) => this.#write({ id, users }, revision, options),
       truncate: async () => undefined,
       delete: async () => this.#delete(id),

@@ -74,6 +74,8 @@ export interface SessionRecord {
   readonly users: Map<string, unknown>;
   /** The writes after this version. `lost` if the session was deleted or set back. */
   read(after: number): Promise<Revision | "current" | "lost">;
+  /** Whether the store still has what this record last read or wrote. */
+  isCurrent(): Promise<boolean>;
   /** Returns false, having changed nothing, if another write has taken the version, or another session the room. */
   write(revision: Revision, options: RecordWriteOptions): Promise<boolean>;
   /** Deletes the log's entries below this version, which this record has just written. */

@@ -137,6 +137,11 @@ export class Settlement {
     off?.addEventListener("abort", stop, { once: true });
   }
 
+  /** The host has stored all answers so far, so the next action need not wait for a write. */
+  markStored(): void {
+    this.#effects.hasNewAnswer = false;
+  }
+
   /** Starts no further `once` action. The roles wait there until they are stopped. */
   hold(): void {
     if (this.#effects.isHeld) return;

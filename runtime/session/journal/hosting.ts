@@ -67,7 +67,7 @@ export interface Hosting {
   readonly sent?: () => Promise<void>;
   /** For hosts that each play one party of a server in the same session, and must act as one. */
   readonly shared?: SharedRun | undefined;
-  /** Runs the tasks of roles, for a test that must know when they rest. */
+  /** Runs the tasks of roles, for a host that sets their context, or a test that must know when they rest. */
   readonly drive?: typeof drive;
 }
 

@@ -7,7 +7,7 @@ import { CLAIMS_PER_MANAGER, servedOffice } from "./served-office.ts";
 export interface InboxCost {
   readonly userMs: number;
   readonly pageMs: number;
-  /** Added since the store was empty. It includes the code that was compiled meanwhile. */
+  /** Added since the store was empty. It includes the full cache, and the code that was compiled meanwhile. */
   readonly heapBytes: number;
 }
 
@@ -27,7 +27,7 @@ process.send?.("ready");
 async function measure(size: number): Promise<InboxCost> {
   await forClaims(open, size, office.start);
   open = size;
-  await office.unloaded();
+  await office.rested();
   let claim = 0;
   return {
     userMs: await queryMs(CLAIMS_PER_MANAGER, () => office.inbox((claim += STRIDE) % size)),

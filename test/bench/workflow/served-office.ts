@@ -12,6 +12,8 @@ import type { Office, Pay } from "./office.ts";
 export const CLAIMS_PER_MANAGER = 10;
 
 export interface ServedOffice extends Required<Office> {
+  /** Resolves when no session is in use. The latest ones stay in the cache. */
+  readonly rested: () => Promise<void>;
   /** The prompts of the claim's manager. */
   readonly inbox: (claim: number) => Promise<readonly unknown[]>;
   /** The oldest prompts of all managers. */
@@ -37,6 +39,9 @@ export async function servedOffice(store: string, pay: Pay): Promise<ServedOffic
   const sessions = spy.mock.calls[0]?.this;
   spy.mock.restore();
   assert(sessions instanceof ServedSessions);
+  const rested = async (): Promise<void> => {
+    while (sessions.resident.size > 0) await sleep(2);
+  };
   return {
     start: (cents) =>
       service.start({ id: idOf(cents), params: { cents }, users: { manager: managerOf(cents) } }),
@@ -52,8 +57,10 @@ export async function servedOffice(store: string, pay: Pay): Promise<ServedOffic
     result: (claim) => service.result(idOf(claim)),
     inbox: (claim) => service.prompts({ user: managerOf(claim) }),
     page: (limit) => service.prompts({ role: "manager", limit }),
+    rested,
     unloaded: async () => {
-      while (sessions.resident.size > 0) await sleep(2);
+      await rested();
+      sessions.cache.clear();
     },
     verify: async (claim) => {
       const { outcome, faults, unproved } = checkReceipt(

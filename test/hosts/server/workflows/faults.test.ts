@@ -18,7 +18,11 @@ describe.each(STORES)("a session on %s", (store, test) => {
   test("takes one encrypted write for each wake-up and side effect, and leaves memory", async () => {
     let wakes = 0;
     const actions = () => ((wakes += 1), expenseActions());
-    const { service, cluster } = await expenses(store, { actions, onReceipt: undefined });
+    const { service, cluster } = await expenses(store, {
+      actions,
+      onReceipt: undefined,
+      limits: { cachedSessions: 0 },
+    });
     const { writes } = cluster.first.machine;
     const costs = [];
     for (const call of [
@@ -175,6 +179,7 @@ describe.each(STORES)("a call on %s", (store, test) => {
     let onWake = (): unknown => undefined;
     const { service, cluster } = await expenses(store, {
       actions: () => (onWake(), expenseActions()),
+      limits: { cachedSessions: 0 },
     });
     const { machine } = cluster.first;
     await service.start(taxi);

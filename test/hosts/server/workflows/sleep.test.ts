@@ -292,6 +292,7 @@ it("ends its spans whenever a session leaves memory", async () => {
   await office.service.start(taxi);
   await office.service.answer("taxi", "Approve", FINE, { user: mia });
   expect(await office.steps()).toEqual(["Settled"]);
+  await office.cluster.pass(60);
   const states = mock.results.map(({ value }) => (value as api.Span).isRecording());
   expect(new Set(states)).toEqual(new Set([false]));
 });

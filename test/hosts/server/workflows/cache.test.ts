@@ -1,0 +1,286 @@
+/** Recently used sessions stay in memory, and that changes nothing but the work. */
+import { AsyncLocalStorage } from "node:async_hooks";
+import { describe, expect, it, onTestFinished, vi } from "vitest";
+import { ask, serve } from "../../../../hosts/server/index.ts";
+import { ServerSession } from "../../../../hosts/server/session/server-session.ts";
+import { reminded } from "../../../contracts/calendar/generated/reminded.protocol.ts";
+import { expense } from "../../../contracts/office/generated/expense.protocol.ts";
+import { STORES, usePostgres } from "../cluster.ts";
+import type { StoreName } from "../cluster.ts";
+import {
+  DAY,
+  FINE,
+  expenseActions,
+  expenses,
+  max,
+  mia,
+  officeOf,
+  refused,
+  taxi,
+} from "./office.ts";
+import type { OfficeOptions } from "./office.ts";
+
+usePostgres();
+
+/** The server calls `actions` whenever it starts a session's roles. */
+async function counted(store: StoreName = "SQLite", options: OfficeOptions = {}) {
+  const Payout = vi.fn<() => number>(() => 30);
+  const started: unknown[] = [];
+  const actions = ({ id }: { id?: unknown }) => (started.push(id), expenseActions(Payout));
+  const office = await expenses(store, { actions, ...options });
+  const begin = async (...ids: string[]) => {
+    for (const id of ids) await office.service.start({ ...taxi, id });
+    await office.cluster.pass();
+    started.length = 0;
+  };
+  /** Returns the sessions that were replayed. */
+  const approve = async (...ids: string[]) => {
+    for (const id of ids) await office.service.answer(id, "Approve", FINE, { user: mia });
+    await office.cluster.pass();
+    return started.splice(0);
+  };
+  return Object.assign(office, { Payout, started, begin, approve });
+}
+
+describe.each(STORES)("on %s", (store, test) => {
+  /** The first process has the session in its cache, and hears nothing of the second. */
+  async function overtaken() {
+    const office = await counted(store);
+    const deaf = vi.spyOn(ServerSession.prototype, "hear").mockReturnValue();
+    onTestFinished(() => deaf.mockRestore());
+    const other = (await office.cluster.start()).service;
+    await office.begin("taxi");
+    return Object.assign(office, { other });
+  }
+
+  test("a cached session continues without a replay", async () => {
+    const office = await counted(store);
+    await office.begin("taxi");
+    await refused(office.service.answer("taxi", "Approve", {}, { user: mia }), "InvalidInput");
+    await office.service.reassign("taxi", { from: mia, to: max });
+    await office.service.answer("taxi", "Approve", FINE, { user: max });
+    await office.cluster.pass(59);
+    await office.service.answer("taxi", "Settled", "tx");
+    expect(await office.service.result("taxi")).toBe("fine tx");
+    expect(office.started).toEqual([]);
+  });
+
+  test("a cached session holds no lease, and another process's write discards it", async () => {
+    const office = await counted(store);
+    const other = await office.cluster.start();
+    await office.begin("taxi");
+    await other.service.answer("taxi", "Approve", FINE, { user: mia });
+    expect(await office.steps()).toEqual(["Settled"]);
+    const { writes } = office.cluster.first.machine;
+    const before = writes.length;
+    await office.service.answer("taxi", "Settled", "tx");
+    expect(await office.service.result("taxi")).toBe("fine tx");
+    expect(writes[before]?.version).toBe((other.machine.writes.at(-1)?.version ?? 0) + 1);
+  });
+
+  test("an outdated copy takes no second answer, and pays nothing", async () => {
+    const { service, other, Payout, steps } = await overtaken();
+    await other.answer("taxi", "Approve", FINE, { user: mia });
+    expect(await steps()).toEqual(["Settled"]);
+    await refused(service.answer("taxi", "Approve", { note: "no" }, { user: mia }), "InvalidState");
+    await service.answer("taxi", "Settled", "tx");
+    expect(await service.result("taxi")).toBe("fine tx");
+    expect(Payout).toHaveBeenCalledOnce();
+  });
+
+  test("an outdated copy pays nothing for a cancelled session", async () => {
+    const { service, other, Payout, cluster } = await overtaken();
+    await other.cancel("taxi");
+    await cluster.pass();
+    await refused(service.answer("taxi", "Approve", FINE, { user: mia }), "InvalidState");
+    await cluster.pass(60);
+    expect(Payout).not.toHaveBeenCalled();
+  });
+
+  test("an outdated copy does not refuse a prompt that has opened since", async () => {
+    const { service, other, cluster } = await overtaken();
+    await other.answer("taxi", "Approve", FINE, { user: mia });
+    await cluster.pass();
+    await service.answer("taxi", "Settled", "tx");
+    expect(await service.result("taxi")).toBe("fine tx");
+  });
+
+  test("an outdated copy takes the answer of a user who has the role now", async () => {
+    const { service, other, steps } = await overtaken();
+    await other.reassign("taxi", { from: mia, to: max });
+    await service.answer("taxi", "Approve", FINE, { user: max });
+    expect(await steps()).toEqual(["Settled"]);
+  });
+
+  test("an outdated copy refuses the role's former user", async () => {
+    const { service, other, Payout } = await overtaken();
+    await other.reassign("taxi", { from: mia, to: max });
+    await refused(service.answer("taxi", "Approve", FINE, { user: mia }), "NotAdmitted");
+    expect(Payout).not.toHaveBeenCalled();
+  });
+
+  test("an outdated copy does not confirm a repeated key of a deleted session", async () => {
+    const { service, other, cluster } = await overtaken();
+    const approve = () => service.answer("taxi", "Approve", FINE, { user: mia, key: "form" });
+    await approve();
+    await cluster.pass();
+    await other.cancel("taxi");
+    await other.forget("taxi");
+    await refused(approve(), "InvalidInput", { reason: "UnknownSession" });
+  });
+
+  test("an outdated copy does not write over a new session with its id and version", async () => {
+    const { service, other, cluster, Payout } = await overtaken();
+    await other.cancel("taxi");
+    await other.forget("taxi");
+    await other.start({ ...taxi, users: { manager: max } });
+    await cluster.pass();
+    await refused(service.answer("taxi", "Approve", FINE, { user: mia }), "NotAdmitted");
+    expect(Payout).not.toHaveBeenCalled();
+  });
+
+  test("other calls read before they use a cached copy", async () => {
+    const { service, other, cluster } = await overtaken();
+    await other.answer("taxi", "Approve", FINE, { user: mia });
+    await other.answer("taxi", "Settled", "tx");
+    await cluster.pass();
+    expect(await service.receipt("taxi")).toMatchObject({ outcome: { status: "completed" } });
+    expect(await service.cancel("taxi")).toBe(false);
+  });
+});
+
+describe("the cache", () => {
+  it("drops the least recently used session beyond cachedSessions", async () => {
+    const office = await counted("SQLite", { limits: { cachedSessions: 2 } });
+    await office.begin("a", "b");
+    await office.service.receipt("a");
+    await office.cluster.pass();
+    await office.begin("c");
+    expect(await office.approve("a", "c", "b")).toEqual(["b"]);
+  });
+
+  it.for([{ cachedSessions: 0 }, { cachedBytes: 0 }])("keeps nothing with %o", async (limits) => {
+    const office = await counted("SQLite", { limits });
+    await office.begin("a");
+    expect(await office.approve("a")).toEqual(["a"]);
+  });
+
+  it("counts a session's data against cachedBytes, and keeps none that is too large", async () => {
+    const office = await counted("SQLite", { limits: { cachedBytes: 1_000_000 } });
+    const start = (id: string, length: number) =>
+      office.service.start({ ...taxi, id, params: { cents: 1, currency: "x".repeat(length) } });
+    await office.begin("a", "b", "c");
+    await start("huge", 50_000);
+    await office.begin();
+    expect(await office.approve("a", "b", "c")).toEqual([]);
+    await start("large", 15_000);
+    await office.begin();
+    expect(await office.approve("large", "huge")).toEqual(["huge"]);
+    await office.service.answer("a", "Settled", "tx");
+    expect(office.started).toEqual(["a"]);
+  });
+
+  it("drops a session after a minute without a call", async () => {
+    const office = await counted();
+    await office.begin("a");
+    await office.cluster.pass(30);
+    await office.begin("b");
+    await office.cluster.pass(30);
+    expect(await office.approve("a", "b")).toEqual(["a"]);
+  });
+
+  it("keeps no session whose actions are loaded asynchronously", async () => {
+    let cents = 1;
+    const paid: number[] = [];
+    const actions = async () => {
+      const loaded = cents;
+      return expenseActions(() => paid.push(loaded));
+    };
+    const { service, cluster } = await expenses("SQLite", { actions });
+    await service.start(taxi);
+    await cluster.pass();
+    cents = 2;
+    await service.answer("taxi", "Approve", FINE, { user: mia });
+    await cluster.pass();
+    expect(paid).toEqual([2]);
+  });
+
+  it("lets a call fail at once while the database is down, except for the first answer", async () => {
+    const office = await counted();
+    const { service, cluster } = office;
+    await office.begin("a", "b");
+    cluster.first.machine.database = "down";
+    await refused(service.cancel("a"), "Storage");
+    const first = service.answer("a", "Approve", FINE, { user: mia });
+    await cluster.pass();
+    await refused(service.answer("b", "Approve", FINE, { user: mia }), "Storage");
+    expect(office.Payout).not.toHaveBeenCalled();
+    cluster.first.machine.database = "up";
+    await cluster.pass(2);
+    await first;
+    expect(office.Payout).toHaveBeenCalledOnce();
+  });
+
+  it("takes no call once the service is closed", async () => {
+    const office = await counted();
+    await office.begin("a");
+    await office.cluster.first.close();
+    await refused(office.approve("a"), "InvalidState", { reason: "Closed" });
+    expect(office.cluster.time.next()).toBeUndefined();
+  });
+
+  it("fires a cached session's timer on time, without a replay", async () => {
+    const actions = vi.fn<() => object>(() => ({ guest: { Reply: ask } }));
+    const { service, cluster } = await officeOf("SQLite", reminded, { actions });
+    await service.start({ id: "party" });
+    await cluster.pass(DAY - 20);
+    await service.answer("party", "Reply", 1);
+    await cluster.pass(19);
+    expect(cluster.outcomes).toEqual([]);
+    await cluster.pass(3);
+    expect(cluster.outcomes).toEqual(["completed"]);
+    expect(actions).toHaveBeenCalledTimes(2);
+  });
+
+  it.for([-1, 1.5, "5"])("refuses %j as a limit", (limit) => {
+    for (const name of ["cachedSessions", "cachedBytes"]) {
+      const options = { role: Object.keys(expense.roles), actions: expenseActions() };
+      const limits = { [name]: limit };
+      expect(() => serve(expense, { ...options, limits } as never)).toThrow(
+        `limits.${name} cannot be`,
+      );
+    }
+  });
+});
+
+it.for([0, 500])(
+  "runs the application's code in the context of the call that wakes it, with a cache of %i",
+  async (cachedSessions) => {
+    const request = new AsyncLocalStorage<string>();
+    onTestFinished(() => request.disable());
+    const seen = new Set<string>();
+    const note = (name: string) => () => (seen.add(`${name} ${request.getStore()}`), 30);
+    const { service, cluster } = await expenses("SQLite", {
+      limits: { cachedSessions },
+      actions: expenseActions({ run: note("Payout"), undo: note("undo") }),
+      ...Object.fromEntries(
+        ["save", "onPrompt", "onReceipt", "observe"].map((name) => [name, note(name)]),
+      ),
+    });
+    const call = async (name: string, work: () => Promise<unknown>) => {
+      seen.clear();
+      await request.run(name, work);
+      await cluster.pass();
+      return [...seen].toSorted();
+    };
+    for (const id of ["paid", "cancelled"]) {
+      await call("start", () => service.start({ ...taxi, id }));
+      const approve = () => service.answer(id, "Approve", FINE, { user: mia });
+      expect(await call("form", approve)).toEqual(["Payout form", "observe form", "onPrompt form"]);
+    }
+    const settle = () => service.answer("paid", "Settled", "tx");
+    expect(await call("hook", settle)).toEqual(["observe hook", "onReceipt hook", "save hook"]);
+    const cancel = () => service.cancel("cancelled");
+    expect(await call("admin", cancel)).toEqual(["observe admin", "onReceipt admin", "undo admin"]);
+  },
+);
