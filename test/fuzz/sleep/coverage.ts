@@ -27,6 +27,9 @@ const MOVES: readonly Move["kind"][] = [
 const FACTS: readonly Fact["kind"][] = ["retries", "undoes", "orphans", "saves"];
 const DISTURBANCES = [
   "evicted: pages",
+  "cached: resumed",
+  "overtaken: resumed",
+  "overtaken: outdated",
   "closed: closed",
   "killed: killed",
   "crashed: crashed",

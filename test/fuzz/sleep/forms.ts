@@ -22,10 +22,20 @@ export type Form<On extends Stage> = (turn: Turn<On>) => Promise<void>;
 /** Seconds by which a server is late: a little, beyond all timers and pauses, and far beyond `within`. */
 const LATENESS = [10, 400, 2500, 20_000, 200_000];
 
-export const SERVED_FORMS = { evicted, closed, killed, crashed, moved, stalled, late };
+export const SERVED_FORMS = {
+  evicted,
+  cached,
+  overtaken,
+  closed,
+  killed,
+  crashed,
+  moved,
+  stalled,
+  late,
+};
 export const FLEET_FORMS = { "fleet killed": killed, "fleet late": late };
 
-/** A stored session leaves memory whenever it rests without a connection. */
+/** Without a cache, a stored session leaves memory whenever it rests without a connection. */
 async function evicted({ play, move }: Turn<ServiceStage>): Promise<void> {
   const { stage } = play;
   const { visitors } = stage;
@@ -35,6 +45,19 @@ async function evicted({ play, move }: Turn<ServiceStage>): Promise<void> {
   await stage.pass(0);
   if (visitors.length > 0) play.note("pages reopened");
   await play.make(move);
+}
+
+/** A session without clients stays in the cache between moves that follow each other within a minute. */
+async function cached({ play, move }: Turn<ServiceStage>): Promise<void> {
+  await play.make(move);
+  await play.stage.pass(0);
+  for (const use of play.stage.cacheUses.take()) play.note(use);
+}
+
+/** Two processes take the requests in turn, and no notice of a write reaches the other's cached copy. */
+async function overtaken(turn: Turn<ServiceStage>): Promise<void> {
+  if (turn.chance.happens(0.7)) turn.play.stage.switchProcess();
+  await cached(turn);
 }
 
 async function closed({ play, move }: Turn<ServiceStage>): Promise<void> {

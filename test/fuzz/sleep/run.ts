@@ -25,7 +25,12 @@ export const FORMS: readonly string[] = [
   "fleet overdue",
 ];
 
-const DEPLOYMENTS: Readonly<Record<string, Deployment>> = { resident: "memory", moved: "shared" };
+const DEPLOYMENTS: Readonly<Record<string, Deployment>> = {
+  resident: "memory",
+  evicted: "uncached",
+  moved: "shared",
+  overtaken: "unaware",
+};
 
 export interface Verdict {
   readonly story: Story;

@@ -13,14 +13,18 @@ import { FOLDERS, ROOM } from "../../hosts/stages/served.ts";
 import { SERVER } from "../../hosts/story.ts";
 import type { Application, Life, OpenPrompt } from "../application.ts";
 import { castOf, clientOf, paramsOf } from "../story.ts";
+import { CacheUses } from "./cache-uses.ts";
 import { Screens } from "./stage.ts";
 import type { KeyedAnswer, Stage } from "./stage.ts";
 
 /** In seconds. A shorter lease would spend much of a story's time on renewals. */
 const LEASE = 30;
 
-/** One process without a store, or one or two with a store. */
-export type Deployment = "memory" | "alone" | "shared";
+/**
+ * One process without a store, or with a store and with or without a cache. Or two processes on one store, whose caches
+ * hear of each other's writes or not.
+ */
+export type Deployment = "memory" | "alone" | "uncached" | "shared" | "unaware";
 
 /** The life of a server process, which its machine can end at any write. */
 class ServerLife implements Life {
@@ -40,6 +44,7 @@ export class ServiceStage implements Stage {
   isBroken = false;
   /** Whether an operator retries a session that has stalled after three restarts in one action. Otherwise it pauses for minutes. */
   hasOperator = true;
+  readonly cacheUses: CacheUses;
   readonly #protocol: Deal;
   readonly #app: Application;
   readonly #roles: readonly string[];
@@ -59,6 +64,7 @@ export class ServiceStage implements Stage {
 
   constructor(protocol: Deal, app: Application, deployment: Deployment) {
     this.#deployment = deployment;
+    this.cacheUses = new CacheUses(deployment === "unaware");
     const { story } = app;
     this.#protocol = protocol;
     this.#app = app;
@@ -85,7 +91,7 @@ export class ServiceStage implements Stage {
 
   async begin(): Promise<void> {
     await this.#serve();
-    if (this.#deployment === "shared") await this.#serve();
+    if (this.#deployment === "shared" || this.#deployment === "unaware") await this.#serve();
     const { story } = this.#app;
     await this.service.start({ id: ROOM, users: castOf(story), ...paramsOf(story) });
     this.#hasBegun = true;
@@ -174,6 +180,7 @@ export class ServiceStage implements Stage {
     for (const client of this.clients) await this.stop(client);
     await this.#cluster.close();
     this.#locking.mockRestore();
+    this.cacheUses.close();
     rmSync(this.#folder, { recursive: true });
   }
 
@@ -213,6 +220,7 @@ export class ServiceStage implements Stage {
     const options: object = {
       role: this.#roles,
       ...(this.#deployment !== "memory" && { lease: LEASE }),
+      ...(this.#deployment === "uncached" && { limits: { cachedSessions: 0 } }),
       closeTimeout: 2,
       ...(this.clients.length === 0
         ? { server: undefined, authenticate: undefined }

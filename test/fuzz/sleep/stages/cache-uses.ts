@@ -1,0 +1,49 @@
+/** Records how the servers of a story use their caches, and can keep notices of writes from cached copies. */
+import { vi } from "vitest";
+import { RoleRunner } from "../../../../hosts/server/roles/runner.ts";
+import { ServerSession } from "../../../../hosts/server/session/server-session.ts";
+
+/** Cached roles have continued, or a call has taken a copy that another process had overtaken. */
+type Use = "resumed" | "outdated";
+
+export class CacheUses {
+  readonly #uses = new Set<Use>();
+  readonly #spies: readonly { mockRestore(): void }[];
+
+  constructor(losesNotices: boolean) {
+    const uses = this.#uses;
+    const overtaken = new WeakSet<ServerSession>();
+    // oxlint-disable-next-line typescript/unbound-method -- each is called with its object below
+    const [{ hear, revive }, { resume }] = [ServerSession.prototype, RoleRunner.prototype];
+    this.#spies = [
+      vi.spyOn(RoleRunner.prototype, "resume").mockImplementation(function (this: RoleRunner) {
+        uses.add("resumed");
+        resume.call(this);
+      }),
+      vi.spyOn(ServerSession.prototype, "revive").mockImplementation(function (
+        this: ServerSession,
+      ) {
+        if (overtaken.has(this)) uses.add("outdated");
+        revive.call(this);
+      }),
+      vi.spyOn(ServerSession.prototype, "hear").mockImplementation(function (
+        this: ServerSession,
+        version,
+      ) {
+        if (losesNotices && !this.isResident) overtaken.add(this);
+        else hear.call(this, version);
+      }),
+    ];
+  }
+
+  /** The uses since the last call. */
+  take(): readonly Use[] {
+    const uses = [...this.#uses];
+    this.#uses.clear();
+    return uses;
+  }
+
+  close(): void {
+    for (const spy of this.#spies) spy.mockRestore();
+  }
+}
