@@ -3,7 +3,8 @@
  * durability, and the cost of an inbox. Each engine has a process, because DBOS's async hooks slow every promise in theirs.
  *
  * `WORKLOAD` selects rows by a part of their name, such as "answers", "at rest", "inbox", "due" or "SQLite". `CLAIMS` and
- * `ROUNDS` size the rates, and `SESSIONS`, a multiple of 500, the inboxes. Node's flags, such as --cpu-prof, are passed on.
+ * `ROUNDS` size the rates, and `SESSIONS`, a multiple of 500, the inboxes. `BENCH_RELEASE` adds the rates of another checkout.
+ * Node's flags, such as --cpu-prof, are passed on.
  */
 import { fork } from "node:child_process";
 import type { Serializable } from "node:child_process";
@@ -11,8 +12,10 @@ import { once } from "node:events";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { pathToFileURL } from "node:url";
 import { Postgres, postgresBin } from "../../hosts/relay/postgres.ts";
 import { freePort } from "../../hosts/server/http.ts";
+import { releaseFolder } from "../checkouts.ts";
 import { DBOS_VERSION } from "../dbos.ts";
 import { median } from "../timing.ts";
 import { benchDue } from "./due.ts";
@@ -68,15 +71,26 @@ async function benchRates(
   print: Print,
 ): Promise<void> {
   const engines: Child<Round, Cost>[] = [];
+  const release = releaseFolder(print);
   try {
     engines.push(await startChild("rate-process.js", await database()));
     engines.push(await startChild("rate-process.js", await database(), dbosFolder));
+    if (release !== undefined) {
+      const program = pathToFileURL(join(release, "dist/test/bench/workflow/rate-process.js"));
+      engines.push(await startChild(program.href, await database()));
+    }
     print(`Medians of ${ROUNDS} alternating rounds of ${CLAIMS} claims, ${AT_ONCE} at a time`);
     for (const { name, isStaged } of RATES) {
-      const [ours = [], theirs = []] = await alternate(engines, { claims: CLAIMS, isStaged });
+      const [ours = [], theirs = [], other] = await alternate(engines, {
+        claims: CLAIMS,
+        isStaged,
+      });
       print(`${name}: ${(middle(theirs, "ms") / middle(ours, "ms")).toFixed(2)} times DBOS's rate`);
       print(`  serve: ${describe(ours)}`);
       print(`  DBOS ${DBOS_VERSION}: ${describe(theirs)}`);
+      if (other === undefined) continue;
+      print(`  BENCH_RELEASE: ${describe(other)}`);
+      print(`  ${(middle(ours, "cpuMs") / middle(other, "cpuMs")).toFixed(2)} times its CPU`);
     }
     print("Every result was checked, and one receipt of each round was verified");
   } finally {
