@@ -25,6 +25,11 @@ const FIND = {
 const DUE = `
   SELECT id, due FROM aura_sessions WHERE service = $1 AND kind = $2 AND due IS NOT NULL AND (due, id) > ($3, $4)
   ORDER BY due, id LIMIT $5`;
+const SIZES = `
+  SELECT id, CAST(length(head) + (
+    SELECT coalesce(sum(coalesce(length(events), 0) + coalesce(length(secrets), 0)), 0)
+    FROM aura_session_log WHERE service = $1 AND id = s.id) AS DOUBLE PRECISION) AS size
+  FROM aura_sessions s WHERE service = $1`;
 const IDS = "SELECT id FROM aura_sessions WHERE service = $1";
 const NEXT_IDS = "id > $2 ORDER BY id LIMIT $3";
 const LIST = withHeads(`${IDS} AND is_open AND ${NEXT_IDS}`, "id");
@@ -65,6 +70,7 @@ const parts = v.array(
 );
 const ids = v.array(v.object({ id: text }));
 const dues = v.array(v.object({ id: text, due: number }));
+const sizes = v.array(v.object({ id: text, size: number }));
 const head = v.object({ id: text, version: number, kind: text, head: bytes });
 const heads = v.array(head);
 const keyed = v.array(v.looseObject({ token: text, version: v.nullable(number) }));
@@ -103,6 +109,11 @@ export function sessionQueries(query: SessionDatabase["query"], service: string)
     find: async (by, value) => v.parse(ids, await lookUp(FIND[by], value))[0]?.id,
     due: async (kind, { due, id } = { due: -Number.MAX_VALUE, id: "" }, limit) =>
       v.parse(dues, await query(DUE, [service, kind, due, id, limit], "hint")),
+    sizes: async (wanted) => {
+      const sql = `${SIZES} AND id IN (${wanted.map((_, at) => `$${at + 2}`).join()})`;
+      const rows = v.parse(sizes, await query(sql, [service, ...wanted], "hint"));
+      return new Map(rows.map(({ id, size }) => [id, size]));
+    },
     list: async (after, limit) => storedHeads(await query(LIST, [service, after, limit])),
     unsettled: async (after, limit) => storedHeads(await query(UNSETTLED, [service, after, limit])),
     all: async (after, limit) => storedHeads(await query(ALL, [service, after, limit])),

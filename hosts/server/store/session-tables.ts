@@ -130,6 +130,8 @@ export interface SessionTables extends RetentionQueries {
     after: DueSession | undefined,
     limit: number,
   ) => Promise<readonly DueSession[]>;
+  /** The stored bytes of each of a few sessions, with its log. */
+  readonly sizes: (ids: readonly string[]) => Promise<ReadonlyMap<string, number>>;
   /** A page of the open sessions, ordered by id. Large heads end a page before its limit, as `head-pages.ts` defines. */
   readonly list: (after: string, limit: number) => Promise<readonly StoredHead[]>;
   /** The same for those that have ended and still need a process. */

@@ -26,6 +26,8 @@ const START_SECONDS = 3;
 /** Other processes add sessions without telling this one. */
 const [SHARED_SECONDS, TICK_SECONDS] = [2, 10];
 const BATCH = 32;
+/** The stored size of the sessions that are woken together. In memory they take several times as much. */
+const GROUP_BYTES = 2 * 1024 * 1024;
 const RETRY_SECONDS = 10;
 
 export class Sweeper {
@@ -107,6 +109,12 @@ export class Sweeper {
     });
   }
 
+  async #attendAll(tables: SessionTables, due: readonly DueSession[]): Promise<void> {
+    const ids = due.map(({ id }) => id);
+    for (const group of await groupsOf(tables, ids))
+      if (!this.isStopped) await Promise.all(group.map((id) => this.#attend(id)));
+  }
+
   async #sweepKind(tables: SessionTables, kind: string): Promise<number> {
     const { time } = this.#options;
     const now = time.epoch();
@@ -115,10 +123,30 @@ export class Sweeper {
       const batch = await tables.due(kind, last, limit);
       const due = batch.filter((session) => session.due <= now);
       this.#budget.left -= due.length;
-      await Promise.all(due.map(({ id }) => this.#attend(id)));
+      await this.#attendAll(tables, due);
       if (due.length < limit) return batch[due.length]?.due ?? Infinity;
       last = batch.at(-1);
     }
     return Infinity;
   }
+}
+
+/** Keeps the order. A group ends with the session that reaches `GROUP_BYTES`. */
+async function groupsOf(
+  tables: SessionTables,
+  ids: readonly string[],
+): Promise<readonly (readonly string[])[]> {
+  if (ids.length < 2) return [ids];
+  const sizes = await tables.sizes(ids);
+  const groups: string[][] = [];
+  let bytes = Infinity;
+  for (const id of ids) {
+    if (bytes >= GROUP_BYTES) {
+      groups.push([]);
+      bytes = 0;
+    }
+    groups.at(-1)?.push(id);
+    bytes += sizes.get(id) ?? 0;
+  }
+  return groups;
 }

@@ -79,6 +79,7 @@ export class Machine {
       delete: (id, stamp) => call(() => tables.delete(id, stamp)),
       find: (by, value) => call(() => tables.find(by, value)),
       due: (kind, after, limit) => call(() => tables.due(kind, after, limit)),
+      sizes: (ids) => call(() => tables.sizes(ids)),
       list: (after, limit) => call(() => tables.list(after, limit)),
       unsettled: (after, limit) => call(() => tables.unsettled(after, limit)),
       all: (after, limit) => call(() => tables.all(after, limit)),

@@ -189,6 +189,14 @@ describe.each(stores)("writes on %s", (name, it) => {
     expect((await read("b", 0))?.entries).toEqual([{ version: 1, ...entry }]);
   });
 
+  it("add to a session's size", async () => {
+    const { put, sizes } = await open(await fresh(name));
+    await Promise.all(["a", "b", "c"].map((id) => put(id, 1)));
+    await put("a", 2, { events: bytes("ee") });
+    await put("a", 3, { events: bytes("e"), secrets: bytes("ssss") });
+    expect(Object.fromEntries(await sizes(["a", "b", "gone"]))).toEqual({ a: 13, b: 6 });
+  });
+
   it("fail alone", async () => {
     const { put, list } = await open(await fresh(name));
     const seats = JSON.parse('[{ "token": null }]');

@@ -2,13 +2,13 @@
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
-import { describe, expect, onTestFinished } from "vitest";
+import { describe, expect, onTestFinished, vi } from "vitest";
 import { listingOf } from "../../../../cli/sessions/listing.ts";
 import type { Head } from "../../../../hosts/server/state/head.ts";
 import { SessionRow } from "../../../../hosts/server/store/session-row.ts";
 import { readStore } from "../../../../hosts/server/store/store-reader.ts";
 import { ANY_STORE, usePostgres } from "../cluster.ts";
-import { expenses, mia, taxi } from "./office.ts";
+import { DAY, expenses, mia, taxi } from "./office.ts";
 
 usePostgres();
 
@@ -69,5 +69,24 @@ describe.each(ANY_STORE)("sessions with large heads on %s", (store, test) => {
     }
     const page = await service.list({ after: "claim-2", limit: 40 });
     expect(page.map(({ id }) => id)).toEqual(IDS.slice(3, 43));
+  });
+
+  test("are woken a few at a time when all are due", async () => {
+    const office = await expenses(store);
+    for (const id of IDS) await office.service.start({ ...taxi, id, params });
+    await office.restart({}, undefined, 8 * DAY);
+    const { cluster } = office;
+    const { tables } = cluster.processes[0]?.machine ?? {};
+    if (tables === undefined) throw new Error("the server has no tables");
+    const { read } = tables;
+    const reads = { running: 0, most: 0 };
+    vi.spyOn(tables, "read").mockImplementation((id, after) => {
+      reads.most = Math.max(reads.most, (reads.running += 1));
+      return read(id, after).finally(() => (reads.running -= 1));
+    });
+    await cluster.pass(10);
+    expect(cluster.outcomes).toHaveLength(IDS.length);
+    // A head and its log have over 256 kB, so at most nine make a group.
+    expect(reads.most).toBeLessThanOrEqual(9);
   });
 });
