@@ -209,12 +209,14 @@ export class SessionReplica {
       reads: this.#reads.wanted,
     };
     const before = this.version === 0 ? undefined : this.head;
+    const { isWasteful } = this.secrets;
     const revision = this.#nextRevision();
     const { version, head, secrets } = revision;
+    const erasesSecrets = secrets.length > 0 && (head.isErased === true || isWasteful);
     this.#isWriting = true;
     const isWritten = await record.write(revision, {
       due: dueTime(head, context),
-      erasesSecrets: secrets.length > 0 && head.isErased === true,
+      erasesSecrets,
       before,
       refusal,
     });
@@ -222,6 +224,7 @@ export class SessionReplica {
     this.#isWriting = this.#isSpeculative = false;
     this.#changes = this.#changes.slice(covered.changes);
     this.#take(revision);
+    if (erasesSecrets) this.secrets.forgetWaste();
     this.#writes.done = covered.writes;
     this.#reads.done = covered.reads;
     onWritten(head, before);

@@ -111,7 +111,7 @@ async function store(pool: PostgresPool, service: string, write: SessionWrite): 
   const values = [
     ...row,
     write.events,
-    write.erasesSecrets ? undefined : write.secrets,
+    write.secrets,
     seats?.map(({ token }) => token),
     seats?.map(({ owner }) => owner),
   ];

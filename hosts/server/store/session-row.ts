@@ -37,6 +37,7 @@ export interface HeadRow extends Pick<Revision, "version" | "head"> {
 
 export interface WriteOptions {
   readonly due: number;
+  /** The secrets of earlier writes are removed: none is left, or this write has them all. */
   readonly erasesSecrets: boolean;
   /** The stored head, unless the session is new. */
   readonly before: Head | undefined;
@@ -107,7 +108,7 @@ export class SessionRow {
       expires: head.reportedAt === undefined ? undefined : endMark(head.reportedAt),
       head: sealed,
       events: sealedEvents,
-      secrets: erasesSecrets ? undefined : list("secrets", secrets),
+      secrets: head.isErased === true ? undefined : list("secrets", secrets),
       erasesSecrets,
       seats: isSame === true ? undefined : seats,
     });

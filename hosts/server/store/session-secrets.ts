@@ -3,11 +3,16 @@ import { concatBytes } from "../../../runtime/crypto/hash.ts";
 import type { ErasableSecrets } from "../../../runtime/event/erasable.ts";
 import type { SecretEdit } from "./session-row.ts";
 
+/** Fewer superseded bytes are not worth a rewrite. */
+const MIN_WASTE = 128 * 1024;
+
 export class SessionSecrets {
   readonly erasable: ErasableSecrets;
-  readonly #stored = new Map<string, Uint8Array>();
-  /** `undefined` for an erased one. */
+  /** Both have `undefined` for an erased secret. */
+  readonly #stored = new Map<string, Uint8Array | undefined>();
   readonly #changed = new Map<string, Uint8Array | undefined>();
+  /** The bytes in the log that later edits have superseded. */
+  #waste = 0;
 
   constructor(onChange: () => void) {
     const change = (name: string, secret?: Uint8Array): void => {
@@ -41,8 +46,9 @@ export class SessionSecrets {
     return this.#changed.has(name) ? this.#changed.get(name) : this.#stored.get(name);
   }
 
-  /** A journal's page mostly grows, so only its new end is written. */
+  /** A journal's page mostly grows, so only its new end is written. If the log is wasteful, the edits replace all earlier ones. */
   edits(): readonly SecretEdit[] {
+    if (this.isWasteful) return this.#rewrite();
     return [...this.#changed].map(([name, secret]) => {
       const before = this.#stored.get(name) ?? new Uint8Array();
       if (secret === undefined) return [name, 0, null];
@@ -51,8 +57,20 @@ export class SessionSecrets {
     });
   }
 
+  /** Whether the log has much more of superseded secrets than of current ones. A role's record grows with each `wait`, and is replaced whole. */
+  get isWasteful(): boolean {
+    if (this.#waste < MIN_WASTE) return false;
+    const sizes = [...this.#stored].map(([name, secret]) => name.length + (secret?.length ?? 0));
+    return this.#waste > 2 * sizes.reduce((sum, size) => sum + size, 0);
+  }
+
   /** The edits that make all secrets from nothing. */
   snapshot(): readonly SecretEdit[] {
+    return this.#rewrite().filter(([name, , rest]) => rest !== null || this.#changed.has(name));
+  }
+
+  /** The edits that stand for all earlier ones in the log, also in a process that has read only some of those. */
+  #rewrite(): readonly SecretEdit[] {
     const names = new Set([...this.#stored.keys(), ...this.#changed.keys()]);
     return [...names].map((name) => [name, 0, this.load(name) ?? null]);
   }
@@ -60,17 +78,26 @@ export class SessionSecrets {
   /** Takes note of edits that the store has. */
   apply(edits: readonly SecretEdit[]): void {
     for (const [name, kept, rest] of edits) {
-      const start = this.#stored.get(name)?.subarray(0, kept) ?? new Uint8Array();
-      if (rest === null) this.#stored.delete(name);
-      else this.#stored.set(name, concatBytes(start, rest));
+      const before = this.#stored.get(name) ?? new Uint8Array();
+      this.#waste += before.length - kept;
+      this.#stored.set(
+        name,
+        rest === null ? undefined : concatBytes(before.subarray(0, kept), rest),
+      );
     }
     for (const [name, secret] of this.#changed)
       if (isSame(secret, this.#stored.get(name))) this.#changed.delete(name);
   }
 
+  /** The log has only the edits that were applied last. */
+  forgetWaste(): void {
+    this.#waste = 0;
+  }
+
   /** The store has no secrets of this session. */
   forgetStored(): void {
     this.#stored.clear();
+    this.forgetWaste();
   }
 }
 

@@ -32,7 +32,7 @@ export interface SessionWrite {
   /** These two are added to the log, under the write's version. */
   readonly events: Uint8Array | undefined;
   readonly secrets: Uint8Array | undefined;
-  /** Removes `secrets` from the whole log, including those of this write. */
+  /** Removes `secrets` from the earlier entries of the log. */
   readonly erasesSecrets: boolean;
   /** If given, it replaces the session's seats. */
   readonly seats: readonly StoredSeat[] | undefined;

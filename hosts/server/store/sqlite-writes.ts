@@ -85,7 +85,7 @@ export class SqliteWrites {
     const details: Statement[] = [];
     const add = (sql: string, ...values: readonly unknown[]): void =>
       void details.push(["run", sql, bound(values)]);
-    const secrets = write.erasesSecrets ? undefined : write.secrets;
+    const { secrets } = write;
     if (write.erasesSecrets) add(ERASE);
     if (events !== undefined || secrets !== undefined)
       add(LOG, version, bufferOf(events), bufferOf(secrets));

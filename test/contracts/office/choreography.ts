@@ -116,3 +116,19 @@ export const circular = choreography("circular", {
 })
   .broadcast("Notice", { by: "a", schema: z.string(), once: true, commits: true })
   .returns("Notice");
+
+export const polling = choreography("polling", {
+  roles: { shop: one, carrier: one },
+  session: "rec Next { Rest . { Pending . Next | Arrived } }",
+  within: "1d",
+})
+  .rec("Next", { atMost: 1000 }, (loop) =>
+    loop.wait("Rest", { at: "carrier", epochs: "1h" }).choice("Pending | Arrived", {
+      by: "carrier",
+      branches: {
+        Pending: (b) => b.send("Pending", { by: "carrier", to: "shop" }).again("Next"),
+        Arrived: (b) => b.send("Arrived", { by: "carrier", to: "shop" }),
+      },
+    }),
+  )
+  .returns("nothing");

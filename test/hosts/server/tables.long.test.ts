@@ -179,12 +179,17 @@ describe.each(stores)("writes on %s", (name, it) => {
     expect([await put("a", 3, { room }), await find("room", room)]).toEqual([true, "b"]);
   });
 
-  it("erase a session's secrets, and keep its events", async () => {
+  it("erase a session's earlier secrets, and keep its events", async () => {
     const { put, read } = await open(await fresh(name));
     const entry = { events: bytes("e"), secrets: bytes("s") };
     await Promise.all([put("a", 1, entry), put("b", 1, entry)]);
     await put("a", 2, { ...entry, erasesSecrets: true });
-    const erased = [1, 2].map((version) => ({ version, events: entry.events }));
+    expect((await read("a", 0))?.entries).toEqual([
+      { version: 1, events: entry.events },
+      { version: 2, ...entry },
+    ]);
+    await put("a", 3, { events: entry.events, erasesSecrets: true });
+    const erased = [1, 2, 3].map((version) => ({ version, events: entry.events }));
     expect((await read("a", 0))?.entries).toEqual(erased);
     expect((await read("b", 0))?.entries).toEqual([{ version: 1, ...entry }]);
   });

@@ -1,6 +1,7 @@
 /** What a session stores for an iteration, late in a loop and early in it. The tests count bytes. */
 import { describe, expect } from "vitest";
 import { ask } from "../../../../hosts/server/index.ts";
+import { polling } from "../../../contracts/office/generated/polling.protocol.ts";
 import { tracking } from "../../../contracts/office/generated/tracking.protocol.ts";
 import { sized } from "../../../seed.ts";
 import { ANY_STORE, usePostgres } from "../cluster.ts";
@@ -19,11 +20,14 @@ function bytesOf(parts: readonly (Uint8Array | undefined)[]): number {
   return parts.reduce((sum, part) => sum + (part?.length ?? 0), 0);
 }
 
-/** The size of the log of the session that was written last. */
-async function logBytes(office: Office): Promise<number> {
+/** The size of these parts of the log of the session that was written last. */
+async function logBytes(
+  office: Office,
+  ...parts: readonly ("events" | "secrets")[]
+): Promise<number> {
   const { tables, writes } = machineOf(office);
   const { entries = [] } = (await tables?.read(writes.at(-1)?.id ?? "", 0)) ?? {};
-  return bytesOf(entries.flatMap(({ events, secrets }) => [events, secrets]));
+  return bytesOf(entries.flatMap((entry) => parts.map((part) => entry[part])));
 }
 
 describe.each(ANY_STORE)("a stream on %s", (store, test) => {
@@ -46,7 +50,7 @@ describe.each(ANY_STORE)("a stream on %s", (store, test) => {
       await office.restart();
       await answerUpTo(turn + 1);
       const added = machineOf(office).writes.flatMap(({ events, secrets }) => [events, secrets]);
-      measured.push({ added: bytesOf(added), stored: await logBytes(office) });
+      measured.push({ added: bytesOf(added), stored: await logBytes(office, "events", "secrets") });
     }
     const [first, , third] = measured;
     for (const { added, stored } of measured) {
@@ -54,5 +58,28 @@ describe.each(ANY_STORE)("a stream on %s", (store, test) => {
       expect(stored).toBeLessThan(1.5 * (third?.stored ?? 0));
     }
     expect(office.cluster.errors).toEqual([]);
+  });
+});
+
+describe.each(ANY_STORE)("a loop with a wait on %s", (store, test) => {
+  test("does not keep every earlier version of its role's record, and keeps its times", async () => {
+    const [HOUR, LAST] = [3600, 99];
+    const hours: number[] = [];
+    const decide = ({ turn }: { turn: number }): string => {
+      hours[turn] ??= Math.round(office.cluster.time.epoch() / HOUR);
+      return turn < LAST ? "Pending" : "Arrived";
+    };
+    const office = await officeOf(store, polling, {
+      actions: { carrier: { "Pending | Arrived": decide } },
+    });
+    await office.service.start({ id: "s" });
+    await office.cluster.pass((LAST + 0.5) * HOUR);
+    // All versions together have 400 kB.
+    expect(await logBytes(office, "secrets")).toBeLessThan(200_000);
+    await office.restart();
+    await office.cluster.pass(HOUR);
+    expect(hours).toEqual(Array.from({ length: LAST + 1 }, (_, turn) => turn + 1));
+    expect([office.cluster.outcomes, office.cluster.errors]).toEqual([["completed"], []]);
+    expect(await logBytes(office, "secrets")).toBe(0);
   });
 });
