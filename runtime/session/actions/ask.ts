@@ -139,12 +139,15 @@ function ownDate({ state, watch }: Question): number | undefined {
   return date === undefined || watch.deadline === Infinity ? undefined : date();
 }
 
-/** The deadline of an open prompt, which only a stall moves. */
+/** The deadline of an open prompt, which only a stall moves. A host that has stored the prompt also has its deadline. */
 function movingDeadline(question: Question): () => Prompt["deadline"] {
-  const stalled = (): number => stalledTime(question.env.backlog?.stallPeriods?.() ?? []);
-  let known = { stalled: stalled(), deadline: deadlineOf(question) };
+  const { backlog } = question.env;
+  const stalled = (): number => stalledTime(backlog?.stallPeriods?.() ?? []);
+  const current = () => ({ stalled: stalled(), deadline: deadlineOf(question) });
+  const isStored = Number.isFinite(backlog?.lateness?.openingOf?.(question.idempotencyKey));
+  let known = isStored ? undefined : current();
   return () => {
-    if (known.stalled !== stalled()) known = { stalled: stalled(), deadline: deadlineOf(question) };
+    if (known?.stalled !== stalled()) known = current();
     return known.deadline;
   };
 }
