@@ -36,7 +36,7 @@ export class Lateness {
   /** Set by a host that stores prompts: the epoch at which it stored this one, or `Infinity` until it has. */
   openingOf: ((idempotencyKey: string) => number) | undefined;
   readonly #time: TimeSource;
-  readonly #parties: readonly string[];
+  readonly #parties: ReadonlySet<string>;
   readonly #ongoing = new Set<{ readonly from: number }>();
   /** Each with the epoch at which it expired, or `Infinity` while it is open. */
   readonly #prompts = new Map<Awaited, number>();
@@ -48,7 +48,7 @@ export class Lateness {
   /** @param parties the ids of the server's parties */
   constructor(time: TimeSource, parties: readonly string[], earlier: readonly Outage[] = []) {
     this.#time = time;
-    this.#parties = parties;
+    this.#parties = new Set(parties);
     this.#past = earlier;
   }
 
@@ -60,7 +60,7 @@ export class Lateness {
   }
 
   isOwn(parties: readonly string[]): boolean {
-    return parties.every((party) => this.#parties.includes(party));
+    return parties.every((party) => this.#parties.has(party));
   }
 
   /** Begins an outage, and returns how to end it. */

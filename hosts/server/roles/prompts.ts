@@ -66,10 +66,8 @@ export class SessionPrompts {
     this.#scope = scope;
     this.#lateness = lateness;
     this.#open = open;
-    lateness.openingOf = (call) => {
-      const stored = scope.replica.head.inbox?.prompts.find((each) => each.call === call);
-      return stored === undefined ? Infinity : secondOf(stored.id);
-    };
+    lateness.openingOf = (call) =>
+      openingsOf(scope.replica.head.inbox?.prompts ?? []).get(call) ?? Infinity;
   }
 
   /** Whether the session has had a prompt or an answer. */
@@ -328,6 +326,17 @@ export class SessionPrompts {
       () => end((inbox) => withUnused(inbox, (each) => each.ticket === ticket)),
     );
   }
+}
+
+const openings = new WeakMap<readonly StoredPrompt[], ReadonlyMap<string, number>>();
+
+/** By call, the second at which each prompt was stored. In a family, each member's wait asks for all of them. */
+function openingsOf(prompts: readonly StoredPrompt[]): ReadonlyMap<string, number> {
+  return getOrMake(
+    openings,
+    prompts,
+    () => new Map(prompts.toReversed().map(({ call, id }) => [call, secondOf(id)])),
+  );
 }
 
 /** Whether the role's message has a date, or is an interrupt and so may race one. */
