@@ -54,7 +54,8 @@ export class CborWriter {
       return;
     }
     if (!isPlainObject(value)) throw unfit("an object that is not a plain record");
-    const keys = Object.keys(value).sort(byWireOrder);
+    const keys = Object.keys(value);
+    keys.sort(keys.every(isAscii) ? byAsciiOrder : byWireOrder);
     this.#head(MAP, keys.length);
     for (const key of keys) {
       this.#text(key);
@@ -119,10 +120,14 @@ export function argumentSize(argument: number | bigint): number {
 
 /** The bytewise order of encoded keys (RFC 8949, section 4.2.1). Each starts with its length. */
 export function byWireOrder(a: string, b: string): number {
-  if (isAscii(a) && isAscii(b)) return a.length - b.length || (a < b ? -1 : Number(a > b));
+  if (isAscii(a) && isAscii(b)) return byAsciiOrder(a, b);
   const [left, right] = [utf8.encode(a), utf8.encode(b)];
   const at = left.findIndex((byte, index) => byte !== right[index]);
   return left.length - right.length || (left[at] ?? 0) - (right[at] ?? 0);
+}
+
+function byAsciiOrder(a: string, b: string): number {
+  return a.length - b.length || (a < b ? -1 : Number(a > b));
 }
 
 function unfit(what: string): ProtocolError {
