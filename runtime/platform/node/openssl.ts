@@ -1,5 +1,4 @@
 /** Ed25519 by Node's OpenSSL, without the checks that `signature.ts` adds. */
-import { sha256 } from "@noble/hashes/sha2.js";
 import { hexToBytes, utf8ToBytes } from "@noble/hashes/utils.js";
 import { boundedCache } from "../../bounded-cache.ts";
 import { nodeModule } from "../node-module.ts";
@@ -46,7 +45,7 @@ export function opensslEd25519(): Ed25519 | undefined {
   // Named by a hash: a map key that is a string could not be wiped.
   const privateKeyOf = (seed: Uint8Array): KeyObject =>
     privateKeys.getOrMake(
-      base64url(sha256.create().update(CACHE_LABEL).update(seed).digest()),
+      crypto.createHash("sha256").update(CACHE_LABEL).update(seed).digest("base64"),
       () => imported(seed),
     );
 
