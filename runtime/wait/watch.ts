@@ -98,8 +98,7 @@ export function* waitFor<Answer, Late>(watch: Watch<Answer, Late>): Task<Answer 
       if (isDue(watch)) return atDeadline();
       if (changes !== seen) continue;
       // The backlog's end wakes a wait that is past its deadline.
-      isHeld =
-        watch.backlog?.isStalled?.() === true || (nowOf(time) >= endOf(watch) && isHeldBack(watch));
+      isHeld = watch.backlog?.isStalled?.() === true || (isPast(watch) && isHeldBack(watch));
       const stalled = stalledTime(watch.backlog?.stallPeriods?.() ?? []);
       const mustTell = isNews || stalled !== toldStalled;
       toldStalled = stalled;
@@ -122,11 +121,14 @@ export function* waitFor<Answer, Late>(watch: Watch<Answer, Late>): Task<Answer 
 
 /** Whether the deadline has passed. The awaited events may be in the backlog, so that is read first. An action of the server that has missed it may stall instead. */
 export function isDue(watch: Timing): boolean {
-  return (
-    nowOf(watch.time) >= endOf(watch) &&
-    !isHeldBack(watch) &&
-    watch.awaited?.stallAuthor?.() !== true
-  );
+  return isPast(watch) && !isHeldBack(watch) && watch.awaited?.stallAuthor?.() !== true;
+}
+
+/** A deadline is only ever extended, so its extensions matter once it has passed. */
+function isPast(watch: Timing): boolean {
+  if (watch.deadline === Infinity) return false;
+  const now = nowOf(watch.time);
+  return now >= watch.deadline && now >= endOf(watch);
 }
 
 /** The deadline, extended by stalls and by the server's lateness. */
