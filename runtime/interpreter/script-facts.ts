@@ -21,6 +21,8 @@ export interface ScriptFacts {
   readonly looped: ScriptBody;
   /** The races, and the nodes inside them. */
   readonly raced: ScriptBody;
+  /** The only list with the nodes of called scripts, each after its call. */
+  readonly withCalled: ScriptBody;
 }
 
 const known = new WeakMap<ScriptBody, ScriptFacts>();
@@ -35,6 +37,11 @@ export function scriptFacts({ steps }: Pick<Script, "steps">): ScriptFacts {
       calls: nodes.filter((node) => node.instruction === "RunSubProtocol"),
       looped: allNodes(nodes.flatMap((node) => (node.instruction === "Loop" ? node.steps : []))),
       raced: allNodes<ScriptNode>(nodes.filter(isRaceNode)),
+      withCalled: nodes.flatMap((node) =>
+        node.instruction === "RunSubProtocol"
+          ? [node, ...scriptFacts(node.script).withCalled]
+          : node,
+      ),
     };
   });
 }

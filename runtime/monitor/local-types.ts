@@ -61,11 +61,7 @@ function typeOf(script: Script): RoleType {
 
 /** All nodes of these scripts, and of those that they call. */
 export function nodesWithin(scripts: readonly Script[]): readonly ScriptNode[] {
-  return scripts.flatMap((script) =>
-    scriptFacts(script).nodes.flatMap((node) =>
-      node.instruction === "RunSubProtocol" ? [node, ...nodesWithin([node.script])] : [node],
-    ),
-  );
+  return scripts.flatMap((script) => scriptFacts(script).withCalled);
 }
 
 /**
@@ -104,11 +100,7 @@ const hasInnerStream = having((node) =>
 /** Whether a script, or one that it calls, has such a node. The answer is cached. */
 export function having(test: (node: ScriptNode) => boolean): (script: Script) => boolean {
   const known = new WeakMap<Script, boolean>();
-  return (script) => {
-    const has = known.get(script) ?? nodesWithin([script]).some(test);
-    known.set(script, has);
-    return has;
-  };
+  return (script) => getOrMake(known, script, () => scriptFacts(script).withCalled.some(test));
 }
 
 export function hasOnceStep(scripts: readonly Script[]): boolean {

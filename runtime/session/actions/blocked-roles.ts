@@ -4,6 +4,7 @@
  */
 import { bodiesIn } from "../../../dsl/projection/script.ts";
 import type { CallingNode, ScriptBody, ScriptNode } from "../../../dsl/projection/script.ts";
+import { getOrMake } from "../../get-or-make.ts";
 import { fold, skip } from "../../interpreter/fold.ts";
 import type { ScriptsByRole } from "../../monitor/local-types.ts";
 
@@ -39,11 +40,17 @@ export function pathOf({ node, calls }: Place): string {
   return [...calls, node].map(({ label }) => label).join(" ");
 }
 
-/** The stops by role. `unsent` has the paths of the missing messages. */
-export function stopsWithout(
-  unsent: readonly string[],
-  scripts: ScriptsByRole,
-): ReadonlyMap<string, readonly Stop[]> {
+type StopsByRole = ReadonlyMap<string, readonly Stop[]>;
+
+const knownStops = new WeakMap<ScriptsByRole, Map<string, StopsByRole>>();
+
+/** `unsent` has the paths of the missing messages. The answer is the same in all sessions of a protocol. */
+export function stopsWithout(unsent: readonly string[], scripts: ScriptsByRole): StopsByRole {
+  const byUnsent = getOrMake(knownStops, scripts, () => new Map<string, StopsByRole>());
+  return getOrMake(byUnsent, unsent.join("\n"), () => findStops(unsent, scripts));
+}
+
+function findStops(unsent: readonly string[], scripts: ScriptsByRole): StopsByRole {
   const stops = new Map<string, readonly Stop[]>();
   const missing = new Set(unsent);
   const foundLoops = new Set<ScriptNode>();
