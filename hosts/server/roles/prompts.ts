@@ -52,7 +52,6 @@ export class SessionPrompts {
   readonly #scope: RunScope;
   readonly #lateness: Lateness;
   readonly #open: () => readonly Prompt[];
-  readonly #calls = new WeakMap<Prompt, string>();
   readonly #routes = new WeakMap<Prompt, readonly Route[] | undefined>();
   /** The tickets of the answers that a role is taking. */
   readonly #delivering = new Set<string>();
@@ -240,7 +239,7 @@ export class SessionPrompts {
 
   #live(): ReadonlyMap<string, Prompt> {
     const callOf = (prompt: Prompt): string =>
-      getOrMake(this.#calls, prompt, () => String(fieldOf(prompt.context, "idempotencyKey")));
+      questionOf(prompt)?.idempotencyKey ?? String(fieldOf(prompt.context, "idempotencyKey"));
     return new Map(this.#open().map((prompt) => [callOf(prompt), prompt]));
   }
 

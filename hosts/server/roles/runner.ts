@@ -298,12 +298,13 @@ export class RoleRunner {
     const { replica, events } = this.#scope;
     const { save, isSavePending } = this.#application;
     const pauses = this.#pauses();
+    const activity = this.#activity(pauses);
     const hasInput = events.isBehind || this.#prompts.isBehind || this.#departures().length > 0;
     return {
       stage: stage === "playing" && isSavePending ? "saving" : stage,
       isActing: this.isActing,
       hasActed: this.hasActed,
-      activity: busiest([this.#activity(pauses), hasInput ? "held" : "idle"]),
+      activity: busiest([activity, hasInput ? "held" : "idle"]),
       waits: pauses
         .flatMap(({ wake }) => wake?.() ?? [])
         .filter((condition) => !isLocal(condition))
@@ -314,7 +315,7 @@ export class RoleRunner {
           : pauses.flatMap(({ attempts = [] }) => attempts),
       outages: this.#backlog.lateness.outages,
       hang: this.#shared.timeline.stall,
-      stalls: this.#stalls(this.#activity(pauses)),
+      stalls: this.#stalls(activity),
       stallPeriods: this.#shared.timeline.stalls.periods,
       hasLeadCompleted: replica.draft.result !== undefined && this.#recordedEnd() === "completed",
     };
