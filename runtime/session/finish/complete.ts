@@ -23,6 +23,7 @@ import type { Notices } from "../observe/notices.ts";
 import type { Collectors } from "../receive/collectors.ts";
 import { placeOf } from "../role/role-env.ts";
 import type { RoleEnv } from "../role/role-env.ts";
+import { EncodedPayload } from "../send/payload.ts";
 import { REQUEST, isRequested, tallyStep, writeNote } from "../send/tally.ts";
 import type { EventWriter } from "../send/write.ts";
 import { recordCalls } from "./calls-record.ts";
@@ -110,10 +111,9 @@ export function* complete(
   notices.tellBlame(step);
   if (isRequested(env)) writeNote(role, tallyStep(name));
   recordCalls(role);
-  writer.writeRecord(completedStep(name), SessionCompleted, {
-    role: name,
-    blamed: notices.blamed(),
-  });
+  // Plain text within the schema's limits is its own wire form.
+  const completion = new EncodedPayload({ role: name, blamed: notices.blamed() });
+  writer.writeRecord(completedStep(name), SessionCompleted, completion);
   const checks = caller === undefined ? withCallees(role) : [];
   notices.tellReturned(step, [...new Set(checks.flatMap(({ results }) => results.uncompared()))]);
 }
