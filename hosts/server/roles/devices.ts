@@ -10,12 +10,14 @@ import type { SessionCopy } from "./run-scope.ts";
 export const SEALING_SECRET = "sealing";
 
 export function deviceOf(
-  { context: { key }, replica: { secrets } }: SessionCopy,
+  { context: { key }, replica: { secrets, draft } }: SessionCopy,
   id: string,
 ): Device {
   const own =
     id === SERVER
       ? { signing: key.signing, erasable: secrets.erasable }
       : { signing: memberKey(key, id), erasable: secrets.of(id) };
-  return withSealingSecret({ id, random, ...own }, secrets.load(SEALING_SECRET) ?? random(32));
+  const device = { id, random, ...own };
+  if (draft.sealingKey === undefined) return device;
+  return withSealingSecret(device, secrets.load(SEALING_SECRET) ?? random(32));
 }
