@@ -3,7 +3,7 @@ import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { decode, encode } from "../../../runtime/value/cbor.ts";
 import type { CborValue } from "../../../runtime/value/cbor.ts";
-import { readOrigin } from "../../../runtime/event/session.ts";
+import { openedBy, readOrigin } from "../../../runtime/event/session.ts";
 import { accountRoster, childSession, openSession, publicSide } from "../../../runtime/index.ts";
 import type { Calling, Session, SessionSpec } from "../../../runtime/index.ts";
 import { failure } from "../ledger/fixtures.ts";
@@ -158,4 +158,12 @@ it("is none where a device stands in a family twice: who opened it says so alone
     readOrigin({ ...origin, bytes: encode({ ...said, cast: { leader: "alice", crowd } }) });
   expect(reading(["bob", "carol"])?.id).toBe(openSession(spec).id);
   expect(reading(["bob", "bob"])).toBeUndefined();
+});
+
+it("gives each reader of an origin its own bytes", () => {
+  const { origin } = openSession({ ...spec, params: Uint8Array.of(1), groupKey: Uint8Array.of(2) });
+  const { params, groupKey } = openedBy(origin) ?? {};
+  for (const bytes of [params, groupKey]) (bytes as Uint8Array).fill(0);
+  expect(openedBy(origin)).toEqual(readOrigin(origin));
+  expect(openedBy(origin)).toMatchObject({ params: Uint8Array.of(1), groupKey: Uint8Array.of(2) });
 });
