@@ -41,6 +41,7 @@ const UPDATE = `
     UPDATE aura_session_log SET secrets = NULL FROM written WHERE $15 AND ${OWN} AND secrets IS NOT NULL
   ), unseated AS (
     DELETE FROM aura_session_seats USING written WHERE $13 IS NOT NULL AND ${OWN}
+      AND ($17::text[] IS NULL OR token = ANY ($17))
   ), closed AS (
     UPDATE aura_session_seats SET owner = NULL FROM written WHERE $13 IS NULL AND NOT is_open AND ${OWN}
   ) SELECT FROM written`;
@@ -118,6 +119,10 @@ async function store(pool: PostgresPool, service: string, write: SessionWrite): 
   const written =
     version === 1
       ? pool.query(CREATE, values, "write")
-      : pool.query(UPDATE, [...values, write.erasesSecrets, write.replaces], "write");
+      : pool.query(
+          UPDATE,
+          [...values, write.erasesSecrets, write.replaces, write.unseated],
+          "write",
+        );
   return (await written).length > 0;
 }

@@ -15,7 +15,7 @@ import { indexKeys } from "../state/lists.ts";
 import { endMark } from "./retention-queries.ts";
 import type { ServerKey } from "./server-keys.ts";
 import { stampOf } from "./session-tables.ts";
-import type { SessionTables, StoredHead } from "./session-tables.ts";
+import type { SessionTables, SessionWrite, StoredHead, StoredSeat } from "./session-tables.ts";
 import { decodeHead, encodeHead } from "./stored-head.ts";
 
 /** A secret's name, how many of its bytes stay, and the bytes that follow them. `null` erases it. */
@@ -74,6 +74,8 @@ export class SessionRow {
   #known: { readonly head: Head; readonly stamp: Uint8Array } | undefined;
   /** Identifies the latest write by its events, if it had any, since another process may soon replace its head. */
   #writeStamp: Uint8Array | undefined;
+  /** The stored seats, if this object has written them. An earlier release may have stored others for the same head. */
+  #seats: readonly StoredSeat[] | undefined;
 
   constructor(tables: SessionTables, id: string, key: ServerKey) {
     [this.tables, this.id, this.key] = [tables, id, key];
@@ -86,7 +88,7 @@ export class SessionRow {
   ): Promise<boolean> {
     const { due, erasesSecrets, before } = options;
     const seats = this.#seatsOf(head);
-    const isSame = before && JSON.stringify(seats) === JSON.stringify(this.#seatsOf(before));
+    const seating = this.#seating(seats, head, before);
     const seal = (part: Part, bytes: Uint8Array): Uint8Array =>
       sealAtRest(bytes, this.key.vault, this.#place(part, version), random);
     const list = (part: Part, items: readonly unknown[]): Uint8Array | undefined =>
@@ -110,10 +112,11 @@ export class SessionRow {
       events: sealedEvents,
       secrets: head.isErased === true ? undefined : list("secrets", secrets),
       erasesSecrets,
-      seats: isSame === true ? undefined : seats,
+      ...seating,
     });
     if (!isWritten) return false;
     this.#known = { head, stamp: stampOf(sealed) };
+    if (seating.seats !== undefined) this.#seats = seats;
     this.#writeStamp = stampOf(sealedEvents ?? sealed);
     return true;
   }
@@ -150,6 +153,7 @@ export class SessionRow {
       );
     const [events, secrets] = [readEvents(all("events", eventList)), all("secrets", editList)];
     this.#known = { head, stamp: stampOf(row.head) };
+    this.#seats = undefined;
     return { version: row.version, head, events, secrets };
   }
 
@@ -157,7 +161,21 @@ export class SessionRow {
     return decodeHead(this.#open("head", version, head));
   }
 
-  #seatsOf(head: Head): ReturnType<typeof tokensOf> {
+  /** A family has several index keys for each member, of which an answer changes few. */
+  #seating(
+    seats: readonly StoredSeat[],
+    head: Head,
+    before: Head | undefined,
+  ): Pick<SessionWrite, "seats" | "unseated"> {
+    if (before === undefined) return { seats };
+    const stored = this.#seats ?? this.#seatsOf(before);
+    const [added, removed] = [without(seats, stored), without(stored, seats)];
+    if (added.length + removed.length === 0) return { seats: undefined };
+    if (this.#seats === undefined || !isOpen(head)) return { seats };
+    return { seats: added, unseated: removed.map(({ token }) => token) };
+  }
+
+  #seatsOf(head: Head): readonly StoredSeat[] {
     const keys = indexKeys(this.id, head).map((key) => this.tables.service + key);
     return [...tokensOf(head), ...keys.map((token) => ({ token, owner: undefined }))];
   }
@@ -178,6 +196,11 @@ export class SessionRow {
   #place(part: Part, version: number): Uint8Array {
     return utf8ToBytes(`${this.id} ${part} ${version}`);
   }
+}
+
+function without(seats: readonly StoredSeat[], others: readonly StoredSeat[]): StoredSeat[] {
+  const owners = new Map(others.map(({ token, owner }) => [token, owner]));
+  return seats.filter(({ token, owner }) => !owners.has(token) || owners.get(token) !== owner);
 }
 
 /** False if the session was deleted, and another has taken its id. A write by version 0.2 drops `order`. */

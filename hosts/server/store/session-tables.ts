@@ -36,9 +36,11 @@ export interface SessionWrite {
   readonly erasesSecrets: boolean;
   /** If given, it replaces the session's seats. */
   readonly seats: readonly StoredSeat[] | undefined;
+  /** If given, `seats` replaces only the seats with these tokens. The session must stay open. */
+  readonly unseated?: readonly string[] | undefined;
 }
 
-interface StoredSeat {
+export interface StoredSeat {
   /** A hash of the client's resumption token, or an index key after `SessionTables.service`. */
   readonly token: string;
   /** A hash of the user. */

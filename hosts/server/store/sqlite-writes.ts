@@ -23,6 +23,7 @@ const ERASE = `
   UPDATE aura_session_log SET secrets = NULL WHERE service = $1 AND id = $2 AND secrets IS NOT NULL`;
 const LOG = "INSERT INTO aura_session_log VALUES ($1, $2, $3, $4, $5)";
 const UNSEAT = "DELETE FROM aura_session_seats WHERE service = $1 AND id = $2";
+const UNSEAT_ONE = `${UNSEAT} AND token = $3`;
 const SEAT = `
   INSERT INTO aura_session_seats
   SELECT service, id, $3, iif(is_open, $4, NULL) FROM aura_sessions WHERE service = $1 AND id = $2`;
@@ -85,11 +86,12 @@ export class SqliteWrites {
     const details: Statement[] = [];
     const add = (sql: string, ...values: readonly unknown[]): void =>
       void details.push(["run", sql, bound(values)]);
-    const { secrets } = write;
+    const { secrets, unseated } = write;
     if (write.erasesSecrets) add(ERASE);
     if (events !== undefined || secrets !== undefined)
       add(LOG, version, bufferOf(events), bufferOf(secrets));
-    if (seats !== undefined) add(UNSEAT);
+    if (unseated !== undefined) for (const token of unseated) add(UNSEAT_ONE, token);
+    else if (seats !== undefined) add(UNSEAT);
     else if (!isOpen) add(DISOWN);
     for (const { token, owner } of seats ?? []) add(SEAT, token, owner);
     if (details.length > 0) this.#file.batch(details);

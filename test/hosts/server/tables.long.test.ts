@@ -250,6 +250,19 @@ describe.each(stores)("queries on %s", (name, it) => {
     expect([await countOf("ann"), await find("token", "b1")]).toEqual([0, undefined]);
   });
 
+  it("replace only the named seats of a session", async () => {
+    const { put, countOf, find } = await open(await fresh(name));
+    const seats = (owner: string, ...tokens: string[]) => tokens.map((token) => ({ token, owner }));
+    await put("a", 1, { seats: seats("ann", "kept", "gone", "moved") });
+    await put("b", 1, { seats: seats("cat", "other") });
+    await put("a", 2, { seats: seats("bob", "moved"), unseated: ["gone", "moved", "other"] });
+    await put("a", 2, { seats: [], unseated: ["kept"] });
+    await put("a", 3, { seats: seats("ann", "new"), unseated: [] });
+    const found = ["kept", "gone", "moved", "new", "other"].map((token) => find("token", token));
+    expect(await Promise.all(found)).toEqual(["a", undefined, "a", "a", "b"]);
+    expect([await countOf("ann"), await countOf("bob")]).toEqual([1, 1]);
+  });
+
   it("delete what has expired, with its log and seats", async () => {
     const { put, expire, list, find, read } = await open(await fresh(name));
     const fields = {
