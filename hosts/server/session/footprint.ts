@@ -4,10 +4,11 @@ import type { SignedEvent } from "../../../runtime/event/envelope.ts";
 import { getOrMake } from "../../../runtime/get-or-make.ts";
 import type { SessionReplica } from "../replica/session-replica.ts";
 import { ownParties } from "../state/head.ts";
+import type { Head } from "../state/head.ts";
 
 const [SESSION_BYTES, ROLE_BYTES, EVENT_BYTES] = [20_000, 80_000, 6000];
-/** An event's data is also in its decoded form, in a journal and in the prompts' contexts. The roles share its strings. */
-const DATA_COPIES = 4;
+/** Stored data is in memory both encoded and decoded. The roles share an event's strings, and a journal also keeps its pages. */
+const [EVENT_COPIES, SECRET_COPIES, HEAD_COPIES] = [3, 4, 2];
 /** Each role has its own copy of every object, array and number in a payload, and so has the ledger. */
 const ITEM_BYTES = 70;
 /** Sealed payloads and params are encoded, so their items are guessed from their length. */
@@ -15,13 +16,25 @@ const BYTES_PER_ENCODED_ITEM = 16;
 
 const itemCounts = new WeakMap<SignedEvent, number>();
 
-export function footprintOf({ head, events }: SessionReplica): number {
+export function footprintOf({ head, events, secrets }: SessionReplica): number {
   const roles = ownParties(head).reduce((sum, party) => sum + party.roles.length, 0);
   const bytesOf = (event: SignedEvent): number =>
     EVENT_BYTES +
-    event.bytes.length * DATA_COPIES +
+    event.bytes.length * EVENT_COPIES +
     getOrMake(itemCounts, event, () => itemsIn(event.payload)) * ITEM_BYTES * (roles + 1);
-  return events.reduce((sum, event) => sum + bytesOf(event), SESSION_BYTES + roles * ROLE_BYTES);
+  const rest = roles * ROLE_BYTES + secrets.bytes * SECRET_COPIES + textIn(head) * HEAD_COPIES;
+  return events.reduce((sum, event) => sum + bytesOf(event), SESSION_BYTES + rest);
+}
+
+/** The length of the application's data in a head. */
+function textIn({ start, inbox, reassignments = [] }: Head): number {
+  const texts = [
+    start?.params ?? "",
+    ...[...(start?.users ?? []), ...reassignments].map(({ user }) => user),
+    ...(inbox?.values ?? []),
+    ...(inbox?.answers ?? []).map(({ value }) => value),
+  ];
+  return texts.reduce((sum, { length }) => sum + length, 0);
 }
 
 function itemsIn(value: unknown): number {

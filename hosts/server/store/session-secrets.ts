@@ -42,6 +42,12 @@ export class SessionSecrets {
     return names.every((name) => this.load(name) === undefined);
   }
 
+  /** The size of the stored secrets, with their names. */
+  get bytes(): number {
+    const sizes = [...this.#stored].map(([name, secret]) => name.length + (secret?.length ?? 0));
+    return sizes.reduce((sum, size) => sum + size, 0);
+  }
+
   load(name: string): Uint8Array | undefined {
     return this.#changed.has(name) ? this.#changed.get(name) : this.#stored.get(name);
   }
@@ -59,9 +65,7 @@ export class SessionSecrets {
 
   /** Whether the log has much more of superseded secrets than of current ones. A role's record grows with each `wait`, and is replaced whole. */
   get isWasteful(): boolean {
-    if (this.#waste < MIN_WASTE) return false;
-    const sizes = [...this.#stored].map(([name, secret]) => name.length + (secret?.length ?? 0));
-    return this.#waste > 2 * sizes.reduce((sum, size) => sum + size, 0);
+    return this.#waste >= MIN_WASTE && this.#waste > 2 * this.bytes;
   }
 
   /** The edits that make all secrets from nothing. */
