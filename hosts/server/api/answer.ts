@@ -121,7 +121,7 @@ export async function answerPrompt(
         sessions.use(
           rowId,
           (session) => offer(session, request),
-          (session) => offerToCached(session, request),
+          isFirst ? (session) => offerToCached(session, request) : undefined,
         ),
       )
       .catch((error: unknown) => Promise.reject(isFirst ? error : afterWrite("answer", error)));
@@ -135,12 +135,12 @@ async function offerToCached(
   session: ServerSession,
   request: Request,
 ): Promise<Attempt | undefined> {
+  const confirm = session.assumeCurrent();
   const attempt = await offer(session, request).catch(async (error: unknown) => {
-    if (await session.refreshed()) throw error;
+    if (await confirm()) throw error;
+    return undefined;
   });
-  if (attempt === undefined) return undefined;
-  const stored = session.refreshed().then((isCurrent) => isCurrent && attempt.stored);
-  return handledLater(stored);
+  return attempt && handledLater(confirm().then((isCurrent) => isCurrent && attempt.stored));
 }
 
 /** It returns before the write, so that the session can leave memory with that write. */

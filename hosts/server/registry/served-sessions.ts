@@ -106,7 +106,7 @@ export class ServedSessions {
   /**
    * Runs the work on the session, which it loads if necessary, and again if the work returns nothing.
    *
-   * @param optimistic replaces the work on a cached copy, and saves the read before it. It must confirm its result.
+   * @param optimistic is tried first on a cached copy, without a read before it. It must confirm its own result.
    * @returns nothing if there is no such session
    */
   async use<Result>(
@@ -114,13 +114,15 @@ export class ServedSessions {
     work: Work<Result>,
     optimistic?: Work<Result>,
   ): Promise<Result | undefined> {
+    // A load under way would take the unconfirmed copy for one that has just been read.
+    const cached = optimistic && !this.#loads.isBusy(id) ? this.#revive(id) : undefined;
+    const early = cached && (await cached.use(() => optimistic?.(cached), true));
+    if (early !== undefined) return early;
     for (;;) {
       const known = this.resident.get(id);
-      const cached = optimistic && this.#revive(id);
-      const session = known ?? cached ?? (await this.#loads.take(id, () => this.#load(id)));
+      const session = known ?? (await this.#loads.take(id, () => this.#load(id)));
       if (session === undefined) return undefined;
-      const chosen = (cached && optimistic) ?? work;
-      const result = await session.use(() => chosen(session), known === undefined);
+      const result = await session.use(() => work(session), known === undefined);
       if (result !== undefined) return result;
       await session.gone();
     }
@@ -243,7 +245,7 @@ export class ServedSessions {
         this.watchers.tell(id, version, head);
       },
       onStoreError: (error) => {
-        // A call that must load its session fails at once, while one that writes waits for the store.
+        // Answers to cached sessions would all wait for the store, whereas a call that must load one fails at once.
         this.cache.clear();
         this.reportSeldom(error);
       },

@@ -1,5 +1,5 @@
 /**
- * The stored sessions that have recently left memory with their roles intact, so that the next call need not replay them.
+ * The stored sessions that have recently become idle, with their roles, so that the next call need not replay them.
  * A cached copy holds no lease and no unwritten change, so it can be discarded at any time.
  */
 import type { ServiceContext } from "../options/context.ts";

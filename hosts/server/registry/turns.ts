@@ -2,6 +2,10 @@
 export class Turns {
   readonly #last = new Map<string, Promise<unknown>>();
 
+  isBusy(key: string): boolean {
+    return this.#last.has(key);
+  }
+
   /** Without a key, the work starts at once. */
   take<Result>(key: string | undefined, work: () => Promise<Result>): Promise<Result> {
     if (key === undefined) return work();

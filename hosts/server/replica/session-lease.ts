@@ -40,7 +40,7 @@ export class SessionLease {
   }
 
   /** The roles stay in memory without the lease. Their timers wait until it is claimed again. */
-  giveUp(): void {
+  suspend(): void {
     this.end = undefined;
   }
 

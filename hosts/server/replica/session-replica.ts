@@ -25,7 +25,7 @@ interface ReplicaOptions extends Pick<RecordWriteOptions, "refusal"> {
   /** Called after each write of this process, with the head before it if the session existed. */
   readonly onWritten: (head: Head, before: Head | undefined) => void;
   /** Called after each read, before the next write. */
-  readonly onRead: (head: Head) => void;
+  readonly onRead: (head: Head, hasNews: boolean) => void;
   /** The session was deleted or set back in the store, its room is another session's, or a speculation has failed. */
   readonly onGone: () => void;
   /** The store has failed. The replica tries again. */
@@ -196,7 +196,7 @@ export class SessionReplica {
       if (this.#isSpeculative || isForeign) return onGone();
       this.#take(news);
     }
-    onRead(this.head);
+    onRead(this.head, news !== "current");
     this.#reads.done = wanted;
     this.#progress.notify();
   }

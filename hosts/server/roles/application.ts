@@ -38,7 +38,7 @@ export class ApplicationCalls {
   /** Whether no client waits for the roles to begin, so that a failure of `inputs` or `actions` can stall the session. */
   readonly isWoken: boolean;
   /** Whether `inputs` or `actions` has returned a promise. Such a function may load data that changes between calls. */
-  hasLoaded = false;
+  hasAsyncOption = false;
   readonly #scope: RunScope;
   readonly #made = new Map<string, Promise<unknown>>();
 
@@ -71,7 +71,7 @@ export class ApplicationCalls {
     const call = (): Promise<unknown> =>
       getOrMake(this.#made, name, async (): Promise<unknown> => {
         const value: unknown = Reflect.apply(option, undefined, [caller.client]);
-        this.hasLoaded ||= isPromise(value);
+        this.hasAsyncOption ||= isPromise(value);
         return value;
       });
     return this.isWoken ? this.#callToResume(name, call, caller) : this.#callToBegin(call, caller);

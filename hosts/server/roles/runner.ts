@@ -63,7 +63,7 @@ export class RoleRunner {
   readonly #off = new AbortController();
   readonly #abandoning = new AbortController();
   readonly #leadEnd = new AbortController();
-  /** Ends the outage that lasts from when the roles were due until they have replayed or resumed. */
+  /** Ends the outage that lasts from when the roles were due until they can act. */
   #endOutage: () => void;
   #state: RunState = { stage: "playing" };
   #cancelTimer: (() => void) | undefined;
@@ -145,7 +145,7 @@ export class RoleRunner {
     const { report } = this;
     if (report.stage !== "playing" || report.activity !== "idle" || report.isActing) return false;
     const isStalled = report.hang !== undefined || report.stalls?.failures.length !== 0;
-    return !isStalled && !this.#application.hasLoaded;
+    return !isStalled && !this.#application.hasAsyncOption;
   }
 
   get settlements(): readonly Settlement[] {
@@ -184,7 +184,7 @@ export class RoleRunner {
   }
 
   /** Continues roles that have been without the lease since all their changes were stored. */
-  resume(): void {
+  unsuspend(): void {
     const { context, replica } = this.#scope;
     this.#endOutage = this.#backlog.lateness.begin(dueSince(replica.draft, context.time.epoch()));
     for (const settlement of this.settlements) settlement.markStored();

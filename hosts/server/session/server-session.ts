@@ -248,7 +248,17 @@ export class ServerSession {
     return this.#record.isCurrent();
   }
 
-  /** Takes a cached copy into use. Until its roles have written, a write by another process makes it leave memory. */
+  /** Returns how to check later that the copy is up to date now. A pending write shows that, and otherwise a read does. */
+  assumeCurrent(): () => Promise<boolean> {
+    const { newsCount } = this.#driver;
+    return async () => {
+      const isClean = this.#replica.status === "clean";
+      const isCurrent = await (isClean ? this.isCurrent() : this.refreshed());
+      return isCurrent && this.#driver.newsCount === newsCount;
+    };
+  }
+
+  /** Takes a cached copy into use. */
   revive(): void {
     this.#driver.revive();
   }

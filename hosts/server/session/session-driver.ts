@@ -38,7 +38,7 @@ export interface DriverOptions {
   readonly onStoreError: (error: unknown) => void;
   /** The session has left this process's memory. */
   readonly onGone: () => void;
-  /** The session has left use with its roles suspended. It stays as it is until `revive` or `drop`. */
+  /** The session is idle, and its roles are suspended. It stays as it is until `revive` or `drop`. */
   readonly onCached: () => void;
   /** Called after `onGone`, if an answer was stored while this process released the lease. */
   readonly onOvertaken: () => void;
@@ -57,6 +57,8 @@ export class SessionDriver implements SessionCopy {
   residency: Report["residency"] | "cached" | "gone" = "resident";
   /** The calls in progress, which keep the session in memory. */
   calls = 0;
+  /** How many reads have shown that the copy was out of date. */
+  newsCount = 0;
   readonly #options: DriverOptions;
   readonly #steps = new Notifier();
   /** Roles that have stayed in memory without the lease. They are void as soon as another process writes. */
@@ -77,7 +79,7 @@ export class SessionDriver implements SessionCopy {
       refusal: (head) => this.#refusal(head),
       onChange,
       onWritten: (head, before) => this.#onWritten(head, before),
-      onRead: (head) => this.#onRead(head),
+      onRead: (head, hasNews) => this.#onRead(head, hasNews),
       onGone: () => this.drop(),
       onError: onStoreError,
     }));
@@ -160,7 +162,7 @@ export class SessionDriver implements SessionCopy {
     if (this.#suspended === undefined || !this.lease.isValid) return;
     if (this.residency !== "resident") return this.#stopSuspended();
     [this.roles, this.#suspended] = [this.#suspended, undefined];
-    this.roles.resume();
+    this.roles.unsuspend();
   }
 
   /** Leaves memory without another write. */
@@ -282,7 +284,7 @@ export class SessionDriver implements SessionCopy {
 
   #suspend(): void {
     [this.#suspended, this.roles] = [this.roles, undefined];
-    this.lease.giveUp();
+    this.lease.suspend();
   }
 
   #stopSuspended(): void {
@@ -293,14 +295,13 @@ export class SessionDriver implements SessionCopy {
   #cache(): void {
     this.residency = "cached";
     this.lease.claim = "none";
-    this.replica.speculate();
     this.#unload(this.#options.onCached);
   }
 
-  /** A cached copy writes nothing, so a change makes it useless. */
+  /** A cached copy is useless once it has lost its roles, or has a change, which it cannot write. */
   #checkCached(): void {
     this.#step = "none";
-    if (this.replica.status === "dirty") this.drop();
+    if (this.#suspended === undefined || this.replica.status === "dirty") this.drop();
     this.#steps.notify();
   }
 
@@ -327,8 +328,6 @@ export class SessionDriver implements SessionCopy {
 
   #onWritten(head: Head, before: Head | undefined): void {
     this.followLease(head, "stored");
-    // Suspended roles would miss the events of a write by another process.
-    if (this.#suspended !== undefined && this.residency !== "leaving") this.replica.speculate();
     this.#options.onWritten(this.replica.version, head);
     if (this.residency === "resident") this.clients.update();
     if (isNewCulprit(head, before)) this.#reportStall(head);
@@ -337,9 +336,12 @@ export class SessionDriver implements SessionCopy {
   }
 
   /** A copy whose lease another process has taken is dropped. */
-  #onRead(head: Head): void {
+  #onRead(head: Head, hasNews: boolean): void {
     const { context } = this;
-    if (this.residency === "leaving") this.#stopSuspended();
+    if (hasNews) {
+      this.newsCount += 1;
+      this.#stopSuspended();
+    }
     if (this.lease.claim !== "stored" || isHolder(head, context)) return;
     if (this.residency !== "leaving" && this.roles?.isActing === true)
       context.reporter.error(

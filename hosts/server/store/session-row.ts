@@ -88,7 +88,7 @@ export class SessionRow {
   ): Promise<boolean> {
     const { due, erasesSecrets, before } = options;
     const seats = this.#seatsOf(head);
-    const seating = this.#seating(seats, head, before);
+    const changes = this.#seatChanges(seats, head, before);
     const seal = (part: Part, bytes: Uint8Array): Uint8Array =>
       sealAtRest(bytes, this.key.vault, this.#place(part, version), random);
     const list = (part: Part, items: readonly unknown[]): Uint8Array | undefined =>
@@ -112,11 +112,11 @@ export class SessionRow {
       events: sealedEvents,
       secrets: head.isErased === true ? undefined : list("secrets", secrets),
       erasesSecrets,
-      ...seating,
+      ...changes,
     });
     if (!isWritten) return false;
     this.#known = { head, stamp: stampOf(sealed) };
-    if (seating.seats !== undefined) this.#seats = seats;
+    if (changes.seats !== undefined) this.#seats = seats;
     this.#writeStamp = stampOf(sealedEvents ?? sealed);
     return true;
   }
@@ -162,7 +162,7 @@ export class SessionRow {
   }
 
   /** A family has several index keys for each member, of which an answer changes few. */
-  #seating(
+  #seatChanges(
     seats: readonly StoredSeat[],
     head: Head,
     before: Head | undefined,

@@ -36,7 +36,7 @@ export interface SessionWrite {
   readonly erasesSecrets: boolean;
   /** If given, it replaces the session's seats. */
   readonly seats: readonly StoredSeat[] | undefined;
-  /** If given, `seats` replaces only the seats with these tokens. The session must stay open. */
+  /** If given, only the seats with these tokens are deleted before `seats` are added. The session must stay open. */
   readonly unseated?: readonly string[] | undefined;
 }
 

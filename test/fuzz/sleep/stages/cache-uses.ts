@@ -13,12 +13,13 @@ export class CacheUses {
   constructor(losesNotices: boolean) {
     const uses = this.#uses;
     const overtaken = new WeakSet<ServerSession>();
-    // oxlint-disable-next-line typescript/unbound-method -- each is called with its object below
-    const [{ hear, revive }, { resume }] = [ServerSession.prototype, RoleRunner.prototype];
+    const hear = Reflect.get(ServerSession.prototype, "hear");
+    const revive = Reflect.get(ServerSession.prototype, "revive");
+    const unsuspend = Reflect.get(RoleRunner.prototype, "unsuspend");
     this.#spies = [
-      vi.spyOn(RoleRunner.prototype, "resume").mockImplementation(function (this: RoleRunner) {
+      vi.spyOn(RoleRunner.prototype, "unsuspend").mockImplementation(function (this: RoleRunner) {
         uses.add("resumed");
-        resume.call(this);
+        unsuspend.call(this);
       }),
       vi.spyOn(ServerSession.prototype, "revive").mockImplementation(function (
         this: ServerSession,

@@ -5,6 +5,7 @@ import { ask, serve } from "../../../../hosts/server/index.ts";
 import { ServerSession } from "../../../../hosts/server/session/server-session.ts";
 import { reminded } from "../../../contracts/calendar/generated/reminded.protocol.ts";
 import { expense } from "../../../contracts/office/generated/expense.protocol.ts";
+import { hiring } from "../../../contracts/office/generated/hiring.protocol.ts";
 import { STORES, usePostgres } from "../cluster.ts";
 import type { StoreName } from "../cluster.ts";
 import {
@@ -139,6 +140,28 @@ describe.each(STORES)("on %s", (store, test) => {
     expect(Payout).not.toHaveBeenCalled();
   });
 
+  test("a call does not trust an outdated copy that an answer takes meanwhile", async () => {
+    const { service, other, cluster } = await overtaken();
+    await service.reassign("taxi", { from: mia, to: max });
+    await cluster.pass();
+    await other.reassign("taxi", { from: max, to: mia });
+    await Promise.all([
+      service.reassign("taxi", { from: mia, to: max }),
+      expect(service.answer("taxi", "Approve", {}, { user: { id: "zoe" } })).rejects.toThrow(
+        "user",
+      ),
+    ]);
+    expect(await other.prompts()).toMatchObject([{ user: max }]);
+  });
+
+  test("an outdated copy does not store an early answer that has become late", async () => {
+    const { service, other, cluster } = await overtaken();
+    await other.cancel("taxi");
+    await cluster.pass();
+    const answer = service.answer("taxi", "Settled", "tx", { key: "k" });
+    await refused(answer, "InvalidState", { reason: "TooLate" });
+  });
+
   test("other calls read before they use a cached copy", async () => {
     const { service, other, cluster } = await overtaken();
     await other.answer("taxi", "Approve", FINE, { user: mia });
@@ -219,6 +242,36 @@ describe("the cache", () => {
     await cluster.pass(2);
     await first;
     expect(office.Payout).toHaveBeenCalledOnce();
+  });
+
+  it("does not wait for the database to confirm a refusal", async () => {
+    const office = await counted();
+    await office.begin("a");
+    office.cluster.first.machine.database = "down";
+    await refused(office.service.answer("a", "Approve", {}, { user: mia }), "Storage");
+  });
+
+  it("does not wait for its own lease after a write whose outcome was unknown", async () => {
+    const undo = vi.fn<() => void>();
+    const actions = expenseActions({ run: () => 30, undo });
+    const { service, cluster } = await expenses("SQLite", { actions });
+    await service.start(taxi);
+    await service.answer("taxi", "Approve", FINE, { user: mia });
+    await cluster.pass();
+    cluster.first.machine.database = "mute";
+    await Promise.all([service.cancel("taxi"), cluster.pass(2)]);
+    expect(undo).toHaveBeenCalledOnce();
+  });
+
+  it("counts the results of local steps", async () => {
+    const reviewer = { Book: () => "x".repeat(200_000), Score: ask };
+    const actions = vi.fn<() => object>(() => ({ reviewer, lead: { Veto: ask, Offer: ask } }));
+    const limits = { cachedBytes: 1_000_000 };
+    const { service, cluster } = await officeOf("SQLite", hiring, { actions, limits });
+    await service.start({ id: "job", users: { reviewer: [mia, max] } });
+    await cluster.pass();
+    await service.answer("job", "Score", 1, { user: mia });
+    expect(actions).toHaveBeenCalledTimes(2);
   });
 
   it("takes no call once the service is closed", async () => {
