@@ -2,7 +2,7 @@
  * Expense claims whose roles all run on the server: their rate against DBOS on one local PostgreSQL with its default
  * durability, and the cost of an inbox. Each engine has a process, because DBOS's async hooks slow every promise in theirs.
  *
- * `WORKLOAD` selects rows by a part of their name, such as "answers", "at rest", "inbox", "due" or "SQLite". `CLAIMS` and
+ * `WORKLOAD` selects rows by a part of their name, such as "answers", "at rest", "growth", "inbox", "due" or "SQLite". `CLAIMS` and
  * `ROUNDS` size the rates, and `SESSIONS`, a multiple of 500, the inboxes. `BENCH_RELEASE` adds the rates of another checkout.
  * Node's flags, such as --cpu-prof, are passed on.
  */
@@ -19,6 +19,7 @@ import { releaseFolder } from "../checkouts.ts";
 import { DBOS_VERSION } from "../dbos.ts";
 import { median } from "../timing.ts";
 import { benchDue } from "./due.ts";
+import { benchGrowth } from "./growth.ts";
 import type { InboxCost } from "./inbox-process.ts";
 import { AT_ONCE } from "./office.ts";
 import type { Cost, Round } from "./rate-process.ts";
@@ -52,6 +53,7 @@ export async function benchWorkflow(print: Print): Promise<void> {
       if (RATES.length > 0) await benchRates(database, join(folder, "dbos"), print);
       await benchInbox("inbox on PostgreSQL", await database(), print);
     }
+    if (isSelected("growth on SQLite")) await benchGrowth(join(folder, "growth"), print);
     await benchInbox("inbox on SQLite", join(folder, "sessions"), print);
     if (isSelected("due on SQLite"))
       print(`due in one second: ${await benchDue(join(folder, "due"))}`);
