@@ -44,6 +44,8 @@ export function quorumWatch(wait: QuorumWait): Watch<QuorumEnd, QuorumEnd> {
   const { collector, need, deadline, awaited } = wait;
   // Not spread: on Node 20 that makes a message cost about 11% more (`npm run bench -- message`).
   const { ledger, sessions, time, signals, place, backlog, onWaiting } = wait.scope;
+  // A host asks many times between two checks, and does so for each member of a family.
+  let missing: readonly string[] | undefined;
   return {
     ledger,
     sessions,
@@ -56,10 +58,13 @@ export function quorumWatch(wait: QuorumWait): Watch<QuorumEnd, QuorumEnd> {
     deadline,
     awaited,
     judge: () => collector.judge(),
-    check: () => (collector.count >= need ? collector.accepted() : endBelowQuorum(wait)),
+    check: () => {
+      missing = undefined;
+      return collector.count >= need ? collector.accepted() : endBelowQuorum(wait);
+    },
     atDeadline: () => (wait.isOptional ? collector.accepted() : timedOut(wait)),
     kind: need === 1 ? "EventMatching" : "ThresholdEvents",
-    missing: () => missingFrom(wait),
+    missing: () => (missing ??= missingFrom(wait)),
     have: () => collector.count,
   };
 }
