@@ -258,8 +258,7 @@ export class SessionPrompts {
     const { protocol, settings, nextOrder } = this.#scope.context;
     const { role, step } = prompt;
     const question = questionOf(prompt);
-    const mayBeLate = question !== undefined && this.#lateness.outages.length > 0;
-    const deadline = mayBeLate ? deadlineOf(question) : prompt.deadline;
+    const deadline = question === undefined ? prompt.deadline : deadlineOf(question);
     const script = protocol?.scripts[role];
     const forms = (script && askedSteps(script).get(step)) ?? [];
     const event = question?.step.writes?.event;

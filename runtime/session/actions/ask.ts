@@ -139,12 +139,12 @@ function ownDate({ state, watch }: Question): number | undefined {
   return date === undefined || watch.deadline === Infinity ? undefined : date();
 }
 
-/** The deadline of an open prompt, which only a stall moves. A host that has stored the prompt also has its deadline. */
+/** The deadline of an open prompt, which only a stall moves. A host that stores prompts works it out when it does so. */
 function movingDeadline(question: Question): () => Prompt["deadline"] {
   const { backlog } = question.env;
   const stalled = (): number => stalledTime(backlog?.stallPeriods?.() ?? []);
   const current = () => ({ stalled: stalled(), deadline: deadlineOf(question) });
-  const isStored = Number.isFinite(backlog?.lateness?.openingOf?.(question.idempotencyKey));
+  const isStored = backlog?.lateness?.openingOf !== undefined;
   let known = isStored ? undefined : current();
   return () => {
     if (known?.stalled !== stalled()) known = current();
