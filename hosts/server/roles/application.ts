@@ -37,7 +37,7 @@ export class ApplicationCalls {
   save: "unused" | "running" | "returned" | "failed" = "unused";
   /** Whether no client waits for the roles to begin, so that a failure of `inputs` or `actions` can stall the session. */
   readonly isWoken: boolean;
-  /** Whether `inputs` or `actions` has returned a promise. Such a function may load data that changes between calls. */
+  /** As `PlayingRoles.hasAsyncOption`. */
   hasAsyncOption = false;
   readonly #scope: RunScope;
   readonly #made = new Map<string, Promise<unknown>>();

@@ -140,14 +140,6 @@ export class RoleRunner {
     return this.#application.save !== "unused" || this.settlements.some(({ hasBegun }) => hasBegun);
   }
 
-  /** Whether the roles can be left as they are, and continue later as roles that have replayed would. */
-  get maySuspend(): boolean {
-    const { report } = this;
-    if (report.stage !== "playing" || report.activity !== "idle" || report.isActing) return false;
-    const isStalled = report.hang !== undefined || report.stalls?.failures.length !== 0;
-    return !isStalled && !this.#application.hasAsyncOption;
-  }
-
   get settlements(): readonly Settlement[] {
     return this.#parties.map(({ host }) => host.settlement);
   }
@@ -314,6 +306,7 @@ export class RoleRunner {
           ? [{ step: "save", attempt: 1 }]
           : pauses.flatMap(({ attempts = [] }) => attempts),
       outages: this.#backlog.lateness.outages,
+      hasAsyncOption: this.#application.hasAsyncOption,
       hang: this.#shared.timeline.stall,
       stalls: this.#stalls(activity),
       stallPeriods: this.#shared.timeline.stalls.periods,

@@ -15,7 +15,7 @@ import type { SessionCopy } from "../roles/run-scope.ts";
 import { RoleRunner } from "../roles/runner.ts";
 import type { Change, Ending, Head, Stall } from "../state/head.ts";
 import { pendingAnswers } from "../state/inbox.ts";
-import { dueTime, isHolder, mayBeCached, needingRoles, released } from "../state/lease.ts";
+import { dueTime, isHolder, needingRoles, released } from "../state/lease.ts";
 import { phaseOf } from "../state/phase.ts";
 import { hasActed } from "../state/progress.ts";
 import { ended } from "../state/refusals.ts";
@@ -23,7 +23,7 @@ import type { Refusal } from "../state/refusals.ts";
 import type { Report } from "../state/report.ts";
 import { withSeatEnded } from "../state/requests.ts";
 import { isNewCulprit, isStalled, newFailures } from "../state/stall.ts";
-import { transition } from "../state/transition.ts";
+import { maySuspend, transition } from "../state/transition.ts";
 import type { Command } from "../state/transition.ts";
 import type { Revision } from "../store/session-row.ts";
 import type { SessionRecord } from "../store/session-store.ts";
@@ -195,7 +195,7 @@ export class SessionDriver implements SessionCopy {
       if (phaseOf(head) === "ended") void replica.secrets.erasable.erase(SEALING_SECRET);
       this.#step = "none";
       this.#wakeAt(wakeAt, now);
-      for (const command of commands) this.#perform(command);
+      for (const command of commands) this.#perform(command, report);
       this.#steps.notify();
     } catch (error) {
       // A fault in one session must not end the process.
@@ -228,7 +228,7 @@ export class SessionDriver implements SessionCopy {
     };
   }
 
-  #perform(command: Command): void {
+  #perform(command: Command, report?: Report): void {
     const { context, replica, lease, events, callerContext, onChange, roles } = this;
     switch (command) {
       case "startRoles":
@@ -253,7 +253,7 @@ export class SessionDriver implements SessionCopy {
       case "release":
         return this.#release();
       case "leave":
-        return void this.#leave();
+        return void this.#leave(report !== undefined && maySuspend(replica.draft, report, context));
     }
   }
 
@@ -267,12 +267,11 @@ export class SessionDriver implements SessionCopy {
     });
   }
 
-  async #leave(): Promise<void> {
-    const { replica, roles, residency } = this;
-    const isCacheable = residency === "resident" && mayBeCached(replica.draft, this.context);
+  async #leave(suspendsRoles: boolean): Promise<void> {
+    const { replica } = this;
     this.residency = "leaving";
-    if (isCacheable && roles?.maySuspend === true) this.#suspend();
-    else roles?.stop();
+    if (suspendsRoles) this.#suspend();
+    else this.roles?.stop();
     this.clients.handOver();
     replica.commit();
     if (await replica.flushed()) this.clients.update();

@@ -43,11 +43,6 @@ export function isSettled(head: Head, terms: Terms): boolean {
   return phaseOf(head) === "ended" && neededTime(head, terms) === Infinity;
 }
 
-/** Whether a copy that releases the lease may keep its roles. Those of a session with clients follow their connections. */
-export function mayBeCached(head: Head, { store }: Terms): boolean {
-  return store.isDurable && head.seats.length === 0 && phaseOf(head) === "running";
-}
-
 /** The last holder of a settled session leaves without releasing its lease, for which a late answer must not wait. */
 export function withoutSpentLease(head: Head, terms: Terms): Head {
   const isSpent = isSettled(head, terms) && !isHolder(head, terms);

@@ -52,6 +52,8 @@ export interface PlayingRoles extends Effects {
   readonly waits: readonly Wait[];
   readonly running: readonly Attempt[];
   readonly outages: readonly Outage[];
+  /** Whether `inputs` or `actions` has returned a promise, and so may load data that changes between calls. */
+  readonly hasAsyncOption?: boolean;
   /** Why the replay cannot continue, if one of the application's functions hangs. */
   readonly hang: string | undefined;
   /** The stalled steps, and the count of retries that the roles have seen. Absent until they have replayed and paused. */

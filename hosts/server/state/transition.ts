@@ -97,6 +97,17 @@ export function isAtRest({ stored: head, roles, replica }: Report, now: number):
   return wake > now || running.some(({ retryAt }) => retryAt === undefined);
 }
 
+/**
+ * Whether the roles of a copy that leaves may be suspended for the cache, and later continue as replayed ones would. Those
+ * of a session with clients follow its connections.
+ */
+export function maySuspend(head: Head, { roles, residency }: Report, { store }: Terms): boolean {
+  if (!store.isDurable || residency !== "resident" || head.seats.length > 0) return false;
+  if (phaseOf(head) !== "running" || roles?.stage !== "playing" || roles.isActing) return false;
+  const isAtFault = roles.hang !== undefined || roles.stalls?.failures.length !== 0;
+  return roles.activity === "idle" && !isAtFault && roles.hasAsyncOption !== true;
+}
+
 /** Whether this process may run the application's code for the session. */
 function mayRun({ residency, leaseEnd = 0 }: Report, now: number): boolean {
   return residency === "resident" && now < leaseEnd;
