@@ -6,7 +6,9 @@ import type { SessionReplica } from "../replica/session-replica.ts";
 import { ownParties } from "../state/head.ts";
 import type { Head } from "../state/head.ts";
 
-const [SESSION_BYTES, ROLE_BYTES, EVENT_BYTES] = [20_000, 80_000, 6000];
+const [ROLE_BYTES, EVENT_BYTES] = [80_000, 6000];
+/** For the session itself, and for each of its calls. */
+const SESSION_BYTES = 12_000;
 /** Stored data is in memory both encoded and decoded. The roles share an event's strings, and a journal also keeps its pages. */
 const [EVENT_COPIES, SECRET_COPIES, HEAD_COPIES] = [3, 4, 2];
 /** Each role has its own copy of every object, array and number in a payload, and so has the ledger. */
@@ -23,7 +25,8 @@ export function footprintOf({ head, events, secrets }: SessionReplica): number {
     event.bytes.length * EVENT_COPIES +
     getOrMake(itemCounts, event, () => itemsIn(event.payload)) * ITEM_BYTES * (roles + 1);
   const rest = roles * ROLE_BYTES + secrets.bytes * SECRET_COPIES + textIn(head) * HEAD_COPIES;
-  return events.reduce((sum, event) => sum + bytesOf(event), SESSION_BYTES + rest);
+  const sessions = new Set(events.map(({ session }) => session)).size;
+  return events.reduce((sum, event) => sum + bytesOf(event), sessions * SESSION_BYTES + rest);
 }
 
 /** The length of the application's data in a head. */
