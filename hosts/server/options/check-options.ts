@@ -27,6 +27,8 @@ import { requireHttpServer } from "../http/upgrades.ts";
 
 /** A lease is renewed after a third of its time, on a clock that counts whole seconds. */
 const MIN_LEASE_SECONDS = 2;
+/** This bounds how long a sleeping session keeps its secrets in memory, its spans open and the result of `actions` in use. */
+const CACHE_SECONDS = 60;
 const KEY = 'a Uint8Array of 32 secret bytes, such as Buffer.from(hex, "hex")';
 
 /** @throws ProtocolError `InvalidInput` for an invalid option, or a protocol that needs an account */
@@ -158,6 +160,7 @@ function secondsOf(settings: Settings, time: TimeSource): ServiceContext["second
   const { retention = "30d", roomTimeout = "1h" } = settings;
   const isImmediate = closeTimeout === 0 || closeTimeout === "0s";
   return {
+    cache: CACHE_SECONDS,
     close: isImmediate ? 0 : epochsOf("closeTimeout", closeTimeout, time),
     handshake: epochsOf("handshakeTimeout", handshakeTimeout, time),
     lease: epochsOf("lease", lease, time, { min: MIN_LEASE_SECONDS }),

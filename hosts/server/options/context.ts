@@ -17,7 +17,7 @@ export interface ServiceContext {
   readonly unsealed: UnsealedSteps;
   readonly limits: Required<ServeLimits>;
   readonly seconds: Readonly<
-    Record<"handshake" | "close" | "lease" | "retention" | "room", number>
+    Record<"handshake" | "close" | "lease" | "retention" | "room" | "cache", number>
   >;
   /** Whether a session of this version may have a side effect on the server. */
   readonly hasEffects: (version: AnyProtocol) => boolean;

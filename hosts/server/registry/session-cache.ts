@@ -12,17 +12,14 @@ interface Entry {
   readonly expiresAt: number;
 }
 
-/** This bounds how long a sleeping session keeps its secrets in memory, its spans open and the result of `actions` in use. */
-const CACHE_SECONDS = 60;
-
 export class SessionCache {
-  readonly #context: Pick<ServiceContext, "limits" | "time">;
+  readonly #context: Pick<ServiceContext, "limits" | "time" | "seconds">;
   /** By id, from the least recently used. */
   readonly #entries = new Map<string, Entry>();
   #bytes = 0;
   #cancelTimer: (() => void) | undefined;
 
-  constructor(context: Pick<ServiceContext, "limits" | "time">) {
+  constructor(context: Pick<ServiceContext, "limits" | "time" | "seconds">) {
     this.#context = context;
   }
 
@@ -37,11 +34,11 @@ export class SessionCache {
   }
 
   add(id: string, session: ServerSession): void {
-    const { limits, time } = this.#context;
+    const { limits, time, seconds } = this.#context;
     const { bytes } = session;
     // A session that cannot fit must not displace the others.
     if (bytes > limits.cachedBytes) return session.drop();
-    this.#entries.set(id, { session, bytes, expiresAt: time.epoch() + CACHE_SECONDS });
+    this.#entries.set(id, { session, bytes, expiresAt: time.epoch() + seconds.cache });
     this.#bytes += bytes;
     this.#trim();
   }

@@ -1,10 +1,13 @@
 /** Records how the servers of a story use their caches, and can keep notices of writes from cached copies. */
 import { vi } from "vitest";
+import * as options from "../../../../hosts/server/options/check-options.ts";
 import { RoleRunner } from "../../../../hosts/server/roles/runner.ts";
 import { ServerSession } from "../../../../hosts/server/session/server-session.ts";
 
 /** Cached roles have continued, or a call has taken a copy that another process had overtaken. */
 type Use = "resumed" | "outdated";
+
+const { contextOf } = options;
 
 export class CacheUses {
   readonly #uses = new Set<Use>();
@@ -17,6 +20,11 @@ export class CacheUses {
     const revive = Reflect.get(ServerSession.prototype, "revive");
     const unsuspend = Reflect.get(RoleRunner.prototype, "unsuspend");
     this.#spies = [
+      // A copy must outlast the other process's turn, which takes a whole round.
+      vi.spyOn(options, "contextOf").mockImplementation((...given) => {
+        const context = contextOf(...given);
+        return losesNotices ? { ...context, seconds: { ...context.seconds, cache: 600 } } : context;
+      }),
       vi.spyOn(RoleRunner.prototype, "unsuspend").mockImplementation(function (this: RoleRunner) {
         uses.add("resumed");
         unsuspend.call(this);
