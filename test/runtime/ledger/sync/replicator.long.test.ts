@@ -1,5 +1,5 @@
-import { describe, expect, test, vi } from "vitest";
-import { cpuTime } from "../../../cpu-time.ts";
+import { setImmediate as nextTurn } from "node:timers/promises";
+import { describe, expect, test } from "vitest";
 
 import { sha256, toHex } from "../../../../runtime/crypto/hash.ts";
 import { encode } from "../../../../runtime/value/cbor.ts";
@@ -190,21 +190,18 @@ describe("replication", () => {
     );
     for (const { author, bytes } of events) (author === "alice" ? alice : bob).append(bytes);
     const [a, b] = inProcessChannel();
-    let [longest, before] = [0, cpuTime()];
-    const ticks = setInterval(() => {
-      const now = cpuTime();
-      [longest, before] = [Math.max(longest, now - before), now];
-    }, 1);
+    let frames = 0;
+    for (const end of [a, b]) end.onMessage(() => (frames += 1));
     replicate(alice, a, "bob");
     replicate(bob, b, "alice");
-    await vi.waitFor(() => expectEqualAndFull([alice, bob], 3000), {
-      timeout: 30_000,
-      interval: 100,
-    });
-    clearInterval(ticks);
-    longest = Math.max(longest, cpuTime() - before);
-    console.info(`the longest that a timer waited: ${longest.toFixed(0)} ms`);
-    expect(longest).toBeLessThan(250);
+    // Timers run between two turns of the event loop, so the work of one turn is what delays them.
+    while (alice.size + bob.size < 6000) {
+      const before = { frames, events: alice.size + bob.size };
+      await nextTurn();
+      expect(frames - before.frames).toBeOneOf([1, 2]);
+      expect(alice.size + bob.size - before.events).toBeLessThanOrEqual(2 * 128);
+    }
+    expectEqualAndFull([alice, bob], 3000);
   });
 
   test("an event that came before its author was known arrives, whatever flood came between", () => {
