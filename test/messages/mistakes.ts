@@ -174,7 +174,7 @@ function written(source: string, edits: readonly Edit[]): readonly Mistake[] {
   });
 }
 
-/** The sample whose lengths `docs/reference/performance.md` reports. */
+/** The model-chosen mistakes on which `suite.ts` measures the length of compile errors. */
 export const thirty = [...written(contract, inContract), ...written(application, inApplication)];
 
 export const mistakes = [
