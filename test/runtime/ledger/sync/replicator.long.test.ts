@@ -180,7 +180,7 @@ describe("replication", () => {
     expectEqualAndFull([alice, bob, carol], 1);
   });
 
-  test("replicas that differ in 3,000 sessions keep no timer waiting for long", async () => {
+  test("replicas that differ in 3,000 sessions each handle one frame of at most 128 events in a turn", async () => {
     const [alice, bob] = [emptyLedger(), emptyLedger()];
     const events = Array.from({ length: 3000 }, (_, at) =>
       eventOf({
