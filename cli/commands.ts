@@ -1,92 +1,92 @@
 /** The commands of `aura`, in the order of its help. Only the one that is called is loaded. */
 import { generateCommand } from "../codegen/command.ts";
 import type { AddCommand } from "../codegen/command.ts";
-import { withFileProgress } from "./progress.ts";
+import { withFileProgress } from "./terminal/progress.ts";
 
 export const commands: readonly AddCommand[] = [
   onDemand(
     "new",
     "create a starter contract with its actions, a test and a program that runs it",
-    async () => (await import("./new.ts")).addNew,
+    async () => (await import("./commands/new.ts")).addNew,
   ),
   generateCommand(
-    async (files, host) => (await import("./generate.ts")).watch(files, host),
+    async (files, host) => (await import("./commands/generate.ts")).watch(files, host),
     withFileProgress,
   ),
   onDemand(
     "freeze",
     "copy the current version of a protocol, to serve it after an upgrade",
-    async () => (await import("./freeze.ts")).addFreeze,
+    async () => (await import("./commands/freeze.ts")).addFreeze,
   ),
   onDemand(
     "check",
     "check choreographies and Scribble protocols against the AURA rules",
-    async () => (await import("./check.ts")).addCheck,
+    async () => (await import("./commands/check.ts")).addCheck,
   ),
   onDemand(
     "verify",
     "model-check choreographies under message reordering, crashes and timeouts",
-    async () => (await import("./verify.ts")).addVerify,
+    async () => (await import("./commands/verify.ts")).addVerify,
   ),
   onDemand(
     "explain",
     "explain an AURA rule and how to fix a violation",
-    async () => (await import("./explain.ts")).addExplain,
+    async () => (await import("./commands/explain.ts")).addExplain,
   ),
   onDemand(
     "explore",
     "step through a choreography and its runs in a browser",
-    async () => (await import("./explore.ts")).addExplore,
+    async () => (await import("./commands/explore.ts")).addExplore,
   ),
   onDemand(
     "import",
     "convert a Scribble protocol to a choreography",
-    async () => (await import("./import.ts")).addImport,
+    async () => (await import("./commands/import.ts")).addImport,
   ),
   onDemand(
     "draw",
     "write Mermaid sequence and state diagrams",
-    async () => (await import("./draw.ts")).addDraw,
+    async () => (await import("./commands/draw.ts")).addDraw,
   ),
   onDemand(
     "simulate",
     "run a protocol with fault injection",
-    async () => (await import("./simulate.ts")).addSimulate,
+    async () => (await import("./commands/simulate.ts")).addSimulate,
   ),
   onDemand(
     "run",
     "play a role of a protocol, with other terminals",
-    async () => (await import("./run.ts")).addRun,
+    async () => (await import("./commands/run.ts")).addRun,
   ),
   onDemand(
     "ledger",
     "inspect a device's ledger, read-only",
-    async () => (await import("./ledger.ts")).addLedger,
+    async () => (await import("./commands/ledger.ts")).addLedger,
   ),
   onDemand(
     "sessions",
     "list the sessions in a server's store, or explore one, read-only",
-    async () => (await import("./sessions.ts")).addSessions,
+    async () => (await import("./commands/sessions.ts")).addSessions,
   ),
   onDemand(
     "receipt",
     "export or verify the signed record of a session",
-    async () => (await import("./receipt.ts")).addReceipt,
+    async () => (await import("./commands/receipt.ts")).addReceipt,
   ),
   onDemand(
     "attack",
     "run the built-in attacks with one simulated Byzantine device",
-    async () => (await import("./attack.ts")).addAttack,
+    async () => (await import("./commands/attack.ts")).addAttack,
   ),
   onDemand(
     "relay",
     "forward encrypted messages and store them for offline devices",
-    async () => (await import("./relay.ts")).addRelay,
+    async () => (await import("./commands/relay.ts")).addRelay,
   ),
   onDemand(
     "device",
     "run an interactive device: manage members, derive keys, sign",
-    async () => (await import("./device.ts")).addDevice,
+    async () => (await import("./commands/device.ts")).addDevice,
   ),
 ];
 

@@ -1,6 +1,6 @@
 #!/usr/bin/env node
 import { runCommand } from "../codegen/command.ts";
-import { fileError } from "../dsl/file-error.ts";
+import { fileError } from "../dsl/errors/file-error.ts";
 import { commands } from "./commands.ts";
 
 // A reader such as `head` may close the pipe early.

@@ -4,9 +4,9 @@
  */
 import { createRequire } from "node:module";
 import { Command, CommanderError, Option } from "commander";
-import { ProtocolError } from "../dsl/errors.ts";
+import { ProtocolError } from "../dsl/errors/errors.ts";
 import type { GenerateReport, OnFile } from "./generate.ts";
-import { explainedFileError } from "./text-file.ts";
+import { explainedFileError } from "./files/text-file.ts";
 
 /** Where the command line runs and prints; injected, so that tests can watch it. */
 export interface CommandHost {

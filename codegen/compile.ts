@@ -4,12 +4,12 @@ import { Project, ts } from "ts-morph";
 import type { SourceFile } from "ts-morph";
 import type { DiagnosticCode } from "../dsl/check/diagnostics.ts";
 import { ProtocolError } from "../dsl/index.ts";
-import { checkActions } from "./check-actions.ts";
-import { checkFormat0Loops } from "./check-format0.ts";
-import { checkHeard } from "./check-heard.ts";
-import { checkOperations } from "./check-operations.ts";
-import { checkSecrets } from "./check-secrets.ts";
-import { checkTurns } from "./check-turns.ts";
+import { checkActions } from "./check/actions.ts";
+import { checkFormat0Loops } from "./check/format0.ts";
+import { checkHeard } from "./check/branch-values.ts";
+import { checkOperations } from "./check/operations.ts";
+import { checkSecrets } from "./check/secrets.ts";
+import { checkTurns } from "./check/iteration-counts.ts";
 import { checkChoreography, unreadable } from "./problem.ts";
 import type { SourceProblem } from "./problem.ts";
 import { readChoreographies } from "./read/choreography.ts";
@@ -20,7 +20,7 @@ import { attempt } from "./read/steps.ts";
 import { choiceWithBeginnings } from "./scribble/beginnings.ts";
 import { parseScribble } from "./scribble/parse.ts";
 import { readScribble } from "./scribble/read-scribble.ts";
-import { readSource } from "./text-file.ts";
+import { readSource } from "./files/text-file.ts";
 import { refuseClashes } from "./write/imports.ts";
 
 /** What a file of choreographies compiles to. */

@@ -1,10 +1,10 @@
 /** Names that this entry point exported in format 0. See `docs/operate/upgrading.md`. */
 import { Command, CommanderError } from "commander";
-import { addCheck } from "../cli/check.ts";
-import { addDraw } from "../cli/draw.ts";
-import { addExplain } from "../cli/explain.ts";
-import { addImport } from "../cli/import.ts";
-import { ProtocolError } from "../dsl/errors.ts";
+import { addCheck } from "../cli/commands/check.ts";
+import { addDraw } from "../cli/commands/draw.ts";
+import { addExplain } from "../cli/commands/explain.ts";
+import { addImport } from "../cli/commands/import.ts";
+import { ProtocolError } from "../dsl/errors/errors.ts";
 import { addGenerate, printGenerated } from "./command.ts";
 import type { CommandHost } from "./command.ts";
 import { generate } from "./generate.ts";

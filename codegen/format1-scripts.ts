@@ -6,8 +6,8 @@ import { openProject } from "./compile.ts";
 import { hasLegacyScripts } from "./digest/legacy.ts";
 import { filesOf, generatedFrom } from "./generate.ts";
 import { readChoreographies } from "./read/choreography.ts";
-import { isRoleModule } from "./script-names.ts";
-import { onDisk, readSource } from "./text-file.ts";
+import { isRoleModule } from "./files/script-names.ts";
+import { onDisk, readSource } from "./files/text-file.ts";
 
 /**
  * Whether version 0.1 would generate this source's scripts as they are. The digest does not tell, because it leaves out

@@ -3,12 +3,12 @@ import { existsSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, extname, join, relative, resolve, sep } from "node:path";
 import type { SourceFile } from "ts-morph";
 import { ProtocolError } from "../dsl/index.ts";
-import { hasScripts, ownCallees } from "./callees.ts";
-import { leakWarnings } from "./check-leaks.ts";
+import { hasScripts, ownCallees } from "./project/callees.ts";
+import { leakWarnings } from "./check/leaks.ts";
 import { compile, openProject, scriptsKey } from "./compile.ts";
 import type { Compilation } from "./compile.ts";
 import { hasLegacyScripts } from "./digest/legacy.ts";
-import { formatterWarnings } from "./check-formatted.ts";
+import { formatterWarnings } from "./check/formatted.ts";
 import {
   entriesOf,
   generatedIn,
@@ -16,21 +16,21 @@ import {
   orphansIn,
   protocolsOfOthers,
   sourcesIn,
-} from "./generated.ts";
+} from "./project/generated-files.ts";
 import { errorOf, withFiles } from "./problem.ts";
 import type { SourceProblem } from "./problem.ts";
-import { frozenManifest, skippedFolders } from "./project-files.ts";
+import { frozenManifest, skippedFolders } from "./project/project-files.ts";
 import { ownModules } from "./read/reach.ts";
 import { generatedFolder } from "./read/source.ts";
 import type { SourceChoreography } from "./read/choreography.ts";
 import { roleModulesOf } from "./role-modules.ts";
-import { declaringSources, importedChoreographies } from "./search.ts";
-import { explainedFileError, lookUp, makeFolder, onDisk, readSource } from "./text-file.ts";
-import { withResolvableImports } from "./turbopack.ts";
-import { warningsIn } from "./warnings.ts";
+import { declaringSources, importedChoreographies } from "./project/search.ts";
+import { explainedFileError, lookUp, makeFolder, onDisk, readSource } from "./files/text-file.ts";
+import { withResolvableImports } from "./project/turbopack.ts";
+import { warningsIn } from "./check/warnings.ts";
 import { printEvents } from "./write/events.ts";
 import { printProtocol } from "./write/protocol.ts";
-import { scriptFile } from "./script-names.ts";
+import { scriptFile } from "./files/script-names.ts";
 import { printScript } from "./write/script.ts";
 import { printValues } from "./write/values.ts";
 

@@ -2,9 +2,9 @@
 import { checkGlobal } from "../dsl/check/check.ts";
 import type { DiagnosticCode } from "../dsl/check/diagnostics.ts";
 import type { Part, Problem } from "../dsl/check/problem.ts";
-import type { SourceLocation } from "../dsl/errors.ts";
+import type { SourceLocation } from "../dsl/errors/errors.ts";
 import { ProtocolError } from "../dsl/index.ts";
-import { present } from "../dsl/present.ts";
+import { present } from "../dsl/support/defined-fields.ts";
 import { projection } from "../dsl/projection/project.ts";
 import { BrokenRule } from "./read/source.ts";
 import type { PlacedChoreography, ProjectedRole, SourceCode } from "./read/source.ts";

@@ -6,7 +6,7 @@ import type { SourceChoreography } from "./read/choreography.ts";
 import { generatedFolder } from "./read/source.ts";
 import { calleeRoles, hasPrivateCode } from "./write/role-code.ts";
 import type { Role } from "./write/role-code.ts";
-import { outlinesFile, roleProtocolFile } from "./script-names.ts";
+import { outlinesFile, roleProtocolFile } from "./files/script-names.ts";
 import { runsOf } from "./write/instructions.ts";
 import { printOutlines } from "./write/outlines.ts";
 import { printRoleProtocol } from "./write/role-protocol.ts";

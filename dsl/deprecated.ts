@@ -3,9 +3,9 @@ import type {
   LocalOptions as CurrentLocalOptions,
   WaitOptions as CurrentWaitOptions,
 } from "./chain/options.ts";
-import { ProtocolError } from "./errors.ts";
+import { ProtocolError } from "./errors/errors.ts";
 import type { ProjectedNode } from "./projection/local.ts";
-import type { Participants } from "./role.ts";
+import type { Participants } from "./model/role.ts";
 import type { SessionItem } from "./session/tree.ts";
 
 export type {
@@ -159,7 +159,7 @@ export type {
 export type {
   /** @deprecated Use `SourceLocation` from `aura-choreography/dsl/types`. */
   SourceLocation as Place,
-} from "./errors.ts";
+} from "./errors/errors.ts";
 export {
   /** @deprecated Use `aura check`. */
   optionFault,

@@ -2,16 +2,16 @@
 
 // To write a choreography.
 export { choreography, type } from "./chain/choreography.ts";
-export { event } from "./event.ts";
-export { everyone, many, one } from "./role.ts";
+export { event } from "./model/event.ts";
+export { everyone, many, one } from "./model/role.ts";
 
 // To write its actions.
-export { accepted, rejected, uncounted } from "./action.ts";
-export { ProtocolError } from "./errors.ts";
-export type { HistoryEntry, HistoryEntryOf } from "./history.ts";
-export type { Prompt, PromptOf } from "./prompt.ts";
-export type { AnswerIssue } from "./errors.ts";
-export type { ProtocolErrorReason } from "./errors.ts";
+export { accepted, rejected, uncounted } from "./model/action.ts";
+export { ProtocolError } from "./errors/errors.ts";
+export type { HistoryEntry, HistoryEntryOf } from "./application/history.ts";
+export type { Prompt, PromptOf } from "./application/prompt.ts";
+export type { AnswerIssue } from "./errors/errors.ts";
+export type { ProtocolErrorReason } from "./errors/errors.ts";
 // By way of types.ts: so the compiler has read it where it needs a name for the type of a chain.
 export type {
   Agreed,
@@ -31,10 +31,10 @@ export type {
 export type { LocalScript, Project } from "./types.ts";
 
 // What generated files are written with, and judged by.
-export { passedAction } from "./contract.ts";
-export { Pinned } from "./pinned.ts";
-export type { AmountsOf, Outlines, RoleProtocolOf } from "./protocol.ts";
+export { passedAction } from "./model/contract.ts";
+export { Pinned } from "./model/pinned.ts";
+export type { AmountsOf, Outlines, RoleProtocolOf } from "./application/protocol.ts";
 export type { ActionsOf, ChangeIn, ProtocolOf, ScriptOf, Unchanged } from "./types.ts";
 
 export * from "./deprecated.ts";
-export type { ActionContext } from "./public-context.ts";
+export type { ActionContext } from "./model/public-context.ts";

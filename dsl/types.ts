@@ -2,20 +2,20 @@
  * Every type that the type of a choreography names. An author writes none of them: they are here for
  * the compiler, which names them in the declarations of a project that exports choreographies.
  */
-export type * from "./action.ts";
+export type * from "./model/action.ts";
 export type {
   ActionContext as GivenActionContext,
   CommonContext as GivenCommonContext,
-} from "./action.ts";
-export type { ActionContext, CommonContext } from "./public-context.ts";
-export type * from "./amount.ts";
-export type * from "./errors.ts";
-export type * from "./event.ts";
-export type * from "./global.ts";
-export type * from "./global-type.ts";
-export type * from "./role.ts";
-export type * from "./secret.ts";
-export type { CallMarks } from "./call-marks.ts";
+} from "./model/action.ts";
+export type { ActionContext, CommonContext } from "./model/public-context.ts";
+export type * from "./model/amount.ts";
+export type * from "./errors/errors.ts";
+export type * from "./model/event.ts";
+export type * from "./model/global.ts";
+export type * from "./model/global-type.ts";
+export type * from "./model/role.ts";
+export type * from "./model/secret.ts";
+export type { CallMarks } from "./model/call-marks.ts";
 export type { MemberResults } from "./chain/call-options.ts";
 export type * from "./chain/chain.ts";
 export type * from "./chain/facts.ts";
@@ -23,10 +23,10 @@ export type * from "./chain/halted.ts";
 export type * from "./chain/locks.ts";
 export type * from "./chain/parts.ts";
 export type { RacedLabels } from "./chain/race.ts";
-export type { HistoryIn } from "./history.ts";
-export type * from "./passing.ts";
-export type { PromptsIn, ValuesIn } from "./prompt.ts";
-export type * from "./protocol.ts";
+export type { HistoryIn } from "./application/history.ts";
+export type * from "./model/actions-option.ts";
+export type { PromptsIn, ValuesIn } from "./application/prompt.ts";
+export type * from "./application/protocol.ts";
 export type * from "./projection/actions-type.ts";
 export type { ActionsOf, ChangeIn, ScriptOf, Unchanged } from "./projection/current-type.ts";
 export type { Project } from "./projection/project-type.ts";
@@ -34,6 +34,6 @@ export type * from "./projection/script.ts";
 export type { LocalScript } from "./projection/script-type.ts";
 export type * from "./session/expect-type.ts";
 export type * from "./session/tree-type.ts";
-export type { ActionsByRole, KnownAtStep, OneActionPerStep } from "./versions-type.ts";
-export type { Retry } from "./retry.ts";
-export type { Duration } from "./duration.ts";
+export type { ActionsByRole, KnownAtStep, OneActionPerStep } from "./application/versions-type.ts";
+export type { Retry } from "./model/retry.ts";
+export type { Duration } from "./model/duration.ts";

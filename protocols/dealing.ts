@@ -4,7 +4,7 @@
  * share and nothing else. So whoever lies is known, and no honest member gives anything away.
  */
 import { ProtocolError, accepted, rejected } from "../dsl/index.ts";
-import type { Awaitable } from "../dsl/action.ts";
+import type { Awaitable } from "../dsl/model/action.ts";
 import type { Collected, RandomBytes, Verdict } from "../dsl/index.ts";
 import { equalBytes, labelled, utf8ToBytes } from "../runtime/crypto/hash.ts";
 import { SEALING_KEY_BYTES, open, seal, sealingKeyOf } from "../runtime/crypto/hpke.ts";

@@ -1,5 +1,5 @@
 /** Names that this entry point exported in format 0. See `docs/operate/upgrading.md`. */
-import { event } from "../dsl/event.ts";
+import { event } from "../dsl/model/event.ts";
 import type { Session } from "../runtime/event/session.ts";
 import { bytes, record } from "../runtime/schema.ts";
 import type { SigningParams } from "./signing/context.ts";

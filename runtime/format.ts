@@ -1,5 +1,5 @@
 /** The format version of this release, and the error for data that a later release wrote. */
-import { ProtocolError } from "../dsl/errors.ts";
+import { ProtocolError } from "../dsl/errors/errors.ts";
 
 /** The newest format that this release reads and writes. `docs/internals/formats.md` lists the formats. */
 export const FORMAT = 2;

@@ -10,7 +10,7 @@ export type {
 } from "./session/host/run.ts";
 export type { Orphan } from "./session/journal/orphan.ts";
 export { ask } from "./session/actions/ask.ts";
-export type { Prompt } from "../dsl/prompt.ts";
+export type { Prompt } from "../dsl/application/prompt.ts";
 export { localAgents } from "./session/open/local.ts";
 export { withVersions } from "./session/open/versions.ts";
 export type { Invitation, Invitations } from "./session/open/invitations.ts";
@@ -46,7 +46,7 @@ export { sealingKeysFor } from "./session/sealing/offers.ts";
 export { runScript } from "./session/run/context.ts";
 
 export { childSession, openSession } from "./deprecated/open-session.ts";
-export type { Participants } from "../dsl/role.ts";
+export type { Participants } from "../dsl/model/role.ts";
 export type { Calling } from "./origin/child-session.ts";
 export type { Session, SessionOrigin } from "./event/session.ts";
 export type { SessionSpec } from "./origin/new-session.ts";

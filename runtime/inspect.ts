@@ -1,7 +1,7 @@
 /** Reads a ledger folder of any format, without changing it. */
 
-import { ProtocolError } from "../dsl/errors.ts";
-import { fileError } from "../dsl/file-error.ts";
+import { ProtocolError } from "../dsl/errors/errors.ts";
+import { fileError } from "../dsl/errors/file-error.ts";
 import type { AccountRoster } from "./account/authority.ts";
 import { constitutionOf } from "./account/constitution.ts";
 import { withFormat0Events } from "./compat/format0/inspection.ts";

@@ -4,11 +4,11 @@
  * not fit its interface is refused on its own line.
  */
 import * as v from "valibot";
-import { isBytes } from "../dsl/built-ins.ts";
-import { ProtocolError } from "../dsl/errors.ts";
-import type { AbortPayload, NoPayload, PayloadSchema, StandardSchema } from "../dsl/event.ts";
-import type { Blame } from "../dsl/errors.ts";
-import type { Secret, WithPlainSecrets } from "../dsl/secret.ts";
+import { isBytes } from "../dsl/support/built-ins.ts";
+import { ProtocolError } from "../dsl/errors/errors.ts";
+import type { AbortPayload, NoPayload, PayloadSchema, StandardSchema } from "../dsl/model/event.ts";
+import type { Blame } from "../dsl/errors/errors.ts";
+import type { Secret, WithPlainSecrets } from "../dsl/model/secret.ts";
 import { secretSchema } from "./value/secret-schema.ts";
 import { pure } from "./value/varying.ts";
 

@@ -2,9 +2,9 @@
  * Tasks: generators that yield when they have to wait. Promises drive them on a device, and a deterministic scheduler
  * does in the simulator.
  */
-import type { Awaitable } from "../dsl/action.ts";
-import { ProtocolError } from "../dsl/errors.ts";
-import type { ErrorPlace } from "../dsl/errors.ts";
+import type { Awaitable } from "../dsl/model/action.ts";
+import { ProtocolError } from "../dsl/errors/errors.ts";
+import type { ErrorPlace } from "../dsl/errors/errors.ts";
 
 /** Why a task is waiting. */
 export interface Pause {

@@ -1,5 +1,5 @@
 /** Warnings about a probable mistake that does not fail the call. */
-import { acrossCopies } from "../dsl/across-copies.ts";
+import { acrossCopies } from "../dsl/support/across-copies.ts";
 
 interface WarningHost {
   readonly process?: { emitWarning?(text: string): void };

@@ -123,7 +123,7 @@ describe("sources", () => {
   });
 
   it("recognise the objects and signals of any realm, wherever an application loads them", () => {
-    const exempt = /^(?:cli\/|examples\/|dsl\/built-ins\.ts|runtime\/time\/signals\.ts)/;
+    const exempt = /^(?:cli\/|examples\/|dsl\/support\/built-ins\.ts|runtime\/time\/signals\.ts)/;
     expectNone(written.filter(({ path }) => !exempt.test(path)).flatMap(unportable));
   });
 

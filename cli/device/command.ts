@@ -1,8 +1,8 @@
 /** What the commands of the interactive device share. */
 import type { Home } from "../../hosts/device/index.ts";
-import type { Duration } from "../../dsl/duration.ts";
-import { secondsOf } from "../../dsl/duration.ts";
-import { ProtocolError } from "../../dsl/errors.ts";
+import type { Duration } from "../../dsl/model/duration.ts";
+import { secondsOf } from "../../dsl/model/duration.ts";
+import { ProtocolError } from "../../dsl/errors/errors.ts";
 import type { Asking } from "../../protocols/index.ts";
 
 export interface AskOptions extends Asking {

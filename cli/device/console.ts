@@ -2,13 +2,13 @@
 import { Home } from "../../hosts/device/index.ts";
 import type { HomeStatus, OpenHomeOptions } from "../../hosts/device/index.ts";
 import type { CommandHost } from "../../codegen/command.ts";
-import { ProtocolError } from "../../dsl/errors.ts";
+import { ProtocolError } from "../../dsl/errors/errors.ts";
 import type { RecoveryRequest } from "../../protocols/index.ts";
 import type { Notice, Observer, TimeSource } from "../../runtime/index.ts";
 import type { Ask, CommandContext, Commands } from "./command.ts";
 import { DEFAULT_COOLDOWN, saveCooldown, savedCooldown } from "./cooldown.ts";
 import { lockCommands, ticketCommands } from "./coordination.ts";
-import type { Keyboard } from "./keyboard.ts";
+import type { Keyboard } from "../terminal/keyboard.ts";
 import { keyCommands, linkCommands, sharingCommands } from "./keys.ts";
 import { memberCommands, recoveryCommands } from "./members.ts";
 import { askedPolicy } from "./policy.ts";

@@ -1,5 +1,5 @@
 /** Remembers `--cooldown` in a file of the device's folder, which `Home.open` and earlier releases ignore. */
-import { ProtocolError } from "../../dsl/errors.ts";
+import { ProtocolError } from "../../dsl/errors/errors.ts";
 import { stored } from "../../hosts/device/disk/storage.ts";
 import { platformOf } from "../../hosts/device/home/platform.ts";
 import type { HomeFolder } from "../../hosts/device/index.ts";

@@ -1,8 +1,8 @@
 /** Commands for the manual override. A roster travels in a file, because it is too long for a terminal's input line. */
 import { readFileSync, writeFileSync } from "node:fs";
 import { resolve } from "node:path";
-import { errorMessage } from "../../dsl/built-ins.ts";
-import { ProtocolError } from "../../dsl/errors.ts";
+import { errorMessage } from "../../dsl/support/built-ins.ts";
+import { ProtocolError } from "../../dsl/errors/errors.ts";
 import { changedByHand, codeOf, encodeRoster, readRoster } from "../../runtime/index.ts";
 import type { CommandContext, Commands } from "./command.ts";
 

@@ -1,7 +1,7 @@
 /** What the interactive device says about a recovery. */
 import type { HomeStatus } from "../../hosts/device/index.ts";
 import type { RecoveryRequest } from "../../protocols/index.ts";
-import { durationText } from "../duration.ts";
+import { durationText } from "../output/duration.ts";
 
 const UNITS: Readonly<Record<string, string>> = { d: "day", h: "hour", m: "minute", s: "second" };
 

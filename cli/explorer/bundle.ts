@@ -1,8 +1,8 @@
 /** The simulator and a protocol as one script, which a page can run by itself. */
 import { fileURLToPath } from "node:url";
 import type { Plugin } from "esbuild";
-import { readSource } from "../../codegen/text-file.ts";
-import { errorMessage } from "../../dsl/built-ins.ts";
+import { readSource } from "../../codegen/files/text-file.ts";
+import { errorMessage } from "../../dsl/support/built-ins.ts";
 import { ProtocolError } from "../../dsl/index.ts";
 
 /** The folder of the package, with its slash. */

@@ -1,6 +1,6 @@
 /** Who plays what in a run, also inside the choreographies that run inside. */
-import { errorMessage } from "../../dsl/built-ins.ts";
-import type { ProtocolError } from "../../dsl/errors.ts";
+import { errorMessage } from "../../dsl/support/built-ins.ts";
+import type { ProtocolError } from "../../dsl/errors/errors.ts";
 import { allNodes } from "../../dsl/projection/script.ts";
 import type { Script } from "../../dsl/projection/script.ts";
 import { isRaceNode } from "../../dsl/projection/race-node.ts";
@@ -8,7 +8,7 @@ import { blocksOf } from "../../runtime/event/race.ts";
 import { doubtOf } from "../../runtime/session/journal/doubt.ts";
 import type { Notice } from "../../runtime/session/observe/notices.ts";
 import type { ScriptsByRole } from "../../runtime/monitor/local-types.ts";
-import { durationText } from "../duration.ts";
+import { durationText } from "../output/duration.ts";
 import type { Lane, Moment } from "./model.ts";
 import { withDurations } from "./reworded.ts";
 

@@ -4,8 +4,8 @@ import type { SourceProblem } from "../../codegen/problem.ts";
 import type { SourceChoreography } from "../../codegen/read/choreography.ts";
 import type { ProjectedRole, SourceCode } from "../../codegen/read/source.ts";
 import { describeNode, stepsByLabel } from "../../codegen/write/describe.ts";
-import { eventName } from "../../dsl/code.ts";
-import type { SourceLocation } from "../../dsl/errors.ts";
+import { eventName } from "../../dsl/model/code.ts";
+import type { SourceLocation } from "../../dsl/errors/errors.ts";
 import {
   allSteps,
   canBeMissing,
@@ -14,12 +14,12 @@ import {
   partsOf,
   receiversOf,
   rolesAt,
-} from "../../dsl/global.ts";
-import type { Branch, GlobalStep } from "../../dsl/global.ts";
-import { isRace, rolesIn } from "../../dsl/races.ts";
-import { knowledgeIn } from "../../dsl/knowledge.ts";
-import type { KnownWhere } from "../../dsl/knowledge.ts";
-import { hasDate, isUnbounded, lengthOf, lengthUntil } from "../../dsl/length.ts";
+} from "../../dsl/model/global.ts";
+import type { Branch, GlobalStep } from "../../dsl/model/global.ts";
+import { isRace, rolesIn } from "../../dsl/model/races.ts";
+import { knowledgeIn } from "../../dsl/model/knowledge.ts";
+import type { KnownWhere } from "../../dsl/model/knowledge.ts";
+import { hasDate, isUnbounded, lengthOf, lengthUntil } from "../../dsl/model/length.ts";
 import type { ProjectedBody } from "../../dsl/projection/local.ts";
 import { strideOf } from "../../dsl/projection/race.ts";
 import { shownCall } from "./called-steps.ts";

@@ -1,6 +1,6 @@
 /** The arrows between signed events. */
 import type { ReceiptEvent } from "../../runtime/index.ts";
-import { callOf } from "../receipt-calls.ts";
+import { callOf } from "../output/receipt-calls.ts";
 import { nameOf } from "./model.ts";
 import type { Arrow, Moment } from "./model.ts";
 import { momentOf } from "./signed-moment.ts";

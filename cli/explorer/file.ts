@@ -1,8 +1,8 @@
 /** The file that holds the choreography of a protocol. */
 import { dirname } from "node:path";
 import { findChoreographies, searchChoreographies } from "../../codegen/generate.ts";
-import { instanceNames } from "../../codegen/instance-search.ts";
-import { lookUp, readSource } from "../../codegen/text-file.ts";
+import { instanceNames } from "../../codegen/project/instance-search.ts";
+import { lookUp, readSource } from "../../codegen/files/text-file.ts";
 
 /**
  * @param place a folder, a file with a choreography, or one with a trial, which stands for what is beside it

@@ -1,5 +1,5 @@
 /** The run that the explorer shows if none is named. Its devices are named after their roles. */
-import { ProtocolError } from "../../dsl/errors.ts";
+import { ProtocolError } from "../../dsl/errors/errors.ts";
 import { familiesIn } from "../../runtime/simulator/trial.ts";
 import type { Trial } from "../../runtime/simulator/trial.ts";
 import { deviceNames } from "../../runtime/simulator/world/device.ts";

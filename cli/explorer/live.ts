@@ -1,6 +1,6 @@
 /** Follows the ledger of a device that is on. It only reads: the device knows nothing of it. */
 import { ProtocolError } from "../../dsl/index.ts";
-import { followSources } from "../follow.ts";
+import { followSources } from "../terminal/watch-folder.ts";
 import type { Explored, ShownRun } from "./model.ts";
 import { ledgerFolder, signedRunIn } from "./receipt-in.ts";
 

@@ -1,7 +1,7 @@
 /** What the explorer's page shows: plain data, made by `aura explore` and by the simulator in the page. */
 
 import type { Scenario } from "../../runtime/simulator/runs/scenario.ts";
-import { durationText } from "../duration.ts";
+import { durationText } from "../output/duration.ts";
 
 /** One choreography, and runs of it. */
 export interface Explored {

@@ -3,17 +3,17 @@ import { resolve } from "node:path";
 import { compile, openProject } from "../../codegen/compile.ts";
 import { hasCurrentFormat1Scripts } from "../../codegen/format1-scripts.ts";
 import { existing, noChoreography } from "../../codegen/generate.ts";
-import { onDisk } from "../../codegen/text-file.ts";
+import { onDisk } from "../../codegen/files/text-file.ts";
 import { ownModules } from "../../codegen/read/reach.ts";
 import { errorOf } from "../../codegen/problem.ts";
 import { ProtocolError } from "../../dsl/index.ts";
-import { expectCurrent } from "../current.ts";
-import { findTrial, withFlags } from "../load.ts";
-import { readJson } from "../run/json.ts";
-import type { TrialFlags } from "../trial-flags.ts";
-import { pageOf } from "../page.ts";
-import { openRoles } from "../passed.ts";
-import { scenarioOfWord } from "../scenario.ts";
+import { expectCurrent } from "../loading/stale-scripts.ts";
+import { findTrial, withFlags } from "../loading/load.ts";
+import { readJson } from "../flags/json.ts";
+import type { TrialFlags } from "../flags/trial.ts";
+import { pageOf } from "../output/html-page.ts";
+import { openRoles } from "../loading/contract-actions.ts";
+import { scenarioOfWord } from "../loading/scenario-text.ts";
 import { bundled } from "./bundle.ts";
 import { choreographyFile } from "./file.ts";
 import { firstRun } from "./first-run.ts";
@@ -23,7 +23,7 @@ import { flatSteps } from "./model.ts";
 import type { Explored, ShownRun } from "./model.ts";
 import { play } from "./play.ts";
 import { protocolOfRun, signedRunIn } from "./receipt-in.ts";
-import { isToldWord, runOfTold, toldOfWord } from "./told-run.ts";
+import { isToldWord, runOfTold, toldOfWord } from "./counterexample.ts";
 
 /** Which runs are shown; a calm one where none is named. */
 export interface WantedRuns extends TrialFlags {

@@ -1,6 +1,6 @@
 /** What devices signed in a session: read from a device's ledger, or from a receipt. */
 import { join } from "node:path";
-import { lookUp, requireText } from "../../codegen/text-file.ts";
+import { lookUp, requireText } from "../../codegen/files/text-file.ts";
 import { ProtocolError } from "../../dsl/index.ts";
 import { checkReceipt, makeReceipt } from "../../runtime/index.ts";
 import type { Receipt } from "../../runtime/index.ts";
@@ -8,7 +8,7 @@ import { readWith } from "../../runtime/inspect.ts";
 import { nodeFiles } from "../../runtime/platform/node-files.ts";
 import type { Explored, ShownRun } from "./model.ts";
 import { runOfReceipt } from "./signed-run.ts";
-import { accessToLedger } from "../ledger-keys.ts";
+import { accessToLedger } from "../loading/ledger-keys.ts";
 
 /** The folder of the ledger, where `path` is that or its device's. */
 export function ledgerFolder(path: string): string | undefined {

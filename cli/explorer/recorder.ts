@@ -1,12 +1,12 @@
 /** Writes down a run while it goes on. It runs on a device's command line, and in the page itself. */
-import type { ProtocolError } from "../../dsl/errors.ts";
-import { UNTIL_CANCELLED } from "../../dsl/stream.ts";
+import type { ProtocolError } from "../../dsl/errors/errors.ts";
+import { UNTIL_CANCELLED } from "../../dsl/model/stream.ts";
 import type { SignedEvent } from "../../runtime/event/envelope.ts";
 import type { Notice } from "../../runtime/session/observe/notices.ts";
 import { readRecord } from "../../runtime/event/record.ts";
 import { eventInWords } from "../../runtime/receipt/words.ts";
 import type { Onlooker } from "../../runtime/simulator/index.ts";
-import { durationText } from "../duration.ts";
+import { durationText } from "../output/duration.ts";
 import { nameIn } from "./cast.ts";
 import type { Cast, PlayedRole } from "./cast.ts";
 import type { Arrow, Lane, Moment, ShownRun, ShownWait } from "./model.ts";

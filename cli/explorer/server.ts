@@ -7,7 +7,7 @@ import type { Server, ServerResponse } from "node:http";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { errorMessage } from "../../dsl/built-ins.ts";
+import { errorMessage } from "../../dsl/support/built-ins.ts";
 import { ProtocolError } from "../../dsl/index.ts";
 import type { RandomBytes } from "../../dsl/index.ts";
 import { listenRemedy } from "../../hosts/wire/address.ts";

@@ -1,6 +1,6 @@
 /** The lanes of a signed session. Ids that a host has made up give way to users and roles. */
-import type { Participants } from "../../dsl/role.ts";
-import { isServed, isServerParty } from "../served-parties.ts";
+import type { Participants } from "../../dsl/model/role.ts";
+import { isServed, isServerParty } from "../output/served-parties.ts";
 import type { Lane } from "./model.ts";
 
 /** The name of the user for whom a party plays a role. */

@@ -4,7 +4,7 @@ import { fromHex } from "../../runtime/crypto/hash.ts";
 import { readRecord } from "../../runtime/event/record.ts";
 import type { Receipt, ReceiptEvent, ReceiptFault } from "../../runtime/index.ts";
 import { warningsOf } from "../../runtime/receipt/warnings.ts";
-import { isServed, serverSignatures } from "../served-parties.ts";
+import { isServed, serverSignatures } from "../output/served-parties.ts";
 import { betweenDevices, betweenRoles } from "./conversation.ts";
 import { inferredWaits } from "./inferred-waits.ts";
 import { withCalledSteps } from "./model.ts";

@@ -1,11 +1,11 @@
 /** The steps of a choreography in plain words, for whoever sees one for the first time. */
-import { amountText } from "../../dsl/code.ts";
-import { isEventStep } from "../../dsl/global.ts";
-import type { GlobalStep, GlobalType, Send } from "../../dsl/global.ts";
+import { amountText } from "../../dsl/model/code.ts";
+import { isEventStep } from "../../dsl/model/global.ts";
+import type { GlobalStep, GlobalType, Send } from "../../dsl/model/global.ts";
 import { everyone } from "../../dsl/index.ts";
-import { secondsOf } from "../../dsl/duration.ts";
-import { UNTIL_CANCELLED } from "../../dsl/stream.ts";
-import { durationText } from "../duration.ts";
+import { secondsOf } from "../../dsl/model/duration.ts";
+import { UNTIL_CANCELLED } from "../../dsl/model/stream.ts";
+import { durationText } from "../output/duration.ts";
 
 type Kinds = GlobalType<unknown>["roles"];
 

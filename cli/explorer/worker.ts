@@ -1,8 +1,8 @@
 /** What the worker of the page does: it runs whatever world the page asks for. */
-import { byRole, outermost, scriptsIn, trialIn } from "../exported.ts";
-import type { Exports } from "../exported.ts";
-import { completed } from "../passed.ts";
-import type { Additions } from "../passed.ts";
+import { byRole, outermost, scriptsIn, trialIn } from "../loading/module-exports.ts";
+import type { Exports } from "../loading/module-exports.ts";
+import { completed } from "../loading/contract-actions.ts";
+import type { Additions } from "../loading/contract-actions.ts";
 import type { SimulatorAnswer, PlayedWorld } from "./model.ts";
 import { play } from "./play.ts";
 

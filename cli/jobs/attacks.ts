@@ -1,10 +1,10 @@
 /** The attacks of `aura attack`, as a batch. */
 import { prepareAttacks } from "../../runtime/simulator/attack/attack.ts";
 import type { AttackOptions, AttackReport } from "../../runtime/simulator/attack/attack.ts";
-import { loadTrial } from "../load.ts";
-import type { TrialSource } from "../load.ts";
-import { runnable } from "../passed.ts";
-import type { ProgressLine } from "../progress.ts";
+import { loadTrial } from "../loading/load.ts";
+import type { TrialSource } from "../loading/load.ts";
+import { runnable } from "../loading/contract-actions.ts";
+import type { ProgressLine } from "../terminal/progress.ts";
 import type { Batch } from "./batch.ts";
 import { runJobs } from "./jobs.ts";
 

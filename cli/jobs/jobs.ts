@@ -9,7 +9,7 @@ import type { MessagePort } from "node:worker_threads";
 import { Option } from "commander";
 import type { TimeSource } from "../../runtime/time/time-source.ts";
 import { wallClock } from "../../runtime/time/wall-clock.ts";
-import { between } from "../flags.ts";
+import { between } from "../flags/parsers.ts";
 import { isWorkerMessage, markBegun, newCounters } from "./batch.ts";
 import type { Batch, BatchSource, Finished, WorkerData } from "./batch.ts";
 

@@ -4,13 +4,13 @@ import type { Report, RunScenario, Scenario, Series } from "../../runtime/simula
 import type { SwarmLimits, Trial } from "../../runtime/simulator/index.ts";
 import { SeriesTally, summaryOf } from "../../runtime/simulator/runs/series.ts";
 import type { RunSummary } from "../../runtime/simulator/runs/series.ts";
-import { loadTrial } from "../load.ts";
-import type { TrialSource } from "../load.ts";
-import { runnable } from "../passed.ts";
-import type { ProgressLine } from "../progress.ts";
-import { expecting, scenarioAt } from "../scenario.ts";
-import type { ScenarioFile } from "../scenario.ts";
-import { served } from "../server-flag.ts";
+import { loadTrial } from "../loading/load.ts";
+import type { TrialSource } from "../loading/load.ts";
+import { runnable } from "../loading/contract-actions.ts";
+import type { ProgressLine } from "../terminal/progress.ts";
+import { expecting, scenarioAt } from "../loading/scenario-text.ts";
+import type { ScenarioFile } from "../loading/scenario-text.ts";
+import { served } from "../flags/server.ts";
 import type { Batch } from "./batch.ts";
 import { runJobs } from "./jobs.ts";
 

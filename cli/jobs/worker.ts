@@ -1,6 +1,6 @@
 /** A worker thread of `--jobs`. It reports only items that end normally: the main thread repeats the others. */
 import { workerData } from "node:worker_threads";
-import { errorMessage } from "../../dsl/built-ins.ts";
+import { errorMessage } from "../../dsl/support/built-ins.ts";
 import { soon } from "../../runtime/time/wall-clock.ts";
 import { claim, isWorkerData } from "./batch.ts";
 import type { Batch, Output, WorkerMessage } from "./batch.ts";

@@ -1,5 +1,5 @@
 /** A page that checks receipts of sessions, by itself: nothing that is dropped on it leaves it. */
-import { decodeText } from "../../codegen/decode-text.ts";
+import { decodeText } from "../../codegen/files/decode-text.ts";
 import { ProtocolError } from "aura-choreography/dsl";
 import { checkReceipt } from "aura-choreography/runtime";
 import { element } from "./element.ts";

@@ -2,8 +2,8 @@
 import type { Receipt, ReceiptEvent, ReceiptFault } from "aura-choreography/runtime";
 import { warningsOf } from "../../runtime/receipt/warnings.ts";
 import { valueInWords } from "../../runtime/receipt/words.ts";
-import { callInWords, callOf, ownStep } from "../receipt-calls.ts";
-import { serverSignatures } from "../served-parties.ts";
+import { callInWords, callOf, ownStep } from "../output/receipt-calls.ts";
+import { serverSignatures } from "../output/served-parties.ts";
 import { element } from "./element.ts";
 
 export function shown(receipt: Receipt): readonly Node[] {

@@ -5,7 +5,7 @@ import * as v from "valibot";
 import { WebSocketLogClient } from "../../hosts/device/transport/log-connection.ts";
 import { startRelay } from "../../hosts/relay/index.ts";
 import type { RelayServer } from "../../hosts/relay/index.ts";
-import { ProtocolError } from "../../dsl/errors.ts";
+import { ProtocolError } from "../../dsl/errors/errors.ts";
 import { systemEntropy } from "../../runtime/crypto/system-entropy.ts";
 import { wallClock } from "../../runtime/index.ts";
 import { Notifier } from "../../runtime/time/notifier.ts";

@@ -1,8 +1,8 @@
 /** Decides who plays what. Every terminal reads the same log, so they all decide alike. */
 import { isDeepStrictEqual } from "node:util";
 import type { AnyProtocol } from "../../runtime/session/parties/requirements.ts";
-import { ProtocolError } from "../../dsl/errors.ts";
-import type { Participants } from "../../dsl/role.ts";
+import { ProtocolError } from "../../dsl/errors/errors.ts";
+import type { Participants } from "../../dsl/model/role.ts";
 
 export interface Seat {
   readonly card: string;

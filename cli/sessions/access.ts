@@ -1,8 +1,8 @@
 /** The store and the keys of `aura sessions`. No error repeats a value that may be a secret. */
 import { statSync } from "node:fs";
 import { resolve } from "node:path";
-import { onDisk, readSource } from "../../codegen/text-file.ts";
-import { ProtocolError } from "../../dsl/errors.ts";
+import { onDisk, readSource } from "../../codegen/files/text-file.ts";
+import { ProtocolError } from "../../dsl/errors/errors.ts";
 import { isPostgresUrl } from "../../hosts/database/connection.ts";
 import { serverKey } from "../../hosts/server/store/server-keys.ts";
 import type { ServerKey } from "../../hosts/server/store/server-keys.ts";

@@ -1,5 +1,5 @@
 /** A stored session as an operator sees it: without params, payloads or results, and with only the id and name of a user. */
-import { present } from "../../dsl/present.ts";
+import { present } from "../../dsl/support/defined-fields.ts";
 import type { OpenSession } from "../../hosts/server/options/serve-options.ts";
 import { storedStall } from "../../hosts/server/state/stall.ts";
 import { listed } from "../../hosts/server/views.ts";

@@ -1,5 +1,5 @@
 /** Finds the one session that an operator means. */
-import { ProtocolError } from "../../dsl/errors.ts";
+import { ProtocolError } from "../../dsl/errors/errors.ts";
 import type { ServiceReader, StoredSession } from "../../hosts/server/store/store-reader.ts";
 import { printable } from "../../runtime/event/show.ts";
 import { invalid } from "./access.ts";

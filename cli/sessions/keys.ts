@@ -3,7 +3,7 @@ import type { ServerKey } from "../../hosts/server/store/server-keys.ts";
 import type { KeyCount, ServiceReader } from "../../hosts/server/store/store-reader.ts";
 import { printable } from "../../runtime/event/show.ts";
 import { getOrMake } from "../../runtime/get-or-make.ts";
-import { aligned } from "../table.ts";
+import { aligned } from "../terminal/table.ts";
 import type { GivenKey } from "./access.ts";
 
 interface KeyUse extends KeyCount {

@@ -1,5 +1,5 @@
 /** Counts a store's sessions, and keeps only the first of each state in memory. */
-import { ProtocolError } from "../../dsl/errors.ts";
+import { ProtocolError } from "../../dsl/errors/errors.ts";
 import type { Head } from "../../hosts/server/state/head.ts";
 import type { ServiceReader } from "../../hosts/server/store/store-reader.ts";
 import { getOrMake } from "../../runtime/get-or-make.ts";

@@ -1,5 +1,5 @@
 /** The output of `aura sessions`. */
-import { aligned } from "../table.ts";
+import { aligned } from "../terminal/table.ts";
 import type { Entry } from "./entry.ts";
 import type { Listing } from "./listing.ts";
 import { ageText, fewOf, shortened, statusOf, userText } from "./words.ts";

@@ -6,7 +6,7 @@ import { searchChoreographies } from "../../codegen/generate.ts";
 import { errorOf } from "../../codegen/problem.ts";
 import type { SourceProblem } from "../../codegen/problem.ts";
 import { ownModules } from "../../codegen/read/reach.ts";
-import { lookUp, readSource } from "../../codegen/text-file.ts";
+import { lookUp, readSource } from "../../codegen/files/text-file.ts";
 import { printable } from "../../runtime/event/show.ts";
 import { explored } from "../explorer/choreography.ts";
 import { commentAtHead } from "../explorer/comments.ts";

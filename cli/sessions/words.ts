@@ -1,6 +1,6 @@
 /** A session's state in words, for the terminal and the explorer. `now` is in milliseconds. */
 import { printable } from "../../runtime/event/show.ts";
-import { durationText } from "../duration.ts";
+import { durationText } from "../output/duration.ts";
 import type { Entry, Player, Waiting } from "./entry.ts";
 
 const [MAX_PLAYERS, MAX_NAME] = [3, 40];

@@ -2,7 +2,7 @@
  * Digests of this package's own protocols. Devices on different releases must run them together, so they depend on the
  * steps alone, and refactoring the code or the schemas leaves them unchanged.
  */
-import type { GlobalType } from "../../dsl/global.ts";
+import type { GlobalType } from "../../dsl/model/global.ts";
 import type { SourceCode } from "../read/source.ts";
 import { hashOf, structureOf } from "./structure.ts";
 

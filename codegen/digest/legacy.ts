@@ -2,16 +2,16 @@
 import { posix } from "node:path";
 import { Node, ts } from "ts-morph";
 import type { ArrowFunction, FunctionDeclaration, FunctionExpression } from "ts-morph";
-import { allSteps, calleesIn } from "../../dsl/global.ts";
+import { allSteps, calleesIn } from "../../dsl/model/global.ts";
 import { impliedEvents } from "../read/contract.ts";
-import type { GlobalType } from "../../dsl/global.ts";
+import type { GlobalType } from "../../dsl/model/global.ts";
 import { isBuiltIn } from "../reach/resolve.ts";
 import type { SourceChoreography } from "../read/choreography.ts";
 import { meaningOf } from "../read/reach.ts";
 import { expressionOf, generatedFolder, identifiersIn } from "../read/source.ts";
 import type { SourceCode } from "../read/source.ts";
-import { sourceOf } from "../source-text.ts";
-import { scriptFile } from "../script-names.ts";
+import { sourceOf } from "../read/option-text.ts";
+import { scriptFile } from "../files/script-names.ts";
 import { digestOf } from "./digest.ts";
 import { hashOf, structureOf } from "./structure.ts";
 

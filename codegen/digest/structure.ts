@@ -1,7 +1,14 @@
 /** The steps of a choreography as data to hash. A new option may only add to it where the option is used. */
 import { createHash } from "node:crypto";
-import type { Call, EventStep, GlobalStep, GlobalType, Parallel, Wait } from "../../dsl/global.ts";
-import { everyone } from "../../dsl/role.ts";
+import type {
+  Call,
+  EventStep,
+  GlobalStep,
+  GlobalType,
+  Parallel,
+  Wait,
+} from "../../dsl/model/global.ts";
+import { everyone } from "../../dsl/model/role.ts";
 import type { SourceCode } from "../read/source.ts";
 import type { Tree } from "./canonical.ts";
 

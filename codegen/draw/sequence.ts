@@ -1,9 +1,9 @@
 /** The global type as a Mermaid sequence diagram: who tells whom what, and in which order. */
-import { amountText } from "../../dsl/code.ts";
-import type { Branch, Call, GlobalStep, GlobalType, Send, Wait } from "../../dsl/global.ts";
+import { amountText } from "../../dsl/model/code.ts";
+import type { Branch, Call, GlobalStep, GlobalType, Send, Wait } from "../../dsl/model/global.ts";
 import { everyone } from "../../dsl/index.ts";
 import { unlessVetoed } from "../write/describe.ts";
-import { UNTIL_CANCELLED } from "../../dsl/stream.ts";
+import { UNTIL_CANCELLED } from "../../dsl/model/stream.ts";
 
 /** The text of the diagram. */
 export function drawSequence<Code>(global: GlobalType<Code>): string {

@@ -1,7 +1,7 @@
 /** Maps places in an expanded instance back to the source that they were copied from. */
 import type { ts } from "ts-morph";
-import { ProtocolError } from "../../dsl/errors.ts";
-import type { SourceLocation } from "../../dsl/errors.ts";
+import { ProtocolError } from "../../dsl/errors/errors.ts";
+import type { SourceLocation } from "../../dsl/errors/errors.ts";
 
 /** A run of expanded text. It is a copy of the source from `start`, or stands for the code there. */
 export interface Piece {

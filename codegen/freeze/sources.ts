@@ -3,7 +3,7 @@ import { posix } from "node:path";
 import { ts } from "ts-morph";
 import type { Resolution, Resolver } from "../reach/resolve.ts";
 import { isSpecifier, specifierOf } from "../reach/syntax.ts";
-import { onDisk, readSource } from "../text-file.ts";
+import { onDisk, readSource } from "../files/text-file.ts";
 
 export interface Import {
   readonly specifier: ts.StringLiteralLike;

@@ -9,7 +9,7 @@ import type { SourceChoreography } from "../read/choreography.ts";
 import { generatedFolder, placeOfNode } from "../read/source.ts";
 import { actionsOnlyOf, sourceFileOf } from "../write/role-code.ts";
 import type { Role } from "../write/role-code.ts";
-import { roleProtocolFile, scriptFile } from "../script-names.ts";
+import { roleProtocolFile, scriptFile } from "../files/script-names.ts";
 import { Values, isNode } from "./values.ts";
 import type { Value } from "./values.ts";
 

@@ -1,9 +1,9 @@
 /** What a project's sources hold, judged by their text. A file is read again only after it has changed. */
 import { existsSync, statSync } from "node:fs";
 import { dirname, resolve } from "node:path";
-import { declaresChoreography } from "../search.ts";
-import { readText } from "../text-file.ts";
-import type { SourceLocation } from "../../dsl/errors.ts";
+import { declaresChoreography } from "../project/search.ts";
+import { readText } from "../files/text-file.ts";
+import type { SourceLocation } from "../../dsl/errors/errors.ts";
 
 export interface SourceFacts {
   readonly path: string;

@@ -2,11 +2,11 @@
 import { posix } from "node:path";
 import { Node, SyntaxKind } from "ts-morph";
 import type { CallExpression, Expression } from "ts-morph";
-import type { Callee } from "../../dsl/global.ts";
-import { present } from "../../dsl/present.ts";
+import type { Callee } from "../../dsl/model/global.ts";
+import { present } from "../../dsl/support/defined-fields.ts";
 import { Options, argument, callsAfter } from "./calls.ts";
 import { moduleExtension } from "./extension.ts";
-import { isEnd, nameOf, readEnd, readRoles } from "./head.ts";
+import { isEnd, nameOf, readEnd, readRoles } from "./header.ts";
 import { calledInstance, exportedInstance, instanceAround, ownerFileOf } from "./instances.ts";
 import type { Instance } from "./instances.ts";
 import {

@@ -1,7 +1,7 @@
 /** Chains of calls read statically: verbs with their labels and options. */
 import { Node } from "ts-morph";
 import type { CallExpression, Expression, PropertyName } from "ts-morph";
-import type { AmountCode } from "../../dsl/global.ts";
+import type { AmountCode } from "../../dsl/model/global.ts";
 import { optionFault } from "../../dsl/chain/build.ts";
 import { lacking, missingOption } from "../../dsl/check/needed.ts";
 import { readCode, refuse } from "./source.ts";

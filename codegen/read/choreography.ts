@@ -4,14 +4,14 @@
  */
 import { Node, SyntaxKind, VariableDeclarationKind } from "ts-morph";
 import type { CallExpression, SourceFile } from "ts-morph";
-import type { SourceLocation } from "../../dsl/errors.ts";
-import { allSteps } from "../../dsl/global.ts";
+import type { SourceLocation } from "../../dsl/errors/errors.ts";
+import { allSteps } from "../../dsl/model/global.ts";
 import type { ProtocolError } from "../../dsl/index.ts";
-import { present } from "../../dsl/present.ts";
+import { present } from "../../dsl/support/defined-fields.ts";
 import { isInFragment } from "../fragments/fragment.ts";
 import { graphOf } from "../reach/graph.ts";
 import { callsAfter } from "./calls.ts";
-import { isEnd, readEnd, readHead } from "./head.ts";
+import { isEnd, readEnd, readHead } from "./header.ts";
 import { exportedInstance, instanceAround, ownerFileOf } from "./instances.ts";
 import type { Instance } from "./instances.ts";
 import { languageAt, languageOf, opener } from "./modules.ts";

@@ -1,10 +1,10 @@
 /** The source for what a contract leaves out: the events that its steps imply, and the functions that roles pass. */
 import type { CallExpression, Node } from "ts-morph";
-import { standardAbort } from "../../dsl/contract.ts";
-import type { SourceLocation } from "../../dsl/errors.ts";
-import { isEventName } from "../../dsl/event.ts";
-import { allSteps } from "../../dsl/global.ts";
-import type { AmountCode, GlobalType } from "../../dsl/global.ts";
+import { standardAbort } from "../../dsl/model/contract.ts";
+import type { SourceLocation } from "../../dsl/errors/errors.ts";
+import { isEventName } from "../../dsl/model/event.ts";
+import { allSteps } from "../../dsl/model/global.ts";
+import type { AmountCode, GlobalType } from "../../dsl/model/global.ts";
 import { argument, labelOf } from "./calls.ts";
 import type { Options } from "./calls.ts";
 import { moduleExtension } from "./extension.ts";

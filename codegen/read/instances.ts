@@ -13,7 +13,7 @@ import type { Imported, Site } from "../fragments/imports.ts";
 import { exportOf } from "../fragments/names.ts";
 import { pieceFor, setOrigin, textOf } from "../fragments/origin.ts";
 import { graphOf } from "../reach/graph.ts";
-import { valuesFile } from "../script-names.ts";
+import { valuesFile } from "../files/script-names.ts";
 import { moduleExtension } from "./extension.ts";
 
 export interface Instance extends Expansion {

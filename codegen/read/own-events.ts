@@ -5,7 +5,7 @@
 import { Node } from "ts-morph";
 import type { SourceFile, VariableDeclaration } from "ts-morph";
 import { ProtocolError } from "../../dsl/index.ts";
-import type { GlobalType } from "../../dsl/global.ts";
+import type { GlobalType } from "../../dsl/model/global.ts";
 import { instanceAround } from "./instances.ts";
 import { languageOf } from "./modules.ts";
 import { exportNameOf, expressionOf, readCode } from "./source.ts";

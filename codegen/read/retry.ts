@@ -1,6 +1,6 @@
 /** The option `retry`: one role's code, outside the digest. */
 import { Node } from "ts-morph";
-import { retryFault } from "../../dsl/retry.ts";
+import { retryFault } from "../../dsl/model/retry.ts";
 import type { Options } from "./calls.ts";
 import { refuse } from "./source.ts";
 import type { SourceCode } from "./source.ts";

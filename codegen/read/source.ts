@@ -5,8 +5,8 @@
 import { Node, SymbolFlags, SyntaxKind } from "ts-morph";
 import type { Expression, Identifier, ImportDeclaration, ts } from "ts-morph";
 import type { DiagnosticCode } from "../../dsl/check/diagnostics.ts";
-import type { SourceLocation } from "../../dsl/errors.ts";
-import type { GlobalType } from "../../dsl/global.ts";
+import type { SourceLocation } from "../../dsl/errors/errors.ts";
+import type { GlobalType } from "../../dsl/model/global.ts";
 import { ProtocolError } from "../../dsl/index.ts";
 import type { ProjectedBody } from "../../dsl/projection/local.ts";
 import { originOf } from "../fragments/origin.ts";

@@ -1,12 +1,12 @@
-/** The steps of a chain read statically, in the case order of `dsl/global.ts`. */
+/** The steps of a chain read statically, in the case order of `dsl/model/global.ts`. */
 import { Node } from "ts-morph";
 import type { CallExpression, Expression } from "ts-morph";
-import type { SourceLocation } from "../../dsl/errors.ts";
-import type { Abort, AmountCode, Branch, GlobalStep, Parallel } from "../../dsl/global.ts";
+import type { SourceLocation } from "../../dsl/errors/errors.ts";
+import type { Abort, AmountCode, Branch, GlobalStep, Parallel } from "../../dsl/model/global.ts";
 import { ProtocolError, everyone } from "../../dsl/index.ts";
 import { sharedUndo, sharedWithout } from "../../dsl/check/needed.ts";
-import { present } from "../../dsl/present.ts";
-import { UNTIL_CANCELLED } from "../../dsl/stream.ts";
+import { present } from "../../dsl/support/defined-fields.ts";
+import { UNTIL_CANCELLED } from "../../dsl/model/stream.ts";
 import { readCallee } from "./callee.ts";
 import {
   Options,
@@ -21,7 +21,7 @@ import {
 } from "./calls.ts";
 import { passedCode, stepEvent } from "./contract.ts";
 import type { Defaults } from "./contract.ts";
-import { headDefaults } from "./head.ts";
+import { headDefaults } from "./header.ts";
 import { requireResultType } from "./mistaken-values.ts";
 import type { Language } from "./modules.ts";
 import { readRetry } from "./retry.ts";

@@ -1,7 +1,7 @@
 /** Turns an imported choreography into a contract: schemas in its steps, and no role's code. */
-import { standardAbort } from "../../dsl/contract.ts";
-import { allSteps } from "../../dsl/global.ts";
-import type { Branch, GlobalStep, Send } from "../../dsl/global.ts";
+import { standardAbort } from "../../dsl/model/contract.ts";
+import { allSteps } from "../../dsl/model/global.ts";
+import type { Branch, GlobalStep, Send } from "../../dsl/model/global.ts";
 import type { SourceCode } from "../read/source.ts";
 import type { ImportedChoreography } from "./read-scribble.ts";
 import { writeEvent, writeSchemas } from "./write-events.ts";

@@ -1,5 +1,5 @@
 /** A Scribble choice of which some branches begin alike, as it should be written. */
-import type { SourceLocation } from "../../dsl/errors.ts";
+import type { SourceLocation } from "../../dsl/errors/errors.ts";
 import { withCommonBeginnings } from "../../dsl/session/beginnings.ts";
 import type { Block, ChoiceAt, Interaction, ScribbleModule, Signature } from "./syntax.ts";
 

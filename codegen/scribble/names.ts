@@ -1,5 +1,5 @@
 /** Names of Scribble, made into names and labels of a choreography. */
-import { accountEvents } from "../../dsl/event.ts";
+import { accountEvents } from "../../dsl/model/event.ts";
 import { capitalized, typesOfScript } from "../write/imports.ts";
 
 /** What a written choreography imports from the language. */

@@ -1,5 +1,5 @@
 /** The session notation of a global type. */
-import type { Branch, GlobalStep } from "../../dsl/global.ts";
+import type { Branch, GlobalStep } from "../../dsl/model/global.ts";
 
 /** A piece of notation: a word, or parts between an opening and a closing one. */
 type Piece =

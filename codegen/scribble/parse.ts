@@ -1,5 +1,5 @@
 /** Parses a Scribble file (Scribble 2, and what NuScr adds to it) into its syntax tree. */
-import type { SourceLocation } from "../../dsl/errors.ts";
+import type { SourceLocation } from "../../dsl/errors/errors.ts";
 import { refuseAt } from "./syntax.ts";
 import type {
   Block,

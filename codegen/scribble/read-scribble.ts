@@ -5,7 +5,7 @@ import type { PlacedChoreography } from "../read/source.ts";
 import type { DeclaredChoice, DeclaredEvent } from "./to-global.ts";
 import { rolesOf } from "./call.ts";
 import { capitalized, reservedWords } from "../write/imports.ts";
-import { commonJsNames } from "../script-names.ts";
+import { commonJsNames } from "../files/script-names.ts";
 import {
   camelCaseFrom,
   firstFree,

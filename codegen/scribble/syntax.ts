@@ -1,5 +1,5 @@
 /** The syntax tree of a Scribble file; every node knows where it stands. */
-import type { SourceLocation } from "../../dsl/errors.ts";
+import type { SourceLocation } from "../../dsl/errors/errors.ts";
 import { ProtocolError } from "../../dsl/index.ts";
 
 export interface Name {

@@ -3,17 +3,17 @@
  * same message (same name, sender and receivers) in different branches of a choice is one step,
  * which is what merging relies on.
  */
-import type { SourceLocation } from "../../dsl/errors.ts";
+import type { SourceLocation } from "../../dsl/errors/errors.ts";
 import { isEndless } from "../../dsl/check/recursion.ts";
-import { branchOf } from "../../dsl/global.ts";
-import type { Branch, GlobalStep, Send } from "../../dsl/global.ts";
+import { branchOf } from "../../dsl/model/global.ts";
+import type { Branch, GlobalStep, Send } from "../../dsl/model/global.ts";
 import type { SourceCode } from "../read/source.ts";
 import { payloadKey } from "./call.ts";
 import type { Payload } from "./call.ts";
 import { camelCaseFrom, labelFrom, labelGiver, nameGiver, takenTypes } from "./names.ts";
 import type { LabelGiver, Path } from "./names.ts";
 import type { FlowNode, LoopTarget, MessageNode, NodeBlock } from "./unfold.ts";
-import { UNTIL_CANCELLED } from "../../dsl/stream.ts";
+import { UNTIL_CANCELLED } from "../../dsl/model/stream.ts";
 
 export interface ScribbleSteps {
   readonly steps: readonly GlobalStep<SourceCode>[];

@@ -1,5 +1,5 @@
 /** Scribble source as tokens, and a position in them with what a parser asks of it. */
-import type { SourceLocation } from "../../dsl/errors.ts";
+import type { SourceLocation } from "../../dsl/errors/errors.ts";
 import { refuseAt } from "./syntax.ts";
 import type { Name } from "./syntax.ts";
 

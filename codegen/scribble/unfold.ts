@@ -3,7 +3,7 @@
  * A call of a protocol that is being unfolded already, with the same arguments, goes back to its
  * start; so a recursive protocol becomes a recursion.
  */
-import type { SourceLocation } from "../../dsl/errors.ts";
+import type { SourceLocation } from "../../dsl/errors/errors.ts";
 import { enterCall, startCall } from "./call.ts";
 import type { Payload, ProtocolCall } from "./call.ts";
 import { maxDepth } from "./parse.ts";

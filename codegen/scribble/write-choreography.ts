@@ -1,8 +1,8 @@
 /** Writes a choreography read from Scribble as a file for its author to fill in. */
-import type { AmountCode, Branch, GlobalStep, Send } from "../../dsl/global.ts";
+import type { AmountCode, Branch, GlobalStep, Send } from "../../dsl/model/global.ts";
 import type { SourceCode } from "../read/source.ts";
 import { printImport } from "../write/imports.ts";
-import { sourceOf } from "../source-text.ts";
+import { sourceOf } from "../read/option-text.ts";
 import { fitsLine, indented, maxLineLength } from "../write/layout.ts";
 import { asContract } from "./as-contract.ts";
 import type { Contents } from "./as-contract.ts";
@@ -10,7 +10,7 @@ import { languageNames, schemaNames } from "./names.ts";
 import { notationOf } from "./notation.ts";
 import type { ImportedChoreography } from "./read-scribble.ts";
 import { comment, openedObject, writeDeclarations } from "./write-events.ts";
-import { UNTIL_CANCELLED } from "../../dsl/stream.ts";
+import { UNTIL_CANCELLED } from "../../dsl/model/stream.ts";
 
 interface WriteOptions {
   /** The modules of the language and of schemas, as the file is to name them. */

@@ -1,6 +1,6 @@
 /** The dates of a choreography, as they are written into each script. */
-import { datesOf } from "../../dsl/dates.ts";
-import type { GlobalType } from "../../dsl/global.ts";
+import { datesOf } from "../../dsl/model/dates.ts";
+import type { GlobalType } from "../../dsl/model/global.ts";
 import type { ImportedName, SourceCode } from "../read/source.ts";
 import { codeIn, writtenName } from "./delay.ts";
 import { flatFields } from "./instructions.ts";

@@ -1,6 +1,6 @@
 /** The delay of a wait as it is written, and the author's code in it. */
 import type { SourceCode } from "../read/source.ts";
-import { isCode, quoted, sourceOf } from "../source-text.ts";
+import { isCode, quoted, sourceOf } from "../read/option-text.ts";
 import type { Written } from "./layout.ts";
 
 /** Amounts, and lists and records of them. */

@@ -1,12 +1,12 @@
 /** A comment for each instruction: what it does, in a sentence. */
-import { amountText } from "../../dsl/code.ts";
-import { allSteps } from "../../dsl/global.ts";
-import type { GlobalStep } from "../../dsl/global.ts";
+import { amountText } from "../../dsl/model/code.ts";
+import { allSteps } from "../../dsl/model/global.ts";
+import type { GlobalStep } from "../../dsl/model/global.ts";
 import { everyone } from "../../dsl/index.ts";
 import type { ProjectedCall, ProjectedNode } from "../../dsl/projection/local.ts";
 import type { Timing } from "../../dsl/projection/script.ts";
 import type { SourceCode } from "../read/source.ts";
-import { UNTIL_CANCELLED } from "../../dsl/stream.ts";
+import { UNTIL_CANCELLED } from "../../dsl/model/stream.ts";
 
 /** The steps of a choreography by their labels; a label stands for one event. */
 export type StepsByLabel = ReadonlyMap<string, GlobalStep<SourceCode>>;

@@ -13,7 +13,7 @@ import { namesInDates } from "./dates.ts";
 import { namesOf } from "./instructions.ts";
 import type { NameOfScript } from "./instructions.ts";
 import { fitsLine } from "./layout.ts";
-import { commonJsNames, scriptFile, valuesFile } from "../script-names.ts";
+import { commonJsNames, scriptFile, valuesFile } from "../files/script-names.ts";
 
 /** The names that every generated script imports from the language. */
 export const scriptTypes = ["ActionsOf", "ChangeIn", "ScriptOf", "Unchanged"] as const;

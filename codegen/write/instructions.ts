@@ -6,7 +6,7 @@ import { describeNode } from "./describe.ts";
 import type { StepsByLabel } from "./describe.ts";
 import type { Written } from "./layout.ts";
 import type { CalleeScripts, ImportedName, SourceCode } from "../read/source.ts";
-import { isCode } from "../source-text.ts";
+import { isCode } from "../read/option-text.ts";
 
 /** A nested choreography's script, as an instruction names it. */
 export type NameOfScript = (scripts: CalleeScripts, role: string) => string;

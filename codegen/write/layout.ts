@@ -1,5 +1,5 @@
 /** Layout of generated code: what fits on a line stands on one, as a person would write it. */
-import { quoted } from "../source-text.ts";
+import { quoted } from "../read/option-text.ts";
 
 /** Longest line of what is written. */
 export const maxLineLength = 100;

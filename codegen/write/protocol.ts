@@ -12,7 +12,7 @@ import {
   sourceModule,
 } from "./imports.ts";
 import { fitsLine, indented } from "./layout.ts";
-import { scriptBinding, scriptFile } from "../script-names.ts";
+import { scriptBinding, scriptFile } from "../files/script-names.ts";
 import { generatedMark } from "./script.ts";
 import { isContract, uncountedLoops } from "./uncounted.ts";
 

@@ -1,5 +1,5 @@
 /** By which steps a role tells the turns of a recursion, as it is written into its script. */
-import type { AmountCode } from "../../dsl/global.ts";
+import type { AmountCode } from "../../dsl/model/global.ts";
 import type { Recursion, Stream } from "../../dsl/projection/script.ts";
 import type { SourceCode } from "../read/source.ts";
 import { flatFields } from "./instructions.ts";

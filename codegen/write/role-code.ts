@@ -7,7 +7,7 @@ import { readChoreographies } from "../read/choreography.ts";
 import type { SourceChoreography } from "../read/choreography.ts";
 import { expressionOf } from "../read/source.ts";
 import type { CalleeScripts, ProjectedRole } from "../read/source.ts";
-import { isCode } from "../source-text.ts";
+import { isCode } from "../read/option-text.ts";
 import { runsOf } from "./instructions.ts";
 
 export type Role = ProjectedRole<SourceChoreography>;

@@ -5,7 +5,12 @@ import { generatedFolder } from "../read/source.ts";
 import { moduleExtension } from "../read/extension.ts";
 import { calleeRoles, hasPrivateCode } from "./role-code.ts";
 import type { Role } from "./role-code.ts";
-import { outlinesFile, roleProtocolFile, scriptBinding, scriptFile } from "../script-names.ts";
+import {
+  outlinesFile,
+  roleProtocolFile,
+  scriptBinding,
+  scriptFile,
+} from "../files/script-names.ts";
 import { withCopies } from "./copies.ts";
 import type { Copies } from "./copies.ts";
 import {

@@ -2,9 +2,9 @@
  * The loops whose iterations a role of a contract cannot count. An inline action that reads `turn` there is refused
  * (AURA1808); a passed one is not in the source, so the protocol's type leaves `turn` out of its context.
  */
-import { isPassed } from "../../dsl/contract.ts";
-import { allSteps, calleesIn, optionsIn } from "../../dsl/global.ts";
-import type { GlobalType } from "../../dsl/global.ts";
+import { isPassed } from "../../dsl/model/contract.ts";
+import { allSteps, calleesIn, optionsIn } from "../../dsl/model/global.ts";
+import type { GlobalType } from "../../dsl/model/global.ts";
 import { projection } from "../../dsl/projection/project.ts";
 import { recursionsOf } from "../../dsl/projection/turns.ts";
 import type { SourceChoreography } from "../read/choreography.ts";

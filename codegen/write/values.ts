@@ -4,7 +4,7 @@ import { textOf } from "../fragments/origin.ts";
 import type { SourceChoreography } from "../read/choreography.ts";
 import { moduleExtension } from "../read/extension.ts";
 import type { ImportedName } from "../read/source.ts";
-import { valuesFile } from "../script-names.ts";
+import { valuesFile } from "../files/script-names.ts";
 import { printNames, relocate } from "./imports.ts";
 import { markLine, uncheckedLine } from "./script.ts";
 

@@ -9,13 +9,13 @@ import {
   sharedUndo,
   sharedWithout,
 } from "../check/needed.ts";
-import { passedAction, standardAbort } from "../contract.ts";
-import { ProtocolError } from "../errors.ts";
-import type { Branch, Callee, GlobalStep, GlobalType } from "../global.ts";
-import { Pinned, hashesOf } from "../pinned.ts";
-import { everyone } from "../role.ts";
-import { UNTIL_CANCELLED } from "../stream.ts";
-import type { Roles } from "../role.ts";
+import { passedAction, standardAbort } from "../model/contract.ts";
+import { ProtocolError } from "../errors/errors.ts";
+import type { Branch, Callee, GlobalStep, GlobalType } from "../model/global.ts";
+import { Pinned, hashesOf } from "../model/pinned.ts";
+import { everyone } from "../model/role.ts";
+import { UNTIL_CANCELLED } from "../model/stream.ts";
+import type { Roles } from "../model/role.ts";
 
 type OpenType = Omit<GlobalType<unknown>, "result">;
 

@@ -1,7 +1,7 @@
 /** Type level: the options `each` and `inputs` of a call. */
-import type { Awaitable, View } from "../action.ts";
-import type { WithMember } from "../call-marks.ts";
-import type { AnyFacts, HeadType } from "../global-type.ts";
+import type { Awaitable, View } from "../model/action.ts";
+import type { WithMember } from "../model/call-marks.ts";
+import type { AnyFacts, HeadType } from "../model/global-type.ts";
 import type { SessionRest } from "../session/expect-type.ts";
 
 /** `Players` are the caller's roles that take part. `Fault` is why the callee allows no `each`, or `never`. */

@@ -8,12 +8,12 @@ import type {
   HeadType,
   Known,
   StepAfter,
-} from "../global-type.ts";
-import type { CallMarks, WithMember } from "../call-marks.ts";
+} from "../model/global-type.ts";
+import type { CallMarks, WithMember } from "../model/call-marks.ts";
 import type { Lacking } from "../check/needed.ts";
 import type { IfContract } from "../projection/actions-type.ts";
-import type { Brought } from "../protocol.ts";
-import type { Everyone } from "../role.ts";
+import type { Brought } from "../application/protocol.ts";
+import type { Everyone } from "../model/role.ts";
 import type { SessionRest } from "../session/expect-type.ts";
 import type { EachOptions, InputsOption, MemberResults } from "./call-options.ts";
 import type { Chain, ExpectedLabel } from "./chain.ts";

@@ -5,8 +5,8 @@
  * step's label its event or the type of its value (`Declared`), and what is to be closed before the
  * end (`Open`): locks that are held, and choices that need what follows them.
  */
-import type { Addressee, Collected, View } from "../action.ts";
-import type { EventType, PayloadOf } from "../event.ts";
+import type { Addressee, Collected, View } from "../model/action.ts";
+import type { EventType, PayloadOf } from "../model/event.ts";
 import type {
   AbortStep,
   AgainStep,
@@ -24,11 +24,11 @@ import type {
   Snoc,
   StepAfter,
   WaitStep,
-} from "../global-type.ts";
+} from "../model/global-type.ts";
 import type { LackingOf, SharedWithout } from "../check/needed.ts";
-import type { AnySchema } from "../hints.ts";
-import type { ChoreographyNotProtocol } from "../protocol.ts";
-import type { Everyone } from "../role.ts";
+import type { AnySchema } from "../model/hints.ts";
+import type { ChoreographyNotProtocol } from "../application/protocol.ts";
+import type { Everyone } from "../model/role.ts";
 import type { SessionRest } from "../session/expect-type.ts";
 import type { AcquireVerb, CallVerb, ReleaseVerb } from "./call-verbs.ts";
 import type {
@@ -80,7 +80,7 @@ import type {
 import type { LabelOfAbort, LabelOfAgain, LastLabel } from "./locks.ts";
 import type { ChoiceVerb, ParallelVerb, RecVerb } from "./part-verbs.ts";
 import type { ChainState } from "./parts.ts";
-import type { Duration } from "../duration.ts";
+import type { Duration } from "../model/duration.ts";
 
 /**
  * The label `L`, where it is the expected one; otherwise that, or what to do. Nothing is a label and

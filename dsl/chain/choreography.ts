@@ -2,13 +2,19 @@
  * How a choreography is opened: its head says the roles, the session type and the parameters, and the
  * session type decides which step its chain may take next; see `Chain`.
  */
-import type { AmountFunction, NumberParam } from "../amount.ts";
-import type { Duration } from "../duration.ts";
-import type { ADurationSuchAs, WrittenAs } from "../hints.ts";
-import type { AbortEvent, AbortPayload, ByGroup, EventType, PayloadSchema } from "../event.ts";
-import type { Head, Nil, TypeWitness } from "../global-type.ts";
-import type { Everyone, Many, One, RoleName, Roles } from "../role.ts";
-import type { InParams, Secrecy } from "../secret.ts";
+import type { AmountFunction, NumberParam } from "../model/amount.ts";
+import type { Duration } from "../model/duration.ts";
+import type { ADurationSuchAs, WrittenAs } from "../model/hints.ts";
+import type {
+  AbortEvent,
+  AbortPayload,
+  ByGroup,
+  EventType,
+  PayloadSchema,
+} from "../model/event.ts";
+import type { Head, Nil, TypeWitness } from "../model/global-type.ts";
+import type { Everyone, Many, One, RoleName, Roles } from "../model/role.ts";
+import type { InParams, Secrecy } from "../model/secret.ts";
 import type { ParseSession, SessionFault } from "../session/expect-type.ts";
 import { buildChain } from "./build.ts";
 import type { Chain } from "./chain.ts";

@@ -1,5 +1,11 @@
 /** Type level: finds commit points, for the rules that `check/commits.ts` and `check/races.ts` apply by value. */
-import type { ChoreographyType, HeadType, SimpleStep, Snoc, StepsPart } from "../global-type.ts";
+import type {
+  ChoreographyType,
+  HeadType,
+  SimpleStep,
+  Snoc,
+  StepsPart,
+} from "../model/global-type.ts";
 
 /** Marks a call to `G` if that has a commit point, at any depth. */
 export type CommitMark<G> =

@@ -1,9 +1,9 @@
 /** What a step makes known, to whom, and how far the devices agree on it. */
-import type { Agreed, Collected, View } from "../action.ts";
-import type { AnyEvent, EventType, NoPayload, PayloadOf, PayloadSchema } from "../event.ts";
-import type { AnyFacts, DeclaredAround, Fact, HeadType, OfPin } from "../global-type.ts";
-import type { Everyone } from "../role.ts";
-import type { ResultLabel } from "../secret.ts";
+import type { Agreed, Collected, View } from "../model/action.ts";
+import type { AnyEvent, EventType, NoPayload, PayloadOf, PayloadSchema } from "../model/event.ts";
+import type { AnyFacts, DeclaredAround, Fact, HeadType, OfPin } from "../model/global-type.ts";
+import type { Everyone } from "../model/role.ts";
+import type { ResultLabel } from "../model/secret.ts";
 import type { Ended, SessionRest } from "../session/expect-type.ts";
 import type { MessageVerb, OptionNames, OwnContext } from "./options.ts";
 

@@ -1,5 +1,5 @@
 /** A chain after a mistake. */
-import type { Choreography, HeadType, Nil } from "../global-type.ts";
+import type { Choreography, HeadType, Nil } from "../model/global-type.ts";
 
 /** Any step, after one that was refused. */
 interface HaltedOptions {

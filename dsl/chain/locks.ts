@@ -3,7 +3,7 @@
  * uses, and in which order, among what it declares (`Declared`), where its callers find it. Most
  * chains have no lock, which is seen at once.
  */
-import type { DeclaredAround, HeadType, Snoc } from "../global-type.ts";
+import type { DeclaredAround, HeadType, Snoc } from "../model/global-type.ts";
 import type { DeferredChoice } from "../projection/merge-type.ts";
 import type { ConflictOf } from "../projection/project-type.ts";
 import type { ItemsPart } from "../session/tree-type.ts";

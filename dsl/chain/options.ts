@@ -1,12 +1,12 @@
 /** The options of the verbs. */
-import type { Accept, Awaitable, Collected, View, ViewMark } from "../action.ts";
+import type { Accept, Awaitable, Collected, View, ViewMark } from "../model/action.ts";
 import type { DeadlineFaultOr, Lacking } from "../check/needed.ts";
-import type { AnyEvent, InputOf, PayloadOf } from "../event.ts";
-import type { AnyFacts, HeadType, OfPin } from "../global-type.ts";
-import type { UnknownOption, WrittenAs } from "../hints.ts";
-import type { Retry } from "../retry.ts";
-import type { Everyone } from "../role.ts";
-import type { Carried, ClearEvent, SchemaSecrecy, Unsealed } from "../secret.ts";
+import type { AnyEvent, InputOf, PayloadOf } from "../model/event.ts";
+import type { AnyFacts, HeadType, OfPin } from "../model/global-type.ts";
+import type { UnknownOption, WrittenAs } from "../model/hints.ts";
+import type { Retry } from "../model/retry.ts";
+import type { Everyone } from "../model/role.ts";
+import type { Carried, ClearEvent, SchemaSecrecy, Unsealed } from "../model/secret.ts";
 import type { SessionRest } from "../session/expect-type.ts";
 import type { Halted } from "./halted.ts";
 import type { Interrupts } from "./race.ts";

@@ -1,5 +1,5 @@
 /** The verbs of a chain with parts of their own: each part is a function of its own chain. */
-import type { LastTurnContext, TurnContext } from "../action.ts";
+import type { LastTurnContext, TurnContext } from "../model/action.ts";
 import type {
   AnyFacts,
   ChoiceStep,
@@ -15,10 +15,10 @@ import type {
   Snoc,
   StepAfter,
   TurnInside,
-} from "../global-type.ts";
+} from "../model/global-type.ts";
 import type { Lacking, SharedWithout } from "../check/needed.ts";
 import type { IsDeferred } from "../projection/merge-type.ts";
-import type { Everyone } from "../role.ts";
+import type { Everyone } from "../model/role.ts";
 import type { PartRest, SessionRest } from "../session/expect-type.ts";
 import type { Chain } from "./chain.ts";
 import type { AgreedContext } from "./facts.ts";

@@ -2,8 +2,8 @@
  * Type level: branches, blocks and bodies, each a chain of its own, put together again: what they
  * made known, what they declare, and what is wrong with them.
  */
-import type { Collected } from "../action.ts";
-import type { AnyEvent, PayloadOf } from "../event.ts";
+import type { Collected } from "../model/action.ts";
+import type { AnyEvent, PayloadOf } from "../model/event.ts";
 import type {
   AbortStep,
   AgainStep,
@@ -16,7 +16,7 @@ import type {
   SimpleStep,
   Snoc,
   StepsPart,
-} from "../global-type.ts";
+} from "../model/global-type.ts";
 import type { MergeFault } from "../projection/merge-type.ts";
 import type { PartEnded, SessionRest } from "../session/expect-type.ts";
 import type { ItemsPart } from "../session/tree-type.ts";

@@ -1,6 +1,6 @@
 /** Type level: the rules of races, which `check/races.ts` applies by value. */
 import type { DeadlineFaultOr } from "../check/needed.ts";
-import type { Nil, SimpleStep, Snoc } from "../global-type.ts";
+import type { Nil, SimpleStep, Snoc } from "../model/global-type.ts";
 import type { ActsIn } from "../projection/project-type.ts";
 import type { SessionRest } from "../session/expect-type.ts";
 import type { BodiesOf, CommitLabels } from "./commits.ts";

@@ -1,12 +1,12 @@
 /** Whether every choice is told by its decider, and every label stands for one event. */
-import { amountText, sameEvent } from "../code.ts";
-import { allSteps, isEventStep, ownerOf } from "../global.ts";
-import type { Branch, Choice, GlobalStep, GlobalType, Steps } from "../global.ts";
+import { amountText, sameEvent } from "../model/code.ts";
+import { allSteps, isEventStep, ownerOf } from "../model/global.ts";
+import type { Branch, Choice, GlobalStep, GlobalType, Steps } from "../model/global.ts";
 import type { ConflictReason } from "../projection/conflict.ts";
 import { localText } from "../projection/local.ts";
 import { projection } from "../projection/project.ts";
 import type { Projection } from "../projection/unfold.ts";
-import { everyone } from "../role.ts";
+import { everyone } from "../model/role.ts";
 import type { DiagnosticCode } from "./diagnostics.ts";
 import { problemAt } from "./problem.ts";
 import type { Fault, Problem } from "./problem.ts";

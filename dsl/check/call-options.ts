@@ -1,6 +1,6 @@
 /** The rules of a call's options `each` and `inputs`. */
-import { allSteps, calleesIn, roleKind } from "../global.ts";
-import type { Call, RolesOf } from "../global.ts";
+import { allSteps, calleesIn, roleKind } from "../model/global.ts";
+import type { Call, RolesOf } from "../model/global.ts";
 import type { Fault } from "./problem.ts";
 
 export const callOptionRules = Object.freeze({

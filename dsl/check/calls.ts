@@ -1,6 +1,6 @@
 /** Whether a nested choreography gets the roles that it needs, and comes to an end. */
-import { calleesIn, roleKind } from "../global.ts";
-import type { Acquire, Call, Release, RolesOf } from "../global.ts";
+import { calleesIn, roleKind } from "../model/global.ts";
+import type { Acquire, Call, Release, RolesOf } from "../model/global.ts";
 import { callOptionFaults, callOptionRules } from "./call-options.ts";
 import { nearest } from "./problem.ts";
 import type { Fault } from "./problem.ts";

@@ -4,7 +4,7 @@
  * the rules that types cannot see.
  */
 import { delaysIn } from "../delay/delays.ts";
-import type { GlobalType } from "../global.ts";
+import type { GlobalType } from "../model/global.ts";
 import { projection } from "../projection/project.ts";
 import { checkBranches, checkMerges } from "./branches.ts";
 import type { ProjectRole } from "./branches.ts";

@@ -1,6 +1,6 @@
 /** Where a commit point has no single meaning: one device must decide it, and the session must not go on without it. */
-import { allSteps, calleesIn, isEventStep, roleKind } from "../global.ts";
-import type { GlobalStep, RolesOf, Steps } from "../global.ts";
+import { allSteps, calleesIn, isEventStep, roleKind } from "../model/global.ts";
+import type { GlobalStep, RolesOf, Steps } from "../model/global.ts";
 import type { Fault } from "./problem.ts";
 
 export const commitRules = /* @__PURE__ */ Object.freeze({

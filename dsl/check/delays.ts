@@ -1,7 +1,7 @@
 /** Steps that take the head's `within` although no script can say how late their author may be (C11). */
 import type { Delays } from "../delay/delays.ts";
-import { allSteps } from "../global.ts";
-import type { Steps } from "../global.ts";
+import { allSteps } from "../model/global.ts";
+import type { Steps } from "../model/global.ts";
 import { problemAt } from "./problem.ts";
 import type { Problem } from "./problem.ts";
 

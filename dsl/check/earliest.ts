@@ -1,7 +1,7 @@
 /** A lower bound on when each role finishes some steps. Messages, and spans that are not literals, take no time. */
-import { numberOf } from "../code.ts";
-import { isEventStep, partsOf, receiversOf, rolesAt } from "../global.ts";
-import type { GlobalStep, Steps } from "../global.ts";
+import { numberOf } from "../model/code.ts";
+import { isEventStep, partsOf, receiversOf, rolesAt } from "../model/global.ts";
+import type { GlobalStep, Steps } from "../model/global.ts";
 
 /** Epochs, by role. */
 type Times = ReadonlyMap<string, number>;

@@ -1,11 +1,11 @@
 /** Whether what a step looks for, combines or returns is known there, and to whom it must be. */
-import { sameCode } from "../code.ts";
-import { allSteps, canBeMissing, isEventStep, receiversOf } from "../global.ts";
-import type { Broadcast, Check, GlobalStep, GlobalType, Local, Steps } from "../global.ts";
-import { isRace } from "../races.ts";
-import { knowledgeIn } from "../knowledge.ts";
-import type { KnownFacts } from "../knowledge.ts";
-import { everyone } from "../role.ts";
+import { sameCode } from "../model/code.ts";
+import { allSteps, canBeMissing, isEventStep, receiversOf } from "../model/global.ts";
+import type { Broadcast, Check, GlobalStep, GlobalType, Local, Steps } from "../model/global.ts";
+import { isRace } from "../model/races.ts";
+import { knowledgeIn } from "../model/knowledge.ts";
+import type { KnownFacts } from "../model/knowledge.ts";
+import { everyone } from "../model/role.ts";
 import { problemAt } from "./problem.ts";
 import type { Fault, Problem } from "./problem.ts";
 

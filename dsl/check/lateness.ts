@@ -1,5 +1,5 @@
 /** Waits that are too short though nobody is at fault (C11), over all turns, calls and blocks. */
-import { numberOf } from "../code.ts";
+import { numberOf } from "../model/code.ts";
 import { delaysIn } from "../delay/delays.ts";
 import type { Delays } from "../delay/delays.ts";
 import {
@@ -10,7 +10,7 @@ import {
   partsOf,
   receiversOf,
   rolesAt,
-} from "../global.ts";
+} from "../model/global.ts";
 import type {
   Abort,
   Acquire,
@@ -21,8 +21,8 @@ import type {
   Rec,
   Release,
   Steps,
-} from "../global.ts";
-import { isRace, rolesIn } from "../races.ts";
+} from "../model/global.ts";
+import { isRace, rolesIn } from "../model/races.ts";
 import { earliestEnds } from "./earliest.ts";
 import { Lags } from "./lags.ts";
 import { problemAt } from "./problem.ts";

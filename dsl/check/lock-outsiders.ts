@@ -1,7 +1,7 @@
 /** A role outside an `acquire` skips it, so only a later message tells it that the lock is held. */
-import { isEventStep, receiversOf } from "../global.ts";
-import type { Acquire, Call, GlobalStep, GlobalType, Release, Steps } from "../global.ts";
-import { everyone } from "../role.ts";
+import { isEventStep, receiversOf } from "../model/global.ts";
+import type { Acquire, Call, GlobalStep, GlobalType, Release, Steps } from "../model/global.ts";
+import { everyone } from "../model/role.ts";
 import { problemAt } from "./problem.ts";
 import type { Problem } from "./problem.ts";
 

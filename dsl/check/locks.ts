@@ -2,7 +2,7 @@
  * Whether every lock is taken once and given back once on every path (C15), and whether locks are
  * always taken in one order, so that nobody waits for a lock of somebody who waits for his.
  */
-import { allSteps } from "../global.ts";
+import { allSteps } from "../model/global.ts";
 import type {
   Acquire,
   Call,
@@ -12,7 +12,7 @@ import type {
   Rec,
   Release,
   Steps,
-} from "../global.ts";
+} from "../model/global.ts";
 import { problemAt } from "./problem.ts";
 import type { Fault, Part, Problem } from "./problem.ts";
 

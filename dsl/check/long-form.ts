@@ -1,7 +1,7 @@
 /** Whether a step is what the long form in the session says of it. */
-import { eventName } from "../code.ts";
-import { isEventStep, ownerOf } from "../global.ts";
-import type { Collect, Distribute, GlobalStep } from "../global.ts";
+import { eventName } from "../model/code.ts";
+import { isEventStep, ownerOf } from "../model/global.ts";
+import type { Collect, Distribute, GlobalStep } from "../model/global.ts";
 import type { SessionAbort, SessionStep } from "../session/tree.ts";
 import type { DiagnosticCode } from "./diagnostics.ts";
 import type { Fault } from "./problem.ts";

@@ -1,6 +1,6 @@
 /** Whether the session notation can be read, and by which rule it cannot. */
-import { goesOn, partsOf } from "../global.ts";
-import type { Branch, GlobalStep, GlobalType, Steps } from "../global.ts";
+import { goesOn, partsOf } from "../model/global.ts";
+import type { Branch, GlobalStep, GlobalType, Steps } from "../model/global.ts";
 import { NotationError } from "../session/faults.ts";
 import { parseSession } from "../session/parse.ts";
 import type { SessionTree } from "../session/tree.ts";

@@ -1,6 +1,6 @@
 /** Whether the steps are those that the session expects, in its order. */
-import { canBeMissing, isEventStep } from "../global.ts";
-import type { Branch, Choice, GlobalStep, Parallel, Steps } from "../global.ts";
+import { canBeMissing, isEventStep } from "../model/global.ts";
+import type { Branch, Choice, GlobalStep, Parallel, Steps } from "../model/global.ts";
 import { wrongVerb } from "../session/faults.ts";
 import type { SessionBranch, SessionItem, SessionStep, SessionTree } from "../session/tree.ts";
 import { longFormFaults } from "./long-form.ts";

@@ -1,7 +1,7 @@
 /** A broken rule: which, where, and what to do. */
-import { partsOf } from "../global.ts";
-import type { Branch, GlobalStep, Steps } from "../global.ts";
-import { present } from "../present.ts";
+import { partsOf } from "../model/global.ts";
+import type { Branch, GlobalStep, Steps } from "../model/global.ts";
+import { present } from "../support/defined-fields.ts";
 import type { DiagnosticCode } from "./diagnostics.ts";
 
 /** A part of a choreography: the very object of it, or a part that is no step. */

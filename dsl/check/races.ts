@@ -1,7 +1,7 @@
 /** The rules of races: one arbiter sees each block end, and any block can be stopped. */
-import { allSteps, calleesIn, goesOn, partsOf, roleKind } from "../global.ts";
-import type { GlobalStep, GlobalType, Parallel, Race, Steps } from "../global.ts";
-import { interruptsOf, isInterrupting, isRace, openingSteps, takesPart } from "../races.ts";
+import { allSteps, calleesIn, goesOn, partsOf, roleKind } from "../model/global.ts";
+import type { GlobalStep, GlobalType, Parallel, Race, Steps } from "../model/global.ts";
+import { interruptsOf, isInterrupting, isRace, openingSteps, takesPart } from "../model/races.ts";
 import { strideOf } from "../projection/race.ts";
 import { problemAt } from "./problem.ts";
 import type { Fault, Problem } from "./problem.ts";

@@ -1,10 +1,10 @@
 /** Whether recursions are bounded, and every step can be reached. */
-import { knowledgeIn } from "../knowledge.ts";
-import { canBeAmount } from "../amount.ts";
-import { amountText } from "../code.ts";
-import { UNTIL_CANCELLED } from "../stream.ts";
-import { allSteps, goesOn } from "../global.ts";
-import type { GlobalStep, Rec, Steps } from "../global.ts";
+import { knowledgeIn } from "../model/knowledge.ts";
+import { canBeAmount } from "../model/amount.ts";
+import { amountText } from "../model/code.ts";
+import { UNTIL_CANCELLED } from "../model/stream.ts";
+import { allSteps, goesOn } from "../model/global.ts";
+import type { GlobalStep, Rec, Steps } from "../model/global.ts";
 import { problemAt } from "./problem.ts";
 import type { Fault, Problem } from "./problem.ts";
 

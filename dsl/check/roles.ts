@@ -1,7 +1,7 @@
 /** Whether the roles are declared, and of the kind that their steps need. */
-import { roleKind } from "../global.ts";
-import type { Broadcast, Distribute, GlobalStep, RolesOf, Send } from "../global.ts";
-import { everyone } from "../role.ts";
+import { roleKind } from "../model/global.ts";
+import type { Broadcast, Distribute, GlobalStep, RolesOf, Send } from "../model/global.ts";
+import { everyone } from "../model/role.ts";
 import { callFaults } from "./calls.ts";
 import type { Fault } from "./problem.ts";
 

@@ -1,8 +1,8 @@
 /** Whether every wait ends (C10), and is one. */
-import { canBeAmount } from "../amount.ts";
-import { amountText, numberOf } from "../code.ts";
-import { isEventStep } from "../global.ts";
-import type { GlobalStep } from "../global.ts";
+import { canBeAmount } from "../model/amount.ts";
+import { amountText, numberOf } from "../model/code.ts";
+import { isEventStep } from "../model/global.ts";
+import type { GlobalStep } from "../model/global.ts";
 import { lacking } from "./needed.ts";
 import type { Fault } from "./problem.ts";
 

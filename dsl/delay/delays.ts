@@ -2,7 +2,7 @@
  * The head's `within` counts from when a step's author can act, but a receiver can only count from when it begins to
  * wait. So its wait is longer by a delay: a bound on how much later than itself the author can reach the step.
  */
-import { isDated } from "../dates.ts";
+import { isDated } from "../model/dates.ts";
 import {
   allSteps,
   calleesIn,
@@ -11,7 +11,7 @@ import {
   partsOf,
   receiversOf,
   rolesAt,
-} from "../global.ts";
+} from "../model/global.ts";
 import type {
   AmountCode,
   Callee,
@@ -22,9 +22,9 @@ import type {
   Race,
   Rec,
   Steps,
-} from "../global.ts";
-import { interruptsOf, isInterrupting, isRace, rolesIn } from "../races.ts";
-import { UNTIL_CANCELLED } from "../stream.ts";
+} from "../model/global.ts";
+import { interruptsOf, isInterrupting, isRace, rolesIn } from "../model/races.ts";
+import { UNTIL_CANCELLED } from "../model/stream.ts";
 import { Drift } from "./drift.ts";
 import { afterEvent, afterFailure } from "./event.ts";
 import type { Timed } from "./event.ts";

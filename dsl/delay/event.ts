@@ -1,5 +1,5 @@
 /** How a step that writes an event changes the drift between roles. */
-import type { Abort, EventStep } from "../global.ts";
+import type { Abort, EventStep } from "../model/global.ts";
 import type { Arrival, Drift } from "./drift.ts";
 import { Span } from "./span.ts";
 

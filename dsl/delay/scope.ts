@@ -1,9 +1,9 @@
 /** The amounts of a choreography as spans, depending on the loop and the call that they stand in. */
-import { codeKey, numberOf } from "../code.ts";
-import { dateName } from "../dates.ts";
-import type { DatedStep } from "../dates.ts";
-import { secondsOf } from "../duration.ts";
-import type { AmountCode, Rec, Steps } from "../global.ts";
+import { codeKey, numberOf } from "../model/code.ts";
+import { dateName } from "../model/dates.ts";
+import type { DatedStep } from "../model/dates.ts";
+import { secondsOf } from "../model/duration.ts";
+import type { AmountCode, Rec, Steps } from "../model/global.ts";
 import { Span } from "./span.ts";
 import type { Factor } from "./span.ts";
 

@@ -5,8 +5,8 @@
  * A span can also last until some time after a date. That part does not depend on when the span begins, so time that
  * follows it adds to it, but time before it does not, and a receiver's own delays take nothing off it.
  */
-import type { Delay } from "../amount.ts";
-import { present } from "../present.ts";
+import type { Delay } from "../model/amount.ts";
+import { present } from "../support/defined-fields.ts";
 
 /** An amount other than a literal number. */
 export interface Factor<Leaf> {

@@ -7,9 +7,9 @@
  * The compiler prints a type's arguments in its errors. So the types that users see take only a role, a label and the
  * contract `G`, which the generator names, and look up the rest.
  */
-import type { Accept, Addressee, Awaitable } from "../action.ts";
-import type { EachIn, PassingInputs, WithMember } from "../call-marks.ts";
-import type { AnyEvent, ByGroup, InputOf, PayloadOf } from "../event.ts";
+import type { Accept, Addressee, Awaitable } from "../model/action.ts";
+import type { EachIn, PassingInputs, WithMember } from "../model/call-marks.ts";
+import type { AnyEvent, ByGroup, InputOf, PayloadOf } from "../model/event.ts";
 import type {
   ChoreographyType,
   HeadType,
@@ -18,9 +18,9 @@ import type {
   Snoc,
   StepAfter,
   StepsPart,
-} from "../global-type.ts";
-import type { Retry } from "../retry.ts";
-import type { Everyone } from "../role.ts";
+} from "../model/global-type.ts";
+import type { Retry } from "../model/retry.ts";
+import type { Everyone } from "../model/role.ts";
 
 /** What `undo` learns of the call that it compensates. */
 export interface Undone {

@@ -1,6 +1,6 @@
 /** Projection of a choice: at the role that makes it, and at one that learns of it. */
-import type { Branch, Choice } from "../global.ts";
-import { everyone } from "../role.ts";
+import type { Branch, Choice } from "../model/global.ts";
+import { everyone } from "../model/role.ts";
 import { conflictAt } from "./conflict.ts";
 import type { Clash, Conflict } from "./conflict.ts";
 import type { ProjectedBody } from "./local.ts";

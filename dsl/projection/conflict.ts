@@ -1,5 +1,5 @@
 /** Why a choice cannot be projected to a role that does not make it, in words for its author. */
-import type { Branch, Choice } from "../global.ts";
+import type { Branch, Choice } from "../model/global.ts";
 import type { ProjectedNode } from "./local.ts";
 
 /** What keeps two local behaviours from being one. */

@@ -1,7 +1,7 @@
 /** Lengthens the waits that take the head's `within` by their delays. It follows merging, which it must not affect. */
 import { delaysIn } from "../delay/delays.ts";
 import type { StepDelay } from "../delay/delays.ts";
-import type { GlobalType } from "../global.ts";
+import type { GlobalType } from "../model/global.ts";
 import type { ProjectedBody, ProjectedNode } from "./local.ts";
 import { recursionsOf } from "./turns.ts";
 

@@ -1,6 +1,6 @@
 /** What everyone's functions are given: it stands in each script, so that no device gives more. */
-import type { GlobalStep } from "../global.ts";
-import { agreedBy, knownTo } from "../knowledge.ts";
+import type { GlobalStep } from "../model/global.ts";
+import { agreedBy, knownTo } from "../model/knowledge.ts";
 import type { Env } from "./unfold.ts";
 
 export interface Given {

@@ -1,7 +1,7 @@
 /** Local types by value: a role's instructions as `project` makes them; the fields of `Code` are the author's own. */
 
-import type { Delay } from "../amount.ts";
-import type { AmountCode } from "../global.ts";
+import type { Delay } from "../model/amount.ts";
+import type { AmountCode } from "../model/global.ts";
 import type { RaceFields, Timing } from "./script.ts";
 
 /** A list of instructions; one that does not end in a jump or an end falls through. */

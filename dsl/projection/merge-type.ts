@@ -3,8 +3,8 @@
  * branches, until a message of one sender tells them apart (Honda, Yoshida, Carbone, POPL 2008;
  * "full" merge: Scalas, Yoshida, "Less is more", POPL 2019, §3). `merge` does the same by value.
  */
-import type { ChoiceStep, HeadType, Known, Nil, Snoc, StepsPart } from "../global-type.ts";
-import type { Everyone } from "../role.ts";
+import type { ChoiceStep, HeadType, Known, Nil, Snoc, StepsPart } from "../model/global-type.ts";
+import type { Everyone } from "../model/role.ts";
 import type { Ended, SessionRest } from "../session/expect-type.ts";
 import type {
   AnyConflictType,

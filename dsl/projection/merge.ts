@@ -11,7 +11,7 @@
  *     p?abort ⊔ ε              =  ε                       in a parallel block that a wait follows
  *     L ⊔ M                    =  a clash                 else
  */
-import type { SameCode } from "../code.ts";
+import type { SameCode } from "../model/code.ts";
 import type { Clash, ConflictReason } from "./conflict.ts";
 import type { ProjectedBody, ProjectedNode, ProjectedOffer } from "./local.ts";
 import type { Env } from "./unfold.ts";

@@ -19,8 +19,8 @@ import type {
   Snoc,
   StepsPart,
   TurnInside,
-} from "../global-type.ts";
-import type { Everyone } from "../role.ts";
+} from "../model/global-type.ts";
+import type { Everyone } from "../model/role.ts";
 import type {
   AnyConflictType,
   Append,
@@ -48,7 +48,7 @@ import type {
 import type { MergeBranches, Untold, WaitsAfter, WaitsNext } from "./merge-type.ts";
 import type { LocalType } from "./script.ts";
 import type { EnterLoop, FollowUnfolded, GoBack, Truncated } from "./unfold-type.ts";
-import type { Duration } from "../duration.ts";
+import type { Duration } from "../model/duration.ts";
 
 /** The projection of choreography `G` onto `Role`: that role's local type. */
 export type Project<G, Role extends RoleIn<G>> =

@@ -29,12 +29,12 @@
  * `Project` computes the same in the type system; both treat their cases in the same order, and a
  * generated script, made by this one, must satisfy the other.
  */
-import { sameCode } from "../code.ts";
-import type { SameCode } from "../code.ts";
-import { ProtocolError } from "../errors.ts";
-import type { GlobalStep, GlobalType, Parallel, Rec } from "../global.ts";
-import { takesPart, isRace } from "../races.ts";
-import { knowledgeIn } from "../knowledge.ts";
+import { sameCode } from "../model/code.ts";
+import type { SameCode } from "../model/code.ts";
+import { ProtocolError } from "../errors/errors.ts";
+import type { GlobalStep, GlobalType, Parallel, Rec } from "../model/global.ts";
+import { takesPart, isRace } from "../model/races.ts";
+import { knowledgeIn } from "../model/knowledge.ts";
 
 import { projectChoice } from "./choice.ts";
 import { withDelays } from "./delayed.ts";

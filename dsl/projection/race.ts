@@ -1,7 +1,7 @@
 /** What a role's script says about a race beside its blocks. */
-import { isEventStep, ownerOf, partsOf, receiversOf } from "../global.ts";
-import type { GlobalStep, Race, RolesOf, Steps } from "../global.ts";
-import { isRace } from "../races.ts";
+import { isEventStep, ownerOf, partsOf, receiversOf } from "../model/global.ts";
+import type { GlobalStep, Race, RolesOf, Steps } from "../model/global.ts";
+import { isRace } from "../model/races.ts";
 import type { RaceFields } from "./script.ts";
 
 /** A device writes at most this many events in one session. */

@@ -2,10 +2,10 @@
  * Type level: the script that follows a local type, instruction for instruction, each name of the
  * local type with the event, the context and the value that it stands for.
  */
-import type { Accept, Addressee, Awaitable } from "../action.ts";
-import type { AnyAmount, Delay } from "../amount.ts";
-import type { StepDate } from "../dates.ts";
-import type { AbortEvent, AnyEvent, PayloadOf } from "../event.ts";
+import type { Accept, Addressee, Awaitable } from "../model/action.ts";
+import type { AnyAmount, Delay } from "../model/amount.ts";
+import type { StepDate } from "../model/dates.ts";
+import type { AbortEvent, AnyEvent, PayloadOf } from "../model/event.ts";
 import type {
   BroadcastStep,
   CallStep,
@@ -17,9 +17,9 @@ import type {
   SendStep,
   WaitStep,
   OfPin,
-} from "../global-type.ts";
-import type { Pinned } from "../pinned.ts";
-import type { Everyone } from "../role.ts";
+} from "../model/global-type.ts";
+import type { Pinned } from "../model/pinned.ts";
+import type { Everyone } from "../model/role.ts";
 import type {
   LocalAbort,
   LocalAgain,
@@ -38,7 +38,7 @@ import type {
   LocalWrite,
   Then,
 } from "./local-type.ts";
-import type { EachIn, WithMember } from "../call-marks.ts";
+import type { EachIn, WithMember } from "../model/call-marks.ts";
 import type {
   AbortNode,
   AgainNode,

@@ -2,11 +2,11 @@
  * Local scripts: the list of instructions that a role performs. The instructions are those of the
  * interpreter; a script is checked against its local type field by field.
  */
-import type { AnyAccept, Awaitable } from "../action.ts";
-import type { AnyAmount, Delay } from "../amount.ts";
-import type { StepDate } from "../dates.ts";
-import type { AbortEvent, AnyEvent, InputOf, PayloadSchema } from "../event.ts";
-import type { Retry } from "../retry.ts";
+import type { AnyAccept, Awaitable } from "../model/action.ts";
+import type { AnyAmount, Delay } from "../model/amount.ts";
+import type { StepDate } from "../model/dates.ts";
+import type { AbortEvent, AnyEvent, InputOf, PayloadSchema } from "../model/event.ts";
+import type { Retry } from "../model/retry.ts";
 
 /** What a message can have in place of a `within`, which is then 0. */
 export interface Timing {

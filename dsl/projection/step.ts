@@ -1,7 +1,7 @@
 /** What one role does at a step that holds no other steps. */
-import { dateName, isDated } from "../dates.ts";
-import { ProtocolError } from "../errors.ts";
-import { allSteps, isEventStep } from "../global.ts";
+import { dateName, isDated } from "../model/dates.ts";
+import { ProtocolError } from "../errors/errors.ts";
+import { allSteps, isEventStep } from "../model/global.ts";
 import type {
   Acquire,
   Again,
@@ -15,9 +15,9 @@ import type {
   Rec,
   Release,
   Send,
-} from "../global.ts";
-import { present } from "../present.ts";
-import { everyone } from "../role.ts";
+} from "../model/global.ts";
+import { present } from "../support/defined-fields.ts";
+import { everyone } from "../model/role.ts";
 import { agreedAt, commonAt } from "./given.ts";
 import type { Given } from "./given.ts";
 import type { ProjectedBody, ProjectedCall } from "./local.ts";

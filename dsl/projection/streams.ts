@@ -2,10 +2,10 @@
  * Decides whether a stream can run in segments, and how each role finds a segment's end. A segment is a session of its
  * own, with a fixed number of iterations. Devices forget old segments, which keeps their memory bounded.
  */
-import { allSteps, canBeMissing, goesOn, ownerOf, partsOf } from "../global.ts";
-import type { GlobalStep, GlobalType, Rec, Steps } from "../global.ts";
-import { isRace } from "../races.ts";
-import { UNTIL_CANCELLED } from "../stream.ts";
+import { allSteps, canBeMissing, goesOn, ownerOf, partsOf } from "../model/global.ts";
+import type { GlobalStep, GlobalType, Rec, Steps } from "../model/global.ts";
+import { isRace } from "../model/races.ts";
+import { UNTIL_CANCELLED } from "../model/stream.ts";
 import type { ProjectedBody } from "./local.ts";
 import { projection } from "./project.ts";
 import { MAX_EVENTS, strideOf } from "./race.ts";

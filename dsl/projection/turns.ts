@@ -4,10 +4,10 @@
  * the role takes: one begins where a step that can be the role's first of a turn comes after one that can
  * be its last.
  */
-import { sameCode } from "../code.ts";
-import { allSteps } from "../global.ts";
-import type { AmountCode, GlobalStep, GlobalType, Rec, Steps } from "../global.ts";
-import { agreedBy, knowledgeIn } from "../knowledge.ts";
+import { sameCode } from "../model/code.ts";
+import { allSteps } from "../model/global.ts";
+import type { AmountCode, GlobalStep, GlobalType, Rec, Steps } from "../model/global.ts";
+import { agreedBy, knowledgeIn } from "../model/knowledge.ts";
 import { allNodes } from "./script.ts";
 import type { Recursion } from "./script.ts";
 

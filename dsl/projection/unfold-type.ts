@@ -3,7 +3,7 @@
  * what is projected is falling off the end of the recursion's steps, going back to it can be
  * unfolded once: the role then waits for the next turn's first event or for what tells it the end.
  */
-import type { Snoc } from "../global-type.ts";
+import type { Snoc } from "../model/global-type.ts";
 import type {
   AnyConflictType,
   Done,

@@ -1,7 +1,7 @@
 /** Where a projection stands: the role, the loops around it, and whether their ends are its end. */
-import type { SameCode } from "../code.ts";
-import type { Choice, GlobalStep, GlobalType, Rec } from "../global.ts";
-import type { KnownWhere } from "../knowledge.ts";
+import type { SameCode } from "../model/code.ts";
+import type { Choice, GlobalStep, GlobalType, Rec } from "../model/global.ts";
+import type { KnownWhere } from "../model/knowledge.ts";
 import type { Conflict } from "./conflict.ts";
 import type { ProjectedBody, ProjectedNode } from "./local.ts";
 import { bodiesIn } from "./script.ts";

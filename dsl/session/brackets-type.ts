@@ -1,5 +1,5 @@
 /** Type level: the brackets of a session notation that are open, and how each part of them is closed. */
-import type { Nil, Snoc } from "../global-type.ts";
+import type { Nil, Snoc } from "../model/global-type.ts";
 import type { AllGoOn, SomeGoOn } from "./exits-type.ts";
 import type { Wrong } from "./faults.ts";
 import type { AfterItem, ParseItem } from "./parse-type.ts";

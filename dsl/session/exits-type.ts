@@ -1,5 +1,5 @@
 /** Type level: how one comes out of a piece of a session, as `exitsOf` says it by value. */
-import type { Snoc } from "../global-type.ts";
+import type { Snoc } from "../model/global-type.ts";
 import type { CompositeItem, Form, ItemsPart, StepItem } from "./tree-type.ts";
 
 type PlainItem = StepItem<string, "step" | "star" | "step?" | "star?", unknown, string>;

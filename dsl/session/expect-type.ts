@@ -7,7 +7,7 @@
  * side, and with `first` before them a race; `abort` aborts the session; `A{p ∈ role}(Event)` the long form of a family's step, and
  * `A{role}`, `A{role → role}`, `A{calleeRole: role}` that of other steps.
  */
-import type { Nil, Snoc } from "../global-type.ts";
+import type { Nil, Snoc } from "../model/global-type.ts";
 import type { Misread, WrongVerb } from "./faults.ts";
 import type { LabelFor, LongFormLabelFor, NeverMissing, WrongDecider } from "./label-type.ts";
 import type { Plain, ReadItems } from "./parse-type.ts";

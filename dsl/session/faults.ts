@@ -3,7 +3,7 @@
  * sentence that says it, with `%` for what the author wrote. `parseSession` throws these sentences, and
  * the compiler prints them.
  */
-import { ProtocolError } from "../errors.ts";
+import { ProtocolError } from "../errors/errors.ts";
 
 const faults = {
   // One label.

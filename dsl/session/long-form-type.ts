@@ -1,5 +1,5 @@
 /** Type level: what may stand after a label, apart from it: its marks and its long form. */
-import type { Snoc } from "../global-type.ts";
+import type { Snoc } from "../model/global-type.ts";
 import type { Wrong } from "./faults.ts";
 import type { AfterItem, AfterLastItem } from "./parse-type.ts";
 import type { AnyLongForm, Form, Sign, StepItem } from "./tree-type.ts";

@@ -6,7 +6,7 @@
  * Conditions stand side by side, each in an alias of its own: of a condition within the true branch
  * of another, the compiler asks the outer one again each time that it works the inner one out.
  */
-import type { Nil, Snoc } from "../global-type.ts";
+import type { Nil, Snoc } from "../model/global-type.ts";
 import type {
   AtPartEnd,
   Blocked,

@@ -1,5 +1,5 @@
 /** What a client has before the server admits it: its keys and its hello, new or from its folder. */
-import { present } from "../../dsl/present.ts";
+import { present } from "../../dsl/support/defined-fields.ts";
 import { signatures } from "../../runtime/crypto/signature.ts";
 import { systemEntropy as random } from "../../runtime/crypto/system-entropy.ts";
 import type { Device } from "../../runtime/event/device.ts";

@@ -1,6 +1,6 @@
 /** The errors of `connect`. Text that the server chose is made printable. */
-import { ProtocolError } from "../../dsl/errors.ts";
-import { reasonNamed } from "../../dsl/reasons.ts";
+import { ProtocolError } from "../../dsl/errors/errors.ts";
+import { reasonNamed } from "../../dsl/errors/reasons.ts";
 import { translateRefusal } from "../../runtime/compat/abort-reasons.ts";
 import { printable } from "../../runtime/event/show.ts";
 import { CHECK_FIRST, CONNECT_AGAIN } from "../wire/advice.ts";

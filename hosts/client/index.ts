@@ -1,13 +1,13 @@
 /** The client's side of a session with a server. It needs no account, relay or storage. */
-import type { Complete, Generated, RequiredIn } from "../../dsl/arguments-type.ts";
-import type { Awaitable } from "../../dsl/action.ts";
-import type { Duration } from "../../dsl/duration.ts";
-import type { ProtocolError } from "../../dsl/errors.ts";
-import type { OfRoles, Passing } from "../../dsl/passing.ts";
-import type { HistoryEntry, HistoryIn } from "../../dsl/history.ts";
-import type { Prompt, PromptsIn, Values, ValuesIn } from "../../dsl/prompt.ts";
-import type { GivenParams, OnlyFor, Protocol } from "../../dsl/protocol.ts";
-import type { Participants } from "../../dsl/role.ts";
+import type { Complete, Generated, RequiredIn } from "../../dsl/application/arguments-type.ts";
+import type { Awaitable } from "../../dsl/model/action.ts";
+import type { Duration } from "../../dsl/model/duration.ts";
+import type { ProtocolError } from "../../dsl/errors/errors.ts";
+import type { OfRoles, Passing } from "../../dsl/model/actions-option.ts";
+import type { HistoryEntry, HistoryIn } from "../../dsl/application/history.ts";
+import type { Prompt, PromptsIn, Values, ValuesIn } from "../../dsl/application/prompt.ts";
+import type { GivenParams, OnlyFor, Protocol } from "../../dsl/application/protocol.ts";
+import type { Participants } from "../../dsl/model/role.ts";
 import type { Receipt } from "../../runtime/receipt/receipt.ts";
 import type { Orphan } from "../../runtime/session/journal/orphan.ts";
 import type { Observer } from "../../runtime/session/observe/notices.ts";
@@ -23,8 +23,8 @@ import { ClientSession } from "./session/session.ts";
 import type { ClientRoster } from "./session/session.ts";
 import type { Playing, RolesOf } from "../wire/roles.ts";
 
-export type { HistoryEntry, HistoryEntryOf } from "../../dsl/history.ts";
-export type { Prompt, PromptOf } from "../../dsl/prompt.ts";
+export type { HistoryEntry, HistoryEntryOf } from "../../dsl/application/history.ts";
+export type { Prompt, PromptOf } from "../../dsl/application/prompt.ts";
 export { ask } from "../../runtime/session/actions/ask.ts";
 export type { ClientRoster } from "./session/session.ts";
 

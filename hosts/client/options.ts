@@ -1,5 +1,5 @@
 /** Checks the options of `connect`, as a caller that was not type-checked may give them. */
-import type { Duration } from "../../dsl/duration.ts";
+import type { Duration } from "../../dsl/model/duration.ts";
 import { requireAccountless } from "../../runtime/session/parties/requirements.ts";
 import type { AnyProtocol } from "../../runtime/session/parties/requirements.ts";
 import type { OrphanHandlers } from "../../runtime/session/journal/orphan.ts";

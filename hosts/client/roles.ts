@@ -1,11 +1,11 @@
 /** Runs a client's roles on the session's ledger, and answers what that ledger says of the other parties. */
-import type { ProtocolError } from "../../dsl/errors.ts";
+import type { ProtocolError } from "../../dsl/errors/errors.ts";
 import type { Device } from "../../runtime/event/device.ts";
 import type { SignedEvent } from "../../runtime/event/envelope.ts";
 import { sentParams } from "../../runtime/event/session.ts";
 import type { Session } from "../../runtime/event/session.ts";
 import { recordsIn } from "../../runtime/ledger/role-records.ts";
-import { serverEnd } from "../../runtime/session/finish/served.ts";
+import { serverEnd } from "../../runtime/session/finish/server-rule.ts";
 import type { HostOptions } from "../../runtime/session/host/session-host.ts";
 import { SessionHost } from "../../runtime/session/host/session-host.ts";
 import { PRESETS } from "../../runtime/session/journal/hosting.ts";

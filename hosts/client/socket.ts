@@ -1,6 +1,6 @@
 /** A client's connection to the server. It gives up once the server no longer keeps the session. */
-import { ProtocolError } from "../../dsl/errors.ts";
-import { present } from "../../dsl/present.ts";
+import { ProtocolError } from "../../dsl/errors/errors.ts";
+import { present } from "../../dsl/support/defined-fields.ts";
 import { printable } from "../../runtime/event/show.ts";
 import { backoff } from "../../runtime/time/backoff.ts";
 import type { TimeSource } from "../../runtime/time/time-source.ts";

@@ -1,5 +1,5 @@
 /** The parts of a database connection that are the same for the relay and a server, on SQLite and PostgreSQL. */
-import type { ProtocolError } from "../../dsl/errors.ts";
+import type { ProtocolError } from "../../dsl/errors/errors.ts";
 import type { TimeSource } from "../../runtime/time/time-source.ts";
 
 /** The estimated size of a row and its index entries, without its contents. The relay charges it to the quota. */

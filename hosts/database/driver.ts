@@ -1,6 +1,6 @@
 /** Loads the code for a database on demand. A bundle, or an installation copied from another system, may lack its driver. */
-import { errorMessage } from "../../dsl/built-ins.ts";
-import { ProtocolError } from "../../dsl/errors.ts";
+import { errorMessage } from "../../dsl/support/built-ins.ts";
+import { ProtocolError } from "../../dsl/errors/errors.ts";
 
 /** Awaits the `import()` of a module that needs the package `name`. */
 export async function withDriver<Module>(

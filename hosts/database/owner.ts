@@ -1,6 +1,6 @@
 /** The program that a database belongs to, as its errors speak of it. */
-import { ProtocolError } from "../../dsl/errors.ts";
-import type { Fault } from "../../dsl/file-error.ts";
+import { ProtocolError } from "../../dsl/errors/errors.ts";
+import type { Fault } from "../../dsl/errors/file-error.ts";
 
 export interface DatabaseOwner {
   /** As in "restart the relay". */

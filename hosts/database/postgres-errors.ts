@@ -1,8 +1,8 @@
 /** What a PostgreSQL failure means for an operator. No error repeats any part of the password. */
-import { isError } from "../../dsl/built-ins.ts";
-import { ProtocolError } from "../../dsl/errors.ts";
-import { fileError, UNKNOWN_REMEDY } from "../../dsl/file-error.ts";
-import type { Fault } from "../../dsl/file-error.ts";
+import { isError } from "../../dsl/support/built-ins.ts";
+import { ProtocolError } from "../../dsl/errors/errors.ts";
+import { fileError, UNKNOWN_REMEDY } from "../../dsl/errors/file-error.ts";
+import type { Fault } from "../../dsl/errors/file-error.ts";
 import { errorCode } from "../../runtime/platform/node-host.ts";
 import { unusable } from "./owner.ts";
 import type { DatabaseOwner } from "./owner.ts";

@@ -9,7 +9,7 @@
 import { Socket } from "node:net";
 import { Client, DatabaseError, Pool } from "pg";
 import type { ClientBase, PoolClient } from "pg";
-import { ProtocolError } from "../../dsl/errors.ts";
+import { ProtocolError } from "../../dsl/errors/errors.ts";
 import { systemEntropy } from "../../runtime/crypto/system-entropy.ts";
 import { getOrMake } from "../../runtime/get-or-make.ts";
 import type { TimeSource } from "../../runtime/time/time-source.ts";

@@ -3,7 +3,7 @@
  * every new table. The user that the store connects as is never one of them, whatever its name.
  */
 import { escapeIdentifier, escapeLiteral } from "pg";
-import type { Fault } from "../../dsl/file-error.ts";
+import type { Fault } from "../../dsl/errors/file-error.ts";
 import type { PostgresPool } from "./postgres-pool.ts";
 import type { Table } from "./tables.ts";
 

@@ -1,6 +1,6 @@
 /** Decides which schema holds a store. Version 0.2 ignored the URL's `schema`, and its tables stay in use where they are. */
 import { escapeIdentifier } from "pg";
-import { ProtocolError } from "../../dsl/errors.ts";
+import { ProtocolError } from "../../dsl/errors/errors.ts";
 import type { PostgresPool, PostgresSession } from "./postgres-pool.ts";
 import { revokeFromWebRoles } from "./postgres-privileges.ts";
 import { keepsBackend } from "./postgres-probe.ts";

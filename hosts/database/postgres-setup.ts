@@ -1,7 +1,7 @@
 /** Creates a store, or the parts that it lacks. A complete store is only read, so its user needs no right to create anything. */
 import { escapeIdentifier, escapeLiteral } from "pg";
-import { ProtocolError } from "../../dsl/errors.ts";
-import type { Fault } from "../../dsl/file-error.ts";
+import { ProtocolError } from "../../dsl/errors/errors.ts";
+import type { Fault } from "../../dsl/errors/file-error.ts";
 import { sha256Hex, utf8ToBytes } from "../../runtime/crypto/hash.ts";
 import {
   indexParts,

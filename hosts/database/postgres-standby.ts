@@ -7,7 +7,7 @@
  * therefore proves that it has everything that the statement saw.
  */
 import type { ClientBase } from "pg";
-import type { Fault } from "../../dsl/file-error.ts";
+import type { Fault } from "../../dsl/errors/file-error.ts";
 import type { TimeSource } from "../../runtime/time/time-source.ts";
 import { DEADLINE_MS } from "./connection.ts";
 import type { Query } from "./postgres-settings.ts";

@@ -1,6 +1,6 @@
 /** Translates the URLs of other PostgreSQL drivers for `pg`, and refuses those on which it would throw while it connects. */
 import { Client } from "pg";
-import { ProtocolError } from "../../dsl/errors.ts";
+import { ProtocolError } from "../../dsl/errors/errors.ts";
 import { urlError } from "./postgres-errors.ts";
 
 export interface PostgresAddress {

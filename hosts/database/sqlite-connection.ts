@@ -2,8 +2,8 @@
 import { basename } from "node:path";
 import Sqlite from "libsql";
 import * as v from "valibot";
-import { acrossCopies } from "../../dsl/across-copies.ts";
-import { errorMessage } from "../../dsl/built-ins.ts";
+import { acrossCopies } from "../../dsl/support/across-copies.ts";
+import { errorMessage } from "../../dsl/support/built-ins.ts";
 import { getOrMake } from "../../runtime/get-or-make.ts";
 import { needed } from "../../runtime/platform/node-host.ts";
 import { SqliteProcess } from "./sqlite-process.ts";

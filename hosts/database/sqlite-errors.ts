@@ -1,8 +1,8 @@
 /** What SQLite's result codes mean for an operator. */
-import { isError } from "../../dsl/built-ins.ts";
-import { ProtocolError } from "../../dsl/errors.ts";
-import { fileFault } from "../../dsl/file-error.ts";
-import type { Fault } from "../../dsl/file-error.ts";
+import { isError } from "../../dsl/support/built-ins.ts";
+import { ProtocolError } from "../../dsl/errors/errors.ts";
+import { fileFault } from "../../dsl/errors/file-error.ts";
+import type { Fault } from "../../dsl/errors/file-error.ts";
 import { errorCode } from "../../runtime/platform/node-host.ts";
 import { unusable } from "./owner.ts";
 import type { DatabaseOwner } from "./owner.ts";

@@ -18,7 +18,7 @@ import {
 } from "node:fs";
 import { dirname, resolve } from "node:path";
 import * as v from "valibot";
-import type { Fault } from "../../dsl/file-error.ts";
+import type { Fault } from "../../dsl/errors/file-error.ts";
 import { nodeFiles } from "../../runtime/platform/node-files.ts";
 import type { TimeSource } from "../../runtime/time/time-source.ts";
 import { DEADLINE_MS, pause } from "./connection.ts";

@@ -1,8 +1,8 @@
 /** Keeps a second process from serving a SQLite database: neither would hear of the other's writes. */
 import { existsSync } from "node:fs";
 import { dirname } from "node:path";
-import type { ProtocolError } from "../../dsl/errors.ts";
-import { fileError } from "../../dsl/file-error.ts";
+import type { ProtocolError } from "../../dsl/errors/errors.ts";
+import { fileError } from "../../dsl/errors/file-error.ts";
 import { nodeFiles } from "../../runtime/platform/node-files.ts";
 import { lockFolder } from "../../runtime/platform/node/index.ts";
 import type { TimeSource } from "../../runtime/time/time-source.ts";

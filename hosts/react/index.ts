@@ -1,7 +1,7 @@
 "use client";
 /** A React hook that follows a run. */
 import { useSyncExternalStore } from "react";
-import type { Prompt, Values } from "../../dsl/prompt.ts";
+import type { Prompt, Values } from "../../dsl/application/prompt.ts";
 import type { RunConnection } from "../../runtime/session/observe/progress.ts";
 import { storeOf } from "./run-store.ts";
 import type { Run, RunState } from "./run-store.ts";

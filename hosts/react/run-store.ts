@@ -1,6 +1,6 @@
 /** A run as an external store: an immutable state that is replaced when the run changes. */
-import type { ProtocolError } from "../../dsl/errors.ts";
-import type { Prompt, Values } from "../../dsl/prompt.ts";
+import type { ProtocolError } from "../../dsl/errors/errors.ts";
+import type { Prompt, Values } from "../../dsl/application/prompt.ts";
 import { getOrMake } from "../../runtime/get-or-make.ts";
 import type {
   RunConnection,

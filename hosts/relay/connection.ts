@@ -1,7 +1,7 @@
 /** One client's WebSocket, with back-pressure in both directions, a rate limit and a liveness check. */
 import type { Socket } from "node:net";
 import type { WebSocket } from "ws";
-import { isBytes } from "../../dsl/built-ins.ts";
+import { isBytes } from "../../dsl/support/built-ins.ts";
 import type { TimeSource } from "../../runtime/time/time-source.ts";
 import { CLOSE } from "../wire/log-frames.ts";
 

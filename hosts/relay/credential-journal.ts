@@ -6,8 +6,8 @@
 import { closeSync, existsSync, fsyncSync, openSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import * as v from "valibot";
-import { ProtocolError } from "../../dsl/errors.ts";
-import { fileError } from "../../dsl/file-error.ts";
+import { ProtocolError } from "../../dsl/errors/errors.ts";
+import { fileError } from "../../dsl/errors/file-error.ts";
 import { utf8ToBytes } from "../../runtime/crypto/hash.ts";
 import { refuseNewer } from "../../runtime/format.ts";
 import { writeWhole } from "../../runtime/platform/files.ts";

@@ -1,6 +1,6 @@
 /** A credential is a token in the relay URL. Each has its own channels and quota. Issued tokens are stored as hashes. */
 import { createHash } from "node:crypto";
-import { ProtocolError } from "../../dsl/errors.ts";
+import { ProtocolError } from "../../dsl/errors/errors.ts";
 import { toHex } from "../../runtime/crypto/hash.ts";
 import { systemEntropy } from "../../runtime/crypto/system-entropy.ts";
 import type { TimeSource } from "../../runtime/time/time-source.ts";

@@ -1,8 +1,8 @@
 /** The credential in the URL that a relay prints. Any number of accounts can share it, and it starts without a quota. */
 import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
-import { ProtocolError } from "../../dsl/errors.ts";
-import { fileError } from "../../dsl/file-error.ts";
+import { ProtocolError } from "../../dsl/errors/errors.ts";
+import { fileError } from "../../dsl/errors/file-error.ts";
 import { utf8ToBytes } from "../../runtime/crypto/hash.ts";
 import { writeWhole } from "../../runtime/platform/files.ts";
 import { nodeFiles } from "../../runtime/platform/node-files.ts";

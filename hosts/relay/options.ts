@@ -1,6 +1,6 @@
 /** The options of `startRelay`. */
-import type { Duration } from "../../dsl/duration.ts";
-import { ProtocolError } from "../../dsl/errors.ts";
+import type { Duration } from "../../dsl/model/duration.ts";
+import { ProtocolError } from "../../dsl/errors/errors.ts";
 import { epochsOf } from "../../runtime/time/durations.ts";
 import type { TimeSource } from "../../runtime/time/time-source.ts";
 

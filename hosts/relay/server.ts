@@ -1,8 +1,8 @@
 /** A relay stores and forwards encrypted messages. It acknowledges after the commit, and all its state is in the database. */
 import { existsSync } from "node:fs";
 import { join } from "node:path";
-import { isError } from "../../dsl/built-ins.ts";
-import { fileError } from "../../dsl/file-error.ts";
+import { isError } from "../../dsl/support/built-ins.ts";
+import { fileError } from "../../dsl/errors/file-error.ts";
 import type { TimeSource } from "../../runtime/time/time-source.ts";
 import { wallClock } from "../../runtime/time/wall-clock.ts";
 import { DEADLINE_MS } from "../database/connection.ts";

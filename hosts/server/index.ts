@@ -1,11 +1,11 @@
 /** Plays roles on a server, for clients that call `connect` and for the application's own routes. Each session has a private ledger. */
-import type { Complete, Generated, RequiredIn } from "../../dsl/arguments-type.ts";
-import { ProtocolError } from "../../dsl/errors.ts";
-import type { OfRoles } from "../../dsl/passing.ts";
-import type { HistoryEntry, HistoryIn } from "../../dsl/history.ts";
-import type { PromptsIn } from "../../dsl/prompt.ts";
-import type { GivenParams, OnlyFor, Protocol } from "../../dsl/protocol.ts";
-import type { Participants } from "../../dsl/role.ts";
+import type { Complete, Generated, RequiredIn } from "../../dsl/application/arguments-type.ts";
+import { ProtocolError } from "../../dsl/errors/errors.ts";
+import type { OfRoles } from "../../dsl/model/actions-option.ts";
+import type { HistoryEntry, HistoryIn } from "../../dsl/application/history.ts";
+import type { PromptsIn } from "../../dsl/application/prompt.ts";
+import type { GivenParams, OnlyFor, Protocol } from "../../dsl/application/protocol.ts";
+import type { Participants } from "../../dsl/model/role.ts";
 import { systemEntropy as random } from "../../runtime/crypto/system-entropy.ts";
 import type { AnyProtocol } from "../../runtime/session/parties/requirements.ts";
 import type { Receipt } from "../../runtime/receipt/receipt.ts";

@@ -1,6 +1,6 @@
 /** A session as the application sees it. */
-import { present } from "../../dsl/present.ts";
-import type { Participants } from "../../dsl/role.ts";
+import { present } from "../../dsl/support/defined-fields.ts";
+import type { Participants } from "../../dsl/model/role.ts";
 import { fromHex } from "../../runtime/crypto/hash.ts";
 import type { SignedEvent } from "../../runtime/event/envelope.ts";
 import { openedStep, readRecord } from "../../runtime/event/record.ts";

@@ -1,5 +1,5 @@
 /** The host and URL of a listening WebSocket server. */
-import { fileFault } from "../../dsl/file-error.ts";
+import { fileFault } from "../../dsl/errors/file-error.ts";
 import { errorCode } from "../../runtime/platform/node-host.ts";
 
 /** A host as `listen` takes it: an IPv6 address has no brackets. */

@@ -1,6 +1,6 @@
 /** Reads versioned CBOR that another party wrote. */
 import * as v from "valibot";
-import { isBytes } from "../../dsl/built-ins.ts";
+import { isBytes } from "../../dsl/support/built-ins.ts";
 import { readCbor } from "../../runtime/value/cbor.ts";
 import { refuseNewer } from "../../runtime/format.ts";
 

@@ -9,7 +9,7 @@ import type { OpenedSession } from "../../runtime/event/session.ts";
 import { FixedLedger } from "../../runtime/ledger/fixed.ts";
 import { assumeCurrentFormat } from "../../runtime/ledger/format-support.ts";
 import type { WriteEvents } from "../../runtime/ledger/memory.ts";
-import { passedSessions } from "../../runtime/ledger/passed.ts";
+import { passedSessions } from "../../runtime/ledger/obsolete-segments.ts";
 import { fixSealingKeys } from "../../runtime/session/parties/sealing.ts";
 import { rosterOf } from "../../runtime/session/parties/roster.ts";
 import type { Party } from "../../runtime/session/parties/roster.ts";

@@ -1,5 +1,5 @@
 /** Checks an option that limits what clients may use. */
-import { ProtocolError } from "../../dsl/errors.ts";
+import { ProtocolError } from "../../dsl/errors/errors.ts";
 
 export function requirePositive(option: string, value: number): void {
   if (value === Infinity || (Number.isSafeInteger(value) && value > 0)) return;

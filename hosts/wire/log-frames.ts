@@ -1,7 +1,7 @@
 /** The log protocol: one CBOR map per WebSocket message. The client chooses the `id` of each request and subscription. */
 import * as v from "valibot";
-import { isBytes } from "../../dsl/built-ins.ts";
-import { present } from "../../dsl/present.ts";
+import { isBytes } from "../../dsl/support/built-ins.ts";
+import { present } from "../../dsl/support/defined-fields.ts";
 import { CborReader } from "../../runtime/value/cbor-reader.ts";
 import { encode } from "../../runtime/value/cbor.ts";
 

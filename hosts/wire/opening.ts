@@ -1,5 +1,5 @@
 /** The session that follows from a roster. Each party computes it alone, so none can open another. */
-import type { Participants } from "../../dsl/role.ts";
+import type { Participants } from "../../dsl/model/role.ts";
 import { labelled } from "../../runtime/crypto/hash.ts";
 import { EVENT_LIMITS } from "../../runtime/event/envelope.ts";
 import type { Session } from "../../runtime/event/session.ts";

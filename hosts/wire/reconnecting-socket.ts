@@ -1,7 +1,7 @@
 /** A client WebSocket that reconnects with backoff, and replaces a connection that is silent or never opens. */
 import type { Readable } from "node:stream";
 import WebSocket from "isomorphic-ws";
-import { isArrayBuffer } from "../../dsl/built-ins.ts";
+import { isArrayBuffer } from "../../dsl/support/built-ins.ts";
 import type { TimeSource } from "../../runtime/time/time-source.ts";
 
 export interface ConnectionLoss {

@@ -8,7 +8,7 @@ import type { DocumentId, Message, PeerId } from "@automerge/automerge-repo/slim
 import bs58check from "bs58check";
 import { Tokenizer, Type } from "cborg";
 import * as v from "valibot";
-import { isBytes } from "../../dsl/built-ins.ts";
+import { isBytes } from "../../dsl/support/built-ins.ts";
 import { isEventChange } from "../../runtime/ledger/sync/document.ts";
 
 import { batches } from "../../runtime/ledger/sync/batches.ts";

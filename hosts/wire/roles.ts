@@ -1,5 +1,5 @@
 /** Divides a protocol's roles between a client and a server. */
-import { ProtocolError } from "../../dsl/errors.ts";
+import { ProtocolError } from "../../dsl/errors/errors.ts";
 import type { AnyProtocol } from "../../runtime/session/parties/requirements.ts";
 
 export const SERVER = "server";

@@ -1,5 +1,5 @@
 /** Votes of the account in the session that is about them. */
-import type { Authored } from "../../dsl/action.ts";
+import type { Authored } from "../../dsl/model/action.ts";
 import { accepted, rejected, uncounted } from "../../dsl/index.ts";
 import type { Verdict } from "../../dsl/index.ts";
 import type { Constitution } from "../../runtime/account/constitution.ts";

@@ -1,5 +1,5 @@
 /** What each device checks of the others' events before they count. */
-import type { Authored } from "../../dsl/action.ts";
+import type { Authored } from "../../dsl/model/action.ts";
 import type { Verdict } from "../../dsl/index.ts";
 import { countsFor, decides } from "../ballot/shown-vote.ts";
 import type { ShownVote, ShownVotes } from "../ballot/shown-vote.ts";

@@ -1,7 +1,7 @@
 /** What a session that counts works with. */
-import type { TurnContext } from "../../dsl/action.ts";
+import type { TurnContext } from "../../dsl/model/action.ts";
 import type { ActionContext } from "../../dsl/index.ts";
-import type { Participants } from "../../dsl/role.ts";
+import type { Participants } from "../../dsl/model/role.ts";
 import type { VotingDevice } from "../ballot/shown-vote.ts";
 import { integer, optional, record, text } from "../../runtime/schema.ts";
 import type { ProposeCount } from "./events.ts";

@@ -1,7 +1,7 @@
 /** What a DKD session is about, and what each device brings to it. */
 import type { ActionContext, Collected, Verdict } from "../../dsl/index.ts";
-import type { Awaitable } from "../../dsl/action.ts";
-import type { Participants } from "../../dsl/role.ts";
+import type { Awaitable } from "../../dsl/model/action.ts";
+import type { Participants } from "../../dsl/model/role.ts";
 import type { AboutKey, KeyShare } from "../shared-key.ts";
 import type { BlindedInput, DescribeDkdSession, RevealDkdPoint } from "./events.ts";
 import type { Asking } from "../approval.ts";

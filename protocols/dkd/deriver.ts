@@ -5,9 +5,9 @@
  * short time apart: so the first one's session is there before the next would open another.
  */
 import { ProtocolError, accepted } from "../../dsl/index.ts";
-import type { Awaitable } from "../../dsl/action.ts";
-import { present } from "../../dsl/present.ts";
-import type { Protocol } from "../../dsl/protocol.ts";
+import type { Awaitable } from "../../dsl/model/action.ts";
+import { present } from "../../dsl/support/defined-fields.ts";
+import type { Protocol } from "../../dsl/application/protocol.ts";
 import type { DeviceAgent } from "../../runtime/session/open/agent.ts";
 import { answerInvitations } from "../../runtime/session/open/answer-invitations.ts";
 import type { Invitation } from "../../runtime/session/open/invitations.ts";

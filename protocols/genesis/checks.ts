@@ -1,6 +1,6 @@
 /** What each member checks of the others' events before they count. */
 import { accepted, rejected } from "../../dsl/index.ts";
-import type { Authored, Awaitable } from "../../dsl/action.ts";
+import type { Authored, Awaitable } from "../../dsl/model/action.ts";
 import type { Verdict } from "../../dsl/index.ts";
 import { provesFactor } from "../../runtime/crypto/factor-proof.ts";
 import { equalBytes } from "../../runtime/crypto/hash.ts";

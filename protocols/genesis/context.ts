@@ -1,10 +1,10 @@
 /** What a genesis session is about. */
-import type { Awaitable } from "../../dsl/action.ts";
+import type { Awaitable } from "../../dsl/model/action.ts";
 import type { ActionContext, Collected } from "../../dsl/index.ts";
 import { integer, record, text } from "../../runtime/schema.ts";
 import type { MadeShare } from "../dealing.ts";
 import type { KeyShare } from "../shared-key.ts";
-import type { Participants } from "../../dsl/role.ts";
+import type { Participants } from "../../dsl/model/role.ts";
 import type { CommitGenesis, ConfirmGenesis, DealGenesis } from "./events.ts";
 
 export interface GenesisParams {

@@ -1,5 +1,5 @@
 /** What each receiver checks of an event before it counts. */
-import type { Authored } from "../../dsl/action.ts";
+import type { Authored } from "../../dsl/model/action.ts";
 import { accepted, rejected } from "../../dsl/index.ts";
 import type { Verdict } from "../../dsl/index.ts";
 import { isElement } from "../../runtime/crypto/ristretto.ts";

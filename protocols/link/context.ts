@@ -1,8 +1,8 @@
 /** What a linking session is about, and what each device brings to it. */
 import { ProtocolError } from "../../dsl/index.ts";
 import type { ActionContext, Collected, Verdict } from "../../dsl/index.ts";
-import type { Awaitable } from "../../dsl/action.ts";
-import type { Participants } from "../../dsl/role.ts";
+import type { Awaitable } from "../../dsl/model/action.ts";
+import type { Participants } from "../../dsl/model/role.ts";
 import type { Asking } from "../approval.ts";
 import { heldKey } from "../shared-key.ts";
 import type { AboutKey, KeyShare } from "../shared-key.ts";

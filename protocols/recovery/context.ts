@@ -1,7 +1,7 @@
 /** What a recovery is about, and what each device brings to it. */
-import type { Awaitable } from "../../dsl/action.ts";
+import type { Awaitable } from "../../dsl/model/action.ts";
 import type { ActionContext, Collected } from "../../dsl/index.ts";
-import type { Participants } from "../../dsl/role.ts";
+import type { Participants } from "../../dsl/model/role.ts";
 import type { VotingKey } from "../../runtime/crypto/voting-key.ts";
 import type { Ledger } from "../../runtime/ledger/ledger.ts";
 import { bytes, deviceId, integer, list, record, text } from "../../runtime/schema.ts";

@@ -1,5 +1,5 @@
 /** What each device checks of the others' events before they count. */
-import type { Authored } from "../../dsl/action.ts";
+import type { Authored } from "../../dsl/model/action.ts";
 import { accepted, rejected } from "../../dsl/index.ts";
 import type { Verdict } from "../../dsl/index.ts";
 import { provesFactor } from "../../runtime/crypto/factor-proof.ts";

@@ -1,7 +1,7 @@
 /** What a resharing is about, and what each device brings to it. */
-import type { Awaitable } from "../../dsl/action.ts";
+import type { Awaitable } from "../../dsl/model/action.ts";
 import type { ActionContext, Collected, Verdict } from "../../dsl/index.ts";
-import type { Participants } from "../../dsl/role.ts";
+import type { Participants } from "../../dsl/model/role.ts";
 import type { AboutKey, KeyShare, PublicPackage } from "../shared-key.ts";
 import type { GroupKey } from "../../runtime/account/constitution.ts";
 import { lockTerms } from "../locking/context.ts";

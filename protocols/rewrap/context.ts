@@ -1,7 +1,7 @@
 /** What a session is about, and what each device brings to it. */
 import { ProtocolError } from "../../dsl/index.ts";
 import type { ActionContext } from "../../dsl/index.ts";
-import type { Participants } from "../../dsl/role.ts";
+import type { Participants } from "../../dsl/model/role.ts";
 import type { HandKeys, NameKey } from "./events.ts";
 import type { Keyring } from "./keyring.ts";
 

@@ -1,7 +1,7 @@
 /** What a signing session is about, and what each device brings to it. */
 import type { ActionContext, Collected, Verdict } from "../../dsl/index.ts";
-import type { Awaitable, TurnContext } from "../../dsl/action.ts";
-import type { Participants } from "../../dsl/role.ts";
+import type { Awaitable, TurnContext } from "../../dsl/model/action.ts";
+import type { Participants } from "../../dsl/model/role.ts";
 import type { GroupEvent } from "../../runtime/event/group-signed.ts";
 import type { AboutKey, KeyShare } from "../shared-key.ts";
 import type { CommitNonces, PinSigners, RetrySigning, ShareSignature } from "./events.ts";

@@ -2,7 +2,7 @@
  * Events that the account's group signs. Who writes one asks the others in a session of its own; they sign what their
  * own roles would count, and one content for a place. So no device alone has nonsense signed, or two stories.
  */
-import type { Awaitable } from "../../dsl/action.ts";
+import type { Awaitable } from "../../dsl/model/action.ts";
 import { ProtocolError, accepted, rejected } from "../../dsl/index.ts";
 import type { Verdict } from "../../dsl/index.ts";
 import { equalBytes, toHex } from "../../runtime/crypto/hash.ts";

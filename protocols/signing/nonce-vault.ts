@@ -5,7 +5,7 @@
  * randomness. They are drawn anew, live in memory alone, and die with the process; and before a share
  * leaves, a mark that cannot be taken back says that its nonces are burnt.
  */
-import type { Awaitable } from "../../dsl/action.ts";
+import type { Awaitable } from "../../dsl/model/action.ts";
 import type { RandomBytes } from "../../dsl/index.ts";
 import { frostCommit } from "../../runtime/crypto/frost.ts";
 import type { FrostSecret } from "../../runtime/crypto/frost-keys.ts";

@@ -1,7 +1,7 @@
 /** Signing, as a caller sees it: a statement in, 64 bytes out. */
 import { ProtocolError } from "../../dsl/index.ts";
 import type { RandomBytes } from "../../dsl/index.ts";
-import { present } from "../../dsl/present.ts";
+import { present } from "../../dsl/support/defined-fields.ts";
 import { signAlone } from "../../runtime/crypto/frost.ts";
 import type { DeviceAgent } from "../../runtime/session/open/agent.ts";
 import type { AccountRoster } from "../../runtime/account/authority.ts";

@@ -1,6 +1,6 @@
 /** What a constitution looks like on the ledger. */
 import * as v from "valibot";
-import { isBytes } from "../../dsl/built-ins.ts";
+import { isBytes } from "../../dsl/support/built-ins.ts";
 import { DEVICE_ID, EVENT_HASH, MAX_COUNT } from "../event/envelope.ts";
 import type { ConstitutionDocument } from "./constitution.ts";
 

@@ -2,7 +2,7 @@
  * Who belongs to an account, and whose word counts: a plain document. Each names the one before it, and a quorum
  * of its devices decides on the next.
  */
-import { ProtocolError } from "../../dsl/errors.ts";
+import { ProtocolError } from "../../dsl/errors/errors.ts";
 import { labelled, toHex } from "../crypto/hash.ts";
 import { checkPublicKey } from "../crypto/signature.ts";
 import type { VotingKey } from "../crypto/voting-key.ts";

@@ -5,7 +5,7 @@
  * author it, in any other session.
  */
 import * as v from "valibot";
-import { accountEvents } from "../../dsl/event.ts";
+import { accountEvents } from "../../dsl/model/event.ts";
 import type { EventAuthorization } from "../event/envelope.ts";
 import { MAX_COUNT, SESSION_ID } from "../event/envelope.ts";
 import { constitutionOf } from "./constitution.ts";

@@ -2,7 +2,7 @@
  * The operation lock: held by one device at a time, for a lease, under a token that only rises. A
  * grant counts if the one before it was released, has run out when it begins, or belongs to a removed device.
  */
-import { present } from "../../dsl/present.ts";
+import { present } from "../../dsl/support/defined-fields.ts";
 import type { AccountFact, AccountPayload } from "./events.ts";
 import { OrderedFold } from "./ordered-fold.ts";
 import type { Ordered } from "./ordered-fold.ts";

@@ -12,11 +12,11 @@
  * had seen everything that its role waits for, so that nobody can say "completed" too early.
  */
 import * as v from "valibot";
-import type { Blame } from "../../dsl/errors.ts";
+import type { Blame } from "../../dsl/errors/errors.ts";
 import { membersOf } from "../event/session.ts";
 import type { SignedEvent } from "../event/envelope.ts";
 import { abortedStep, blamesOf, completedStep, plainBlames } from "../event/record.ts";
-import type { Participants } from "../../dsl/role.ts";
+import type { Participants } from "../../dsl/model/role.ts";
 
 export type SessionOutcome =
   /** `by` are the devices whose records say so; `blamed`, whom they blame. */

@@ -1,6 +1,6 @@
 /** An account's roster as bytes. */
 import * as v from "valibot";
-import { ProtocolError } from "../../dsl/errors.ts";
+import { ProtocolError } from "../../dsl/errors/errors.ts";
 import { encode, readCbor } from "../value/cbor.ts";
 import { refuseNewerMessage } from "../value/newer-message.ts";
 import type { AccountRoster } from "./authority.ts";

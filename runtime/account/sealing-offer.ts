@@ -1,6 +1,6 @@
 /** The payload of `OfferSealingKey`. It is apart from the other account events, which a web client does not load. */
 import * as v from "valibot";
-import { isBytes } from "../../dsl/built-ins.ts";
+import { isBytes } from "../../dsl/support/built-ins.ts";
 import { SEALING_KEY_BYTES } from "../crypto/hpke.ts";
 import { count } from "./constitution-schema.ts";
 import type { AccountPayload } from "./events.ts";

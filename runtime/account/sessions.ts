@@ -3,8 +3,8 @@
  * gave it up. Whether a record is one that its author could write at that point is for those to judge
  * who have the session's scripts; here, it is taken at its word.
  */
-import type { Blame } from "../../dsl/errors.ts";
-import type { Participants } from "../../dsl/role.ts";
+import type { Blame } from "../../dsl/errors/errors.ts";
+import type { Participants } from "../../dsl/model/role.ts";
 import type { SignedEvent } from "../event/envelope.ts";
 import { readRecord } from "../event/record.ts";
 import type { SessionRecord } from "../event/record.ts";

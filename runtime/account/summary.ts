@@ -1,5 +1,5 @@
 /** The account as an author's actions see it. */
-import type { Account } from "../../dsl/action.ts";
+import type { Account } from "../../dsl/model/action.ts";
 import { isHeld } from "./locks.ts";
 import type { AccountView } from "./state.ts";
 

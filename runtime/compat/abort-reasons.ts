@@ -2,7 +2,7 @@
  * The sentences that released devices (formats 1 and 2) write in abort records and refusals, which have no field for a
  * reason. These patterns describe data that exists: never reword them.
  */
-import type { ProtocolErrorReason } from "../../dsl/errors.ts";
+import type { ProtocolErrorReason } from "../../dsl/errors/errors.ts";
 
 type Sentences = readonly (readonly [RegExp, ProtocolErrorReason])[];
 

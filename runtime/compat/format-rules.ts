@@ -1,7 +1,7 @@
 /** The behaviour that differs between session formats. */
-import type { Contribution } from "../../dsl/action.ts";
-import type { ErrorPlace } from "../../dsl/errors.ts";
-import type { AnyEvent, PayloadSchema } from "../../dsl/event.ts";
+import type { Contribution } from "../../dsl/model/action.ts";
+import type { ErrorPlace } from "../../dsl/errors/errors.ts";
+import type { AnyEvent, PayloadSchema } from "../../dsl/model/event.ts";
 import type { Device } from "../event/device.ts";
 import type { Session } from "../event/session.ts";
 import type { Ledger } from "../ledger/ledger.ts";

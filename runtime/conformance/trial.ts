@@ -1,6 +1,6 @@
 /** One law put to one implementation: ledgers to try it on, and words for what went wrong. */
-import { isBytes, errorMessage } from "../../dsl/built-ins.ts";
-import { ProtocolError } from "../../dsl/errors.ts";
+import { isBytes, errorMessage } from "../../dsl/support/built-ins.ts";
+import { ProtocolError } from "../../dsl/errors/errors.ts";
 import type { SignedEvent } from "../event/envelope.ts";
 import { show } from "../event/show.ts";
 import type { Ledger } from "../ledger/ledger.ts";

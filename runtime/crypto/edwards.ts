@@ -1,6 +1,6 @@
 /** Converts a shared ristretto255 key to the Ed25519 key that verifies its signatures. */
 import { ed25519, ristretto255 } from "@noble/curves/ed25519.js";
-import { ProtocolError } from "../../dsl/errors.ts";
+import { ProtocolError } from "../../dsl/errors/errors.ts";
 import { boundedCache } from "../bounded-cache.ts";
 import { toHex } from "./hash.ts";
 

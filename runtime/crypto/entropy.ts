@@ -5,8 +5,8 @@
 
 import { blake3 } from "@noble/hashes/blake3.js";
 
-import type { RandomBytes } from "../../dsl/action.ts";
-import { ProtocolError } from "../../dsl/errors.ts";
+import type { RandomBytes } from "../../dsl/model/action.ts";
+import { ProtocolError } from "../../dsl/errors/errors.ts";
 import { lengthPrefixed, utf8ToBytes } from "./hash.ts";
 
 export type { RandomBytes };

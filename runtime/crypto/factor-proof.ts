@@ -3,7 +3,7 @@
  * form that holds the challenge, so that whoever does not know the whole statement can check nothing).
  */
 import { sha512 } from "@noble/hashes/sha2.js";
-import type { RandomBytes } from "../../dsl/action.ts";
+import type { RandomBytes } from "../../dsl/model/action.ts";
 import { deriveEntropy } from "./entropy.ts";
 import { concatBytes, lengthPrefixed } from "./hash.ts";
 import { isElement, isScalar, scalarFrom, scalars, sumOfProducts, times } from "./ristretto.ts";

@@ -13,8 +13,8 @@ import type {
 } from "@noble/curves/abstract/frost.js";
 import { ed25519, ed25519_FROST } from "@noble/curves/ed25519.js";
 
-import type { RandomBytes } from "../../dsl/action.ts";
-import { ProtocolError } from "../../dsl/errors.ts";
+import type { RandomBytes } from "../../dsl/model/action.ts";
+import { ProtocolError } from "../../dsl/errors/errors.ts";
 import { boundedCache } from "../bounded-cache.ts";
 import type { BoundedCache } from "../bounded-cache.ts";
 import type { FrostPublic, FrostSecret } from "./frost-keys.ts";

@@ -13,7 +13,7 @@ import {
   utf8ToBytes as nobleUtf8,
 } from "@noble/hashes/utils.js";
 
-import { ProtocolError } from "../../dsl/errors.ts";
+import { ProtocolError } from "../../dsl/errors/errors.ts";
 import { nodeModule } from "../platform/node-module.ts";
 import { isAscii, writeAscii } from "../ascii.ts";
 

@@ -10,7 +10,7 @@ import { expand, extract } from "@noble/hashes/hkdf.js";
 import { sha256 } from "@noble/hashes/sha2.js";
 import { chacha20poly1305 } from "@noble/ciphers/chacha.js";
 import { AeadId, type AeadInterface, CipherSuite, HkdfSha256 } from "@hpke/core";
-import { ProtocolError } from "../../dsl/errors.ts";
+import { ProtocolError } from "../../dsl/errors/errors.ts";
 import { concatBytes, utf8ToBytes } from "./hash.ts";
 
 type Bytes = ArrayBufferLike | ArrayBufferView;

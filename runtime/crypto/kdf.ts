@@ -1,7 +1,7 @@
 /** HKDF over SHA-256. */
 import { hkdf as nobleHkdf } from "@noble/hashes/hkdf.js";
 import { sha256 as nobleSha256 } from "@noble/hashes/sha2.js";
-import { ProtocolError } from "../../dsl/errors.ts";
+import { ProtocolError } from "../../dsl/errors/errors.ts";
 import { bytesOf } from "./hash.ts";
 
 const HKDF_SHA256_LIMIT = 255 * 32;

@@ -4,8 +4,8 @@
  * several dealers shared can be added up, each part with a weight: key generation adds them as they are, resharing
  * weighs the parts of a quorum.
  */
-import type { RandomBytes } from "../../dsl/action.ts";
-import { ProtocolError } from "../../dsl/errors.ts";
+import type { RandomBytes } from "../../dsl/model/action.ts";
+import { ProtocolError } from "../../dsl/errors/errors.ts";
 import { equalBytes } from "./hash.ts";
 import {
   baseElement,

@@ -1,6 +1,6 @@
 /** Signatures of the ledger: Ed25519 with one verdict on every replica. */
 import { ED25519_TORSION_SUBGROUP, ed25519 } from "@noble/curves/ed25519.js";
-import { ProtocolError } from "../../dsl/errors.ts";
+import { ProtocolError } from "../../dsl/errors/errors.ts";
 import { bytesToNumberLE, numberToBytesLE } from "@noble/curves/utils.js";
 import { boundedCache } from "../bounded-cache.ts";
 import { opensslEd25519 } from "../platform/node/index.ts";

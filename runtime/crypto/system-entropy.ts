@@ -1,6 +1,6 @@
 /** The one place that reads the platform's random number generator. Everything else is given it. */
 
-import type { RandomBytes } from "../../dsl/action.ts";
+import type { RandomBytes } from "../../dsl/model/action.ts";
 
 /** `getRandomValues` refuses more at once (W3C Web Cryptography API, section 10.1.1). */
 const MAX_REQUEST_BYTES = 65_536;

@@ -3,8 +3,8 @@
 import { xchacha20poly1305 } from "@noble/ciphers/chacha.js";
 import { scrypt } from "@noble/hashes/scrypt.js";
 
-import type { RandomBytes } from "../../dsl/action.ts";
-import { ProtocolError } from "../../dsl/errors.ts";
+import type { RandomBytes } from "../../dsl/model/action.ts";
+import { ProtocolError } from "../../dsl/errors/errors.ts";
 import { concatBytes, equalBytes, lengthPrefixed, utf8ToBytes } from "./hash.ts";
 import { nodeModule } from "../platform/node-module.ts";
 import { newerFormat } from "../format.ts";

@@ -3,7 +3,7 @@
  * and 3.3.2). The implementation is that of `@noble/curves`.
  */
 import { ristretto255_oprf } from "@noble/curves/ed25519.js";
-import type { RandomBytes } from "../../dsl/action.ts";
+import type { RandomBytes } from "../../dsl/model/action.ts";
 import { scalars } from "./ristretto.ts";
 
 const { voprf } = ristretto255_oprf;

@@ -5,7 +5,7 @@
  * A tree covers 1,024 heights. Before its last key is erased, that key certifies the root of the next tree, which
  * continues the same seed. The certificates travel at the start of a key's path, so the account's root never changes.
  */
-import { ProtocolError } from "../../dsl/errors.ts";
+import { ProtocolError } from "../../dsl/errors/errors.ts";
 import { joinBytes, labelled } from "./hash.ts";
 import { inclusionProof, isIncluded, merkleRoot } from "./merkle.ts";
 import { signatures } from "./signature.ts";

@@ -1,5 +1,5 @@
 /** The format 0 functions that made events by hand. */
-import { ProtocolError } from "../../dsl/errors.ts";
+import { ProtocolError } from "../../dsl/errors/errors.ts";
 import { isAccountEvent } from "../account/events.ts";
 import type { AccountEventName, AccountPayload } from "../account/events.ts";
 import { labelled } from "../crypto/hash.ts";

@@ -5,7 +5,7 @@ export type { Watcher } from "./watch.ts";
 export type {
   /** @deprecated Use `Participants`. */
   Participants as SessionCast,
-} from "../../dsl/role.ts";
+} from "../../dsl/model/role.ts";
 export type {
   /** @deprecated Use `DeviceMember`. */
   DeviceMember as RosterDevice,

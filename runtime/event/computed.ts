@@ -3,7 +3,7 @@
  * no step of the protocol, so the monitor allows it at any point of a role.
  */
 import * as v from "valibot";
-import { event } from "../../dsl/event.ts";
+import { event } from "../../dsl/model/event.ts";
 import { byName } from "./by-name.ts";
 
 /** Hex digits of a hash that cover a value's text. The others cover its detail. */

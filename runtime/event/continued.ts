@@ -1,5 +1,5 @@
 /** The record by which a role leaves a segment of a stream for the next one. It has no payload. */
-import { event } from "../../dsl/event.ts";
+import { event } from "../../dsl/model/event.ts";
 import { anything } from "../schema.ts";
 
 export const CONTINUED = "StreamContinued";

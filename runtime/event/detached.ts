@@ -2,7 +2,7 @@
  * Values that go from one of the author's functions to another, or to the ledger: whatever a function
  * does with its own, nobody else sees it.
  */
-import { isBytes, isDate, isMap, isSet } from "../../dsl/built-ins.ts";
+import { isBytes, isDate, isMap, isSet } from "../../dsl/support/built-ins.ts";
 import { MAX_COPIED_DEPTH, copyBytes, isPlainObject } from "../value/plain.ts";
 import { conceal, isSecret } from "../value/secret.ts";
 

@@ -1,5 +1,5 @@
 /** A device as the runtime holds it: its name, its keys, and the secrets that it forgets. */
-import type { RandomBytes } from "../../dsl/action.ts";
+import type { RandomBytes } from "../../dsl/model/action.ts";
 import { signatures } from "../crypto/signature.ts";
 import type { SignatureKeyPair } from "../crypto/signature.ts";
 import { systemEntropy } from "../crypto/system-entropy.ts";

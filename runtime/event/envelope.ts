@@ -1,6 +1,6 @@
 /** The signed event: the one thing that devices exchange. */
-import { isBytes } from "../../dsl/built-ins.ts";
-import { ProtocolError } from "../../dsl/errors.ts";
+import { isBytes } from "../../dsl/support/built-ins.ts";
+import { ProtocolError } from "../../dsl/errors/errors.ts";
 import { boundedCache } from "../bounded-cache.ts";
 import { equalBytes, labelled, sha256Hex } from "../crypto/hash.ts";
 import { signatures } from "../crypto/signature.ts";

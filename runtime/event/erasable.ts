@@ -1,6 +1,6 @@
 /** Secrets that a device keeps only as long as it needs them: whoever takes the device later finds none of them. */
-import type { Awaitable } from "../../dsl/action.ts";
-import { ProtocolError } from "../../dsl/errors.ts";
+import type { Awaitable } from "../../dsl/model/action.ts";
+import { ProtocolError } from "../../dsl/errors/errors.ts";
 import { fits } from "../schema.ts";
 import type { Schema } from "../schema.ts";
 import { readCbor } from "../value/cbor.ts";

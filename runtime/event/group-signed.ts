@@ -3,8 +3,8 @@
  * over that and over where it stands: so it counts in no other place, and passes for nothing else.
  */
 import * as v from "valibot";
-import { isBytes } from "../../dsl/built-ins.ts";
-import type { AnyEvent } from "../../dsl/event.ts";
+import { isBytes } from "../../dsl/support/built-ins.ts";
+import type { AnyEvent } from "../../dsl/model/event.ts";
 import { lengthPrefixed } from "../crypto/hash.ts";
 import { signatures } from "../crypto/signature.ts";
 import { isRefused } from "../value/parse.ts";

@@ -1,6 +1,6 @@
 /** The records of a race's arbiter. Their iteration counts the runs of the race. */
 import * as v from "valibot";
-import { event } from "../../dsl/event.ts";
+import { event } from "../../dsl/model/event.ts";
 import { labelOf } from "./addressed.ts";
 
 const rulingShape = v.strictObject({ block: v.string() });

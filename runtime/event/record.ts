@@ -1,10 +1,10 @@
 /** The session records that the context writes itself: how each role of each device ended. */
 import * as v from "valibot";
-import { isBytes } from "../../dsl/built-ins.ts";
+import { isBytes } from "../../dsl/support/built-ins.ts";
 import { byName } from "./by-name.ts";
-import { event } from "../../dsl/event.ts";
-import type { AnyEvent } from "../../dsl/event.ts";
-import type { Blame } from "../../dsl/errors.ts";
+import { event } from "../../dsl/model/event.ts";
+import type { AnyEvent } from "../../dsl/model/event.ts";
+import type { Blame } from "../../dsl/errors/errors.ts";
 import type { SignedEvent } from "./envelope.ts";
 import { openedBy } from "./session.ts";
 import type { OpenedSession, SessionOrigin } from "./session.ts";

@@ -3,9 +3,9 @@
  * ledger everybody sees that something was sent, by whom and to whom, and how long it is.
  */
 import * as v from "valibot";
-import { isBytes } from "../../dsl/built-ins.ts";
-import { ProtocolError } from "../../dsl/errors.ts";
-import type { AnyEvent } from "../../dsl/event.ts";
+import { isBytes } from "../../dsl/support/built-ins.ts";
+import { ProtocolError } from "../../dsl/errors/errors.ts";
+import type { AnyEvent } from "../../dsl/model/event.ts";
 import type { SecretStreams } from "../crypto/entropy.ts";
 import { labelled } from "../crypto/hash.ts";
 import { open, seal } from "../crypto/hpke.ts";

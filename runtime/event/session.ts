@@ -1,8 +1,8 @@
 /** One run of a protocol: who plays what, about what, under an id that binds it all. */
 import * as v from "valibot";
-import { isBytes } from "../../dsl/built-ins.ts";
-import { present } from "../../dsl/present.ts";
-import type { Participants } from "../../dsl/role.ts";
+import { isBytes } from "../../dsl/support/built-ins.ts";
+import { present } from "../../dsl/support/defined-fields.ts";
+import type { Participants } from "../../dsl/model/role.ts";
 import { labelled, toHex } from "../crypto/hash.ts";
 import { readCbor } from "../value/cbor.ts";
 import { fromWire } from "../value/wire.ts";

@@ -1,5 +1,5 @@
 /** Values as text, to compare them and to name them in errors. */
-import { isBytes, isDate } from "../../dsl/built-ins.ts";
+import { isBytes, isDate } from "../../dsl/support/built-ins.ts";
 import { toHex } from "../crypto/hash.ts";
 import { MAX_COPIED_DEPTH } from "../value/plain.ts";
 

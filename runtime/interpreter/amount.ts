@@ -1,13 +1,13 @@
 /** The spans and counts of a script as numbers: the one place that works them out. */
-import type { AnyAmount, Delay } from "../../dsl/amount.ts";
-import type { ProtocolErrorInit } from "../../dsl/errors.ts";
+import type { AnyAmount, Delay } from "../../dsl/model/amount.ts";
+import type { ProtocolErrorInit } from "../../dsl/errors/errors.ts";
 import { allNodes } from "../../dsl/projection/script.ts";
 import type { Script, ScriptNode } from "../../dsl/projection/script.ts";
 import { membersOf } from "../event/session.ts";
 import { epochsOfDelay } from "./delay.ts";
 import { callAuthor } from "./instruction.ts";
 import type { ScriptSession } from "./instruction.ts";
-import { secondsOf } from "../../dsl/duration.ts";
+import { secondsOf } from "../../dsl/model/duration.ts";
 
 /** What the amounts of a node come to; 0 where it has none. */
 export interface Amounts {

@@ -1,8 +1,8 @@
 /** Evaluates the `until` of steps: at the roles of the step, and at those that wait for a later one. */
-import type { AnyAmount, DateDelay, Delay } from "../../dsl/amount.ts";
-import { isDate } from "../../dsl/built-ins.ts";
-import type { StepDate } from "../../dsl/dates.ts";
-import { ProtocolError } from "../../dsl/errors.ts";
+import type { AnyAmount, DateDelay, Delay } from "../../dsl/model/amount.ts";
+import { isDate } from "../../dsl/support/built-ins.ts";
+import type { StepDate } from "../../dsl/model/dates.ts";
+import { ProtocolError } from "../../dsl/errors/errors.ts";
 import { detached } from "../event/detached.ts";
 import { amountsOf, delayOf } from "./amount.ts";
 import { callAuthor } from "./instruction.ts";

@@ -1,5 +1,5 @@
 /** Evaluates the delay that projection adds to a wait which takes the head's `within`. */
-import type { AnyAmount, Delay } from "../../dsl/amount.ts";
+import type { AnyAmount, Delay } from "../../dsl/model/amount.ts";
 
 /** Keeps a deadline a whole number that can still be added to. */
 const MAX_DELAY = 2 ** 48;

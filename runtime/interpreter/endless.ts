@@ -1,6 +1,6 @@
 /** Finds the streams of a script that only a cancellation can end. */
 import type { RaceNode, Script, ScriptBody } from "../../dsl/projection/script.ts";
-import { UNTIL_CANCELLED } from "../../dsl/stream.ts";
+import { UNTIL_CANCELLED } from "../../dsl/model/stream.ts";
 import { blocksOf } from "../event/race.ts";
 import { skip, visit } from "./fold.ts";
 import type { Cases } from "./fold.ts";

@@ -1,11 +1,11 @@
 /** What a local script asks of its surroundings, and what they answer. */
-import type { AnyAccept, Contribution } from "../../dsl/action.ts";
-import type { AnyAmount } from "../../dsl/amount.ts";
-import type { AnyEvent } from "../../dsl/event.ts";
-import type { ProtocolError } from "../../dsl/errors.ts";
+import type { AnyAccept, Contribution } from "../../dsl/model/action.ts";
+import type { AnyAmount } from "../../dsl/model/amount.ts";
+import type { AnyEvent } from "../../dsl/model/event.ts";
+import type { ProtocolError } from "../../dsl/errors/errors.ts";
 import type { RaceNode, Script, ScriptBody } from "../../dsl/projection/script.ts";
-import type { Retry } from "../../dsl/retry.ts";
-import type { Participants } from "../../dsl/role.ts";
+import type { Retry } from "../../dsl/model/retry.ts";
+import type { Participants } from "../../dsl/model/role.ts";
 
 /** The values that a role knows, by label. */
 export type Facts = Readonly<Record<string, unknown>>;

@@ -6,7 +6,7 @@
  * A state is plain frozen data. A script node is one or more instructions: what an event says is
  * computed before it is written.
  */
-import { present } from "../../dsl/present.ts";
+import { present } from "../../dsl/support/defined-fields.ts";
 import type { Script, ScriptNode } from "../../dsl/projection/script.ts";
 import { isRaceNode } from "../../dsl/projection/race-node.ts";
 import { fromFormat0 } from "../compat/format0/script.ts";

@@ -1,7 +1,7 @@
 /** What a node of a script asks for when a role comes to it. Part of the interpreter. */
-import { ProtocolError } from "../../dsl/errors.ts";
-import type { ProtocolErrorInit } from "../../dsl/errors.ts";
-import { present } from "../../dsl/present.ts";
+import { ProtocolError } from "../../dsl/errors/errors.ts";
+import type { ProtocolErrorInit } from "../../dsl/errors/errors.ts";
+import { present } from "../../dsl/support/defined-fields.ts";
 import { allNodes, isEventWrite } from "../../dsl/projection/script.ts";
 import type { EventWrite, ScriptBody, ScriptNode } from "../../dsl/projection/script.ts";
 import { addressedStep } from "../event/addressed.ts";

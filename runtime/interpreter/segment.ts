@@ -1,5 +1,5 @@
 /** Where a role's script continues in a new segment of a stream. */
-import { present } from "../../dsl/present.ts";
+import { present } from "../../dsl/support/defined-fields.ts";
 import { bodiesIn } from "../../dsl/projection/script.ts";
 import type { Script, ScriptBody, Stream } from "../../dsl/projection/script.ts";
 import { leading } from "./frames.ts";

@@ -1,5 +1,5 @@
 /** In which turn of which recursion a role is: told by its steps, as the choreography is written. */
-import type { AnyAmount } from "../../dsl/amount.ts";
+import type { AnyAmount } from "../../dsl/model/amount.ts";
 import type { Recursion, Script, ScriptNode } from "../../dsl/projection/script.ts";
 import { isStep } from "../../dsl/projection/turns.ts";
 import { detached } from "../event/detached.ts";

@@ -3,7 +3,7 @@
  * rule from here; they differ only in what they know about each author.
  */
 import type { EventWait } from "../../dsl/projection/script.ts";
-import type { Participants } from "../../dsl/role.ts";
+import type { Participants } from "../../dsl/model/role.ts";
 import { membersOf } from "../event/session.ts";
 import type { Instruction, Wanted } from "./instruction.ts";
 

@@ -1,5 +1,5 @@
 /** How long the wait at a node lasts. Part of the interpreter. */
-import type { AnyAmount, Delay } from "../../dsl/amount.ts";
+import type { AnyAmount, Delay } from "../../dsl/model/amount.ts";
 import type { ScriptNode, Timing } from "../../dsl/projection/script.ts";
 import { delayOf } from "./amount.ts";
 import { afterDates, dateAt, datesIn } from "./dates.ts";

@@ -5,7 +5,7 @@ import type { SignedEvent } from "../event/envelope.ts";
 import { getOrMake } from "../get-or-make.ts";
 import type { SessionIndex } from "./session-index.ts";
 import { type ClosedSession, eventOfLeaf, keptOf, leafOf, rootOf } from "./snapshot.ts";
-import { unknown } from "./trails.ts";
+import { unknown } from "./author-chains.ts";
 
 /** A session that the account has closed, and of which this replica holds other events than it says. */
 export interface UnclosedSession {

@@ -21,7 +21,7 @@ import { SessionIndex } from "./session-index.ts";
 import { SharedSet } from "./shared-set.ts";
 import { type ClosedSession, eventOfLeaf, keptOf, leafOf } from "./snapshot.ts";
 import type { Change } from "./topics.ts";
-import { type Before, Trails, rankedEnds, unknown } from "./trails.ts";
+import { type Before, Trails, rankedEnds, unknown } from "./author-chains.ts";
 import { History, type Link } from "./archive/history.ts";
 import { grouped } from "./grouped.ts";
 import type { Checkpoint } from "./archive/checkpoint.ts";

@@ -1,6 +1,6 @@
 /** Which events a reader wants. */
 
-import { ProtocolError } from "../../dsl/errors.ts";
+import { ProtocolError } from "../../dsl/errors/errors.ts";
 import { addresseeOf } from "../event/addressed.ts";
 import type { EventBody, SignedEvent } from "../event/envelope.ts";
 

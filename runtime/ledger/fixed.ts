@@ -3,7 +3,7 @@
  * event is admitted or refused for good. It refuses account events, and otherwise behaves as a
  * `MemoryLedger` with that roster, in far less code for a page.
  */
-import { accountEvents } from "../../dsl/event.ts";
+import { accountEvents } from "../../dsl/model/event.ts";
 import type { AccountRoster } from "../account/authority.ts";
 import { FixedState } from "../account/fixed-state.ts";
 import { EVENT_LIMITS, type SignedEvent, eventHash, readEvent } from "../event/envelope.ts";
@@ -16,7 +16,7 @@ import { Quarantine, type QuarantineReason, type Quarantined } from "./quarantin
 import { envelopeRefusal, memberRefusal, stepRefusal } from "./refusals.ts";
 import { type Fork, SessionIndex, type Slot } from "./session-index.ts";
 import { type EventListener, EventTopics, type Scope } from "./topics.ts";
-import { Trails, rankedEnds } from "./trails.ts";
+import { Trails, rankedEnds } from "./author-chains.ts";
 import { unstored } from "./unstored.ts";
 
 export class FixedLedger implements Ledger {

@@ -6,8 +6,8 @@
  *
  * Advertisements reach replicas at different times. Use them to decide what to write, never to judge a peer's event.
  */
-import { ProtocolError } from "../../dsl/errors.ts";
-import type { ErrorPlace } from "../../dsl/errors.ts";
+import { ProtocolError } from "../../dsl/errors/errors.ts";
+import type { ErrorPlace } from "../../dsl/errors/errors.ts";
 import type { Device } from "../event/device.ts";
 import { signEvent } from "../event/envelope.ts";
 import type { EventBody } from "../event/envelope.ts";

@@ -2,8 +2,8 @@
  * Notes: signed events in a reserved session that nobody opens. Every release stores and forwards them without reading
  * them, and they are never compacted. A note of a later format gets a new type.
  */
-import { ProtocolError } from "../../dsl/errors.ts";
-import { present } from "../../dsl/present.ts";
+import { ProtocolError } from "../../dsl/errors/errors.ts";
+import { present } from "../../dsl/support/defined-fields.ts";
 import { toHex, utf8ToBytes } from "../crypto/hash.ts";
 import type { Device } from "../event/device.ts";
 import { signEvent } from "../event/envelope.ts";

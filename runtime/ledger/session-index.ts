@@ -5,7 +5,7 @@ import type { SignedEvent } from "../event/envelope.ts";
 import { type EventFilter, matches } from "./filter.ts";
 import { equalBytes } from "../crypto/hash.ts";
 import { encode } from "../value/cbor.ts";
-import { standsApart } from "./trails.ts";
+import { standsApart } from "./author-chains.ts";
 
 type Events = readonly SignedEvent[];
 

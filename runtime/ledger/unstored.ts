@@ -1,6 +1,6 @@
 /** The error of a ledger whose store has failed. */
-import { ProtocolError } from "../../dsl/errors.ts";
-import { fileFault, remedyOf } from "../../dsl/file-error.ts";
+import { ProtocolError } from "../../dsl/errors/errors.ts";
+import { fileFault, remedyOf } from "../../dsl/errors/file-error.ts";
 
 export function unstored(cause: unknown): ProtocolError {
   if (cause instanceof ProtocolError && cause.code === "Storage") return cause;

@@ -1,5 +1,5 @@
 /** A vote on what a quorum decides for a session: each device has one, and none where it may have forgotten another. */
-import { ProtocolError } from "../../dsl/errors.ts";
+import { ProtocolError } from "../../dsl/errors/errors.ts";
 import type { AccountFact } from "../account/events.ts";
 import type { VotingSecret } from "../crypto/voting-key.ts";
 import { equalBytes } from "../crypto/hash.ts";

@@ -2,7 +2,7 @@
  * A recovery changes the account without its devices' votes. Guardians endorse the result instead, and prove that they
  * hold a share of one of the account's keys, so that a stranger can check both who they are and how many it takes.
  */
-import type { RandomBytes } from "../../dsl/action.ts";
+import type { RandomBytes } from "../../dsl/model/action.ts";
 import { proveFactor, provesFactor } from "../crypto/factor-proof.ts";
 import type { FactorStatement } from "../crypto/factor-proof.ts";
 import { equalBytes, labelled } from "../crypto/hash.ts";

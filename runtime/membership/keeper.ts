@@ -1,9 +1,9 @@
 /** One device's part in keeping the account: it proposes, asks its holder, and votes with the others; in sessions, too. */
-import type { Duration } from "../../dsl/duration.ts";
-import { ProtocolError } from "../../dsl/errors.ts";
-import type { Awaitable, Verdict } from "../../dsl/action.ts";
-import { isObject } from "../../dsl/built-ins.ts";
-import { present } from "../../dsl/present.ts";
+import type { Duration } from "../../dsl/model/duration.ts";
+import { ProtocolError } from "../../dsl/errors/errors.ts";
+import type { Awaitable, Verdict } from "../../dsl/model/action.ts";
+import { isObject } from "../../dsl/support/built-ins.ts";
+import { present } from "../../dsl/support/defined-fields.ts";
 import { amended } from "../account/amendment.ts";
 import type { Constitution, ConstitutionChange } from "../account/constitution.ts";
 import type { Device } from "../event/device.ts";

@@ -1,5 +1,5 @@
 /** Writes and reads account events. */
-import { ProtocolError } from "../../dsl/errors.ts";
+import { ProtocolError } from "../../dsl/errors/errors.ts";
 import { authorizationOf, isPayloadOf, readFact, slotOf } from "../account/events.ts";
 import type { AccountEventName, AccountPayload } from "../account/events.ts";
 import { heightKey } from "../crypto/voting-key.ts";

@@ -3,8 +3,8 @@
  * hears of the vote; the vote is written with it, so that a crash between the two loses neither. A device
  * that is restored from a backup must catch up before it votes, as `Home` does.
  */
-import type { Awaitable } from "../../dsl/action.ts";
-import { ProtocolError } from "../../dsl/errors.ts";
+import type { Awaitable } from "../../dsl/model/action.ts";
+import { ProtocolError } from "../../dsl/errors/errors.ts";
 import type { DeviceMember } from "../event/device.ts";
 import { forgetBelow, makeVotingSecret, votingKeyOf } from "../crypto/voting-key.ts";
 import type { VotingKey, VotingSecret } from "../crypto/voting-key.ts";

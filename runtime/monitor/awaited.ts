@@ -1,5 +1,5 @@
 /** Whom a role is waiting for. */
-import type { Participants } from "../../dsl/role.ts";
+import type { Participants } from "../../dsl/model/role.ts";
 import { authorsOf } from "../interpreter/wait-rule.ts";
 import { singles } from "./explain.ts";
 import { reach } from "./local-state.ts";

@@ -4,7 +4,7 @@
  * order of steps the scripts of the protocol, can check it without trust in whoever brings it.
  */
 import * as v from "valibot";
-import { isBytes } from "../../dsl/built-ins.ts";
+import { isBytes } from "../../dsl/support/built-ins.ts";
 import { encode, readCbor } from "../value/cbor.ts";
 import type { CborFault } from "../value/cbor.ts";
 import { EVENT_LIMITS } from "../event/envelope.ts";

@@ -2,7 +2,7 @@
  * Where a role may stand after what it has written: the states that the interpreter can be in. The
  * interpreter itself is asked, so that the monitor and the runtime cannot disagree on a script.
  */
-import { present } from "../../dsl/present.ts";
+import { present } from "../../dsl/support/defined-fields.ts";
 import type { ScriptBody, Stream } from "../../dsl/projection/script.ts";
 import { blocksOf } from "../event/race.ts";
 import { certainDate } from "../interpreter/dates.ts";

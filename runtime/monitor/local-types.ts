@@ -1,11 +1,11 @@
 /** The local types of a session, as the monitor asks for them: who may write what at which step. */
-import { isPassed } from "../../dsl/contract.ts";
+import { isPassed } from "../../dsl/model/contract.ts";
 import type { Script, ScriptNode } from "../../dsl/projection/script.ts";
 import { isRaceNode } from "../../dsl/projection/race-node.ts";
 import { rolesPlayedBy } from "../event/session.ts";
 import { getOrMake } from "../get-or-make.ts";
-import type { Participants } from "../../dsl/role.ts";
-import { UNTIL_CANCELLED } from "../../dsl/stream.ts";
+import type { Participants } from "../../dsl/model/role.ts";
+import { UNTIL_CANCELLED } from "../../dsl/model/stream.ts";
 import { protocolFacts } from "../interpreter/protocol-facts.ts";
 import { scriptFacts } from "../interpreter/script-facts.ts";
 

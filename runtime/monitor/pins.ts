@@ -1,5 +1,5 @@
 /** Pins: what one may name is told by the event and its past alone, so everyone says the same of it. */
-import { Pinned } from "../../dsl/pinned.ts";
+import { Pinned } from "../../dsl/model/pinned.ts";
 import type { SignedEvent } from "../event/envelope.ts";
 import { readPayload } from "../event/group-signed.ts";
 import { validatePayload } from "../event/record.ts";

@@ -1,5 +1,5 @@
 /** Whether evidence proves what it is brought for. */
-import { isBytes } from "../../dsl/built-ins.ts";
+import { isBytes } from "../../dsl/support/built-ins.ts";
 import { equalBytes } from "../crypto/hash.ts";
 import type { CborFault } from "../value/cbor.ts";
 import { type SignedEvent, unsignedBytes } from "../event/envelope.ts";

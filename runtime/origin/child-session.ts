@@ -1,6 +1,6 @@
 /** Builds the session of a call. Every player derives the same id from the calling step and the params. */
-import { ProtocolError } from "../../dsl/errors.ts";
-import { present } from "../../dsl/present.ts";
+import { ProtocolError } from "../../dsl/errors/errors.ts";
+import { present } from "../../dsl/support/defined-fields.ts";
 import { idOf } from "../event/session.ts";
 import type { Session } from "../event/session.ts";
 import { encode } from "../value/cbor.ts";

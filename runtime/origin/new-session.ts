@@ -1,7 +1,7 @@
 /** Builds a new session, whose id is the hash of its protocol, params and participants. */
-import { ProtocolError } from "../../dsl/errors.ts";
-import { present } from "../../dsl/present.ts";
-import type { Participants } from "../../dsl/role.ts";
+import { ProtocolError } from "../../dsl/errors/errors.ts";
+import { present } from "../../dsl/support/defined-fields.ts";
+import type { Participants } from "../../dsl/model/role.ts";
 import type { AccountRoster } from "../account/authority.ts";
 import { detached } from "../event/detached.ts";
 import { idOf } from "../event/session.ts";

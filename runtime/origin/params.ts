@@ -1,5 +1,5 @@
 /** A session's params: their wire form, and the value that every device reads from it. */
-import { ProtocolError } from "../../dsl/errors.ts";
+import { ProtocolError } from "../../dsl/errors/errors.ts";
 import type { Script } from "../../dsl/projection/script.ts";
 import { rulesFor } from "../compat/rules.ts";
 import { detached } from "../event/detached.ts";

@@ -1,6 +1,6 @@
 /** Dynamic imports, which in a page are downloads that can fail or stall. */
-import { errorMessage } from "../../dsl/built-ins.ts";
-import { ProtocolError } from "../../dsl/errors.ts";
+import { errorMessage } from "../../dsl/support/built-ins.ts";
+import { ProtocolError } from "../../dsl/errors/errors.ts";
 import { Notifier } from "../time/notifier.ts";
 import { waitUntil } from "../time/wait-until.ts";
 import type { WaitOptions } from "../time/wait-until.ts";

@@ -1,5 +1,5 @@
 /** The few things that a store does with files. Tests put a file system in its place that fails. */
-import type { ProtocolError } from "../../dsl/errors.ts";
+import type { ProtocolError } from "../../dsl/errors/errors.ts";
 
 /**
  * Paths are whole. Everything throws what the platform throws. Nothing is safe from a loss of power

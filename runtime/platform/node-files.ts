@@ -1,5 +1,5 @@
 /** Node's file system with its folder lock. */
-import { ProtocolError } from "../../dsl/errors.ts";
+import { ProtocolError } from "../../dsl/errors/errors.ts";
 import type { TimeSource } from "../time/time-source.ts";
 import { waitUntil } from "../time/wait-until.ts";
 import { atOnce } from "./files.ts";

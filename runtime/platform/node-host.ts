@@ -1,6 +1,6 @@
 /** Node's modules, for code that cannot work without them. */
-import { isError } from "../../dsl/built-ins.ts";
-import { ProtocolError } from "../../dsl/errors.ts";
+import { isError } from "../../dsl/support/built-ins.ts";
+import { ProtocolError } from "../../dsl/errors/errors.ts";
 import { nodeModule } from "./node-module.ts";
 import type { NodeModules } from "./node-module.ts";
 

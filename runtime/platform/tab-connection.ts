@@ -1,5 +1,5 @@
 /** Opens a connection to a browser's database: IndexedDB 3.0, section 5.1. */
-import { ProtocolError } from "../../dsl/errors.ts";
+import { ProtocolError } from "../../dsl/errors/errors.ts";
 import { newerFormat } from "../format.ts";
 import { wallClock } from "../time/wall-clock.ts";
 

@@ -1,7 +1,7 @@
 /** What a browser keeps for a device: parts of files, in a database that one tab has open at a time. */
 import * as v from "valibot";
-import { isBytes, isError } from "../../dsl/built-ins.ts";
-import type { ProtocolError } from "../../dsl/errors.ts";
+import { isBytes, isError } from "../../dsl/support/built-ins.ts";
+import type { ProtocolError } from "../../dsl/errors/errors.ts";
 import type { LossListener } from "./files.ts";
 import {
   PARTS,

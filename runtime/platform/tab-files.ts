@@ -3,8 +3,8 @@
  * what it does: see `WriteBehind`.
  */
 import { concatBytes } from "@noble/hashes/utils.js";
-import { ProtocolError } from "../../dsl/errors.ts";
-import { fileError } from "../../dsl/file-error.ts";
+import { ProtocolError } from "../../dsl/errors/errors.ts";
+import { fileError } from "../../dsl/errors/file-error.ts";
 import type { Disk, DiskAccess, Files } from "./files.ts";
 import { afterDelay } from "./tab-connection.ts";
 import { TabDatabase, removal } from "./tab-database.ts";

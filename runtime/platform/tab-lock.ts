@@ -2,7 +2,7 @@
  * Gives a database to one tab at a time, with two Web Locks. Only the holder of the first writes, and it is never stolen.
  * Tabs queue for it behind the second, and stealing that one asks its holder to close.
  */
-import { ProtocolError } from "../../dsl/errors.ts";
+import { ProtocolError } from "../../dsl/errors/errors.ts";
 import type { DiskAccess } from "./files.ts";
 import { lacking } from "./tab-connection.ts";
 

@@ -2,8 +2,8 @@
  * Changes that are made in memory first, and written after that, in their order. Whatever rests on them is held back until
  * they are on the disk: nobody else knows more of this device than it will know itself after a crash.
  */
-import { ProtocolError } from "../../dsl/errors.ts";
-import { fileFault, remedyOf } from "../../dsl/file-error.ts";
+import { ProtocolError } from "../../dsl/errors/errors.ts";
+import { fileFault, remedyOf } from "../../dsl/errors/file-error.ts";
 
 interface Held {
   readonly send: () => void;

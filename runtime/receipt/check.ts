@@ -1,6 +1,6 @@
 /** Whether a receipt holds. Takes nobody's word, and needs no ledger. */
 import * as v from "valibot";
-import { ProtocolError } from "../../dsl/errors.ts";
+import { ProtocolError } from "../../dsl/errors/errors.ts";
 import { readRoster } from "../account/roster-encoding.ts";
 import { fromHex } from "../crypto/hash.ts";
 import { EVENT_LIMITS, readEvent } from "../event/envelope.ts";

@@ -1,6 +1,6 @@
 /** The receipt of a session that a ledger has. */
-import { ProtocolError } from "../../dsl/errors.ts";
-import type { Participants } from "../../dsl/role.ts";
+import { ProtocolError } from "../../dsl/errors/errors.ts";
+import type { Participants } from "../../dsl/model/role.ts";
 import type { SignedEvent } from "../event/envelope.ts";
 import { openedStep } from "../event/record.ts";
 import type { FixedLedger } from "../ledger/fixed.ts";

@@ -2,9 +2,9 @@
  * A receipt of a session: who said what, in which order, and who cheated. All that it says follows from the signed
  * events that it holds, so that whoever has it can work it out again.
  */
-import { ProtocolError } from "../../dsl/errors.ts";
-import { present } from "../../dsl/present.ts";
-import type { Participants } from "../../dsl/role.ts";
+import { ProtocolError } from "../../dsl/errors/errors.ts";
+import { present } from "../../dsl/support/defined-fields.ts";
+import type { Participants } from "../../dsl/model/role.ts";
 import type { Constitution, Member } from "../account/constitution.ts";
 import { sessionOutcome } from "../account/outcome.ts";
 import type { SessionOutcome } from "../account/outcome.ts";

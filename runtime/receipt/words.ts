@@ -1,5 +1,5 @@
 /** Summaries of events. The wording is part of the receipt format: `checkReceipt` of every release compares it. */
-import { isBytes, isDate } from "../../dsl/built-ins.ts";
+import { isBytes, isDate } from "../../dsl/support/built-ins.ts";
 import { counted, printable } from "../event/show.ts";
 import { toHex } from "../crypto/hash.ts";
 import type { SignedEvent } from "../event/envelope.ts";

@@ -1,7 +1,7 @@
 /** Changing a script, which is data: other nodes in the place of some. */
-import { accepted } from "../../dsl/action.ts";
-import type { Awaitable } from "../../dsl/action.ts";
-import type { AnyEvent } from "../../dsl/event.ts";
+import { accepted } from "../../dsl/model/action.ts";
+import type { Awaitable } from "../../dsl/model/action.ts";
+import type { AnyEvent } from "../../dsl/model/event.ts";
 import {
   allNodes,
   bodiesIn,

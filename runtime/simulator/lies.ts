@@ -1,6 +1,6 @@
 /** Payloads that differ from an honest one in one field. */
-import { isBytes, isDate } from "../../dsl/built-ins.ts";
-import type { AnyEvent } from "../../dsl/event.ts";
+import { isBytes, isDate } from "../../dsl/support/built-ins.ts";
+import type { AnyEvent } from "../../dsl/model/event.ts";
 import { validatePayload } from "../event/record.ts";
 
 /** A way to change a payload. */

@@ -1,9 +1,9 @@
 /** What the actions of scripts take: the session's parameters, and what a device brings. */
 import type { ScriptBody, ScriptNode } from "../../dsl/projection/script.ts";
 import type { ScriptsByRole } from "../monitor/local-types.ts";
-import type { PayloadSchema } from "../../dsl/event.ts";
-import type { OfContract } from "../../dsl/passing.ts";
-import type { GivenParams } from "../../dsl/protocol.ts";
+import type { PayloadSchema } from "../../dsl/model/event.ts";
+import type { OfContract } from "../../dsl/model/actions-option.ts";
+import type { GivenParams } from "../../dsl/application/protocol.ts";
 
 /** The input of the params' schema, or else the params that all actions of `Scripts` can work with. */
 export type ParamsOf<Scripts extends ScriptsByRole> = Scripts[keyof Scripts] extends {

@@ -1,15 +1,15 @@
 /** Devices for tests: from a protocol to its result, in a world without networks, disks and clocks. */
-import type { Complete, Generated, RequiredIn } from "../../dsl/arguments-type.ts";
-import type { Awaitable } from "../../dsl/action.ts";
-import { present } from "../../dsl/present.ts";
-import type { Duration } from "../../dsl/duration.ts";
-import { ProtocolError } from "../../dsl/errors.ts";
-import type { Blame } from "../../dsl/errors.ts";
-import type { Passing } from "../../dsl/passing.ts";
-import type { HistoryIn } from "../../dsl/history.ts";
-import type { PromptsIn, ValuesIn } from "../../dsl/prompt.ts";
-import type { GivenParams, Protocol } from "../../dsl/protocol.ts";
-import type { Participants } from "../../dsl/role.ts";
+import type { Complete, Generated, RequiredIn } from "../../dsl/application/arguments-type.ts";
+import type { Awaitable } from "../../dsl/model/action.ts";
+import { present } from "../../dsl/support/defined-fields.ts";
+import type { Duration } from "../../dsl/model/duration.ts";
+import { ProtocolError } from "../../dsl/errors/errors.ts";
+import type { Blame } from "../../dsl/errors/errors.ts";
+import type { Passing } from "../../dsl/model/actions-option.ts";
+import type { HistoryIn } from "../../dsl/application/history.ts";
+import type { PromptsIn, ValuesIn } from "../../dsl/application/prompt.ts";
+import type { GivenParams, Protocol } from "../../dsl/application/protocol.ts";
+import type { Participants } from "../../dsl/model/role.ts";
 import type { Joining } from "../session/host/run.ts";
 import type { Notice } from "../session/observe/notices.ts";
 import type { AccountKeeper } from "../membership/keeper.ts";

@@ -1,10 +1,10 @@
 /** How a session of a protocol begins in a world of any size: what `aura simulate` runs a protocol by. */
-import type { Awaitable, RandomBytes } from "../../dsl/action.ts";
-import { ProtocolError } from "../../dsl/errors.ts";
-import type { Blame } from "../../dsl/errors.ts";
+import type { Awaitable, RandomBytes } from "../../dsl/model/action.ts";
+import { ProtocolError } from "../../dsl/errors/errors.ts";
+import type { Blame } from "../../dsl/errors/errors.ts";
 import { allNodes } from "../../dsl/projection/script.ts";
 import type { ScriptNode } from "../../dsl/projection/script.ts";
-import type { Participants } from "../../dsl/role.ts";
+import type { Participants } from "../../dsl/model/role.ts";
 import type { Device } from "../event/device.ts";
 import type { SignedEvent } from "../event/envelope.ts";
 import type { AccountRoster } from "../account/authority.ts";

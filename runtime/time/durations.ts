@@ -1,7 +1,7 @@
 /** Converts options that take a number of epochs or a duration such as `"10m"`. */
-import { secondsOf } from "../../dsl/duration.ts";
-import type { Duration } from "../../dsl/duration.ts";
-import { ProtocolError } from "../../dsl/errors.ts";
+import { secondsOf } from "../../dsl/model/duration.ts";
+import type { Duration } from "../../dsl/model/duration.ts";
+import { ProtocolError } from "../../dsl/errors/errors.ts";
 import { nowOf } from "./time-source.ts";
 import type { TimeSource } from "./time-source.ts";
 

@@ -1,6 +1,6 @@
 /** Combines abort signals. */
-import { hasTag } from "../../dsl/built-ins.ts";
-import { ProtocolError } from "../../dsl/errors.ts";
+import { hasTag } from "../../dsl/support/built-ins.ts";
+import { ProtocolError } from "../../dsl/errors/errors.ts";
 
 /** Node 20 holds the sources of a combined signal weakly, and collects an `AbortSignal.timeout` with its timer. */
 const sourcesOf = new WeakMap<AbortSignal, readonly AbortSignal[]>();

@@ -1,6 +1,6 @@
 /** Time that passes when it is told to: for tests and the simulator. */
 
-import { ProtocolError } from "../../dsl/errors.ts";
+import { ProtocolError } from "../../dsl/errors/errors.ts";
 import type { DueOrder, TimeSource } from "./time-source.ts";
 
 export interface VirtualClock extends TimeSource {

@@ -1,5 +1,5 @@
 /** Waiting for a condition, with an optional deadline and abort signal. */
-import type { Awaitable } from "../../dsl/action.ts";
+import type { Awaitable } from "../../dsl/model/action.ts";
 import type { TimeSource } from "./time-source.ts";
 
 export interface WaitOptions {

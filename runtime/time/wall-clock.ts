@@ -1,6 +1,6 @@
 /** Real time. With the system entropy, the only place where the runtime touches the outside. */
 
-import { ProtocolError } from "../../dsl/errors.ts";
+import { ProtocolError } from "../../dsl/errors/errors.ts";
 import { exactReadings } from "./time-source.ts";
 import type { DueOrder, TimeSource } from "./time-source.ts";
 

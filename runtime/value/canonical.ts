@@ -1,5 +1,12 @@
 /** Structural equality of arbitrary values, through a text that is the same on every device. */
-import { isBytes, isArrayBuffer, isDate, isMap, isSet, hasTag } from "../../dsl/built-ins.ts";
+import {
+  isBytes,
+  isArrayBuffer,
+  isDate,
+  isMap,
+  isSet,
+  hasTag,
+} from "../../dsl/support/built-ins.ts";
 import { toHex } from "../crypto/hash.ts";
 import { isPlainObject } from "./plain.ts";
 import { isSecret } from "./secret.ts";

@@ -1,6 +1,6 @@
 /** Writes the data model of `cbor.ts` in its canonical encoding. */
-import { isBytes } from "../../dsl/built-ins.ts";
-import { ProtocolError } from "../../dsl/errors.ts";
+import { isBytes } from "../../dsl/support/built-ins.ts";
+import { ProtocolError } from "../../dsl/errors/errors.ts";
 import { isAscii, writeAscii } from "../ascii.ts";
 import { isPlainObject } from "./plain.ts";
 

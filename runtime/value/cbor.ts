@@ -8,8 +8,8 @@
  * The reader and writer are this package's own. With cborg and the checks that it needs for this model, a message costs
  * about 9% more on one ledger and 13% more between two replicas (`npm run bench -- message`). Tests compare the two.
  */
-import { isError } from "../../dsl/built-ins.ts";
-import { ProtocolError } from "../../dsl/errors.ts";
+import { isError } from "../../dsl/support/built-ins.ts";
+import { ProtocolError } from "../../dsl/errors/errors.ts";
 import { CborReader, NotCanonical } from "./cbor-reader.ts";
 import type { CborValue } from "./cbor-reader.ts";
 import { CborWriter } from "./cbor-writer.ts";

@@ -1,5 +1,5 @@
 /** Standard Schema does not expose defaults, so they are found by parsing variants of the input. */
-import type { PayloadSchema } from "../../dsl/event.ts";
+import type { PayloadSchema } from "../../dsl/model/event.ts";
 import { getOrMake } from "../get-or-make.ts";
 import type { Task } from "../task.ts";
 import { sameValue } from "./canonical.ts";

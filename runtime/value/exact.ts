@@ -17,7 +17,7 @@ import {
   isObjectPrototype,
   isRegExp,
   isSet,
-} from "../../dsl/built-ins.ts";
+} from "../../dsl/support/built-ins.ts";
 import { toHex } from "../crypto/hash.ts";
 import { isPlainObject } from "./plain.ts";
 import { isSecret } from "./secret.ts";

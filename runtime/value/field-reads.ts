@@ -1,5 +1,5 @@
 /** Observes which fields of its input a validator reads. */
-import type { PayloadSchema } from "../../dsl/event.ts";
+import type { PayloadSchema } from "../../dsl/model/event.ts";
 import type { Task } from "../task.ts";
 import { parseTask } from "./parse.ts";
 import { MAX_DEPTH, isPlainObject } from "./plain.ts";

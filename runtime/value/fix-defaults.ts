@@ -4,7 +4,7 @@
  *
  * Receivers validate all that they read, so a default that stands for an output needs an input that parses to it.
  */
-import { isSet } from "../../dsl/built-ins.ts";
+import { isSet } from "../../dsl/support/built-ins.ts";
 import { settled } from "../task.ts";
 import type { Task } from "../task.ts";
 import { Describer } from "./exact.ts";

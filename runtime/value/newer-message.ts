@@ -2,7 +2,7 @@
  * The version of a CBOR message that could not be read. Format 1 readers refuse unknown fields, so a message has no
  * `version` field until its layout changes. A later layout is a map that has one.
  */
-import type { ProtocolError } from "../../dsl/errors.ts";
+import type { ProtocolError } from "../../dsl/errors/errors.ts";
 import { readCbor } from "./cbor.ts";
 import { newerFormat, versionOf } from "../format.ts";
 

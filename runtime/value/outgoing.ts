@@ -2,7 +2,7 @@
  * Chooses the wire form of a payload or of params. Every device, the sender included, reads `parse(fromWire(wire))`, and
  * the sender checks beforehand that this gives the schema's output. So no receiver blames an honest sender.
  */
-import type { PayloadSchema } from "../../dsl/event.ts";
+import type { PayloadSchema } from "../../dsl/model/event.ts";
 import { byWireOrder } from "./cbor-writer.ts";
 import { decode, encode } from "./cbor.ts";
 import type { CborLimits, CborValue } from "./cbor.ts";

@@ -1,6 +1,6 @@
 /** Runs a Standard Schema validator, which is application code and may misbehave. */
-import type { Awaitable } from "../../dsl/action.ts";
-import type { PayloadSchema, SchemaIssue, SchemaResult } from "../../dsl/event.ts";
+import type { Awaitable } from "../../dsl/model/action.ts";
+import type { PayloadSchema, SchemaIssue, SchemaResult } from "../../dsl/model/event.ts";
 import { andThen, isPromise, settled } from "../task.ts";
 import type { Task } from "../task.ts";
 import { byWireOrder } from "./cbor-writer.ts";

@@ -1,5 +1,5 @@
 /** Helpers for walking plain data. */
-import { isBytes, isDate, isMap, isObjectPrototype } from "../../dsl/built-ins.ts";
+import { isBytes, isDate, isMap, isObjectPrototype } from "../../dsl/support/built-ins.ts";
 import { isSecret } from "./secret.ts";
 
 /** The keys and indices that lead to a part of a value. */

@@ -1,6 +1,6 @@
 /** Reads the structure of a Zod 3, Zod 4 or Valibot schema, as far as defaults need it. Standard Schema exposes none. */
 import * as v from "valibot";
-import type { PayloadSchema, SchemaResult } from "../../dsl/event.ts";
+import type { PayloadSchema, SchemaResult } from "../../dsl/model/event.ts";
 import { getOrMake } from "../get-or-make.ts";
 import { andThen } from "../task.ts";
 import { isContainer } from "./plain.ts";

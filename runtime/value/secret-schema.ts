@@ -1,7 +1,7 @@
 /** The schema of a secret, in the forms that Standard Schema, Valibot and Zod run. */
-import type { Awaitable } from "../../dsl/action.ts";
-import { ProtocolError } from "../../dsl/errors.ts";
-import type { PayloadSchema, SchemaResult } from "../../dsl/event.ts";
+import type { Awaitable } from "../../dsl/model/action.ts";
+import { ProtocolError } from "../../dsl/errors/errors.ts";
+import type { PayloadSchema, SchemaResult } from "../../dsl/model/event.ts";
 import { andThen, isPromise } from "../task.ts";
 import { expectedBy, validate } from "./parse.ts";
 import { conceal, isSecret } from "./secret.ts";

@@ -1,7 +1,7 @@
 /** The box that holds a secret, and the search for boxes in other values. */
-import { isMap, isSet } from "../../dsl/built-ins.ts";
-import type { Secret } from "../../dsl/secret.ts";
-import { acrossCopies } from "../../dsl/across-copies.ts";
+import { isMap, isSet } from "../../dsl/support/built-ins.ts";
+import type { Secret } from "../../dsl/model/secret.ts";
+import { acrossCopies } from "../../dsl/support/across-copies.ts";
 
 /** Registered, so that another copy of this package recognises the box. Decoded data has no symbol keys. */
 const MARK = Symbol.for("aura-choreography.secret");

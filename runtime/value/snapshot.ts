@@ -2,7 +2,7 @@
  * Serialises plain data for a device's own storage. Unlike the wire form it is exact rather than canonical: the order of
  * keys, `undefined`, `NaN` and `-0` survive, so code sees the same value after a restart.
  */
-import { isBytes, isDate, isMap, isSet } from "../../dsl/built-ins.ts";
+import { isBytes, isDate, isMap, isSet } from "../../dsl/support/built-ins.ts";
 import { fromHex, toHex } from "../crypto/hash.ts";
 import { TOO_DEEP, Unencodable, isPlainObject, kindOf, nodeBuffer } from "./plain.ts";
 import type { Path } from "./plain.ts";

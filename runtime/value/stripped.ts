@@ -5,7 +5,7 @@
  * That is no proof if the output has hidden state, such as private fields or closures. Then a field is removed only if
  * the validator never read it, and stays if the validator checks its type.
  */
-import type { PayloadSchema } from "../../dsl/event.ts";
+import type { PayloadSchema } from "../../dsl/model/event.ts";
 import { getOrMake } from "../get-or-make.ts";
 import type { Task } from "../task.ts";
 import { canonicalText, hasHiddenState, sameValue } from "./canonical.ts";

@@ -1,5 +1,5 @@
 /** Tells the schemas that only check a value's shape from those that may read a clock or a database. */
-import { Pinned } from "../../dsl/pinned.ts";
+import { Pinned } from "../../dsl/model/pinned.ts";
 import { fieldOf, nodeOf } from "./schema-node.ts";
 import type { Schema } from "./schema-node.ts";
 

@@ -4,7 +4,7 @@
  * A value outside that model becomes a map with one reserved key. Real CBOR tags would make format 1 replicas quarantine
  * the event, even on devices that take no part in its session.
  */
-import { isBytes, isDate } from "../../dsl/built-ins.ts";
+import { isBytes, isDate } from "../../dsl/support/built-ins.ts";
 import type { CborValue } from "./cbor.ts";
 import { TOO_DEEP, Unencodable, isPlainObject, kindOf, setField } from "./plain.ts";
 import type { Path } from "./plain.ts";

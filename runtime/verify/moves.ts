@@ -4,9 +4,9 @@
  * can time out before it learns the outcome; otherwise a majority that has reached the step finishes the vote, even
  * if its members then crash.
  */
-import type { Contribution } from "../../dsl/action.ts";
-import { ProtocolError } from "../../dsl/errors.ts";
-import { present } from "../../dsl/present.ts";
+import type { Contribution } from "../../dsl/model/action.ts";
+import { ProtocolError } from "../../dsl/errors/errors.ts";
+import { present } from "../../dsl/support/defined-fields.ts";
 import { addressedStep } from "../event/addressed.ts";
 import { blocksOf } from "../event/race.ts";
 import { membersOf } from "../event/session.ts";

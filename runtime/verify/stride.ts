@@ -1,7 +1,7 @@
 /** One stride of a device: what it does until it needs the others, by the interpreter that devices run. */
-import type { ProtocolError } from "../../dsl/errors.ts";
-import { present } from "../../dsl/present.ts";
-import type { Participants } from "../../dsl/role.ts";
+import type { ProtocolError } from "../../dsl/errors/errors.ts";
+import { present } from "../../dsl/support/defined-fields.ts";
+import type { Participants } from "../../dsl/model/role.ts";
 import { addressedStep } from "../event/addressed.ts";
 import { blocksOf } from "../event/race.ts";
 import { membersOf } from "../event/session.ts";

@@ -1,5 +1,5 @@
 /** A counterexample as structured steps, and as a Mermaid diagram. */
-import { present } from "../../dsl/present.ts";
+import { present } from "../../dsl/support/defined-fields.ts";
 import type { Act } from "./stride.ts";
 import { hasTrait } from "./condition.ts";
 import type { Found, RunStep, StateSearch } from "./search.ts";

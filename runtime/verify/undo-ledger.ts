@@ -1,5 +1,5 @@
 /** A ledger of the roles that decide on `undo`: their messages, and the records with which they end. */
-import { ProtocolError } from "../../dsl/errors.ts";
+import { ProtocolError } from "../../dsl/errors/errors.ts";
 import { labelOf } from "../event/addressed.ts";
 import { abortedStep, completedStep, confirmedStep } from "../event/record.ts";
 import { getOrMake } from "../get-or-make.ts";

@@ -4,8 +4,8 @@ import type { SignedEvent } from "../event/envelope.ts";
 import type { EventFilter } from "../ledger/filter.ts";
 import { hasOnceStep, hasUndoSteps } from "../monitor/local-types.ts";
 import type { Finishing } from "../session/finish/complete.ts";
-import { isLateCancellation, serverRoles } from "../session/finish/served.ts";
-import { sendersOf } from "../session/finish/standing.ts";
+import { isLateCancellation, serverRoles } from "../session/finish/server-rule.ts";
+import { sendersOf } from "../session/finish/role-progress.ts";
 import { deviceHosting } from "../session/journal/hosting.ts";
 import { decisiveRoles, requiredRoles } from "../session/role/required-roles.ts";
 import {

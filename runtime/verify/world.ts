@@ -1,8 +1,8 @@
 /** A small world: who plays what, and what is assumed of the values that no action computes here. */
-import { ProtocolError } from "../../dsl/errors.ts";
+import { ProtocolError } from "../../dsl/errors/errors.ts";
 import { allNodes, changedBody } from "../../dsl/projection/script.ts";
 import type { Recursion, Script, ScriptBody, ScriptNode } from "../../dsl/projection/script.ts";
-import type { Participants } from "../../dsl/role.ts";
+import type { Participants } from "../../dsl/model/role.ts";
 import { membersOf } from "../event/session.ts";
 
 /** When a wait may reach its deadline: never, at any moment, or when nothing else can happen. */

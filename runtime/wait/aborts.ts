@@ -1,6 +1,6 @@
 /** How the aborts of a session end a wait. */
-import { ProtocolError } from "../../dsl/errors.ts";
-import type { Blame, ErrorPlace, ProtocolErrorReason } from "../../dsl/errors.ts";
+import { ProtocolError } from "../../dsl/errors/errors.ts";
+import type { Blame, ErrorPlace, ProtocolErrorReason } from "../../dsl/errors/errors.ts";
 import type { WaitScope, Watch } from "./watch.ts";
 
 /** The content of an abort record. */

@@ -5,7 +5,7 @@
  * `AsyncLocalStorage`, Node 20 slows every promise, and a function that calls `close` without awaiting it would be cut off too.
  * A deadlock that is not detected, as in another engine, ends at `closeTimeout`.
  */
-import type { Awaitable } from "../../dsl/action.ts";
+import type { Awaitable } from "../../dsl/model/action.ts";
 import { aMoment, isPromise } from "../task.ts";
 import { Notifier } from "../time/notifier.ts";
 import type { TimeSource } from "../time/time-source.ts";

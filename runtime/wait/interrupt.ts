@@ -1,5 +1,5 @@
 /** Ends a task that is waiting for a user's promise, such as an `accept`, an asynchronous schema or `save`. */
-import type { ProtocolError } from "../../dsl/errors.ts";
+import type { ProtocolError } from "../../dsl/errors/errors.ts";
 import type { Pause, Task } from "../task.ts";
 import { nowOf } from "../time/time-source.ts";
 import { abortWatch } from "./aborts.ts";

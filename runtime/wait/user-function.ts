@@ -2,7 +2,7 @@
  * Waits for a user's function. That can take long, for example if it prompts a person, so the role keeps receiving
  * meanwhile and stops waiting once the answer is no longer needed.
  */
-import type { Awaitable } from "../../dsl/action.ts";
+import type { Awaitable } from "../../dsl/model/action.ts";
 import { aMoment, isPromise, settled } from "../task.ts";
 import type { Task } from "../task.ts";
 import { waitFor } from "./watch.ts";

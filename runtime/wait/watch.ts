@@ -1,5 +1,5 @@
 /** How a task waits inside a session: until a check gives an answer, or until a deadline. */
-import type { ErrorPlace } from "../../dsl/errors.ts";
+import type { ErrorPlace } from "../../dsl/errors/errors.ts";
 import type { Ledger } from "../ledger/ledger.ts";
 import type { Task, WakeCondition } from "../task.ts";
 import { nowOf } from "../time/time-source.ts";

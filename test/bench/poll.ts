@@ -1,7 +1,7 @@
 /** A poll among three devices on one ledger in memory: which files it takes. */
 import { Session as Inspector } from "node:inspector/promises";
-import { event } from "../../dsl/event.ts";
-import type { Collected } from "../../dsl/action.ts";
+import { event } from "../../dsl/model/event.ts";
+import type { Collected } from "../../dsl/model/action.ts";
 import type { Script, ScriptNode } from "../../dsl/projection/script.ts";
 import {
   DeviceAgent,

@@ -8,7 +8,7 @@ import { platformOf } from "../../hosts/device/home/platform.ts";
 import { writeWhole } from "../../runtime/platform/files.ts";
 import { DeviceConsole } from "../../cli/device/console.ts";
 import { savedCooldown } from "../../cli/device/cooldown.ts";
-import { Keyboard } from "../../cli/device/keyboard.ts";
+import { Keyboard } from "../../cli/terminal/keyboard.ts";
 import { Questions } from "../../cli/device/questions.ts";
 import { virtualClock } from "../../runtime/index.ts";
 import { DAY, World } from "../hosts/device/world/world.ts";

@@ -2,7 +2,7 @@
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { escaped } from "../../codegen/draw/sequence.ts";
 import { drawSequence } from "../../codegen/draw/sequence.ts";
-import type { GlobalStep } from "../../dsl/global.ts";
+import type { GlobalStep } from "../../dsl/model/global.ts";
 import { fixture, tripPath, writeTrip } from "../codegen/every.ts";
 import { faultsOf } from "./mermaid-lines.ts";
 import { edited, rightSource, workbench } from "../codegen/workbench.ts";

@@ -1,8 +1,8 @@
 /** Flags that take a length of time. */
 import { Command } from "commander";
 import { expect, it } from "vitest";
-import { addDevice } from "../../cli/device.ts";
-import { addRelay } from "../../cli/relay.ts";
+import { addDevice } from "../../cli/commands/device.ts";
+import { addRelay } from "../../cli/commands/relay.ts";
 
 const program = new Command();
 const host = { cwd: "", out: () => undefined, error: () => undefined };

@@ -1,7 +1,7 @@
 /** Files, flags and folders as users have them. */
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
-import { readScenario } from "../../cli/scenario.ts";
+import { readScenario } from "../../cli/loading/scenario-text.ts";
 import manifest from "../../package.json" with { type: "json" };
 import { openSession } from "../../runtime/origin/new-session.ts";
 import { readOrigin } from "../../runtime/event/session.ts";

@@ -6,7 +6,7 @@ import * as Automerge from "@automerge/automerge";
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
 
 import { saveAccount, storeOf } from "../../hosts/device/home/folder.ts";
-import { addLedger } from "../../cli/ledger.ts";
+import { addLedger } from "../../cli/commands/ledger.ts";
 import { runCommand } from "../../codegen/command.ts";
 import type { SignedEvent } from "../../runtime/event/envelope.ts";
 import { changedByHand } from "../../runtime/index.ts";

@@ -1,7 +1,7 @@
 /** What is found of a protocol's own code. The built command reads TypeScript itself: test/package/load.long.test.ts. */
 import { dirname, join, relative } from "node:path";
 import { afterAll, describe, expect, it } from "vitest";
-import { loadTrial } from "../../cli/load.ts";
+import { loadTrial } from "../../cli/loading/load.ts";
 import { compile, openProject } from "../../codegen/compile.ts";
 import { findChoreographies } from "../../codegen/generate.ts";
 import { familiesIn } from "../../runtime/simulator/trial.ts";

@@ -1,7 +1,7 @@
 /** Codes that the command line prints, as users paste them back. */
 import { expect, it } from "vitest";
 import { fromText, toText } from "../../cli/device/command.ts";
-import { replayCode } from "../../cli/flags.ts";
+import { replayCode } from "../../cli/flags/parsers.ts";
 
 const bytes = new Uint8Array(40).fill(251);
 

@@ -10,7 +10,7 @@ import {
   needsPassphrase,
 } from "../../hosts/device/index.ts";
 import { generate } from "../../codegen/index.ts";
-import { fileError, makeFolders } from "../../dsl/file-error.ts";
+import { fileError, makeFolders } from "../../dsl/errors/file-error.ts";
 import { ProtocolError } from "../../dsl/index.ts";
 import { inspectLedger, openLedger, readFormat0Ledger } from "../../runtime/node.ts";
 import { rightSource, workbench } from "../codegen/workbench.ts";

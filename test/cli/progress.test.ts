@@ -1,7 +1,7 @@
 /** Progress on stderr, and the default number of jobs. */
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
 import { defaultJobs } from "../../cli/jobs/jobs.ts";
-import { ProgressLine, eraseBeforeWrites, withProgress } from "../../cli/progress.ts";
+import { ProgressLine, eraseBeforeWrites, withProgress } from "../../cli/terminal/progress.ts";
 import { virtualClock } from "../../runtime/index.ts";
 import { aura } from "../codegen/workbench.ts";
 import { root } from "../tidy/source.ts";

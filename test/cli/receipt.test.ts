@@ -3,7 +3,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { addReceipt } from "../../cli/receipt.ts";
+import { addReceipt } from "../../cli/commands/receipt.ts";
 import { runCommand } from "../../codegen/command.ts";
 import { openLedger } from "../../runtime/node.ts";
 import { receiptOf } from "../../runtime/receipt/receipt.ts";

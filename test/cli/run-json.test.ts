@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { readJson } from "../../cli/run/json.ts";
+import { readJson } from "../../cli/flags/json.ts";
 
 const read = (json: string): unknown => readJson("--inputs", json, ".");
 

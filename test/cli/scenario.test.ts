@@ -1,8 +1,13 @@
 /** Scenarios in TOML: what they say, and what is said of those that are wrong. */
 import { afterAll, describe, expect, it } from "vitest";
-import { loadTrial } from "../../cli/load.ts";
-import { readScenario, scenarioAt, scenarioOfWord, wordOf } from "../../cli/scenario.ts";
-import type { ScenarioFile } from "../../cli/scenario.ts";
+import { loadTrial } from "../../cli/loading/load.ts";
+import {
+  readScenario,
+  scenarioAt,
+  scenarioOfWord,
+  wordOf,
+} from "../../cli/loading/scenario-text.ts";
+import type { ScenarioFile } from "../../cli/loading/scenario-text.ts";
 import { swarm } from "../../runtime/simulator/index.ts";
 import { workbench } from "../codegen/workbench.ts";
 

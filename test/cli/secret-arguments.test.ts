@@ -3,7 +3,7 @@ import { readFileSync, readdirSync } from "node:fs";
 import { Readable } from "node:stream";
 import { afterEach, expect, it, vi } from "vitest";
 import { createAccount, joinAccount } from "../../hosts/device/index.ts";
-import { readJson } from "../../cli/run/json.ts";
+import { readJson } from "../../cli/flags/json.ts";
 import { selfSigned } from "../hosts/relay/certificate.ts";
 import { relayWith, temporaryFolder } from "../hosts/relay/harness.ts";
 import { aura } from "../codegen/workbench.ts";

@@ -1,7 +1,7 @@
 import { writeFileSync } from "node:fs";
 import { resolve } from "node:path";
 import { expect, it } from "vitest";
-import { served } from "../../cli/server-flag.ts";
+import { served } from "../../cli/flags/server.ts";
 import { runScenario, swarm } from "../../runtime/simulator/index.ts";
 import type { Trial } from "../../runtime/simulator/index.ts";
 import { aura } from "../codegen/workbench.ts";

@@ -2,7 +2,7 @@
 import { readdirSync } from "node:fs";
 import { join, relative } from "node:path";
 import { afterAll, describe, expect, it } from "vitest";
-import { wordOf } from "../../cli/scenario.ts";
+import { wordOf } from "../../cli/loading/scenario-text.ts";
 import { swarm } from "../../runtime/simulator/index.ts";
 import { edited, rightSource, workbench } from "../codegen/workbench.ts";
 import { root } from "../tidy/source.ts";

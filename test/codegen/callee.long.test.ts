@@ -1,6 +1,6 @@
 /** Nested choreographies: where they are found, what is known of them, whose script is imported. */
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
-import { calleesIn } from "../../dsl/global.ts";
+import { calleesIn } from "../../dsl/model/global.ts";
 import * as protocols from "../../protocols/index.ts";
 import { lockingPath, lockingSource, readIn, tripPath, writeTrip } from "./every.ts";
 import { workbench } from "./workbench.ts";

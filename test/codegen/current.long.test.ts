@@ -1,6 +1,6 @@
 /** Keeping generated scripts current: what a run writes, removes, reports and leaves alone. */
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
-import { expectCurrent } from "../../cli/current.ts";
+import { expectCurrent } from "../../cli/loading/stale-scripts.ts";
 import { edited, rightSource, workbench, generatedFiles, roleModules } from "./workbench.ts";
 import type { Workbench } from "./workbench.ts";
 

@@ -2,8 +2,8 @@
 import { execFile } from "node:child_process";
 import { promisify } from "node:util";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
-import { amountText } from "../../dsl/code.ts";
-import type { GlobalStep } from "../../dsl/global.ts";
+import { amountText } from "../../dsl/model/code.ts";
+import type { GlobalStep } from "../../dsl/model/global.ts";
 import type { SourceCode } from "../../codegen/read/source.ts";
 import { root } from "../tidy/source.ts";
 import { fixture, lockingPath, readIn, tripPath, tripSource, writeTrip } from "./every.ts";

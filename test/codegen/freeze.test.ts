@@ -3,7 +3,7 @@ import { mkdirSync, symlinkSync } from "node:fs";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, it } from "vitest";
 import { fleet } from "../../runtime/simulator/testing.ts";
-import type { Protocol } from "../../dsl/protocol.ts";
+import type { Protocol } from "../../dsl/application/protocol.ts";
 import { root } from "../tidy/source.ts";
 import { workbench } from "./workbench.ts";
 import type { Workbench } from "./workbench.ts";

@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { build } from "esbuild";
 import { describe, expect, it, onTestFinished } from "vitest";
 import { generate } from "../../codegen/generate.ts";
-import { isRoleModule } from "../../codegen/script-names.ts";
+import { isRoleModule } from "../../codegen/files/script-names.ts";
 import { tsc } from "../package/project.ts";
 import { root } from "../tidy/source.ts";
 import { workbench } from "./workbench.ts";

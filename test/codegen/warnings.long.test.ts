@@ -2,7 +2,7 @@
 import { readFileSync, rmSync, symlinkSync } from "node:fs";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
-import { expectCurrent } from "../../cli/current.ts";
+import { expectCurrent } from "../../cli/loading/stale-scripts.ts";
 import { freeze } from "../../codegen/freeze/freeze.ts";
 import { generate } from "../../codegen/index.ts";
 import { warningCases } from "../cli/check-cases.ts";

@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { build } from "esbuild";
 import { describe, expect, it, onTestFinished } from "vitest";
 import aura from "../../codegen/plugin/esbuild.ts";
-import type { Protocol } from "../../dsl/protocol.ts";
+import type { Protocol } from "../../dsl/application/protocol.ts";
 import { fleet } from "../../runtime/simulator/testing.ts";
 import { root } from "../tidy/source.ts";
 import { workbench } from "./workbench.ts";

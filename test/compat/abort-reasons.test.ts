@@ -1,9 +1,9 @@
 /** Abort records between this release and formats 1 and 2. The sentences and patterns are those of the releases. */
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { ProtocolError } from "../../dsl/errors.ts";
-import type { ProtocolErrorCode, ProtocolErrorReason } from "../../dsl/errors.ts";
-import { REASONS } from "../../dsl/reasons.ts";
+import { ProtocolError } from "../../dsl/errors/errors.ts";
+import type { ProtocolErrorCode, ProtocolErrorReason } from "../../dsl/errors/errors.ts";
+import { REASONS } from "../../dsl/errors/reasons.ts";
 import { showNoVeto, translateRefusal } from "../../runtime/compat/abort-reasons.ts";
 import { abortPayload, fits } from "../../runtime/schema.ts";
 import { abortRecord, readAbort } from "../../runtime/session/role/abort-record.ts";

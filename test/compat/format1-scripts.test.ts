@@ -1,6 +1,6 @@
 /** The commands run the scripts that version 0.1 generated, unless their choreography has changed since. */
 import { expect, it, onTestFinished } from "vitest";
-import { expectCurrent } from "../../cli/current.ts";
+import { expectCurrent } from "../../cli/loading/stale-scripts.ts";
 import { workbench } from "../codegen/workbench.ts";
 import poll from "./fixtures/format-1-scripts.json" with { type: "json" };
 

@@ -5,7 +5,7 @@ import { expect, it, onTestFinished, vi } from "vitest";
 import { Home } from "../../hosts/device/index.ts";
 import { RelaySocket } from "../../hosts/device/compat/relay-socket.ts";
 import { startRelay } from "../../hosts/relay/server.ts";
-import { accessToLedger } from "../../cli/ledger-keys.ts";
+import { accessToLedger } from "../../cli/loading/ledger-keys.ts";
 import { accepted } from "../../dsl/index.ts";
 import { supportsFormat } from "../../runtime/ledger/format-support.ts";
 import { FORMAT } from "../../runtime/format.ts";

@@ -3,7 +3,7 @@ import { existsSync, readFileSync, readdirSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { expect, it } from "vitest";
 import { diagnostics } from "../../dsl/check/diagnostics.ts";
-import { REASONS } from "../../dsl/reasons.ts";
+import { REASONS } from "../../dsl/errors/reasons.ts";
 import manifest from "../../package.json" with { type: "json" };
 import { answers } from "../../runtime/interpreter/interpreter.ts";
 import { rules } from "../../runtime/monitor/rules.ts";
@@ -67,7 +67,7 @@ it("every page is linked from another page", () => {
 
 it("docs/reference/errors.md lists exactly the error codes", () => {
   const [union = ""] = captures(
-    readFileSync("dsl/errors.ts", "utf8"),
+    readFileSync("dsl/errors/errors.ts", "utf8"),
     /type ProtocolErrorCode =(.*?";)/gs,
   );
   const codes = captures(union, /\| "(\w+)"/g);

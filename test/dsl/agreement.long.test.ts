@@ -6,7 +6,7 @@ import { describe, expect, it } from "vitest";
 import { readChoreographies } from "../../codegen/read/choreography.ts";
 import { checkGlobal } from "../../dsl/check/check.ts";
 import { project } from "../../dsl/projection/project.ts";
-import type { GlobalStep, GlobalType } from "../../dsl/global.ts";
+import type { GlobalStep, GlobalType } from "../../dsl/model/global.ts";
 import type { ProtocolError } from "../../dsl/index.ts";
 import { dkd } from "../../protocols/dkd/choreography.ts";
 import { genesis } from "../../protocols/genesis/choreography.ts";

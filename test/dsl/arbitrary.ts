@@ -1,7 +1,7 @@
 /** Random well-formed protocols, and their source text. What would be code is a name. */
 import fc from "fast-check";
 import { everyone } from "../../dsl/index.ts";
-import type { GlobalStep, GlobalType } from "../../dsl/global.ts";
+import type { GlobalStep, GlobalType } from "../../dsl/model/global.ts";
 
 type Roles = GlobalType<string>["roles"];
 

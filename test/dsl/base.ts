@@ -1,5 +1,5 @@
 /** A right protocol as plain data; its code is names. */
-import type { Broadcast, Collect, GlobalType, Local, Send } from "../../dsl/global.ts";
+import type { Broadcast, Collect, GlobalType, Local, Send } from "../../dsl/model/global.ts";
 
 const sent = { event: "Event", within: "within", payload: "payload" };
 

@@ -1,7 +1,7 @@
 /** The rules of the language, by value. */
 import { describe, expect, it } from "vitest";
 import { checkGlobal } from "../../dsl/check/check.ts";
-import type { GlobalType } from "../../dsl/global.ts";
+import type { GlobalType } from "../../dsl/model/global.ts";
 import type { Part } from "../../dsl/check/problem.ts";
 import { answer, ask, base, count, note, tell } from "./base.ts";
 

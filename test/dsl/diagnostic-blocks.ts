@@ -1,5 +1,5 @@
 /** What breaks the rules of choices, recursions, blocks and nested choreographies. */
-import type { GlobalStep } from "../../dsl/global.ts";
+import type { GlobalStep } from "../../dsl/model/global.ts";
 import type { DiagnosticCase } from "./diagnostic-cases.ts";
 import * as s from "./poll-steps.ts";
 

@@ -1,6 +1,6 @@
 /** What breaks each rule, and what is said of it, word for word. */
 import type { DiagnosticCode } from "../../dsl/check/diagnostics.ts";
-import type { GlobalType } from "../../dsl/global.ts";
+import type { GlobalType } from "../../dsl/model/global.ts";
 import { blockCases } from "./diagnostic-blocks.ts";
 import { lockCases } from "./diagnostic-locks.ts";
 import { raceCases } from "./diagnostic-races.ts";

@@ -1,5 +1,5 @@
 /** What breaks the rules of locks. */
-import type { Callee } from "../../dsl/global.ts";
+import type { Callee } from "../../dsl/model/global.ts";
 import type { DiagnosticCase } from "./diagnostic-cases.ts";
 import * as s from "./poll-steps.ts";
 

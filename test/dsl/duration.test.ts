@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import type { Duration } from "../../dsl/duration.ts";
+import type { Duration } from "../../dsl/model/duration.ts";
 import { choreography, one, type } from "../../dsl/index.ts";
 import { AbortCheckout as abort, Quote as event } from "../fixtures/protocols/checkout/events.ts";
 

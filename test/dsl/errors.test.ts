@@ -1,7 +1,7 @@
 /** The one error: what it says, where, and whom it blames. */
 import { describe, expect, it } from "vitest";
 import { ProtocolError } from "../../dsl/index.ts";
-import type { ErrorPlace, ProtocolErrorCode } from "../../dsl/errors.ts";
+import type { ErrorPlace, ProtocolErrorCode } from "../../dsl/errors/errors.ts";
 
 const said = { code: "Rejected", what: "it does not fit", todo: "Mend it" } as const;
 

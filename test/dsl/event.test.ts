@@ -1,6 +1,6 @@
 /** Events are refused where they are declared, and not where they are first written. */
 import { expect, it } from "vitest";
-import { event } from "../../dsl/event.ts";
+import { event } from "../../dsl/model/event.ts";
 import { record, text } from "../../runtime/schema.ts";
 
 const schema = record({ word: text() });

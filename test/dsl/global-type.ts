@@ -1,6 +1,6 @@
 /** Random small global types with choices, recursions, parallels and aborts, between three roles. */
 import fc from "fast-check";
-import type { GlobalStep, GlobalType } from "../../dsl/global.ts";
+import type { GlobalStep, GlobalType } from "../../dsl/model/global.ts";
 import * as make from "./steps.ts";
 
 interface RawStep {

@@ -1,6 +1,6 @@
 /** How long a choreography can take at most, as `aura check` says it. */
 import { expect, it } from "vitest";
-import { lengthOf, lengthUntil } from "../../dsl/length.ts";
+import { lengthOf, lengthUntil } from "../../dsl/model/length.ts";
 import * as s from "./poll-steps.ts";
 
 const two = { roles: { chair: "one", clerk: "one" } } as const;

@@ -18,7 +18,7 @@ import type {
   Release,
   Send,
   Wait,
-} from "../../dsl/global.ts";
+} from "../../dsl/model/global.ts";
 
 type Step = GlobalStep<string>;
 type Steps = readonly Step[];

@@ -6,7 +6,7 @@ import { cpSync, mkdtempSync, readdirSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { SymbolicScripts } from "../../cli/symbolic.ts";
+import { SymbolicScripts } from "../../cli/loading/symbolic-scripts.ts";
 import { compile, openProject } from "../../codegen/compile.ts";
 import type { Script } from "../../dsl/projection/script.ts";
 import { runScenario, swarm } from "../../runtime/simulator/index.ts";

@@ -1,5 +1,5 @@
 /** Steps of small global types; what would be code is a name. */
-import { branchOf } from "../../dsl/global.ts";
+import { branchOf } from "../../dsl/model/global.ts";
 import type {
   Abort,
   Again,
@@ -10,7 +10,7 @@ import type {
   Parallel,
   Rec,
   Send,
-} from "../../dsl/global.ts";
+} from "../../dsl/model/global.ts";
 
 const sent = { within: "within", payload: "payload" };
 

@@ -3,7 +3,7 @@
  * of the role's own instructions. Neither knows of the projection. Sequences are cut at a length,
  * so that the sets are finite whatever the loops.
  */
-import type { GlobalStep, GlobalType } from "../../dsl/global.ts";
+import type { GlobalStep, GlobalType } from "../../dsl/model/global.ts";
 import type { ProjectedBody, ProjectedNode } from "../../dsl/projection/local.ts";
 
 const longest = 6;

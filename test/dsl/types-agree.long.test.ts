@@ -7,7 +7,7 @@ import fc from "fast-check";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { checkGlobal } from "../../dsl/check/check.ts";
 import { projection } from "../../dsl/projection/project.ts";
-import type { GlobalType } from "../../dsl/global.ts";
+import type { GlobalType } from "../../dsl/model/global.ts";
 import type { ProjectedBody } from "../../dsl/projection/local.ts";
 import { complaints, sampledVersions } from "../messages/compilers.ts";
 import type { Complaint } from "../messages/compilers.ts";

@@ -1,7 +1,7 @@
 /** The language without its types: for protocols that are made at random, or made wrong. */
 import { choreography, many, one, type } from "../../dsl/index.ts";
-import type { AbortEvent } from "../../dsl/event.ts";
-import type { Branch, GlobalStep, GlobalType } from "../../dsl/global.ts";
+import type { AbortEvent } from "../../dsl/model/event.ts";
+import type { Branch, GlobalStep, GlobalType } from "../../dsl/model/global.ts";
 
 type Options = Readonly<Record<string, unknown>>;
 type Part = (chain: UntypedChain) => UntypedChain;

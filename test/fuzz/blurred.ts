@@ -1,9 +1,9 @@
 /** What the generator refuses, and live code does not show: here everyone reads all that it is given. */
-import { allSteps } from "../../dsl/global.ts";
-import { agreedBy, knowledgeIn } from "../../dsl/knowledge.ts";
+import { allSteps } from "../../dsl/model/global.ts";
+import { agreedBy, knowledgeIn } from "../../dsl/model/knowledge.ts";
 import { project } from "../../dsl/projection/project.ts";
 import { blurredIn } from "../../dsl/projection/turns.ts";
-import { everyone } from "../../dsl/role.ts";
+import { everyone } from "../../dsl/model/role.ts";
 import type { Global } from "./steps.ts";
 
 /** Whether everyone computes from what some role can have of another turn. */

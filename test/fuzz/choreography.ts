@@ -1,7 +1,7 @@
 /** Random choreographies, nearly right: most are a step or a role away from the edge of what is accepted. */
 import { checkGlobal } from "../../dsl/check/check.ts";
-import { goesOn } from "../../dsl/global.ts";
-import { everyone } from "../../dsl/role.ts";
+import { goesOn } from "../../dsl/model/global.ts";
+import { everyone } from "../../dsl/model/role.ts";
 import { Chance } from "../../runtime/simulator/world/chance.ts";
 import * as make from "./steps.ts";
 import type { Global, List, Step } from "./steps.ts";

@@ -1,5 +1,5 @@
 /** What the functions of a fuzzed program compute. Programs that are written as source import it too. */
-import { everyone } from "../../dsl/role.ts";
+import { everyone } from "../../dsl/model/role.ts";
 import { sha256Hex } from "../../runtime/crypto/hash.ts";
 import { show } from "../../runtime/event/show.ts";
 

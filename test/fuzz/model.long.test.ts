@@ -1,9 +1,9 @@
 /** The model checker on random choreographies that select members of a family. */
 import { expect, it } from "vitest";
 import { checkGlobal } from "../../dsl/check/check.ts";
-import { allSteps, ownerOf } from "../../dsl/global.ts";
-import { agreedBy, knowledgeIn } from "../../dsl/knowledge.ts";
-import { everyone } from "../../dsl/role.ts";
+import { allSteps, ownerOf } from "../../dsl/model/global.ts";
+import { agreedBy, knowledgeIn } from "../../dsl/model/knowledge.ts";
+import { everyone } from "../../dsl/model/role.ts";
 import { verify } from "../../runtime/verify/verify.ts";
 import type { VerifyOptions } from "../../runtime/verify/verify.ts";
 import { seedOfRun, sized } from "../seed.ts";

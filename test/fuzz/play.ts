@@ -1,10 +1,10 @@
 /** Runs a choreography on the simulated world, and compares with what it means. */
-import { datesOf } from "../../dsl/dates.ts";
-import type { StepDate } from "../../dsl/dates.ts";
-import { allSteps } from "../../dsl/global.ts";
-import { isRace } from "../../dsl/races.ts";
+import { datesOf } from "../../dsl/model/dates.ts";
+import type { StepDate } from "../../dsl/model/dates.ts";
+import { allSteps } from "../../dsl/model/global.ts";
+import { isRace } from "../../dsl/model/races.ts";
 import type { Global } from "./steps.ts";
-import { Pinned } from "../../dsl/pinned.ts";
+import { Pinned } from "../../dsl/model/pinned.ts";
 import type { ProjectedBody } from "../../dsl/projection/local.ts";
 import { project } from "../../dsl/projection/project.ts";
 import { changedBody } from "../../dsl/projection/script.ts";

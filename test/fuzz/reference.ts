@@ -1,12 +1,18 @@
 /** What a choreography means: its steps are taken one after another, as they stand there. */
-import { allSteps, collectorsOf, isEventStep, receiversOf, rolesAt } from "../../dsl/global.ts";
-import type { Call, EventStep, GlobalStep } from "../../dsl/global.ts";
+import {
+  allSteps,
+  collectorsOf,
+  isEventStep,
+  receiversOf,
+  rolesAt,
+} from "../../dsl/model/global.ts";
+import type { Call, EventStep, GlobalStep } from "../../dsl/model/global.ts";
 import { project } from "../../dsl/projection/project.ts";
 import type { Recursion } from "../../dsl/projection/script.ts";
 import { recursionsOf } from "../../dsl/projection/turns.ts";
 import { addressedStep } from "../../runtime/event/addressed.ts";
 import { membersOf } from "../../runtime/event/session.ts";
-import type { Participants } from "../../dsl/role.ts";
+import type { Participants } from "../../dsl/model/role.ts";
 import type { Act, Facts, Global, List } from "./steps.ts";
 
 /** Steps go on, or go back to a recursion of this name; or the session is given up. */

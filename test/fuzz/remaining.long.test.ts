@@ -7,7 +7,7 @@ import { checkGlobal } from "../../dsl/check/check.ts";
 import type { SignedEvent } from "../../runtime/event/envelope.ts";
 import { membersOf } from "../../runtime/event/session.ts";
 import type { Ledger } from "../../runtime/ledger/ledger.ts";
-import { Course } from "../../runtime/session/finish/course.ts";
+import { Course } from "../../runtime/session/finish/ledger-view.ts";
 import { trace } from "../../runtime/session/finish/trace.ts";
 import { sessionOn } from "../../runtime/session/journal/opened-session.ts";
 import { CausalPast } from "../../runtime/session/role/causal-past.ts";

@@ -2,7 +2,7 @@
 import { inspect } from "node:util";
 import { expect, it } from "vitest";
 import { z } from "zod";
-import { event } from "../../dsl/event.ts";
+import { event } from "../../dsl/model/event.ts";
 import { list, nullable, record, secret, table, text } from "../../runtime/schema.ts";
 import type { Schema } from "../../runtime/schema.ts";
 import { Chance } from "../../runtime/simulator/world/chance.ts";

@@ -1,5 +1,5 @@
 /** Makes a choreography that fails smaller, while it still fails. */
-import { partsOf } from "../../dsl/global.ts";
+import { partsOf } from "../../dsl/model/global.ts";
 import * as make from "./steps.ts";
 import type { Global, List, Step } from "./steps.ts";
 

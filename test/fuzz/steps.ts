@@ -4,11 +4,11 @@
  * A label says who knows the value: `A` all alike, `P` those whom it is for.
  */
 import { notationOf } from "../../codegen/scribble/notation.ts";
-import { allSteps, branchOf } from "../../dsl/global.ts";
-import type { Branch, GlobalStep, GlobalType, Steps } from "../../dsl/global.ts";
-import { Pinned, hashesOf } from "../../dsl/pinned.ts";
-import { knowledgeIn } from "../../dsl/knowledge.ts";
-import { everyone } from "../../dsl/role.ts";
+import { allSteps, branchOf } from "../../dsl/model/global.ts";
+import type { Branch, GlobalStep, GlobalType, Steps } from "../../dsl/model/global.ts";
+import { Pinned, hashesOf } from "../../dsl/model/pinned.ts";
+import { knowledgeIn } from "../../dsl/model/knowledge.ts";
+import { everyone } from "../../dsl/model/role.ts";
 import { GaveUp, Said } from "../runtime/scripts.ts";
 import { digest, oneOf } from "./digest.ts";
 

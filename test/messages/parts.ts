@@ -1,6 +1,6 @@
 /** Events and functions of the wrong programs. */
 import { choreography, event, many, one, type } from "../../dsl/index.ts";
-import type { AbortPayload, PayloadSchema } from "../../dsl/event.ts";
+import type { AbortPayload, PayloadSchema } from "../../dsl/model/event.ts";
 
 declare function schema<T>(): PayloadSchema<T>;
 

@@ -1,6 +1,6 @@
 /** What the compilers and the generator's checks say of programs. */
 import { mkdirSync, rmSync, writeFileSync } from "node:fs";
-import { checkFiles } from "../../cli/check.ts";
+import { checkFiles } from "../../cli/commands/check.ts";
 import { complaints, sampledVersions } from "../messages/compilers.ts";
 import type { Complaint, Version } from "../messages/compilers.ts";
 

@@ -17,7 +17,7 @@ const SERVERS = [
 const APPLICATIONS = ["express()", "fastify()", "new Hono()"];
 const HEAD = `
 import { serve as listen } from "@hono/node-server";
-import type { Protocol } from "./node_modules/aura-choreography/dist/dsl/protocol.js";
+import type { Protocol } from "./node_modules/aura-choreography/dist/dsl/application/protocol.js";
 import { serve } from "aura-choreography/server";
 import express from "express";
 import fastify from "fastify";

@@ -14,7 +14,7 @@ const built = (path: string) => JSON.stringify(pathToFileURL(join(root, "dist", 
 /** What `program` prints, which has `loadTrial`, and `ProtocolError` as the command knows it. */
 function printed(program: string): string {
   const imports = `
-    import { loadTrial } from ${built("cli/load.js")};
+    import { loadTrial } from ${built("cli/loading/load.js")};
     import { ProtocolError } from ${built("dsl/index.js")};`;
   const args = ["--input-type=module", "--eval", imports + program];
   return execFileSync(process.execPath, args, { cwd: bench.folder, encoding: "utf8" }).trim();

@@ -1,5 +1,5 @@
 /** Events that no script would write: a device signs what it likes. */
-import type { AnyEvent } from "../../dsl/event.ts";
+import type { AnyEvent } from "../../dsl/model/event.ts";
 import type { Device, Ledger, Session } from "../../runtime/index.ts";
 import { signEvent } from "../../runtime/event/envelope.ts";
 import type { EventBody, SignedEvent } from "../../runtime/event/envelope.ts";

@@ -1,7 +1,7 @@
 /** Schemas of payloads: what each lets through, and where the others are at fault. */
 import * as v from "valibot";
 import { describe, expect, it } from "vitest";
-import { event } from "../../dsl/event.ts";
+import { event } from "../../dsl/model/event.ts";
 import { validatePayload } from "../../runtime/event/record.ts";
 import * as schema from "../../runtime/schema.ts";
 import { fits } from "../../runtime/schema.ts";

@@ -1,14 +1,14 @@
 /** Local scripts written by hand, and sessions to run them in. */
 import * as v from "valibot";
-import { accepted } from "../../dsl/action.ts";
-import type { AnyAmount } from "../../dsl/amount.ts";
-import { event } from "../../dsl/event.ts";
-import type { AnyAccept } from "../../dsl/action.ts";
-import type { AnyEvent } from "../../dsl/event.ts";
-import type { GlobalStep } from "../../dsl/global.ts";
+import { accepted } from "../../dsl/model/action.ts";
+import type { AnyAmount } from "../../dsl/model/amount.ts";
+import { event } from "../../dsl/model/event.ts";
+import type { AnyAccept } from "../../dsl/model/action.ts";
+import type { AnyEvent } from "../../dsl/model/event.ts";
+import type { GlobalStep } from "../../dsl/model/global.ts";
 import type { Recursion, Script, ScriptBody, ScriptNode } from "../../dsl/projection/script.ts";
 import { recursionsOf } from "../../dsl/projection/turns.ts";
-import type { Protocol } from "../../dsl/protocol.ts";
+import type { Protocol } from "../../dsl/application/protocol.ts";
 import { openSession } from "../../runtime/index.ts";
 import type { Session, SessionSpec, Participants } from "../../runtime/index.ts";
 

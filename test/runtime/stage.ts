@@ -2,7 +2,7 @@
  * Where the tests of the runtime play: devices with their ledgers on one virtual clock. Nothing is
  * left to chance: all randomness comes from names, and time passes when all who run are asleep.
  */
-import { ProtocolError } from "../../dsl/errors.ts";
+import { ProtocolError } from "../../dsl/errors/errors.ts";
 import type { Script } from "../../dsl/projection/script.ts";
 import { seededEntropy } from "../../runtime/crypto/entropy.ts";
 import { makeVotingSecret, votingKeyOf } from "../../runtime/crypto/voting-key.ts";

@@ -41,7 +41,7 @@ export function unportable(source: Source): readonly Finding[] {
       ? node.operatorToken.kind === ts.SyntaxKind.InstanceOfKeyword
       : ts.isCallExpression(node);
     return isCheck && realmBound.test(node.getText())
-      ? findingAt(source, node, "a check that fails across realms", "Use dsl/built-ins.ts")
+      ? findingAt(source, node, "a check that fails across realms", "Use dsl/support/built-ins.ts")
       : [];
   });
 }

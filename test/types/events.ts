@@ -1,6 +1,6 @@
 /** Events and an opened choreography for the type tests. */
 import { accepted, choreography, event, many, one, rejected, type } from "../../dsl/index.ts";
-import type { AbortPayload, PayloadSchema } from "../../dsl/event.ts";
+import type { AbortPayload, PayloadSchema } from "../../dsl/model/event.ts";
 
 /** A schema for the compiler: the type tests run no code. */
 declare function schema<T>(): PayloadSchema<T>;

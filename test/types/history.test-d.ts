@@ -1,7 +1,7 @@
 /** The entries of `history` narrow on `step`, and a role's have only the steps that it sends or receives. */
 import { expectAssignable, expectError, expectNotAssignable, expectType } from "tsd";
 import type { HistoryEntry, HistoryEntryOf } from "../../dsl/index.ts";
-import type { Secret } from "../../dsl/secret.ts";
+import type { Secret } from "../../dsl/model/secret.ts";
 import { connect } from "../../hosts/client/index.ts";
 import type { ConnectedRun } from "../../hosts/client/index.ts";
 import type { Home } from "../../hosts/device/index.ts";

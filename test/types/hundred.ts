@@ -1,6 +1,6 @@
 /** A script of a hundred steps: its outcome must be as quick to type as it is to read. */
 import { event } from "../../dsl/index.ts";
-import type { PayloadSchema } from "../../dsl/event.ts";
+import type { PayloadSchema } from "../../dsl/model/event.ts";
 import { GaveUp } from "../runtime/scripts.ts";
 
 declare const schema: PayloadSchema<{ amount: number }>;

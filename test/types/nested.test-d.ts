@@ -2,7 +2,7 @@
 import { expectType } from "tsd";
 import { event } from "../../dsl/index.ts";
 import type { Collected } from "../../dsl/index.ts";
-import type { PayloadSchema } from "../../dsl/event.ts";
+import type { PayloadSchema } from "../../dsl/model/event.ts";
 import type { FactsOf, ResultOf } from "../../runtime/index.ts";
 import { GaveUp } from "../runtime/scripts.ts";
 import type { hundred } from "./hundred.ts";

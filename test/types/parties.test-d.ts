@@ -5,7 +5,7 @@ import { connect } from "../../hosts/client/index.ts";
 import type { ClientRun, ConnectOptions } from "../../hosts/client/index.ts";
 import { serve } from "../../hosts/server/index.ts";
 import type { RoleActions } from "../../dsl/index.ts";
-import type { Protocol } from "../../dsl/protocol.ts";
+import type { Protocol } from "../../dsl/application/protocol.ts";
 import type { ServeOptions } from "../../hosts/server/index.ts";
 import type { SessionRun } from "../../runtime/index.ts";
 import { sale as saleForCustomer } from "../contracts/shop/generated/sale.customer.protocol.ts";

@@ -10,7 +10,7 @@ import {
   type,
   uncounted,
 } from "../../dsl/index.ts";
-import type { AbortPayload, PayloadSchema } from "../../dsl/event.ts";
+import type { AbortPayload, PayloadSchema } from "../../dsl/model/event.ts";
 import { Abort, Ask, Reply, asked, open } from "./events.ts";
 import type { Answer } from "./events.ts";
 

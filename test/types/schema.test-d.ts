@@ -2,7 +2,7 @@
 import { expectAssignable, expectError, expectType } from "tsd";
 import * as v from "valibot";
 import { event } from "../../dsl/index.ts";
-import type { AbortPayload, EventType, NoPayload, PayloadSchema } from "../../dsl/event.ts";
+import type { AbortPayload, EventType, NoPayload, PayloadSchema } from "../../dsl/model/event.ts";
 import {
   abortPayload,
   anything,

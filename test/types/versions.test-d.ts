@@ -4,7 +4,7 @@ import type { Handler, Home } from "../../hosts/device/index.ts";
 import { trialOf } from "../../runtime/simulator/index.ts";
 import type { Trial, TrialFor } from "../../runtime/simulator/index.ts";
 import type { Agreed, RoleActions } from "../../dsl/index.ts";
-import type { Protocol } from "../../dsl/protocol.ts";
+import type { Protocol } from "../../dsl/application/protocol.ts";
 import { withVersions } from "../../runtime/index.ts";
 import type { DeviceAgent, Participants } from "../../runtime/index.ts";
 import { sale } from "../contracts/shop/generated/sale.protocol.ts";

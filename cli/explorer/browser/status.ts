@@ -1,5 +1,5 @@
 /** Where everybody stands at a moment of a run, and why. */
-import { durationText } from "../../duration.ts";
+import { durationText } from "../../output/duration.ts";
 import { nameOf } from "../model.ts";
 import type { Moment, ShownRun, ShownWait } from "../model.ts";
 

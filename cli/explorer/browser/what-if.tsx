@@ -1,7 +1,7 @@
 /** What if it were otherwise? Each change runs the protocol again. */
 import type { JSX } from "preact";
 import type { DeviceFault } from "aura-choreography/simulator";
-import { durationText } from "../../duration.ts";
+import { durationText } from "../../output/duration.ts";
 import type { Moment, ShownRun, ShownStep, PlayedWorld } from "../model.ts";
 
 /** In seconds. It is above the usual deadlines of a few minutes. */

@@ -1,5 +1,5 @@
 /** The documents of one open `Home`, as its `Repo`s and adapters see them. */
-import type { ProtocolError } from "../../../dsl/errors.ts";
+import type { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { Notifier } from "../../../runtime/time/notifier.ts";
 import { anySignal } from "../../../runtime/time/signals.ts";
 import { waitUntil } from "../../../runtime/time/wait-until.ts";

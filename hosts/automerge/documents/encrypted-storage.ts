@@ -1,6 +1,6 @@
 /** Encrypts what a `Repo` stores. A value is the id of a key, and XChaCha20-Poly1305 output bound to its storage key. */
 import type { StorageAdapterInterface, StorageKey } from "@automerge/automerge-repo/slim";
-import type { ProtocolError } from "../../../dsl/errors.ts";
+import type { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { concatBytes, fromHex, lengthPrefixed, toHex } from "../../../runtime/crypto/hash.ts";
 import { hkdf } from "../../../runtime/crypto/kdf.ts";
 import { refuseNewerSealed, sealAtRest } from "../../../runtime/crypto/vault.ts";

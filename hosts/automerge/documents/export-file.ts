@@ -1,6 +1,6 @@
 /** The file that `export` writes and `import` reads. `docs/internals/documents.md` specifies it. */
-import type { RandomBytes } from "../../../dsl/action.ts";
-import { ProtocolError } from "../../../dsl/errors.ts";
+import type { RandomBytes } from "../../../dsl/model/action.ts";
+import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { equalBytes, joinBytes, sha256, utf8ToBytes } from "../../../runtime/crypto/hash.ts";
 import { passphraseKey, sealAtRest } from "../../../runtime/crypto/vault.ts";
 import { newerFormat } from "../../../runtime/format.ts";

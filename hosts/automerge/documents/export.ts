@@ -1,6 +1,6 @@
 /** Copies a device's documents into a file, and merges such a file into them. */
 import type { AutomergeUrl } from "@automerge/automerge-repo/slim";
-import { isArrayBuffer } from "../../../dsl/built-ins.ts";
+import { isArrayBuffer } from "../../../dsl/support/built-ins.ts";
 import type { DocumentLibrary } from "../../device/home/documents/library.ts";
 import { partsUpTo } from "../../device/home/documents/part.ts";
 import type { OpenDevice } from "../../device/home/lifecycle.ts";

@@ -2,7 +2,7 @@
 import { utf8ToBytes } from "../../../runtime/crypto/hash.ts";
 import { hkdf } from "../../../runtime/crypto/kdf.ts";
 import { sealAtRest } from "../../../runtime/crypto/vault.ts";
-import type { RandomBytes } from "../../../dsl/action.ts";
+import type { RandomBytes } from "../../../dsl/model/action.ts";
 import { bytes, fits, integer, record, text } from "../../../runtime/schema.ts";
 import { encode } from "../../../runtime/value/cbor.ts";
 import { documentChannel } from "../../device/home/documents/fences.ts";

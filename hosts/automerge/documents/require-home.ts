@@ -1,5 +1,5 @@
 /** Reaches the parts of a `Home` that the package does not export. */
-import { ProtocolError } from "../../../dsl/errors.ts";
+import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import type { Home } from "../../device/home/home.ts";
 import { openDevices } from "../../device/home/lifecycle.ts";
 import type { OpenDevice } from "../../device/home/lifecycle.ts";

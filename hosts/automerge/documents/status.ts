@@ -1,6 +1,6 @@
 /** What `documents(home).status()` returns. */
 import type { AutomergeUrl } from "@automerge/automerge-repo/slim";
-import type { ProtocolError } from "../../../dsl/errors.ts";
+import type { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { getOrMake } from "../../../runtime/get-or-make.ts";
 import type { DocumentLibrary } from "../../device/home/documents/library.ts";
 

@@ -1,6 +1,6 @@
 /** The application's `DocHandle`, from whichever copy of automerge-repo. */
 
-import { ProtocolError } from "../../../dsl/errors.ts";
+import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { valueAt } from "../../../runtime/ledger/automerge/entries.ts";
 
 export interface HandleChange {

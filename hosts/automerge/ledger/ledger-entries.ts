@@ -1,6 +1,6 @@
 /** A ledger as a set of entries: its events, and the list of each closed session's events. */
 
-import { ProtocolError } from "../../../dsl/errors.ts";
+import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { CLOSED, type Entry, valueAt } from "../../../runtime/ledger/automerge/entries.ts";
 import { sha256Hex } from "../../../runtime/crypto/hash.ts";
 import type { SignedEvent } from "../../../runtime/event/envelope.ts";

@@ -1,6 +1,6 @@
 /** Keeps a ledger and an application's Automerge document in step. The ledger decides; the document only carries. */
 
-import { ProtocolError } from "../../../dsl/errors.ts";
+import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import {
   type Entry,
   entryOf,

@@ -1,6 +1,6 @@
 /** A client session in a browser: its records in the folder's database, under a Web Lock of its own. */
-import { ProtocolError } from "../../../dsl/errors.ts";
-import { fileFault, remedyOf } from "../../../dsl/file-error.ts";
+import { ProtocolError } from "../../../dsl/errors/errors.ts";
+import { fileFault, remedyOf } from "../../../dsl/errors/file-error.ts";
 import type { LossListener } from "../../../runtime/platform/files.ts";
 import { TabDatabase, removal } from "../../../runtime/platform/tab-database.ts";
 import type { FileChange, FilePart } from "../../../runtime/platform/tab-database.ts";

@@ -1,5 +1,5 @@
 /** Where a platform keeps the records of one client session. */
-import { ProtocolError } from "../../../dsl/errors.ts";
+import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import type { LossListener } from "../../../runtime/platform/files.ts";
 import type { TimeSource } from "../../../runtime/time/time-source.ts";
 

@@ -1,5 +1,5 @@
 /** A client session in Node: a subfolder with a lock, and one file of checksummed records. */
-import { fileError } from "../../../dsl/file-error.ts";
+import { fileError } from "../../../dsl/errors/file-error.ts";
 import { joinBytes } from "../../../runtime/crypto/hash.ts";
 import { RecordFile } from "../../../runtime/ledger/store/record-file.ts";
 import { fs, needed } from "../../../runtime/platform/node-host.ts";

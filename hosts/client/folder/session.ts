@@ -1,8 +1,8 @@
 /** What a client with a folder stores of one session, so that it can resume. It is a log of named values. */
 import * as v from "valibot";
-import { isError } from "../../../dsl/built-ins.ts";
-import { ProtocolError } from "../../../dsl/errors.ts";
-import { fileFault, remedyOf } from "../../../dsl/file-error.ts";
+import { isError } from "../../../dsl/support/built-ins.ts";
+import { ProtocolError } from "../../../dsl/errors/errors.ts";
+import { fileFault, remedyOf } from "../../../dsl/errors/file-error.ts";
 import { fromHex, toHex } from "../../../runtime/crypto/hash.ts";
 import type { Device } from "../../../runtime/event/device.ts";
 import type { ErasableSecrets } from "../../../runtime/event/erasable.ts";

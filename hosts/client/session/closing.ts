@@ -1,5 +1,5 @@
 /** The ways in which a client's connection ends, and their effect on the run. */
-import { ProtocolError } from "../../../dsl/errors.ts";
+import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { isScheduled } from "../../../runtime/session/role/scheduled.ts";
 import { cancelRun } from "../../../runtime/session/run/cancel.ts";
 import { finalError, undelivered, refused, resumable } from "../errors.ts";

@@ -1,6 +1,6 @@
 /** Opens a client's socket, and decides how it greets the server and how long it keeps trying. */
-import { isError } from "../../../dsl/built-ins.ts";
-import { present } from "../../../dsl/present.ts";
+import { isError } from "../../../dsl/support/built-ins.ts";
+import { present } from "../../../dsl/support/defined-fields.ts";
 import { sealingKeyOf } from "../../../runtime/crypto/hpke.ts";
 import type { AnyProtocol } from "../../../runtime/session/parties/requirements.ts";
 import { applicantFor, isOutdated } from "../applicant.ts";

@@ -1,5 +1,5 @@
 /** Handles the frames that a client receives from the server. */
-import { present } from "../../../dsl/present.ts";
+import { present } from "../../../dsl/support/defined-fields.ts";
 import type { AnyProtocol } from "../../../runtime/session/parties/requirements.ts";
 import { sameValue } from "../../../runtime/value/canonical.ts";
 import { isOutdated, versionOf } from "../applicant.ts";

@@ -1,7 +1,7 @@
 /** Works out a run's error, and how much the client knows of the server's outcome. */
-import type { ProtocolError } from "../../../dsl/errors.ts";
+import type { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { hasOnceStep } from "../../../runtime/monitor/local-types.ts";
-import { serverFailure } from "../../../runtime/session/finish/served.ts";
+import { serverFailure } from "../../../runtime/session/finish/server-rule.ts";
 import type { ServerState } from "../../../runtime/session/journal/hosting.ts";
 import { cancelled, finalError, lockedOut } from "../errors.ts";
 import type { ClientSeat } from "./seat.ts";

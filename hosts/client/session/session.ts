@@ -1,5 +1,5 @@
 /** One client session as `connect` sees it: the handshake, the run, and the exchange of the last events. */
-import type { Participants } from "../../../dsl/role.ts";
+import type { Participants } from "../../../dsl/model/role.ts";
 import { makeFixedReceipt } from "../../../runtime/receipt/make.ts";
 import type { AnyProtocol } from "../../../runtime/session/parties/requirements.ts";
 import type { Receipt } from "../../../runtime/receipt/receipt.ts";

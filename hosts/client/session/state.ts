@@ -2,7 +2,7 @@
  * The two state machines of a client. They are separate because either can end first: a run that has ended stays connected to
  * deliver its abort, and a run that has all events finishes without a connection.
  */
-import type { ProtocolError } from "../../../dsl/errors.ts";
+import type { ProtocolError } from "../../../dsl/errors/errors.ts";
 
 /** How much the server has told this run, over all its connections. `end` means that every party of the room has ended. */
 type Heard = "nothing" | "welcome" | "events" | "end";

@@ -1,5 +1,5 @@
 /** Questions to a device's holder that no step of a session asks. */
-import type { Awaitable } from "../../../dsl/action.ts";
+import type { Awaitable } from "../../../dsl/model/action.ts";
 import type { Asking } from "../../../protocols/index.ts";
 import type { Ledger } from "../../../runtime/index.ts";
 import { anySignal } from "../../../runtime/time/signals.ts";

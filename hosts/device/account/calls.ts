@@ -1,7 +1,7 @@
 /** Shared by the everyday operations: cancellation, waiting, and retrying after a stale view. */
-import type { Awaitable } from "../../../dsl/action.ts";
+import type { Awaitable } from "../../../dsl/model/action.ts";
 import { ProtocolError } from "../../../dsl/index.ts";
-import type { ProtocolErrorCode, ProtocolErrorReason } from "../../../dsl/errors.ts";
+import type { ProtocolErrorCode, ProtocolErrorReason } from "../../../dsl/errors/errors.ts";
 import { unlessAborted } from "../../../protocols/approval.ts";
 import { anySignal } from "../../../runtime/time/signals.ts";
 import type { TimeSource } from "../../../runtime/time/time-source.ts";

@@ -1,7 +1,7 @@
 /** The parts of a device that every account operation uses. */
-import type { ProtocolError } from "../../../dsl/errors.ts";
-import type { Protocol } from "../../../dsl/protocol.ts";
-import type { Participants } from "../../../dsl/role.ts";
+import type { ProtocolError } from "../../../dsl/errors/errors.ts";
+import type { Protocol } from "../../../dsl/application/protocol.ts";
+import type { Participants } from "../../../dsl/model/role.ts";
 import type { KeptShares } from "../../../protocols/index.ts";
 import type { AccountKeeper, DeviceAgent, Invitation } from "../../../runtime/index.ts";
 import { answerInvitations } from "../../../runtime/session/open/answer-invitations.ts";

@@ -1,6 +1,6 @@
 /** A device of an account. It assembles the operations in `operations/` and delegates to them. */
-import type { Verdict } from "../../../dsl/action.ts";
-import type { ProtocolError } from "../../../dsl/errors.ts";
+import type { Verdict } from "../../../dsl/model/action.ts";
+import type { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { KeptShares, NonceVault, countersigning } from "../../../protocols/index.ts";
 import type {
   Asking,

@@ -1,6 +1,6 @@
 /** Finds the other devices that a call needs. */
-import { ProtocolError } from "../../../dsl/errors.ts";
-import type { ProtocolErrorCode } from "../../../dsl/errors.ts";
+import { ProtocolError } from "../../../dsl/errors/errors.ts";
+import type { ProtocolErrorCode } from "../../../dsl/errors/errors.ts";
 import type { KeyShare } from "../../../protocols/index.ts";
 import { PEER_WAIT } from "./calls.ts";
 import type { Call } from "./calls.ts";

@@ -2,7 +2,7 @@
  * Derives a nested resharing from its caller. The first device to reach the call writes its opening record, and a reader
  * may not admit that author: the new device of a recovery, or one that has been removed since.
  */
-import { ProtocolError } from "../../../dsl/errors.ts";
+import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import type { Script } from "../../../dsl/projection/script.ts";
 import type { ResharingParams } from "../../../protocols/index.ts";
 import { scriptsUnder } from "../../../runtime/compat/scripts.ts";

@@ -1,6 +1,6 @@
 /** What an account's device is given: by its application, and by its holder. */
-import type { Awaitable } from "../../../dsl/action.ts";
-import type { Duration } from "../../../dsl/duration.ts";
+import type { Awaitable } from "../../../dsl/model/action.ts";
+import type { Duration } from "../../../dsl/model/duration.ts";
 import type { Verdict } from "../../../dsl/index.ts";
 import type {
   Asking,

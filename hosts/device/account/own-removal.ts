@@ -1,5 +1,5 @@
 /** Ends a waiting call when its own device is removed, since the other members no longer answer it. */
-import { ProtocolError } from "../../../dsl/errors.ts";
+import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { lossReports, lossesIn } from "../../../runtime/membership/loss.ts";
 import { anySignal, isSignal } from "../../../runtime/time/signals.ts";
 import type { AccountContext } from "./context.ts";

@@ -2,10 +2,10 @@
  * Runs the work that the account's state calls for. Nothing is queued: each pass derives the work again, so a crash or
  * an offline device delays it and never skips it.
  */
-import type { Awaitable } from "../../../dsl/action.ts";
-import { errorMessage } from "../../../dsl/built-ins.ts";
+import type { Awaitable } from "../../../dsl/model/action.ts";
+import { errorMessage } from "../../../dsl/support/built-ins.ts";
 import { ProtocolError } from "../../../dsl/index.ts";
-import { present } from "../../../dsl/present.ts";
+import { present } from "../../../dsl/support/defined-fields.ts";
 import { openedStep, recordStep } from "../../../runtime/event/record.ts";
 import { FORMAT_SESSION } from "../../../runtime/ledger/format-support.ts";
 import type { Ledger, TimeSource } from "../../../runtime/index.ts";

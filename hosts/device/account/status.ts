@@ -1,5 +1,5 @@
 /** A summary of the account's keys, their recoverability and the work that is pending. */
-import { present } from "../../../dsl/present.ts";
+import { present } from "../../../dsl/support/defined-fields.ts";
 import type { KeyContext } from "./key-change/context.ts";
 import { holdersOf, isLost, isStranded } from "./key-change/targets.ts";
 import type { Recoveries } from "./operations/recover.ts";

@@ -2,7 +2,7 @@
 // A Repo's documents work only with its own copy of Automerge, which need not be this package's.
 import { Automerge, Repo, isValidDocumentId } from "@automerge/automerge-repo/slim";
 import type { DocumentId, NetworkAdapterInterface } from "@automerge/automerge-repo/slim";
-import { isBytes } from "../../../dsl/built-ins.ts";
+import { isBytes } from "../../../dsl/support/built-ins.ts";
 import { joinBytes, utf8ToBytes } from "../../../runtime/crypto/hash.ts";
 import { atOnce } from "../../../runtime/platform/files.ts";
 import { documentOf, readEventChanges } from "../../../runtime/ledger/sync/document.ts";

@@ -3,7 +3,7 @@
  * device evaluates its own share, and the shared key is never reconstructed.
  */
 import { ristretto255_oprf, x25519 } from "@noble/curves/ed25519.js";
-import { ProtocolError } from "../../../dsl/errors.ts";
+import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import type { DerivedKey } from "../../../protocols/dkd/context.ts";
 import { deriveKey } from "../../../protocols/dkd/prf.ts";
 import { combine } from "../../../protocols/evaluation.ts";

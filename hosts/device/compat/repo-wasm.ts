@@ -1,6 +1,6 @@
 /** Loads the WebAssembly of automerge-repo's copy of Automerge. A package manager may give it the application's version. */
 import { Automerge } from "@automerge/automerge-repo/slim";
-import { ProtocolError } from "../../../dsl/errors.ts";
+import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { requireModule } from "../../../runtime/platform/node/index.ts";
 import { loadAutomerge } from "../../wire/automerge-wasm.ts";
 

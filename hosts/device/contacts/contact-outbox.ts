@@ -6,10 +6,10 @@
  * parties therefore compare counts, and send again what the other lacks. A repetition holds one event, so it fits where
  * the original did, and it gives way to new events.
  */
-import { ProtocolError } from "../../../dsl/errors.ts";
+import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { CONTINUED } from "../../../runtime/event/continued.ts";
 import type { SignedEvent } from "../../../runtime/index.ts";
-import { WINDOW } from "../../../runtime/ledger/passed.ts";
+import { WINDOW } from "../../../runtime/ledger/obsolete-segments.ts";
 import { Notifier } from "../../../runtime/time/notifier.ts";
 import { waitUntil } from "../../../runtime/time/wait-until.ts";
 import { inboxChannel } from "../../wire/inbox-address.ts";

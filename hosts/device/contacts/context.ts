@@ -1,5 +1,5 @@
 /** The parts of a device that its sessions with contacts use. */
-import type { Awaitable } from "../../../dsl/action.ts";
+import type { Awaitable } from "../../../dsl/model/action.ts";
 import type { Device, Observer, Orphan, TimeSource } from "../../../runtime/index.ts";
 import type { Backlog } from "../../../runtime/wait/backlog.ts";
 import type { RelayAccess } from "../transport/place.ts";

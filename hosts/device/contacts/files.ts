@@ -1,7 +1,7 @@
 /** One encrypted file per session, in `open/` and later in `archive/`: a header, then its events. */
 import * as v from "valibot";
-import type { RandomBytes } from "../../../dsl/action.ts";
-import { ProtocolError } from "../../../dsl/errors.ts";
+import type { RandomBytes } from "../../../dsl/model/action.ts";
+import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { joinBytes, utf8ToBytes } from "../../../runtime/crypto/hash.ts";
 import { openAtRest, sealAtRest } from "../../../runtime/crypto/vault.ts";
 import { RecordFile } from "../../../runtime/ledger/store/record-file.ts";

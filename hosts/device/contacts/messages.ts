@@ -3,7 +3,7 @@
  * and each sender seals to a receiver it has not heard from: a third party's events can overtake the starter's.
  */
 import * as v from "valibot";
-import type { RandomBytes } from "../../../dsl/action.ts";
+import type { RandomBytes } from "../../../dsl/model/action.ts";
 import { labelled, toHex, utf8ToBytes } from "../../../runtime/crypto/hash.ts";
 import { open, seal } from "../../../runtime/crypto/hpke.ts";
 import { hkdf } from "../../../runtime/crypto/kdf.ts";

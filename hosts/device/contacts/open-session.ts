@@ -1,6 +1,6 @@
 /** A session with contacts, from its first event until it is archived. */
-import { ProtocolError } from "../../../dsl/errors.ts";
-import { present } from "../../../dsl/present.ts";
+import { ProtocolError } from "../../../dsl/errors/errors.ts";
+import { present } from "../../../dsl/support/defined-fields.ts";
 import { CONTINUED } from "../../../runtime/event/continued.ts";
 import { rolesPlayedBy } from "../../../runtime/event/session.ts";
 import { recordsIn } from "../../../runtime/ledger/role-records.ts";

@@ -1,10 +1,10 @@
 /** The synchronous part of starting a session with contacts. */
-import type { HistoryIn } from "../../../dsl/history.ts";
-import type { PromptsIn, ValuesIn } from "../../../dsl/prompt.ts";
-import type { Duration } from "../../../dsl/duration.ts";
-import { ProtocolError } from "../../../dsl/errors.ts";
-import { present } from "../../../dsl/present.ts";
-import type { Participants } from "../../../dsl/role.ts";
+import type { HistoryIn } from "../../../dsl/application/history.ts";
+import type { PromptsIn, ValuesIn } from "../../../dsl/application/prompt.ts";
+import type { Duration } from "../../../dsl/model/duration.ts";
+import { ProtocolError } from "../../../dsl/errors/errors.ts";
+import { present } from "../../../dsl/support/defined-fields.ts";
+import type { Participants } from "../../../dsl/model/role.ts";
 import type { Device } from "../../../runtime/event/device.ts";
 import { openSession } from "../../../runtime/origin/new-session.ts";
 import type { Session } from "../../../runtime/event/session.ts";

@@ -1,5 +1,5 @@
 /** Verifies a receipt against the cards of its parties. */
-import type { Participants } from "../../../dsl/role.ts";
+import type { Participants } from "../../../dsl/model/role.ts";
 import { toHex } from "../../../runtime/crypto/hash.ts";
 import { membersOf } from "../../../runtime/event/session.ts";
 import { hasCompleted, withAbsences } from "../../../runtime/receipt/absences.ts";

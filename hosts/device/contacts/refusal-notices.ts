@@ -1,5 +1,5 @@
 /** Tells a device's user that its relay has refused a contact's message for lack of space. */
-import { ProtocolError } from "../../../dsl/errors.ts";
+import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { INBOX_LIMITS, refusalChannel } from "../../wire/inbox-address.ts";
 import type { InboxLimit } from "../../wire/inbox-address.ts";
 import type { LogClient } from "../../wire/log-client.ts";

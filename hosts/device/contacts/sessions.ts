@@ -1,5 +1,5 @@
 /** A device's sessions with contacts: loads them, and routes inbox messages to them. */
-import { ProtocolError } from "../../../dsl/errors.ts";
+import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { equalBytes } from "../../../runtime/crypto/hash.ts";
 import type { Settlement } from "../../../runtime/session/host/settlement.ts";
 import type { ContactsContext } from "./context.ts";

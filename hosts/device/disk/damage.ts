@@ -1,5 +1,5 @@
 /** Tells the application what is damaged or missing in a device's folder. */
-import { ProtocolError } from "../../../dsl/errors.ts";
+import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { counted, printable } from "../../../runtime/event/show.ts";
 import type { OpenReport } from "../../../runtime/ledger/store/open.ts";
 import type { Files } from "../../../runtime/platform/files.ts";

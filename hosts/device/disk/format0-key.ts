@@ -2,7 +2,7 @@
  * The key of a format 0 key store, which has `machine.key` or `passphrase.salt` instead of `vault.key`. Its sealed files
  * have today's layout. The key file is used in place, so that no second copy of the key is written.
  */
-import { ProtocolError } from "../../../dsl/errors.ts";
+import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { utf8ToBytes } from "../../../runtime/crypto/hash.ts";
 import { openAtRest, passphraseKey } from "../../../runtime/crypto/vault.ts";
 import type { FileAccess } from "../../../runtime/platform/files.ts";

@@ -1,5 +1,5 @@
 /** The relays that a device has left, until it has finished its work there. */
-import { ProtocolError } from "../../../dsl/errors.ts";
+import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { FORMAT, refuseNewer } from "../../../runtime/format.ts";
 import { boolean, fits, integer, list, oneOf, record, text } from "../../../runtime/schema.ts";
 import type { KeyStore } from "./key-store.ts";

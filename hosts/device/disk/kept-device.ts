@@ -1,6 +1,6 @@
 /** The device that runs here: its secrets are drawn once, and kept. */
-import type { RandomBytes } from "../../../dsl/action.ts";
-import { ProtocolError } from "../../../dsl/errors.ts";
+import type { RandomBytes } from "../../../dsl/model/action.ts";
+import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { systemEntropy } from "../../../runtime/crypto/system-entropy.ts";
 import { deviceOf, drawDeviceSecrets } from "../../../runtime/event/device.ts";
 import type { Device, DeviceSecrets } from "../../../runtime/event/device.ts";

@@ -3,8 +3,8 @@
  * and kept in a file of its own that only its owner can read: move that one to another medium, and
  * the rest is worth nothing to a thief.
  */
-import { isBytes } from "../../../dsl/built-ins.ts";
-import { ProtocolError } from "../../../dsl/errors.ts";
+import { isBytes } from "../../../dsl/support/built-ins.ts";
+import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { toHex, utf8ToBytes } from "../../../runtime/crypto/hash.ts";
 import { openAtRest, sealAtRest } from "../../../runtime/crypto/vault.ts";
 import { RecordFile } from "../../../runtime/ledger/store/record-file.ts";

@@ -1,6 +1,6 @@
 /** The keys of an encrypted ledger, kept in the device's key store. */
-import type { RandomBytes } from "../../../dsl/action.ts";
-import { ProtocolError } from "../../../dsl/errors.ts";
+import type { RandomBytes } from "../../../dsl/model/action.ts";
+import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { FORMAT, refuseNewer } from "../../../runtime/format.ts";
 import { bytes, fits, integer, list, record } from "../../../runtime/schema.ts";
 import type { LedgerKeys } from "../../../runtime/ledger/store/codec.ts";

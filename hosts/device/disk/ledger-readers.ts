@@ -1,8 +1,8 @@
 /** Reads a device's ledger folder, with the keys from the key store beside it. */
 import { existsSync, realpathSync } from "node:fs";
 import { join } from "node:path";
-import { ProtocolError } from "../../../dsl/errors.ts";
-import { present } from "../../../dsl/present.ts";
+import { ProtocolError } from "../../../dsl/errors/errors.ts";
+import { present } from "../../../dsl/support/defined-fields.ts";
 import { systemEntropy } from "../../../runtime/crypto/system-entropy.ts";
 import { inspectWith, readWith } from "../../../runtime/inspect.ts";
 import type { LedgerKeys } from "../../../runtime/ledger/store/codec.ts";

@@ -1,5 +1,5 @@
 /** Stores how far a device has read a log at the relay. It is only a cache: without it, the device reads from the start. */
-import { ProtocolError } from "../../../dsl/errors.ts";
+import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { equalBytes } from "../../../runtime/crypto/hash.ts";
 import { encode } from "../../../runtime/value/cbor.ts";
 import type { CborValue } from "../../../runtime/value/cbor.ts";

@@ -2,8 +2,8 @@
  * The file of a secret that grows: a series of records, framed as in the ledger and each encrypted. Adding one costs a
  * single flush. The first record is written atomically, and at most the last two are not flushed, so only those can be torn.
  */
-import type { RandomBytes } from "../../../dsl/action.ts";
-import { ProtocolError } from "../../../dsl/errors.ts";
+import type { RandomBytes } from "../../../dsl/model/action.ts";
+import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { joinBytes, utf8ToBytes } from "../../../runtime/crypto/hash.ts";
 import { openAtRest, sealAtRest } from "../../../runtime/crypto/vault.ts";
 import { isSound, readRecords } from "../../../runtime/ledger/store/record-file.ts";

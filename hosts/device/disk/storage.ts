@@ -1,6 +1,6 @@
 /** What fails on a disk, as the errors of this package. */
-import { ProtocolError } from "../../../dsl/errors.ts";
-import { fileError, remedyOf } from "../../../dsl/file-error.ts";
+import { ProtocolError } from "../../../dsl/errors/errors.ts";
+import { fileError, remedyOf } from "../../../dsl/errors/file-error.ts";
 import type { Files } from "../../../runtime/platform/files.ts";
 
 /**

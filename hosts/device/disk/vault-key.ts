@@ -3,9 +3,9 @@
  * it makes it, and only a change of passphrase replaces it.
  */
 import * as v from "valibot";
-import { ProtocolError } from "../../../dsl/errors.ts";
-import type { RandomBytes } from "../../../dsl/action.ts";
-import { isBytes } from "../../../dsl/built-ins.ts";
+import { ProtocolError } from "../../../dsl/errors/errors.ts";
+import type { RandomBytes } from "../../../dsl/model/action.ts";
+import { isBytes } from "../../../dsl/support/built-ins.ts";
 import { toHex } from "../../../runtime/crypto/hash.ts";
 import { openAtRest, passphraseKey, sealAtRest } from "../../../runtime/crypto/vault.ts";
 import { encode, readCbor } from "../../../runtime/value/cbor.ts";

@@ -2,7 +2,7 @@
  * A restored device reads back what it has signed since the backup before it signs anything else. Otherwise it would
  * reuse event nonces and vote twice.
  */
-import { ProtocolError } from "../../../dsl/errors.ts";
+import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import type { SignedEvent, TimeSource } from "../../../runtime/index.ts";
 import type { ChannelState } from "../network/channel/account-channel.ts";
 import { OVERRIDE } from "../account/advice.ts";

@@ -1,10 +1,10 @@
 /** A `Home`'s card, inboxes and sessions with contacts. */
 import * as v from "valibot";
-import { ProtocolError } from "../../../dsl/errors.ts";
-import type { HistoryIn } from "../../../dsl/history.ts";
-import type { PromptsIn, ValuesIn } from "../../../dsl/prompt.ts";
-import type { GivenParams, Protocol } from "../../../dsl/protocol.ts";
-import type { Participants } from "../../../dsl/role.ts";
+import { ProtocolError } from "../../../dsl/errors/errors.ts";
+import type { HistoryIn } from "../../../dsl/application/history.ts";
+import type { PromptsIn, ValuesIn } from "../../../dsl/application/prompt.ts";
+import type { GivenParams, Protocol } from "../../../dsl/application/protocol.ts";
+import type { Participants } from "../../../dsl/model/role.ts";
 import { toHex } from "../../../runtime/crypto/hash.ts";
 import { sealingKeyOf } from "../../../runtime/crypto/hpke.ts";
 import { refuseNewer } from "../../../runtime/format.ts";

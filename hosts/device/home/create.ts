@@ -1,5 +1,5 @@
 /** Sets up a device's folder, by creating an account or joining one. */
-import { ProtocolError } from "../../../dsl/errors.ts";
+import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { DEVICE_ID } from "../../../runtime/event/envelope.ts";
 import { accountRoster, keyFingerprint, makeMember, publicSide } from "../../../runtime/index.ts";
 import type { Device, TimeSource } from "../../../runtime/index.ts";

@@ -1,6 +1,6 @@
 /** What the folder of a device says of its account. */
-import { ProtocolError } from "../../../dsl/errors.ts";
-import { present } from "../../../dsl/present.ts";
+import { ProtocolError } from "../../../dsl/errors/errors.ts";
+import { present } from "../../../dsl/support/defined-fields.ts";
 import { encodeRoster, readRoster } from "../../../runtime/index.ts";
 import type { AccountRoster } from "../../../runtime/index.ts";
 import type { Files } from "../../../runtime/platform/files.ts";

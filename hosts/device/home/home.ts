@@ -1,10 +1,10 @@
 /** The object that an application uses: one device of an account, with its folder and its connections. */
-import { ProtocolError } from "../../../dsl/errors.ts";
-import type { Complete, Generated, RequiredIn } from "../../../dsl/arguments-type.ts";
-import type { HistoryIn } from "../../../dsl/history.ts";
-import type { PromptsIn, ValuesIn } from "../../../dsl/prompt.ts";
-import type { GivenParams, Protocol } from "../../../dsl/protocol.ts";
-import type { Participants } from "../../../dsl/role.ts";
+import { ProtocolError } from "../../../dsl/errors/errors.ts";
+import type { Complete, Generated, RequiredIn } from "../../../dsl/application/arguments-type.ts";
+import type { HistoryIn } from "../../../dsl/application/history.ts";
+import type { PromptsIn, ValuesIn } from "../../../dsl/application/prompt.ts";
+import type { GivenParams, Protocol } from "../../../dsl/application/protocol.ts";
+import type { Participants } from "../../../dsl/model/role.ts";
 import type { CountedValues, DerivedKey, DkdRequest, Link } from "../../../protocols/index.ts";
 import type {
   AccountRoster,

@@ -1,6 +1,6 @@
 /** Invites devices and guardians, and the new device of a recovery. */
-import type { Duration } from "../../../dsl/duration.ts";
-import { ProtocolError } from "../../../dsl/errors.ts";
+import type { Duration } from "../../../dsl/model/duration.ts";
+import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import type { Asking } from "../../../protocols/index.ts";
 import { recoveringRoster } from "../../../protocols/recovery/account.ts";
 import type { Member, VotingKey } from "../../../runtime/index.ts";

@@ -2,7 +2,7 @@
  * A member that the account has continued without looks for the proof in the latest relay channel, and tells its user
  * what it waits for. A manual override has no proof: only the member's own user can make it adopt the result.
  */
-import type { ProtocolError } from "../../../dsl/errors.ts";
+import type { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { lossesIn } from "../../../runtime/membership/loss.ts";
 import { partsOf } from "../account/device.ts";
 import type { PendingWork } from "../account/reconcile.ts";

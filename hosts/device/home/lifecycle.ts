@@ -1,5 +1,5 @@
 /** An open device: it starts its parts, catches up after a restore, adopts rosters and closes. */
-import { ProtocolError } from "../../../dsl/errors.ts";
+import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import type { AccountRoster, SignedEvent, TimeSource } from "../../../runtime/index.ts";
 import { endorsements } from "../../../runtime/membership/endorsement.ts";
 import { VotingMemory } from "../../../runtime/membership/voting-memory.ts";
@@ -28,7 +28,7 @@ import { closeAll, openNetwork, openRelay, openStorage, unrecordedSwitch } from 
 import type { Closers, DiskListener, Storage } from "./parts.ts";
 import { platformOf, relayAccess } from "./platform.ts";
 import { isCopy, stampFolder, voidStamp } from "./stamp.ts";
-import type { ProtocolErrorReason } from "../../../dsl/errors.ts";
+import type { ProtocolErrorReason } from "../../../dsl/errors/errors.ts";
 
 /** Epochs that a call waits for a restored device to catch up. */
 export const CATCH_UP_WAIT = 20;

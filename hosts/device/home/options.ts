@@ -1,6 +1,6 @@
 /** The options of `Home.open`. */
-import type { Awaitable } from "../../../dsl/action.ts";
-import type { Duration } from "../../../dsl/duration.ts";
+import type { Awaitable } from "../../../dsl/model/action.ts";
+import type { Duration } from "../../../dsl/model/duration.ts";
 import { wallClock } from "../../../runtime/index.ts";
 import type { Observer, Orphan, TimeSource } from "../../../runtime/index.ts";
 import { epochsOf } from "../../../runtime/time/durations.ts";

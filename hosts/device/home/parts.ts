@@ -1,6 +1,6 @@
 /** The storage and the connections of an open device. */
-import { ProtocolError } from "../../../dsl/errors.ts";
-import { present } from "../../../dsl/present.ts";
+import { ProtocolError } from "../../../dsl/errors/errors.ts";
+import { present } from "../../../dsl/support/defined-fields.ts";
 import type { Channel, Device, MemoryLedger } from "../../../runtime/index.ts";
 import type { Disk, DiskAccess } from "../../../runtime/platform/files.ts";
 import { openFolder } from "../../../runtime/ledger/store/open.ts";

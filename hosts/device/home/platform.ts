@@ -1,5 +1,5 @@
 /** A device's disk, randomness and relay connection. The simulator replaces them. */
-import type { RandomBytes } from "../../../dsl/action.ts";
+import type { RandomBytes } from "../../../dsl/model/action.ts";
 import { systemEntropy } from "../../../runtime/crypto/system-entropy.ts";
 import { nodeDisk, untilUnlocked } from "../../../runtime/platform/node-files.ts";
 import { nodeModule } from "../../../runtime/platform/node-module.ts";

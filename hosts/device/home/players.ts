@@ -1,5 +1,5 @@
 /** Says who is behind each name in a session's participants. */
-import type { Participants } from "../../../dsl/role.ts";
+import type { Participants } from "../../../dsl/model/role.ts";
 import type { Contact } from "../contacts/card.ts";
 
 /**

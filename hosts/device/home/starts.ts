@@ -2,8 +2,8 @@
  * Keeps a session from running after its start has failed. A full disk is found before anyone learns of the session.
  * After that point the session is aborted, as soon as the disk allows it, and the error says that it has started.
  */
-import { ProtocolError } from "../../../dsl/errors.ts";
-import { fileFault } from "../../../dsl/file-error.ts";
+import { ProtocolError } from "../../../dsl/errors/errors.ts";
+import { fileFault } from "../../../dsl/errors/file-error.ts";
 import { openedStep } from "../../../runtime/event/record.ts";
 import { rolesPlayedBy } from "../../../runtime/event/session.ts";
 import type { DeviceAgent, PromptingRun } from "../../../runtime/index.ts";

@@ -1,5 +1,5 @@
 /** Keeps the latest status for readers that cannot await it, and tells subscribers of changes. */
-import { present } from "../../../dsl/present.ts";
+import { present } from "../../../dsl/support/defined-fields.ts";
 import { equalBytes } from "../../../runtime/crypto/hash.ts";
 import { encode } from "../../../runtime/value/cbor.ts";
 import type { OpenDevice } from "./lifecycle.ts";

@@ -1,5 +1,5 @@
 /** The state of a device for a user interface. */
-import { present } from "../../../dsl/present.ts";
+import { present } from "../../../dsl/support/defined-fields.ts";
 import { formatOf } from "../../../runtime/ledger/format-support.ts";
 import type { GroupKey, Member } from "../../../runtime/index.ts";
 import type { AccountStatus } from "../account/status.ts";

@@ -1,5 +1,5 @@
 /** Hands a device over to another tab that has asked for it. */
-import { ProtocolError } from "../../../dsl/errors.ts";
+import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import type { OpenDevice } from "./lifecycle.ts";
 import { closeTimeoutMs } from "./options.ts";
 

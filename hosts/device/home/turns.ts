@@ -2,7 +2,7 @@
  * Puts the calls that one page or process makes on a folder in order. React's StrictMode and hot reloading open a device
  * again while its earlier `Home` is still opening or closing.
  */
-import { ProtocolError } from "../../../dsl/errors.ts";
+import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { aMoment } from "../../../runtime/task.ts";
 import { Notifier } from "../../../runtime/time/notifier.ts";
 import { waitUntil } from "../../../runtime/time/wait-until.ts";

@@ -1,5 +1,5 @@
 /** Connects to a relay with the log protocol, and falls back to Automerge's if the server speaks only that. */
-import { ProtocolError } from "../../../dsl/errors.ts";
+import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { equalBytes } from "../../../runtime/crypto/hash.ts";
 import { systemEntropy } from "../../../runtime/crypto/system-entropy.ts";
 import { downloaded } from "../../../runtime/platform/download.ts";

@@ -2,8 +2,8 @@
  * Lines between two browsers with nobody in between: data channels of WebRTC. The two find each other by what they tell
  * each other over the line that they have already, and prove again who they are.
  */
-import { isArrayBuffer } from "../../../dsl/built-ins.ts";
-import { ProtocolError } from "../../../dsl/errors.ts";
+import { isArrayBuffer } from "../../../dsl/support/built-ins.ts";
+import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { concatBytes, utf8ToBytes } from "../../../runtime/crypto/hash.ts";
 import type { Channel } from "../../../runtime/ledger/sync/channel.ts";
 import { MAX_FRAME_BYTES } from "../../../runtime/ledger/sync/sync-frames.ts";

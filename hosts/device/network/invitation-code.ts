@@ -1,5 +1,5 @@
 /** Invitation codes, as shown and as users paste them. */
-import { ProtocolError } from "../../../dsl/errors.ts";
+import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { encode, readCbor } from "../../../runtime/value/cbor.ts";
 import { refuseNewerMessage } from "../../../runtime/value/newer-message.ts";
 import { bytes, fits, record, text } from "../../../runtime/schema.ts";

@@ -4,7 +4,7 @@
  * to a key that the code names, and the answer to the new device. So they cannot answer in the place of the one that
  * invites, either. They can be faster than the new device; then it is told so, and so is whoever invites.
  */
-import { ProtocolError } from "../../../dsl/errors.ts";
+import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import type { Asking } from "../../../protocols/index.ts";
 import { encodeRoster, readRoster } from "../../../runtime/account/roster-encoding.ts";
 import { equalBytes, labelled } from "../../../runtime/crypto/hash.ts";

@@ -2,7 +2,7 @@
  * Connects a device with the others of its account. Whatever way a connection came about, the other end proves first
  * which device it is; then the two ledgers are kept equal, and the application can send messages of its own.
  */
-import { ProtocolError } from "../../../dsl/errors.ts";
+import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { concatBytes, equalBytes, utf8ToBytes } from "../../../runtime/crypto/hash.ts";
 import type { Device } from "../../../runtime/event/device.ts";
 import type { MemoryLedger } from "../../../runtime/ledger/memory.ts";

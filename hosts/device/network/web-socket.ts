@@ -1,7 +1,7 @@
 /** Channels over WebSockets: those of browsers, and on Node those of `ws`. */
 import WebSocket from "isomorphic-ws";
-import { isArrayBuffer, isError } from "../../../dsl/built-ins.ts";
-import { ProtocolError } from "../../../dsl/errors.ts";
+import { isArrayBuffer, isError } from "../../../dsl/support/built-ins.ts";
+import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import type { Channel } from "../../../runtime/ledger/sync/channel.ts";
 import { MAX_FRAME_BYTES } from "../../../runtime/ledger/sync/sync-frames.ts";
 import { Inbox } from "../../../runtime/ledger/sync/inbox.ts";

@@ -1,5 +1,5 @@
 /** The log client over a WebSocket. Subscriptions and unacknowledged requests survive reconnections. */
-import { ProtocolError } from "../../../dsl/errors.ts";
+import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { atOnce } from "../../../runtime/platform/files.ts";
 import type { AfterWriting } from "../../../runtime/platform/files.ts";
 import { Notifier } from "../../../runtime/time/notifier.ts";

@@ -1,5 +1,5 @@
 /** The log protocol's connection to a relay: the greeting, the liveness policy and outage reports. */
-import type { RandomBytes } from "../../../dsl/action.ts";
+import type { RandomBytes } from "../../../dsl/model/action.ts";
 import { toHex } from "../../../runtime/crypto/hash.ts";
 import { newerFormat } from "../../../runtime/format.ts";
 import { backoff } from "../../../runtime/time/backoff.ts";

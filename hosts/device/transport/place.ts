@@ -1,6 +1,6 @@
 /** Where two devices meet. */
 import type { NetworkAdapterInterface } from "@automerge/automerge-repo/slim";
-import { ProtocolError } from "../../../dsl/errors.ts";
+import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { bytes, integer, optional } from "../../../runtime/schema.ts";
 import type { AfterWriting } from "../../../runtime/platform/files.ts";
 import type { NegotiatedClient } from "../../wire/log-client.ts";

@@ -1,5 +1,5 @@
 /** Errors about a relay. They name only its host, because the URL contains the token. */
-import { ProtocolError } from "../../../dsl/errors.ts";
+import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { peerText } from "../../../runtime/event/peer-text.ts";
 
 /** By HTTP status, or by OpenSSL's words for an answer in plain text. */

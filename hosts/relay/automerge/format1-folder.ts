@@ -2,7 +2,7 @@
 import { readFileSync, readdirSync } from "node:fs";
 import { join } from "node:path";
 import * as Automerge from "@automerge/automerge/slim";
-import { ProtocolError } from "../../../dsl/errors.ts";
+import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { joinBytes } from "../../../runtime/crypto/hash.ts";
 import { readEventChanges } from "../../../runtime/ledger/sync/document.ts";
 import { loadAutomerge } from "../../wire/automerge-wasm.ts";

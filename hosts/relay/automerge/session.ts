@@ -1,6 +1,6 @@
 /** Serves automerge-repo's protocol from the relay's channels, for format 1 devices and those with a `relayAdapter`. */
 import { cbor } from "@automerge/automerge-repo/slim";
-import { isBytes } from "../../../dsl/built-ins.ts";
+import { isBytes } from "../../../dsl/support/built-ins.ts";
 import { toHex } from "../../../runtime/crypto/hash.ts";
 import { systemEntropy } from "../../../runtime/crypto/system-entropy.ts";
 import { getOrMake } from "../../../runtime/get-or-make.ts";

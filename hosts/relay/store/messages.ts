@@ -4,7 +4,7 @@
  */
 import { createHash } from "node:crypto";
 import * as v from "valibot";
-import { isBytes, isArrayBuffer } from "../../../dsl/built-ins.ts";
+import { isBytes, isArrayBuffer } from "../../../dsl/support/built-ins.ts";
 import type { Budget, Lifetime, LogPage, LogRange } from "../../wire/log-client.ts";
 import type { Database, NewMessage } from "./database.ts";
 

@@ -1,8 +1,8 @@
 /** Opens the database that the options name. Each driver is loaded on demand. */
 import { existsSync, statSync } from "node:fs";
 import { basename, join, resolve } from "node:path";
-import { ProtocolError } from "../../../dsl/errors.ts";
-import { fileError } from "../../../dsl/file-error.ts";
+import { ProtocolError } from "../../../dsl/errors/errors.ts";
+import { fileError } from "../../../dsl/errors/file-error.ts";
 import { FORMAT_FILE, refuseNewerFolder } from "../../../runtime/ledger/store/folder-format.ts";
 import { nodeFiles } from "../../../runtime/platform/node-files.ts";
 import type { TimeSource } from "../../../runtime/time/time-source.ts";

@@ -1,6 +1,6 @@
 /** Checks a client's greeting. Until it is authenticated, a client causes no public-key operation and learns nothing of the protocol. */
 import type { IncomingMessage } from "node:http";
-import { present } from "../../../dsl/present.ts";
+import { present } from "../../../dsl/support/defined-fields.ts";
 import { isPublicKey } from "../../../runtime/account/constitution.ts";
 import { sha256Hex, toHex } from "../../../runtime/crypto/hash.ts";
 import { parsedParams } from "../../../runtime/origin/params.ts";

@@ -3,7 +3,7 @@ import type { IncomingMessage } from "node:http";
 import type { Duplex } from "node:stream";
 import { WebSocketServer } from "ws";
 import type { WebSocket } from "ws";
-import { ProtocolError } from "../../../dsl/errors.ts";
+import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import type { TimeSource } from "../../../runtime/time/time-source.ts";
 import { secondAfter } from "../../wire/seconds.ts";
 import { NEWER_CLIENT, refuse, slowAuthentication } from "../state/refusals.ts";

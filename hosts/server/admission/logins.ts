@@ -1,6 +1,6 @@
 /** Asks the application who a connection's user is, and decides whether that user may continue a session. */
 import type { IncomingMessage } from "node:http";
-import { ProtocolError } from "../../../dsl/errors.ts";
+import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { toHex } from "../../../runtime/crypto/hash.ts";
 import { systemEntropy as random } from "../../../runtime/crypto/system-entropy.ts";
 import type { AnyProtocol } from "../../../runtime/session/parties/requirements.ts";

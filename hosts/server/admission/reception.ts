@@ -1,7 +1,7 @@
 /** Gives each client that greets the server its seat: the one that it had, one in its room, or one in a new session. */
 import type { IncomingMessage } from "node:http";
 import type { WebSocket } from "ws";
-import { ProtocolError } from "../../../dsl/errors.ts";
+import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { sha256Hex, toHex } from "../../../runtime/crypto/hash.ts";
 import { systemEntropy as random } from "../../../runtime/crypto/system-entropy.ts";
 import { credentialHash } from "../../wire/credential.ts";

@@ -1,5 +1,5 @@
 /** Checks the arguments of a service's methods, which often come straight from a request. */
-import { ProtocolError } from "../../../dsl/errors.ts";
+import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { printable } from "../../../runtime/event/show.ts";
 import { versionsOf } from "../../../runtime/session/open/versions.ts";
 import type { AnyProtocol } from "../../../runtime/session/parties/requirements.ts";

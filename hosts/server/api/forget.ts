@@ -1,5 +1,5 @@
 /** `service.forget` and `service.forgetLostKey`. */
-import { ProtocolError } from "../../../dsl/errors.ts";
+import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import type { ServedSessions } from "../registry/served-sessions.ts";
 import type { Obstacle } from "../state/deletion.ts";
 import { invalidArgument, quoted, requireText } from "./arguments.ts";

@@ -1,5 +1,5 @@
 /** The answers that wait for their steps, as the last entries of `service.history`. Only their senders know them. */
-import { present } from "../../../dsl/present.ts";
+import { present } from "../../../dsl/support/defined-fields.ts";
 import type { ScriptsByRole } from "../../../runtime/monitor/local-types.ts";
 import { readAnswer } from "../../../runtime/session/actions/check-answer.ts";
 import { drive } from "../../../runtime/task.ts";

@@ -1,5 +1,5 @@
 /** The users in a session's history: which roles one may read, and who has sent a message. */
-import type { HistoryEntry } from "../../../dsl/history.ts";
+import type { HistoryEntry } from "../../../dsl/application/history.ts";
 import type { SignedEvent } from "../../../runtime/event/envelope.ts";
 import type { Viewer } from "../../../runtime/session/history/status.ts";
 import { restore } from "../../../runtime/value/snapshot.ts";

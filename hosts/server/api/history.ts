@@ -1,6 +1,6 @@
 /** `service.history`. It reads the stored session, and neither wakes it nor takes its lease. */
-import { ProtocolError } from "../../../dsl/errors.ts";
-import { present } from "../../../dsl/present.ts";
+import { ProtocolError } from "../../../dsl/errors/errors.ts";
+import { present } from "../../../dsl/support/defined-fields.ts";
 import { membersOf } from "../../../runtime/event/session.ts";
 import type { Session } from "../../../runtime/event/session.ts";
 import { HistoryReader } from "../../../runtime/session/history/reader.ts";

@@ -1,5 +1,5 @@
 /** `service.leave`: a user cancels the run of its member of a family, which is also how it vetoes a wait. */
-import { ProtocolError } from "../../../dsl/errors.ts";
+import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { SERVER } from "../../wire/roles.ts";
 import {
   afterWrite,

@@ -1,6 +1,6 @@
 /** `service.reassign`: gives a user's roles on the server, in one session, to another user. */
-import { ProtocolError } from "../../../dsl/errors.ts";
-import type { ProtocolErrorInit } from "../../../dsl/errors.ts";
+import { ProtocolError } from "../../../dsl/errors/errors.ts";
+import type { ProtocolErrorInit } from "../../../dsl/errors/errors.ts";
 import {
   afterWrite,
   fieldsOf,

@@ -1,5 +1,5 @@
 /** `service.result`: follows a session's writes, by any process, without keeping it in memory. */
-import { ProtocolError } from "../../../dsl/errors.ts";
+import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { Notifier } from "../../../runtime/time/notifier.ts";
 import { isSignal } from "../../../runtime/time/signals.ts";
 import { waitUntil } from "../../../runtime/time/wait-until.ts";

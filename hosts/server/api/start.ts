@@ -1,5 +1,5 @@
 /** `service.start`: makes a session under the application's id, unless there is one. */
-import { ProtocolError } from "../../../dsl/errors.ts";
+import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import type { Script } from "../../../dsl/projection/script.ts";
 import { fromHex, labelled, toHex } from "../../../runtime/crypto/hash.ts";
 import { scriptFacts } from "../../../runtime/interpreter/script-facts.ts";

@@ -1,5 +1,5 @@
 /** Finds what a prompt's step takes for an answer, so that any process can check one without running the role. */
-import { isPassed } from "../../../dsl/contract.ts";
+import { isPassed } from "../../../dsl/model/contract.ts";
 import { isEventWrite } from "../../../dsl/projection/script.ts";
 import type { Script, ScriptNode } from "../../../dsl/projection/script.ts";
 import { getOrMake } from "../../../runtime/get-or-make.ts";

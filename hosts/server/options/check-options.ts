@@ -1,6 +1,6 @@
 /** Checks the options of `serve`, and fills in their defaults. */
-import { isBytes } from "../../../dsl/built-ins.ts";
-import { ProtocolError } from "../../../dsl/errors.ts";
+import { isBytes } from "../../../dsl/support/built-ins.ts";
+import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import type { Script } from "../../../dsl/projection/script.ts";
 import { getOrMake } from "../../../runtime/get-or-make.ts";
 import { requireOnFailure } from "../../../runtime/session/host/stall.ts";

@@ -1,6 +1,6 @@
 /** Which pages may connect. Browsers send cookies with a WebSocket of any page, and apply no CORS (RFC 6455, section 10.2). */
 import type { IncomingMessage } from "node:http";
-import { ProtocolError } from "../../../dsl/errors.ts";
+import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { printable } from "../../../runtime/event/show.ts";
 import type { Settings } from "./serve-options.ts";
 

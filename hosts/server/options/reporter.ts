@@ -1,7 +1,7 @@
 /** Calls the application's callbacks for a server. None of them can crash it. */
 import { inspect } from "node:util";
-import { isError } from "../../../dsl/built-ins.ts";
-import { ProtocolError } from "../../../dsl/errors.ts";
+import { isError } from "../../../dsl/support/built-ins.ts";
+import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { printable } from "../../../runtime/event/show.ts";
 import { thrownCause } from "../../../runtime/session/actions/own-error.ts";
 import { causeOf, withoutPasswords } from "../../../runtime/session/journal/cause.ts";

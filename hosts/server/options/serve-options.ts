@@ -1,11 +1,11 @@
 /** The options of `serve`. */
 import type { IncomingMessage } from "node:http";
-import type { Awaitable } from "../../../dsl/action.ts";
-import type { TypeWitness } from "../../../dsl/global-type.ts";
-import type { Duration } from "../../../dsl/duration.ts";
-import type { HistoryEntry } from "../../../dsl/history.ts";
-import type { Prompt } from "../../../dsl/prompt.ts";
-import type { Participants } from "../../../dsl/role.ts";
+import type { Awaitable } from "../../../dsl/model/action.ts";
+import type { TypeWitness } from "../../../dsl/model/global-type.ts";
+import type { Duration } from "../../../dsl/model/duration.ts";
+import type { HistoryEntry } from "../../../dsl/application/history.ts";
+import type { Prompt } from "../../../dsl/application/prompt.ts";
+import type { Participants } from "../../../dsl/model/role.ts";
 import type { Receipt } from "../../../runtime/receipt/receipt.ts";
 import type { Orphan } from "../../../runtime/session/journal/orphan.ts";
 import type { Observer } from "../../../runtime/session/observe/notices.ts";

@@ -1,6 +1,6 @@
 /** The types of a service whose sessions the application starts, answers and lists. */
-import type { ProtocolError } from "../../../dsl/errors.ts";
-import type { Ignored, Prompt, PromptsIn } from "../../../dsl/prompt.ts";
+import type { ProtocolError } from "../../../dsl/errors/errors.ts";
+import type { Ignored, Prompt, PromptsIn } from "../../../dsl/application/prompt.ts";
 
 /** A prompt of a role on the server, as plain data. */
 export interface ServedPrompt<

@@ -1,6 +1,6 @@
 /** The sessions of a service: those in memory, and the way to those in its store. */
-import { isError } from "../../../dsl/built-ins.ts";
-import { ProtocolError } from "../../../dsl/errors.ts";
+import { isError } from "../../../dsl/support/built-ins.ts";
+import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { toHex } from "../../../runtime/crypto/hash.ts";
 import { sealingKeyOf } from "../../../runtime/crypto/hpke.ts";
 import { systemEntropy as random } from "../../../runtime/crypto/system-entropy.ts";

@@ -6,7 +6,7 @@ import { getOrMake } from "../../../runtime/get-or-make.ts";
 import type { Ledger } from "../../../runtime/ledger/ledger.ts";
 import { recordsIn } from "../../../runtime/ledger/role-records.ts";
 import { abortCauseOf } from "../../../runtime/session/role/abort-record.ts";
-import { areStepsOver } from "../../../runtime/session/finish/served.ts";
+import { areStepsOver } from "../../../runtime/session/finish/server-rule.ts";
 import { sessionOn } from "../../../runtime/session/journal/opened-session.ts";
 import { CausalPast } from "../../../runtime/session/role/causal-past.ts";
 import { announce } from "../../../runtime/session/send/write.ts";

@@ -4,7 +4,7 @@
  */
 import { CONTINUED } from "../../../runtime/event/continued.ts";
 import type { SignedEvent } from "../../../runtime/event/envelope.ts";
-import { passedSessions } from "../../../runtime/ledger/passed.ts";
+import { passedSessions } from "../../../runtime/ledger/obsolete-segments.ts";
 import { hasStream } from "../../../runtime/monitor/local-types.ts";
 import { Notifier } from "../../../runtime/time/notifier.ts";
 import { waitUntil } from "../../../runtime/time/wait-until.ts";

@@ -1,5 +1,5 @@
 /** Calls the application's `inputs`, `actions` and `save` for one run of a session's roles, once for all parties. */
-import { ProtocolError } from "../../../dsl/errors.ts";
+import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import type { SignedEvent } from "../../../runtime/event/envelope.ts";
 import { getOrMake } from "../../../runtime/get-or-make.ts";
 import { isRefusal } from "../../../runtime/session/actions/step-stall.ts";

@@ -1,5 +1,5 @@
 /** Describes the open branches of a choice's prompt, so that any process can check an answer without running the role. */
-import { present } from "../../../dsl/present.ts";
+import { present } from "../../../dsl/support/defined-fields.ts";
 import { isEventWrite } from "../../../dsl/projection/script.ts";
 import { nodeOf } from "../../../runtime/interpreter/frames.ts";
 import type { InterpreterState } from "../../../runtime/interpreter/instruction.ts";

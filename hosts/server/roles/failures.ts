@@ -1,5 +1,5 @@
 /** Sorts the errors with which a party's roles fail. */
-import { ProtocolError } from "../../../dsl/errors.ts";
+import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { thrownCause } from "../../../runtime/session/actions/own-error.ts";
 import { causeOf } from "../../../runtime/session/journal/cause.ts";
 

@@ -1,7 +1,7 @@
 /** Joins one of the server's parties to its session, on a `SessionHost` of its own, and reports its errors and orphans. */
-import { ProtocolError } from "../../../dsl/errors.ts";
-import { present } from "../../../dsl/present.ts";
-import type { Participants } from "../../../dsl/role.ts";
+import { ProtocolError } from "../../../dsl/errors/errors.ts";
+import { present } from "../../../dsl/support/defined-fields.ts";
+import type { Participants } from "../../../dsl/model/role.ts";
 import { recordsIn } from "../../../runtime/ledger/role-records.ts";
 import { thrownCause } from "../../../runtime/session/actions/own-error.ts";
 import { abortCauseOf } from "../../../runtime/session/role/abort-record.ts";

@@ -1,6 +1,6 @@
 /** For the lease's holder: stores the prompts that the running roles open, and gives them the stored answers. */
-import { ProtocolError } from "../../../dsl/errors.ts";
-import type { Prompt } from "../../../dsl/prompt.ts";
+import { ProtocolError } from "../../../dsl/errors/errors.ts";
+import type { Prompt } from "../../../dsl/application/prompt.ts";
 import { isEventWrite } from "../../../dsl/projection/script.ts";
 import type { Script } from "../../../dsl/projection/script.ts";
 import { getOrMake } from "../../../runtime/get-or-make.ts";

@@ -5,9 +5,9 @@
  * which follows the lead as a client does.
  */
 import { setMaxListeners } from "node:events";
-import { ProtocolError } from "../../../dsl/errors.ts";
+import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { makeReceipt } from "../../../runtime/receipt/make.ts";
-import { lateRejection, serverEnd } from "../../../runtime/session/finish/served.ts";
+import { lateRejection, serverEnd } from "../../../runtime/session/finish/server-rule.ts";
 import type { Settlement } from "../../../runtime/session/host/settlement.ts";
 import { CULPRIT } from "../../../runtime/session/host/stall.ts";
 import { sessionOn } from "../../../runtime/session/journal/opened-session.ts";

@@ -1,6 +1,6 @@
 /** The connection to one client of a session. The client gets only stored events, and only those are acknowledged. */
 import { WebSocket } from "ws";
-import { present } from "../../../dsl/present.ts";
+import { present } from "../../../dsl/support/defined-fields.ts";
 import type { SignedEvent } from "../../../runtime/event/envelope.ts";
 import type { TimeSource } from "../../../runtime/time/time-source.ts";
 import { countedBack, stalledTime } from "../../../runtime/wait/stall-periods.ts";

@@ -1,5 +1,5 @@
 /** Estimates the heap that a session takes while its roles are in memory. The constants are measured on Node 20, and rounded up. */
-import { isBytes } from "../../../dsl/built-ins.ts";
+import { isBytes } from "../../../dsl/support/built-ins.ts";
 import type { SignedEvent } from "../../../runtime/event/envelope.ts";
 import { getOrMake } from "../../../runtime/get-or-make.ts";
 import type { SessionReplica } from "../replica/session-replica.ts";

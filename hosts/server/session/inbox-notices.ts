@@ -1,5 +1,5 @@
 /** For the lease's holder: calls `onPrompt` for each open prompt, and settles each unused answer, until that has succeeded. */
-import { ProtocolError } from "../../../dsl/errors.ts";
+import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { stallPause } from "../../../runtime/session/host/stall.ts";
 import { causeOf } from "../../../runtime/session/journal/cause.ts";
 import { PRESETS } from "../../../runtime/session/journal/hosting.ts";

@@ -1,6 +1,6 @@
 /** The clients of a session that are connected to this process. */
 import type { WebSocket } from "ws";
-import { present } from "../../../dsl/present.ts";
+import { present } from "../../../dsl/support/defined-fields.ts";
 import { fromHex } from "../../../runtime/crypto/hash.ts";
 import { peerText } from "../../../runtime/event/peer-text.ts";
 import { hasCommitPoint } from "../../../runtime/monitor/local-types.ts";

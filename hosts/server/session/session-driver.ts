@@ -1,5 +1,5 @@
 /** Runs the state machine of one session in this process: gathers a report after each change, and carries out the transition's commands. */
-import { ProtocolError } from "../../../dsl/errors.ts";
+import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { EFFECT_OF_CANCEL, stalledError } from "../../../runtime/session/host/stall.ts";
 import { Notifier } from "../../../runtime/time/notifier.ts";
 import { nowOf } from "../../../runtime/time/time-source.ts";

@@ -1,6 +1,6 @@
 /** Passes an answer that no prompt takes to its step's `undo`, or to `onOrphan`. The roles need not run for that. */
-import { ProtocolError } from "../../../dsl/errors.ts";
-import { present } from "../../../dsl/present.ts";
+import { ProtocolError } from "../../../dsl/errors/errors.ts";
+import { present } from "../../../dsl/support/defined-fields.ts";
 import { printable } from "../../../runtime/event/show.ts";
 import { callAuthor } from "../../../runtime/interpreter/instruction.ts";
 import type { Facts } from "../../../runtime/interpreter/instruction.ts";

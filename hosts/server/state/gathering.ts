@@ -1,6 +1,6 @@
 /** How a room fills, from its first client until its session begins. */
-import { ProtocolError } from "../../../dsl/errors.ts";
-import { present } from "../../../dsl/present.ts";
+import { ProtocolError } from "../../../dsl/errors/errors.ts";
+import { present } from "../../../dsl/support/defined-fields.ts";
 import { fromHex, toHex } from "../../../runtime/crypto/hash.ts";
 import type { Session } from "../../../runtime/event/session.ts";
 import type { AnyProtocol } from "../../../runtime/session/parties/requirements.ts";

@@ -1,5 +1,5 @@
 /** The state of a served session beside its events. It changes only through pure functions, which a store can apply again after a conflict. */
-import type { ProtocolError } from "../../../dsl/errors.ts";
+import type { ProtocolError } from "../../../dsl/errors/errors.ts";
 import type { StepCount } from "../../../runtime/session/history/step-counts.ts";
 import type { UnusedAnswer } from "../../../runtime/session/undo/unused-answer.ts";
 import type { StepFailure } from "../../../runtime/session/journal/stalls.ts";

@@ -1,6 +1,6 @@
 /** Stores a session's result or error in its head, from which any process can read it. */
-import { ProtocolError } from "../../../dsl/errors.ts";
-import { present } from "../../../dsl/present.ts";
+import { ProtocolError } from "../../../dsl/errors/errors.ts";
+import { present } from "../../../dsl/support/defined-fields.ts";
 import type { ScriptsByRole } from "../../../runtime/monitor/local-types.ts";
 import { concealed } from "../../../runtime/session/actions/own-error.ts";
 import { adviceAfterCancel } from "../../../runtime/session/run/cancel.ts";

@@ -1,6 +1,6 @@
 /** How the server tells users apart. A seat's *owner* is a hash of its user's id. */
-import { isBytes, isDate, isObject } from "../../../dsl/built-ins.ts";
-import { ProtocolError } from "../../../dsl/errors.ts";
+import { isBytes, isDate, isObject } from "../../../dsl/support/built-ins.ts";
+import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { labelled, toHex } from "../../../runtime/crypto/hash.ts";
 import { canonicalText } from "../../../runtime/value/canonical.ts";
 import { isPlainObject } from "../../../runtime/value/plain.ts";

@@ -1,6 +1,6 @@
 /** What a server tells a client that it refuses. None of it quotes the application or the client. */
 import type { WebSocket } from "ws";
-import type { ProtocolErrorReason } from "../../../dsl/errors.ts";
+import type { ProtocolErrorReason } from "../../../dsl/errors/errors.ts";
 import { CHECK_FIRST, CONNECT_AGAIN } from "../../wire/advice.ts";
 import { writeFrame } from "../../wire/web-frames.ts";
 import type { Frame } from "../../wire/web-frames.ts";

@@ -1,5 +1,5 @@
 /** The plain data that a process reports about its copy of a session. The transition reads nothing else. */
-import type { ProtocolError } from "../../../dsl/errors.ts";
+import type { ProtocolError } from "../../../dsl/errors/errors.ts";
 import type { StepFailure } from "../../../runtime/session/journal/stalls.ts";
 import type { Activity } from "../../../runtime/session/observe/activity.ts";
 import type { Attempt } from "../../../runtime/task.ts";

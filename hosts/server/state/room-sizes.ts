@@ -1,6 +1,6 @@
 /** How many clients each role of a room takes. */
 import * as v from "valibot";
-import { ProtocolError } from "../../../dsl/errors.ts";
+import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import type { AnyProtocol } from "../../../runtime/session/parties/requirements.ts";
 import { fieldOf } from "../../../runtime/session/host/passed-actions.ts";
 import type { RoleSize } from "./head.ts";

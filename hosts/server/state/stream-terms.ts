@@ -1,6 +1,6 @@
 /** A session with a stream has no last deadline. These terms end it when its clients are gone. */
 import type { Script, ScriptNode } from "../../../dsl/projection/script.ts";
-import { UNTIL_CANCELLED } from "../../../dsl/stream.ts";
+import { UNTIL_CANCELLED } from "../../../dsl/model/stream.ts";
 import type { ScriptSession } from "../../../runtime/interpreter/instruction.ts";
 import { scriptFacts } from "../../../runtime/interpreter/script-facts.ts";
 import { hasStream } from "../../../runtime/monitor/local-types.ts";

@@ -1,5 +1,5 @@
 /** Reads the text of an id that is a class instance, such as a database driver's UUID, Long or Decimal. */
-import { isDate, isError, isObject } from "../../../dsl/built-ins.ts";
+import { isDate, isError, isObject } from "../../../dsl/support/built-ins.ts";
 import { isPlainObject } from "../../../runtime/value/plain.ts";
 import { fieldOf } from "../../../runtime/value/schema-node.ts";
 

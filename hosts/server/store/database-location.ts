@@ -1,6 +1,6 @@
 /** The option `store`: its tables, which open in the background and again after a failure, and the server's keys. */
 import { resolve } from "node:path";
-import { ProtocolError } from "../../../dsl/errors.ts";
+import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { isPostgresUrl } from "../../database/connection.ts";
 import type { Settings } from "../options/serve-options.ts";
 import { isConnectionString } from "../../database/connection-string.ts";

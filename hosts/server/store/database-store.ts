@@ -1,5 +1,5 @@
 /** Sessions in SQLite or PostgreSQL, encrypted under the server's keys. The store wakes them when they are due. */
-import { ProtocolError } from "../../../dsl/errors.ts";
+import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { getOrMake } from "../../../runtime/get-or-make.ts";
 import { versionsOf } from "../../../runtime/session/open/versions.ts";
 import type { ServiceContext } from "../options/context.ts";

@@ -1,5 +1,5 @@
 /** Reports and deletes the stored sessions whose key this process lacks. */
-import { ProtocolError } from "../../../dsl/errors.ts";
+import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { getOrMake } from "../../../runtime/get-or-make.ts";
 import type { DatabaseLocation } from "./database-location.ts";
 import { pagesOf } from "./head-pages.ts";

@@ -1,7 +1,7 @@
 /** Opens a service's session tables. The services of a process share a store's connections. Each driver is loaded on demand. */
 import { realpathSync } from "node:fs";
-import { fileError } from "../../../dsl/file-error.ts";
-import { acrossCopies } from "../../../dsl/across-copies.ts";
+import { fileError } from "../../../dsl/errors/file-error.ts";
+import { acrossCopies } from "../../../dsl/support/across-copies.ts";
 import { sha256Hex, toHex, utf8ToBytes } from "../../../runtime/crypto/hash.ts";
 import { systemEntropy } from "../../../runtime/crypto/system-entropy.ts";
 import { getOrMake } from "../../../runtime/get-or-make.ts";

@@ -1,5 +1,5 @@
 /** Finds an existing session store in PostgreSQL, for a user who may only read it. */
-import type { Fault } from "../../../dsl/file-error.ts";
+import type { Fault } from "../../../dsl/errors/file-error.ts";
 import type { TimeSource } from "../../../runtime/time/time-source.ts";
 import type { DatabaseConnection } from "../../database/connection.ts";
 import type { DatabaseOwner } from "../../database/owner.ts";

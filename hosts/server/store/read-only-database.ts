@@ -1,8 +1,8 @@
 /** Opens a session store for an operator. Unlike a server, it sets nothing up. Each driver is loaded on demand. */
 import { statSync } from "node:fs";
 import { join } from "node:path";
-import { ProtocolError } from "../../../dsl/errors.ts";
-import { fileError } from "../../../dsl/file-error.ts";
+import { ProtocolError } from "../../../dsl/errors/errors.ts";
+import { fileError } from "../../../dsl/errors/file-error.ts";
 import { wallClock } from "../../../runtime/time/wall-clock.ts";
 import { isPostgresUrl } from "../../database/connection.ts";
 import type { DatabaseConnection } from "../../database/connection.ts";

@@ -1,8 +1,8 @@
 /** The server's keys: those that it was given, and the one that its store keeps. */
 import { existsSync, linkSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { ProtocolError } from "../../../dsl/errors.ts";
-import { fileError } from "../../../dsl/file-error.ts";
+import { ProtocolError } from "../../../dsl/errors/errors.ts";
+import { fileError } from "../../../dsl/errors/file-error.ts";
 import { fromHex, labelled, toHex } from "../../../runtime/crypto/hash.ts";
 import { signatures } from "../../../runtime/crypto/signature.ts";
 import type { SignatureKeyPair } from "../../../runtime/crypto/signature.ts";

@@ -1,5 +1,5 @@
 /** The session tables, and what differs between SQLite and PostgreSQL. All other queries are shared. */
-import { ProtocolError } from "../../../dsl/errors.ts";
+import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { refuseNewer } from "../../../runtime/format.ts";
 import type { DatabaseConnection } from "../../database/connection.ts";
 import type { DatabaseOwner } from "../../database/owner.ts";

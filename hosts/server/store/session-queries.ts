@@ -1,6 +1,6 @@
 /** The queries of `SessionTables` that are the same on both databases. */
 import * as v from "valibot";
-import { isBytes, isArrayBuffer } from "../../../dsl/built-ins.ts";
+import { isBytes, isArrayBuffer } from "../../../dsl/support/built-ins.ts";
 import { withHeads } from "./head-pages.ts";
 import { STAMP } from "./session-database.ts";
 import type { SessionDatabase } from "./session-database.ts";

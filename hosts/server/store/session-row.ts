@@ -1,6 +1,6 @@
 /** Reads and writes one session in the tables, encrypted under the server's key. */
 import * as v from "valibot";
-import { ProtocolError } from "../../../dsl/errors.ts";
+import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { labelled, toHex, utf8ToBytes } from "../../../runtime/crypto/hash.ts";
 import { systemEntropy as random } from "../../../runtime/crypto/system-entropy.ts";
 import { openAtRest, sealAtRest } from "../../../runtime/crypto/vault.ts";

@@ -1,6 +1,6 @@
 /** Reads the sessions of all services in a store, beside the servers that run them. */
 import * as v from "valibot";
-import { ProtocolError } from "../../../dsl/errors.ts";
+import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { readRecord } from "../../../runtime/event/record.ts";
 import { makeReceipt } from "../../../runtime/receipt/make.ts";
 import type { Receipt } from "../../../runtime/receipt/receipt.ts";

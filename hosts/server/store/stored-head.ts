@@ -1,7 +1,7 @@
 /** The stored form of a session's head. */
 import * as v from "valibot";
-import type { ProtocolErrorCode } from "../../../dsl/errors.ts";
-import { REASONS } from "../../../dsl/reasons.ts";
+import type { ProtocolErrorCode } from "../../../dsl/errors/errors.ts";
+import { REASONS } from "../../../dsl/errors/reasons.ts";
 import { utf8ToBytes } from "../../../runtime/crypto/hash.ts";
 import { refuseNewer } from "../../../runtime/format.ts";
 import { restore } from "../../../runtime/value/snapshot.ts";

@@ -1,6 +1,6 @@
 /** What the keeper says. */
 import { ProtocolError } from "../../../dsl/index.ts";
-import type { Addressee } from "../../../dsl/action.ts";
+import type { Addressee } from "../../../dsl/model/action.ts";
 import { requirePresent } from "../context.ts";
 import type { Named, RewrapContext } from "../context.ts";
 import type { HandKeys, NameKey } from "../events.ts";

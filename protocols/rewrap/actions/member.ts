@@ -1,5 +1,5 @@
 /** What each member keeps. */
-import type { NoPayload } from "../../../dsl/event.ts";
+import type { NoPayload } from "../../../dsl/model/event.ts";
 import { requirePresent } from "../context.ts";
 import type { Handed } from "../context.ts";
 

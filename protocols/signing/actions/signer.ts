@@ -1,5 +1,5 @@
 /** What a signer says and computes. */
-import type { Awaitable } from "../../../dsl/action.ts";
+import type { Awaitable } from "../../../dsl/model/action.ts";
 import { ProtocolError, rejected } from "../../../dsl/index.ts";
 import type { Verdict } from "../../../dsl/index.ts";
 import { frostShare } from "../../../runtime/crypto/frost.ts";

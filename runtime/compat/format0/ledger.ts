@@ -1,6 +1,6 @@
 /** Reads a format 0 ledger folder. Its membership events are returned as data and never applied. */
-import { ProtocolError } from "../../../dsl/errors.ts";
-import { fileError } from "../../../dsl/file-error.ts";
+import { ProtocolError } from "../../../dsl/errors/errors.ts";
+import { fileError } from "../../../dsl/errors/file-error.ts";
 import { accountRoster } from "../../account/authority.ts";
 import { eventHash } from "../../event/envelope.ts";
 import { MemoryLedger } from "../../ledger/memory.ts";

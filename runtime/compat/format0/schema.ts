@@ -1,6 +1,6 @@
 /** The records of a format 0 ledger folder. */
 import * as v from "valibot";
-import { isBytes } from "../../../dsl/built-ins.ts";
+import { isBytes } from "../../../dsl/support/built-ins.ts";
 import { labelled, toHex } from "../../crypto/hash.ts";
 import type { SignedEvent } from "../../event/envelope.ts";
 import { encode, readCbor } from "../../value/cbor.ts";

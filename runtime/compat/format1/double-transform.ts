@@ -1,7 +1,7 @@
 /** A format 1 author sends its schema's output, which receivers transform a second time. */
-import type { Contribution } from "../../../dsl/action.ts";
-import { ProtocolError } from "../../../dsl/errors.ts";
-import type { AnyEvent } from "../../../dsl/event.ts";
+import type { Contribution } from "../../../dsl/model/action.ts";
+import { ProtocolError } from "../../../dsl/errors/errors.ts";
+import type { AnyEvent } from "../../../dsl/model/event.ts";
 import type { Device } from "../../event/device.ts";
 import { formatOf } from "../../ledger/format-support.ts";
 import type { Ledger } from "../../ledger/ledger.ts";

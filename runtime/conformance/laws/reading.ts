@@ -1,5 +1,5 @@
 /** What readers are told. */
-import { isBytes } from "../../../dsl/built-ins.ts";
+import { isBytes } from "../../../dsl/support/built-ins.ts";
 import { toHex } from "../../crypto/hash.ts";
 import type { SignedEvent } from "../../event/envelope.ts";
 import { DEVICES, OTHER_SESSION, ROSTER, SESSION, SESSIONS, stepBy } from "../cast.ts";

@@ -6,7 +6,7 @@ import { fromHex, toHex } from "../../crypto/hash.ts";
 import type { SignedEvent } from "../../event/envelope.ts";
 import type { EventFilter } from "../filter.ts";
 import { eventOfLeaf } from "../snapshot.ts";
-import { unknown } from "../trails.ts";
+import { unknown } from "../author-chains.ts";
 import { Archive, type Segment } from "./archive.ts";
 import { LEAF_BYTES, MANIFEST, isExpiryRoot, manifestVotedFor, readManifest } from "./expiry.ts";
 import { type Replica, firstNeeded, stepsWith } from "./finished.ts";

@@ -3,7 +3,7 @@
  * from what the document shows, so that no deletion, overwrite or conflict hides one.
  */
 
-import { isBytes } from "../../../dsl/built-ins.ts";
+import { isBytes } from "../../../dsl/support/built-ins.ts";
 import { sha256Hex } from "../../crypto/hash.ts";
 import { EVENT_LIMITS } from "../../event/envelope.ts";
 

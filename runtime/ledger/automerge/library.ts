@@ -1,7 +1,7 @@
 /** Automerge on Node, loaded at first use: no module of the runtime imports it. */
 
-import { errorMessage } from "../../../dsl/built-ins.ts";
-import { ProtocolError } from "../../../dsl/errors.ts";
+import { errorMessage } from "../../../dsl/support/built-ins.ts";
+import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { requireModule } from "../../platform/node/index.ts";
 import { type DecodedChange, valueAt } from "./entries.ts";
 

@@ -1,6 +1,6 @@
 /** The archive's segments and the checkpoint in a ledger's folder. */
-import { isError } from "../../../dsl/built-ins.ts";
-import { ProtocolError } from "../../../dsl/errors.ts";
+import { isError } from "../../../dsl/support/built-ins.ts";
+import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { joinBytes } from "../../crypto/hash.ts";
 import type { SegmentStore } from "../archive/archive.ts";
 import type { Checkpoint } from "../archive/checkpoint.ts";

@@ -1,6 +1,6 @@
 /** The checkpoint file: a header record, then the tables in pieces. All of it can be rebuilt from the other files. */
 import * as v from "valibot";
-import { isBytes } from "../../../dsl/built-ins.ts";
+import { isBytes } from "../../../dsl/support/built-ins.ts";
 import { joinBytes } from "../../crypto/hash.ts";
 import { encode, readCbor } from "../../value/cbor.ts";
 import { FORMAT, refuseNewer } from "../../format.ts";

@@ -1,6 +1,6 @@
 /** Encrypts a ledger record by record, so that torn writes, damage and partial reads work as without encryption. */
-import type { RandomBytes } from "../../../dsl/action.ts";
-import { ProtocolError } from "../../../dsl/errors.ts";
+import type { RandomBytes } from "../../../dsl/model/action.ts";
+import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { concatBytes, fromHex, labelled, toHex } from "../../crypto/hash.ts";
 import { openAtRest, sealAtRest } from "../../crypto/vault.ts";
 import { newerFormat } from "../../format.ts";

@@ -1,6 +1,6 @@
 /** Reads what a folder holds, changing nothing. */
 
-import { fileFault } from "../../../dsl/file-error.ts";
+import { fileFault } from "../../../dsl/errors/file-error.ts";
 import type { ClosedSession } from "../snapshot.ts";
 import { EVENT_LIMITS, type SignedEvent, readEvent } from "../../event/envelope.ts";
 import { beginsDocument, readDocument } from "../sync/document.ts";

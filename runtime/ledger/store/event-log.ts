@@ -1,6 +1,6 @@
 /** The files that new events are appended to, each synchronised before anybody hears of its event. */
 
-import { ProtocolError } from "../../../dsl/errors.ts";
+import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { joinBytes } from "../../crypto/hash.ts";
 import type { ClosedSession } from "../snapshot.ts";
 import type { Files } from "../../platform/files.ts";

@@ -1,5 +1,5 @@
 /** The version of a folder's layout: a number in its file `format`, or 1 if there is no such file. */
-import { ProtocolError } from "../../../dsl/errors.ts";
+import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { newerFormat } from "../../format.ts";
 import type { FileAccess } from "../../platform/files.ts";
 

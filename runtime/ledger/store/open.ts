@@ -1,7 +1,7 @@
 /** A ledger that is kept in a folder. */
 
-import { ProtocolError } from "../../../dsl/errors.ts";
-import { fileError } from "../../../dsl/file-error.ts";
+import { ProtocolError } from "../../../dsl/errors/errors.ts";
+import { fileError } from "../../../dsl/errors/file-error.ts";
 import { DEVICE_ID, eventHash } from "../../event/envelope.ts";
 import type { SignedEvent } from "../../event/envelope.ts";
 import type { AccountRoster } from "../../account/authority.ts";

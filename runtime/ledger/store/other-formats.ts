@@ -2,7 +2,7 @@
  * Refuses a ledger of another format before anything is written. Opening it as "damaged" would set its files aside, and
  * the device would sign again with nonces that it has used.
  */
-import { ProtocolError } from "../../../dsl/errors.ts";
+import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { EVENT_LIMITS, readEvent } from "../../event/envelope.ts";
 import { newerMessage } from "../../value/newer-message.ts";
 import { formatOf } from "../format-support.ts";

@@ -1,7 +1,7 @@
 /** What the records of a store hold: canonical CBOR, read field by field. */
 
 import * as v from "valibot";
-import { isBytes } from "../../../dsl/built-ins.ts";
+import { isBytes } from "../../../dsl/support/built-ins.ts";
 
 import { type CborLimits, encode, readCbor } from "../../value/cbor.ts";
 import type { ClosedSession } from "../snapshot.ts";

@@ -1,6 +1,6 @@
 /** A ledger that keeps its own Automerge documents, one for each session, with the entries that `replicateWith` writes. */
 
-import { ProtocolError } from "../../../dsl/errors.ts";
+import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import type { AccountRoster } from "../../account/authority.ts";
 import { savedDocument } from "../automerge/saved.ts";
 import { DEVICE_ID, type SignedEvent, eventHash } from "../../event/envelope.ts";

@@ -1,5 +1,5 @@
 /** Messages that came in over a channel, kept until somebody asks for them. */
-import { ProtocolError } from "../../../dsl/errors.ts";
+import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import type { Channel } from "./channel.ts";
 
 /** So many are kept, of so many bytes together; more are lost, as on any channel. */

@@ -4,7 +4,7 @@
  * differ. No message depends on an earlier one, so that none can be lost or doubled for good.
  */
 
-import { ProtocolError } from "../../../dsl/errors.ts";
+import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { equalBytes } from "../../crypto/hash.ts";
 import type { SignedEvent } from "../../event/envelope.ts";
 import { DEVICE_ID } from "../../event/envelope.ts";

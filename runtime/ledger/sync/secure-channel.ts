@@ -8,7 +8,7 @@
  * stays secret when a device's keys are stolen later, and from a later quantum computer.
  */
 import { chacha20poly1305 } from "@noble/ciphers/chacha.js";
-import { ProtocolError } from "../../../dsl/errors.ts";
+import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { concatBytes, equalBytes, labelled, lengthPrefixed } from "../../crypto/hash.ts";
 import { hkdf } from "../../crypto/kdf.ts";
 import { SEALING_KEY_BYTES, open, seal, sealingKeyOf } from "../../crypto/hpke.ts";

@@ -1,5 +1,5 @@
 /** A channel over a stream of bytes, as a socket is: each message goes with its length before it. */
-import { ProtocolError } from "../../../dsl/errors.ts";
+import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { concatBytes } from "../../crypto/hash.ts";
 import type { Channel } from "./channel.ts";
 import { MAX_FRAME_BYTES } from "./sync-frames.ts";

@@ -1,7 +1,7 @@
 /** What two replicas say to each other about the sets of events that they hold. */
 
 import * as v from "valibot";
-import { isBytes } from "../../../dsl/built-ins.ts";
+import { isBytes } from "../../../dsl/support/built-ins.ts";
 
 import { fromHex, joinBytes, toHex } from "../../crypto/hash.ts";
 import { type CborLimits, encode, readCbor } from "../../value/cbor.ts";

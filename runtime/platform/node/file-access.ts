@@ -1,6 +1,6 @@
 /** Node's file operations. */
 
-import { fileError, makeFolders } from "../../../dsl/file-error.ts";
+import { fileError, makeFolders } from "../../../dsl/errors/file-error.ts";
 import type { FileAccess } from "../files.ts";
 import { OWNER_ONLY, errorCode, fs, needed } from "../node-host.ts";
 

@@ -3,8 +3,8 @@
  * it ends, and hold between containers.
  */
 import type Database from "libsql";
-import { isError } from "../../../dsl/built-ins.ts";
-import { ProtocolError } from "../../../dsl/errors.ts";
+import { isError } from "../../../dsl/support/built-ins.ts";
+import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { OWNER_ONLY, errorCode, fs, needed } from "../node-host.ts";
 
 type Unlock = () => void;

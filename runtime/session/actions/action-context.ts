@@ -2,7 +2,7 @@
  * Builds the context that a user's function receives. It holds exactly the fields that its type lists, frozen or
  * copied.
  */
-import type { ActionContext } from "../../../dsl/action.ts";
+import type { ActionContext } from "../../../dsl/model/action.ts";
 import { accountAt } from "../../account/summary.ts";
 import { labelled, toHex } from "../../crypto/hash.ts";
 import { detached } from "../../event/detached.ts";

@@ -2,8 +2,8 @@
  * The deadlines that an author enforces on its own actions, where no receiver's timeout would stop them: a message with
  * a date, an arbiter's message in a race, and an action that can stall while its receivers are offline.
  */
-import { ProtocolError } from "../../../dsl/errors.ts";
-import type { ErrorPlace } from "../../../dsl/errors.ts";
+import { ProtocolError } from "../../../dsl/errors/errors.ts";
+import type { ErrorPlace } from "../../../dsl/errors/errors.ts";
 import { isEventWait } from "../../../dsl/projection/script.ts";
 import { getOrMake } from "../../get-or-make.ts";
 import { amountsOf } from "../../interpreter/amount.ts";

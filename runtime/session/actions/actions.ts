@@ -4,8 +4,8 @@
  * An unsealed payload is not journalled, because the ledger holds it. One that never reached the ledger is computed
  * again, which FROST relies on: a commitment must not outlive its nonces, and those stay in memory.
  */
-import { ProtocolError } from "../../../dsl/errors.ts";
-import { present } from "../../../dsl/present.ts";
+import { ProtocolError } from "../../../dsl/errors/errors.ts";
+import { present } from "../../../dsl/support/defined-fields.ts";
 import { labelled, toHex } from "../../crypto/hash.ts";
 import { addressedStep } from "../../event/addressed.ts";
 import { callAuthor } from "../../interpreter/instruction.ts";

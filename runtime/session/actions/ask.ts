@@ -1,7 +1,7 @@
 /** Turns the call of an action into a prompt, and waits for a valid answer. */
-import { ProtocolError } from "../../../dsl/errors.ts";
-import type { Prompt } from "../../../dsl/prompt.ts";
-import { acrossCopies } from "../../../dsl/across-copies.ts";
+import { ProtocolError } from "../../../dsl/errors/errors.ts";
+import type { Prompt } from "../../../dsl/application/prompt.ts";
+import { acrossCopies } from "../../../dsl/support/across-copies.ts";
 import { drive } from "../../task.ts";
 import type { Task } from "../../task.ts";
 import { nowOf } from "../../time/time-source.ts";

@@ -1,8 +1,8 @@
 /** The attempts at one call of an action that has `retry` or can stall. Their count and the time of the next are journalled. */
 import * as v from "valibot";
-import { secondsOf } from "../../../dsl/duration.ts";
-import { ProtocolError } from "../../../dsl/errors.ts";
-import type { Retry } from "../../../dsl/retry.ts";
+import { secondsOf } from "../../../dsl/model/duration.ts";
+import { ProtocolError } from "../../../dsl/errors/errors.ts";
+import type { Retry } from "../../../dsl/model/retry.ts";
 import type { Instruction } from "../../interpreter/instruction.ts";
 import { attempting, isPromise } from "../../task.ts";
 import type { Task, Attempt } from "../../task.ts";

@@ -1,10 +1,10 @@
 /** Checks a person's answer before the role takes it, so that an invalid one does not end the session. */
 import * as v from "valibot";
-import { recogniseCopies } from "../../../dsl/across-copies.ts";
-import type { Awaitable } from "../../../dsl/action.ts";
-import { ProtocolError } from "../../../dsl/errors.ts";
-import type { AnswerIssue, ErrorPlace } from "../../../dsl/errors.ts";
-import type { AnyEvent, PayloadSchema, SchemaIssue } from "../../../dsl/event.ts";
+import { recogniseCopies } from "../../../dsl/support/across-copies.ts";
+import type { Awaitable } from "../../../dsl/model/action.ts";
+import { ProtocolError } from "../../../dsl/errors/errors.ts";
+import type { AnswerIssue, ErrorPlace } from "../../../dsl/errors/errors.ts";
+import type { AnyEvent, PayloadSchema, SchemaIssue } from "../../../dsl/model/event.ts";
 import { addressedStep } from "../../event/addressed.ts";
 import { isInTime } from "../../interpreter/dates.ts";
 import { nodeOf } from "../../interpreter/frames.ts";

@@ -1,6 +1,6 @@
 /** A message without a schema. Its role may pass an action, which decides only when it is sent. */
-import { isPassed } from "../../../dsl/contract.ts";
-import type { AnyEvent } from "../../../dsl/event.ts";
+import { isPassed } from "../../../dsl/model/contract.ts";
+import type { AnyEvent } from "../../../dsl/model/event.ts";
 import type { Script, ScriptNode } from "../../../dsl/projection/script.ts";
 import { scriptFacts } from "../../interpreter/script-facts.ts";
 import { hasPassedSteps, having } from "../../monitor/local-types.ts";

@@ -1,7 +1,7 @@
 /** What peers learn of a `ProtocolError` that a user's function throws. */
-import { ProtocolError } from "../../../dsl/errors.ts";
-import type { ProtocolErrorReason } from "../../../dsl/errors.ts";
-import { acrossCopies } from "../../../dsl/across-copies.ts";
+import { ProtocolError } from "../../../dsl/errors/errors.ts";
+import type { ProtocolErrorReason } from "../../../dsl/errors/errors.ts";
+import { acrossCopies } from "../../../dsl/support/across-copies.ts";
 import { causeOf } from "../journal/cause.ts";
 
 /**

@@ -2,8 +2,8 @@
  * Calls a function again whose answer the role already has. Its error is ignored. The role waits for it only for a
  * while, unless it may leave state on `device`. If such a call hangs, the session is stalled, and the call is repeated.
  */
-import type { Awaitable } from "../../../dsl/action.ts";
-import { ProtocolError } from "../../../dsl/errors.ts";
+import type { Awaitable } from "../../../dsl/model/action.ts";
+import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { aMoment, isPromise } from "../../task.ts";
 import type { Task } from "../../task.ts";
 import { epochsIn } from "../../time/durations.ts";

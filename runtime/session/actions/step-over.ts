@@ -1,6 +1,6 @@
 /** No action or prompt starts for a step that the ledger shows to be over. */
-import { ProtocolError } from "../../../dsl/errors.ts";
-import type { ErrorPlace } from "../../../dsl/errors.ts";
+import { ProtocolError } from "../../../dsl/errors/errors.ts";
+import type { ErrorPlace } from "../../../dsl/errors/errors.ts";
 import { allNodes, isEventWrite } from "../../../dsl/projection/script.ts";
 import type { ScriptNode } from "../../../dsl/projection/script.ts";
 import { membersOf } from "../../event/session.ts";

@@ -1,6 +1,6 @@
 /** Stalls one call of an action, `accept` or `save` until the operator retries it. The stall is journalled, so a replay stops there too. */
 import * as v from "valibot";
-import { ProtocolError } from "../../../dsl/errors.ts";
+import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import type { Task } from "../../task.ts";
 import { waitFor } from "../../wait/watch.ts";
 import type { Watch } from "../../wait/watch.ts";

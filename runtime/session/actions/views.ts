@@ -2,7 +2,7 @@
  * Tracks the facts that depend on message timing, and those computed from them. Honest devices can
  * hold different values of these, so a rejection based on one proves nothing about the event's author.
  */
-import type { AnyAccept, Awaitable, Uncounted, Verdict } from "../../../dsl/action.ts";
+import type { AnyAccept, Awaitable, Uncounted, Verdict } from "../../../dsl/model/action.ts";
 import { nodeOf } from "../../interpreter/frames.ts";
 import { callAuthor } from "../../interpreter/instruction.ts";
 import type { Action, Facts, Step } from "../../interpreter/instruction.ts";

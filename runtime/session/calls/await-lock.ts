@@ -1,5 +1,5 @@
 /** Waits for a lock that other roles acquire. `lock-gate.ts` finds the steps that must. */
-import { ProtocolError } from "../../../dsl/errors.ts";
+import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { labelOf } from "../../event/addressed.ts";
 import { membersOf } from "../../event/session.ts";
 import { recentSessions } from "../../ledger/live.ts";

@@ -1,5 +1,5 @@
 /** What a role tracks about its calls: the locks that they took, and the params that derive from sealed values. */
-import type { ProtocolError } from "../../../dsl/errors.ts";
+import type { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { addressedStep } from "../../event/addressed.ts";
 import { WITHHELD_PARAMS } from "../../event/session.ts";
 import type { Session } from "../../event/session.ts";

@@ -1,5 +1,5 @@
 /** Devices that compute different parameters for one call wait for each other in two sessions. */
-import { ProtocolError } from "../../../dsl/errors.ts";
+import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { openedStep, readRecord } from "../../event/record.ts";
 import { recentSessions } from "../../ledger/live.ts";
 import { childSession } from "../../origin/child-session.ts";

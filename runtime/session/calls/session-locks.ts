@@ -1,5 +1,5 @@
 /** Checks that a `giveLock` call releases a lock that the session took with `takeLock`. */
-import { ProtocolError } from "../../../dsl/errors.ts";
+import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { openedStep } from "../../event/record.ts";
 import type { Session } from "../../event/session.ts";
 import type { RoleEnv } from "../role/role-env.ts";

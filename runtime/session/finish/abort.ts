@@ -1,5 +1,5 @@
 /** Aborts a role, and tells its waits about all aborts: its own, its callers' and its peers'. */
-import { ProtocolError } from "../../../dsl/errors.ts";
+import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { abortedStep } from "../../event/record.ts";
 import { ownEnd } from "../../ledger/role-records.ts";
 import type { Aborts, SessionWait } from "../../wait/aborts.ts";
@@ -17,7 +17,7 @@ import { hasCommitPoint, hasOnceStep } from "../../monitor/local-types.ts";
 import { takesActions } from "../actions/empty-message.ts";
 import { abortRecord } from "../role/abort-record.ts";
 import type { EndRecords } from "./end-records.ts";
-import { isServer, serverState } from "./served.ts";
+import { isServer, serverState } from "./server-rule.ts";
 
 interface AbortHooks {
   readonly records: EndRecords;

@@ -5,8 +5,8 @@
  * depend on a secret, a hash would allow guessing, so it is sealed to each participant's one-time key.
  */
 import * as v from "valibot";
-import { isBytes } from "../../../dsl/built-ins.ts";
-import { event } from "../../../dsl/event.ts";
+import { isBytes } from "../../../dsl/support/built-ins.ts";
+import { event } from "../../../dsl/model/event.ts";
 import type { Script, ScriptNode } from "../../../dsl/projection/script.ts";
 import type { SignedEvent } from "../../event/envelope.ts";
 import { SessionConfirmed, confirmedStep, isConfirmation } from "../../event/record.ts";

@@ -5,8 +5,8 @@
  * A nested session only commits. The outermost role confirms and compares for all of its calls, so that a call does not
  * delay the steps after it.
  */
-import type { Awaitable } from "../../../dsl/action.ts";
-import type { ProtocolError } from "../../../dsl/errors.ts";
+import type { Awaitable } from "../../../dsl/model/action.ts";
+import type { ProtocolError } from "../../../dsl/errors/errors.ts";
 import {
   SessionCompleted,
   SessionConfirmed,
@@ -33,7 +33,7 @@ import type { EndRecords } from "./end-records.ts";
 import { COMPARE_WITHIN } from "./result-check.ts";
 import type { ResultCheck } from "./result-check.ts";
 import { save } from "./save.ts";
-import { awaitsCommitment, endsWithSteps } from "./served.ts";
+import { awaitsCommitment, endsWithSteps } from "./server-rule.ts";
 import type { Siblings } from "./siblings.ts";
 import { awaitSiblings } from "./siblings.ts";
 import { stayForVetoes } from "./veto.ts";

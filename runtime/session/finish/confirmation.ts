@@ -3,7 +3,7 @@
  * peer that counted another version reveals that with its next event. After the last round there is no next event, so
  * each role writes a confirmation and waits for those of its peers.
  */
-import type { Contribution } from "../../../dsl/action.ts";
+import type { Contribution } from "../../../dsl/model/action.ts";
 import type { SignedEvent } from "../../event/envelope.ts";
 import { openedStep } from "../../event/record.ts";
 import { membersOf } from "../../event/session.ts";

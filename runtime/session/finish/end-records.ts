@@ -1,6 +1,6 @@
 /** Decides what a session's aborts mean for one running role. */
-import { ProtocolError } from "../../../dsl/errors.ts";
-import type { ErrorPlace } from "../../../dsl/errors.ts";
+import { ProtocolError } from "../../../dsl/errors/errors.ts";
+import type { ErrorPlace } from "../../../dsl/errors/errors.ts";
 import type { SignedEvent } from "../../event/envelope.ts";
 import { SessionCompleted, abortedStep, recordStep } from "../../event/record.ts";
 import { isUnknownVersionRecord } from "../../event/unknown-version.ts";
@@ -10,7 +10,7 @@ import type { Aborts } from "../../wait/aborts.ts";
 import { isOptionalRole } from "../role/required-roles.ts";
 import type { RoleEnv } from "../role/role-env.ts";
 import { abortCauseOf } from "../role/abort-record.ts";
-import { endsWithSteps, isLateCancellation } from "./served.ts";
+import { endsWithSteps, isLateCancellation } from "./server-rule.ts";
 
 export class EndRecords {
   readonly #env: RoleEnv;

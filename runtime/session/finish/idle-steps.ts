@@ -6,7 +6,7 @@ import type { Script } from "../../../dsl/projection/script.ts";
 import { rolesPlayedBy } from "../../event/session.ts";
 import { hasOnceStep, nodesWithin } from "../../monitor/local-types.ts";
 import type { RoleEnv } from "../role/role-env.ts";
-import type { Reader } from "./course.ts";
+import type { Reader } from "./ledger-view.ts";
 
 /** The labels of the steps that are side effects only because an `undo` was passed for them. */
 export function passedUndosIn(bound: readonly Script[]): string[] {

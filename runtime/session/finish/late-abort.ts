@@ -1,5 +1,5 @@
 /** Records the abort of a role that has already stopped, because its disk refused the record then. */
-import type { ProtocolError } from "../../../dsl/errors.ts";
+import type { ProtocolError } from "../../../dsl/errors/errors.ts";
 import type { Script } from "../../../dsl/projection/script.ts";
 import { abortedStep } from "../../event/record.ts";
 import { recordsIn } from "../../ledger/role-records.ts";

@@ -8,8 +8,8 @@
  * A false commitment cannot be proved false, so it gets no more power than an abort. Only devices that the session
  * cannot do without can fail the others; any other device that differs fails alone.
  */
-import { ProtocolError } from "../../../dsl/errors.ts";
-import type { ErrorPlace } from "../../../dsl/errors.ts";
+import { ProtocolError } from "../../../dsl/errors/errors.ts";
+import type { ErrorPlace } from "../../../dsl/errors/errors.ts";
 import { detached } from "../../event/detached.ts";
 import { equalBytes, labelled, toHex } from "../../crypto/hash.ts";
 import type { SignedEvent } from "../../event/envelope.ts";

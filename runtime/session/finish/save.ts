@@ -1,6 +1,6 @@
 /** Calls `save`. After a failure, a device can try again at its next start. A server aborts or stalls. */
-import type { Awaitable } from "../../../dsl/action.ts";
-import { ProtocolError } from "../../../dsl/errors.ts";
+import type { Awaitable } from "../../../dsl/model/action.ts";
+import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { settled } from "../../task.ts";
 import type { Task } from "../../task.ts";
 import { abortWatch, checkBeforeRepeat } from "../../wait/aborts.ts";
@@ -9,7 +9,7 @@ import { causeOf, Reported } from "../journal/cause.ts";
 import { mayStall } from "../role/overdue.ts";
 import { placeOf } from "../role/role-env.ts";
 import type { RoleAbort } from "./abort.ts";
-import { isServer } from "./served.ts";
+import { isServer } from "./server-rule.ts";
 
 export function* save(abort: RoleAbort, label: string, run: () => Awaitable<void>): Task<void> {
   const { env } = abort;

@@ -1,5 +1,5 @@
 /** The roles that one host plays in a session have one outcome: none saves or completes while another can still fail. */
-import { ProtocolError } from "../../../dsl/errors.ts";
+import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { causalRecords } from "../../ledger/role-records.ts";
 import type { Task } from "../../task.ts";
 import { Notifier } from "../../time/notifier.ts";
@@ -7,9 +7,9 @@ import { abortWatch } from "../../wait/aborts.ts";
 import { waitFor } from "../../wait/watch.ts";
 import { isDispensableRole, isOptionalRole, requiredRoles } from "../role/required-roles.ts";
 import type { RoleAbort } from "./abort.ts";
-import { isServer, isServerAlone } from "./served.ts";
-import type { Role } from "./standing.ts";
-import { abortOf } from "./standing.ts";
+import { isServer, isServerAlone } from "./server-rule.ts";
+import type { Role } from "./role-progress.ts";
+import { abortOf } from "./role-progress.ts";
 
 /** `returned` roles may still wait for their peers, and `following` ones only for a required role to complete. An error is that of a role that has stopped. */
 type Stage = "running" | "returned" | "following" | "ready" | { readonly error: unknown };

@@ -13,7 +13,7 @@ import type {
 } from "../../../dsl/projection/script.ts";
 import { allNodes, isEventWait, isEventWrite } from "../../../dsl/projection/script.ts";
 import { isStep } from "../../../dsl/projection/turns.ts";
-import { UNTIL_CANCELLED } from "../../../dsl/stream.ts";
+import { UNTIL_CANCELLED } from "../../../dsl/model/stream.ts";
 import type { SignedEvent } from "../../event/envelope.ts";
 import { blockIn, wonStep } from "../../event/race.ts";
 import { membersOf } from "../../event/session.ts";
@@ -27,7 +27,7 @@ import { protocolFacts } from "../../interpreter/protocol-facts.ts";
 import { scriptFacts } from "../../interpreter/script-facts.ts";
 import { arrivalAt, turnIn } from "../../interpreter/turns.ts";
 import type { Arrival } from "../../interpreter/turns.ts";
-import type { Course } from "./course.ts";
+import type { Course } from "./ledger-view.ts";
 import {
   ACTING,
   both,

@@ -2,8 +2,8 @@
  * A veto is a cancellation, and a completed role cannot cancel. So a role that may veto another
  * role's cooldown stays in the session until that cooldown is over.
  */
-import type { ProtocolError } from "../../../dsl/errors.ts";
-import { present } from "../../../dsl/present.ts";
+import type { ProtocolError } from "../../../dsl/errors/errors.ts";
+import { present } from "../../../dsl/support/defined-fields.ts";
 import { allNodes, bodiesIn } from "../../../dsl/projection/script.ts";
 import type { Script, ScriptBody, ScriptNode } from "../../../dsl/projection/script.ts";
 import { labelOf } from "../../event/addressed.ts";

@@ -1,5 +1,5 @@
 /** Follows a ledger for one reader of `run.history()`. It gives out each message once, and keeps its `status` current. */
-import type { HistoryEntry, MessageStatus } from "../../../dsl/history.ts";
+import type { HistoryEntry, MessageStatus } from "../../../dsl/application/history.ts";
 import { CONTINUED } from "../../event/continued.ts";
 import type { Message } from "./message.ts";
 import { HistoryReader } from "./reader.ts";

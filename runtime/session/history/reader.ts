@@ -1,6 +1,6 @@
 /** Reads the messages of a session and of its calls from the ledger. Every host's `history` is this reader. */
-import type { HistoryEntry, MessageStatus } from "../../../dsl/history.ts";
-import { present } from "../../../dsl/present.ts";
+import type { HistoryEntry, MessageStatus } from "../../../dsl/application/history.ts";
+import { present } from "../../../dsl/support/defined-fields.ts";
 import { scriptsUnder } from "../../compat/scripts.ts";
 import { addresseeOf } from "../../event/addressed.ts";
 import type { SignedEvent } from "../../event/envelope.ts";

@@ -1,5 +1,5 @@
 /** `run.history()`: keeps what a run's roles know beyond the ledger. */
-import type { HistoryEntry } from "../../../dsl/history.ts";
+import type { HistoryEntry } from "../../../dsl/application/history.ts";
 import { rolesPlayedBy } from "../../event/session.ts";
 import type { Ledger } from "../../ledger/ledger.ts";
 import { Notifier } from "../../time/notifier.ts";

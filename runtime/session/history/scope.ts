@@ -1,5 +1,5 @@
 /** One of the sessions that make up a history: the outermost, a call, or a segment of a stream. */
-import { present } from "../../../dsl/present.ts";
+import { present } from "../../../dsl/support/defined-fields.ts";
 import { labelOf } from "../../event/addressed.ts";
 import type { SignedEvent } from "../../event/envelope.ts";
 import { WITHHELD_PARAMS, callSiteOf, membersOf } from "../../event/session.ts";

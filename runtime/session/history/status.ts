@@ -1,5 +1,5 @@
 /** Decides whether a message has counted, and which roles know it. */
-import type { MessageStatus } from "../../../dsl/history.ts";
+import type { MessageStatus } from "../../../dsl/application/history.ts";
 import type { SignedEvent } from "../../event/envelope.ts";
 import { recordsIn } from "../../ledger/role-records.ts";
 import type { Message, Receiver } from "./message.ts";

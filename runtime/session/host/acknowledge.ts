@@ -1,5 +1,5 @@
 /** Records the end of a role that is not running, for a peer that needs it to decide about its `undo`. */
-import { event } from "../../../dsl/event.ts";
+import { event } from "../../../dsl/model/event.ts";
 import { abortedStep } from "../../event/record.ts";
 import { rolesPlayedBy } from "../../event/session.ts";
 import { recordsIn } from "../../ledger/role-records.ts";

@@ -3,7 +3,7 @@
  * end every later one. A server keeps such a count in its store.
  */
 import * as v from "valibot";
-import type { Awaitable } from "../../../dsl/action.ts";
+import type { Awaitable } from "../../../dsl/model/action.ts";
 import type { ErasableSecrets } from "../../event/erasable.ts";
 import { FORMAT } from "../../format.ts";
 import { crashCountName } from "../journal/secret.ts";

@@ -1,12 +1,12 @@
 /** Puts the actions that a role passes for a contract into its script, which then runs like any other. */
-import type { AnyAccept, Verdict } from "../../../dsl/action.ts";
-import { isNativePromise } from "../../../dsl/built-ins.ts";
-import { isPassed } from "../../../dsl/contract.ts";
-import { ProtocolError } from "../../../dsl/errors.ts";
-import { present } from "../../../dsl/present.ts";
+import type { AnyAccept, Verdict } from "../../../dsl/model/action.ts";
+import { isNativePromise } from "../../../dsl/support/built-ins.ts";
+import { isPassed } from "../../../dsl/model/contract.ts";
+import { ProtocolError } from "../../../dsl/errors/errors.ts";
+import { present } from "../../../dsl/support/defined-fields.ts";
 import { changedBody, isEventWait } from "../../../dsl/projection/script.ts";
 import type { Script, ScriptNode } from "../../../dsl/projection/script.ts";
-import type { Participants } from "../../../dsl/role.ts";
+import type { Participants } from "../../../dsl/model/role.ts";
 import { rolesPlayedBy } from "../../event/session.ts";
 import { callAuthor } from "../../interpreter/instruction.ts";
 import { hasPassedSteps, nodesWithin } from "../../monitor/local-types.ts";
@@ -16,8 +16,8 @@ import { isAsk } from "../actions/asking.ts";
 import { forEmptyMessage, takesOptionalAction } from "../actions/empty-message.ts";
 import { returnedAnswer } from "../journal/orphan.ts";
 import type { Orphan } from "../journal/orphan.ts";
-import type { Versions } from "../../../dsl/protocol.ts";
-import { retryFault } from "../../../dsl/retry.ts";
+import type { Versions } from "../../../dsl/application/protocol.ts";
+import { retryFault } from "../../../dsl/model/retry.ts";
 
 type Part = "run" | "accept" | "undo" | "inputs";
 

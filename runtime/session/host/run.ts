@@ -1,9 +1,9 @@
 /** The options and the handle of one device's part in a session. */
-import type { Awaitable } from "../../../dsl/action.ts";
-import type { Duration } from "../../../dsl/duration.ts";
-import type { PassingSome } from "../../../dsl/passing.ts";
-import type { HistoryEntry } from "../../../dsl/history.ts";
-import type { Prompt, Values } from "../../../dsl/prompt.ts";
+import type { Awaitable } from "../../../dsl/model/action.ts";
+import type { Duration } from "../../../dsl/model/duration.ts";
+import type { PassingSome } from "../../../dsl/model/actions-option.ts";
+import type { HistoryEntry } from "../../../dsl/application/history.ts";
+import type { Prompt, Values } from "../../../dsl/application/prompt.ts";
 import type { Session } from "../../event/session.ts";
 import type { ScriptsByRole } from "../../monitor/local-types.ts";
 import type { Orphan } from "../journal/orphan.ts";

@@ -2,14 +2,14 @@
  * Starts, resumes, pauses, settles and closes the roles of one device on one ledger. An account, contacts, a server, a client and
  * the simulator all run their roles here, and differ only in their storage, their delivery and their `Hosting`.
  */
-import type { Awaitable } from "../../../dsl/action.ts";
-import type { Duration } from "../../../dsl/duration.ts";
-import { ProtocolError } from "../../../dsl/errors.ts";
-import type { HistoryIn } from "../../../dsl/history.ts";
-import type { PromptsIn, ValuesIn } from "../../../dsl/prompt.ts";
-import type { Protocol } from "../../../dsl/protocol.ts";
+import type { Awaitable } from "../../../dsl/model/action.ts";
+import type { Duration } from "../../../dsl/model/duration.ts";
+import { ProtocolError } from "../../../dsl/errors/errors.ts";
+import type { HistoryIn } from "../../../dsl/application/history.ts";
+import type { PromptsIn, ValuesIn } from "../../../dsl/application/prompt.ts";
+import type { Protocol } from "../../../dsl/application/protocol.ts";
 import type { Script } from "../../../dsl/projection/script.ts";
-import type { Participants } from "../../../dsl/role.ts";
+import type { Participants } from "../../../dsl/model/role.ts";
 import type { Device } from "../../event/device.ts";
 import { rolesPlayedBy } from "../../event/session.ts";
 import type { Session } from "../../event/session.ts";

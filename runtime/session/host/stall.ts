@@ -1,6 +1,6 @@
 /** A host's failure is not the session's. A role that it cannot resume is stalled: its journal stays, and it is tried again. */
-import { ProtocolError } from "../../../dsl/errors.ts";
-import { present } from "../../../dsl/present.ts";
+import { ProtocolError } from "../../../dsl/errors/errors.ts";
+import { present } from "../../../dsl/support/defined-fields.ts";
 import { labelled } from "../../crypto/hash.ts";
 import { backoff } from "../../time/backoff.ts";
 import type { BackoffPolicy } from "../../time/backoff.ts";

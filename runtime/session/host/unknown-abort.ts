@@ -1,6 +1,6 @@
 /** Writes the abort records of a device that does not have a session's version. */
-import { ProtocolError } from "../../../dsl/errors.ts";
-import { event } from "../../../dsl/event.ts";
+import { ProtocolError } from "../../../dsl/errors/errors.ts";
+import { event } from "../../../dsl/model/event.ts";
 import type { Script } from "../../../dsl/projection/script.ts";
 import { abortedStep } from "../../event/record.ts";
 import { rolesPlayedBy } from "../../event/session.ts";

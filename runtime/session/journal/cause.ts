@@ -1,5 +1,5 @@
 /** The text of an application's error, as it is stored for the operator. */
-import { ProtocolError } from "../../../dsl/errors.ts";
+import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { printable } from "../../event/show.ts";
 
 const MAX_CAUSE_LENGTH = 500;

@@ -1,5 +1,5 @@
 /** What an error with the reason `InDoubt` carries. */
-import { isError } from "../../../dsl/built-ins.ts";
+import { isError } from "../../../dsl/support/built-ins.ts";
 import type { Session } from "../../event/session.ts";
 import type { Orphan } from "./orphan.ts";
 

@@ -2,7 +2,7 @@
  * Lists the `once` actions of a role and of its calls, from before each starts until it is kept, undone or reported.
  * The table records how each action ended and whether the role used its answer. `../undo/fate.ts` decides on the rows.
  */
-import type { Awaitable } from "../../../dsl/action.ts";
+import type { Awaitable } from "../../../dsl/model/action.ts";
 import type { Session } from "../../event/session.ts";
 import { andThen, drive, isPromise } from "../../task.ts";
 import type { Task } from "../../task.ts";

@@ -4,7 +4,7 @@
  * After a compaction, page 0 has only a header, which names the page where the entries begin.
  */
 import * as v from "valibot";
-import { ProtocolError } from "../../../dsl/errors.ts";
+import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { textLogsOf } from "../../event/erasable.ts";
 import type { ErasableSecrets } from "../../event/erasable.ts";
 import { FORMAT, refuseNewer } from "../../format.ts";

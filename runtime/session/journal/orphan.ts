@@ -1,6 +1,6 @@
 /** Orphans, the actions whose answer is in no result, and how they reach the application. */
-import type { Awaitable } from "../../../dsl/action.ts";
-import { ProtocolError } from "../../../dsl/errors.ts";
+import type { Awaitable } from "../../../dsl/model/action.ts";
+import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import type { Session } from "../../event/session.ts";
 import { isPromise } from "../../task.ts";
 import { INSPECT, loggable } from "../../value/loggable.ts";

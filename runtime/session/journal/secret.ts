@@ -2,8 +2,8 @@
  * A running role's private state: the seed of its randomness, its inputs, its journal, and the ends of its sleeps. It
  * survives a restart, and is erased when the role ends. It cannot be derived from the device's long-term keys.
  */
-import { ProtocolError } from "../../../dsl/errors.ts";
-import { present } from "../../../dsl/present.ts";
+import { ProtocolError } from "../../../dsl/errors/errors.ts";
+import { present } from "../../../dsl/support/defined-fields.ts";
 import type { Script } from "../../../dsl/projection/script.ts";
 import { isOver } from "../../account/sessions.ts";
 import { deriveEntropy } from "../../crypto/entropy.ts";

@@ -1,5 +1,5 @@
 /** Journals the events that `accept` accepted, so that a check that reads a clock or a database cannot blame their authors on replay. */
-import type { Awaitable, Verdict } from "../../../dsl/action.ts";
+import type { Awaitable, Verdict } from "../../../dsl/model/action.ts";
 import { andThen } from "../../task.ts";
 import type { Journal } from "./journal.ts";
 

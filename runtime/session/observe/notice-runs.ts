@@ -1,5 +1,5 @@
 /** Tells an observer when the run behind a notice has stopped. A role that is paused gives no last notice, and may end in another process. */
-import { acrossCopies } from "../../../dsl/across-copies.ts";
+import { acrossCopies } from "../../../dsl/support/across-copies.ts";
 import type { Notice } from "./notices.ts";
 
 /** Each promise resolves when its run has ended or been paused. */

@@ -1,5 +1,5 @@
 /** Reports a role's progress to its observer, and each blame once. */
-import type { Blame } from "../../../dsl/errors.ts";
+import type { Blame } from "../../../dsl/errors/errors.ts";
 import { plainBlames } from "../../event/record.ts";
 import type { WakeCondition } from "../../task.ts";
 import type { RoleEnv } from "../role/role-env.ts";

@@ -1,7 +1,7 @@
 /** What an application can follow of one run: its notices, the values that its roles know, and its open prompts. */
-import type { HistoryEntry } from "../../../dsl/history.ts";
-import type { Prompt, Values } from "../../../dsl/prompt.ts";
-import type { Participants } from "../../../dsl/role.ts";
+import type { HistoryEntry } from "../../../dsl/application/history.ts";
+import type { Prompt, Values } from "../../../dsl/application/prompt.ts";
+import type { Participants } from "../../../dsl/model/role.ts";
 import type { Pause, WakeCondition } from "../../task.ts";
 import { Notifier } from "../../time/notifier.ts";
 import { RunHistory } from "../history/run-history.ts";

@@ -1,10 +1,10 @@
 /** A device's entry to sessions: it starts them, answers invitations and publishes sealing keys. */
-import { ProtocolError } from "../../../dsl/errors.ts";
-import { present } from "../../../dsl/present.ts";
-import type { HistoryIn } from "../../../dsl/history.ts";
-import type { PromptsIn, ValuesIn } from "../../../dsl/prompt.ts";
-import type { GivenParams, Protocol } from "../../../dsl/protocol.ts";
-import type { Participants } from "../../../dsl/role.ts";
+import { ProtocolError } from "../../../dsl/errors/errors.ts";
+import { present } from "../../../dsl/support/defined-fields.ts";
+import type { HistoryIn } from "../../../dsl/application/history.ts";
+import type { PromptsIn, ValuesIn } from "../../../dsl/application/prompt.ts";
+import type { GivenParams, Protocol } from "../../../dsl/application/protocol.ts";
+import type { Participants } from "../../../dsl/model/role.ts";
 import { scriptsUnder } from "../../compat/scripts.ts";
 import type { Device } from "../../event/device.ts";
 import type { GroupEvent } from "../../event/group-signed.ts";

@@ -1,7 +1,7 @@
 /** The loop that answers a protocol's invitations. */
-import type { Awaitable } from "../../../dsl/action.ts";
-import type { Protocol } from "../../../dsl/protocol.ts";
-import type { Participants } from "../../../dsl/role.ts";
+import type { Awaitable } from "../../../dsl/model/action.ts";
+import type { Protocol } from "../../../dsl/application/protocol.ts";
+import type { Participants } from "../../../dsl/model/role.ts";
 import type { DeviceAgent } from "./agent.ts";
 import type { Invitation } from "./invitations.ts";
 

@@ -1,8 +1,8 @@
 /** Validates the arguments that a session is started with. */
-import { ProtocolError } from "../../../dsl/errors.ts";
-import type { PayloadSchema } from "../../../dsl/event.ts";
+import { ProtocolError } from "../../../dsl/errors/errors.ts";
+import type { PayloadSchema } from "../../../dsl/model/event.ts";
 import type { Script } from "../../../dsl/projection/script.ts";
-import type { Participants } from "../../../dsl/role.ts";
+import type { Participants } from "../../../dsl/model/role.ts";
 import { rulesFor } from "../../compat/rules.ts";
 import { MOST_PACE } from "../../event/session.ts";
 import { invalidParams, parseParams } from "../../origin/params.ts";

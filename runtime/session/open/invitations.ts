@@ -1,8 +1,8 @@
 /** Finds the sessions on the ledger that this device is invited to. */
-import { ProtocolError } from "../../../dsl/errors.ts";
-import { present } from "../../../dsl/present.ts";
-import type { Protocol, Versions } from "../../../dsl/protocol.ts";
-import type { Participants } from "../../../dsl/role.ts";
+import { ProtocolError } from "../../../dsl/errors/errors.ts";
+import { present } from "../../../dsl/support/defined-fields.ts";
+import type { Protocol, Versions } from "../../../dsl/application/protocol.ts";
+import type { Participants } from "../../../dsl/model/role.ts";
 import { isOver } from "../../account/sessions.ts";
 import type { SessionState } from "../../account/sessions.ts";
 import { peerText } from "../../event/peer-text.ts";

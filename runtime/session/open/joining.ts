@@ -1,9 +1,9 @@
 /** Lists, joins and declines the sessions that others have opened. `DeviceAgent` documents these. */
-import { ProtocolError } from "../../../dsl/errors.ts";
-import type { HistoryIn } from "../../../dsl/history.ts";
-import type { PromptsIn, ValuesIn } from "../../../dsl/prompt.ts";
-import type { Protocol } from "../../../dsl/protocol.ts";
-import type { Participants } from "../../../dsl/role.ts";
+import { ProtocolError } from "../../../dsl/errors/errors.ts";
+import type { HistoryIn } from "../../../dsl/application/history.ts";
+import type { PromptsIn, ValuesIn } from "../../../dsl/application/prompt.ts";
+import type { Protocol } from "../../../dsl/application/protocol.ts";
+import type { Participants } from "../../../dsl/model/role.ts";
 import { peerText } from "../../event/peer-text.ts";
 import type { Session } from "../../event/session.ts";
 import { sentParams } from "../../event/session.ts";

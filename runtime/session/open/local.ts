@@ -5,7 +5,7 @@ import { CONTINUED } from "../../event/continued.ts";
 import { deviceOf, drawDeviceSecrets, publicSide } from "../../event/device.ts";
 import { assumeCurrentFormat } from "../../ledger/format-support.ts";
 import { MemoryLedger } from "../../ledger/memory.ts";
-import { passedSessions } from "../../ledger/passed.ts";
+import { passedSessions } from "../../ledger/obsolete-segments.ts";
 import { leafOf } from "../../ledger/snapshot.ts";
 import { inProcessChannel } from "../../ledger/sync/channel.ts";
 import { replicate } from "../../ledger/sync/replicator.ts";

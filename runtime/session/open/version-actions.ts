@@ -1,5 +1,5 @@
 /** Cuts the actions that serve several versions of a contract down to those of one. */
-import { isPassed } from "../../../dsl/contract.ts";
+import { isPassed } from "../../../dsl/model/contract.ts";
 import type { Script } from "../../../dsl/projection/script.ts";
 import { scriptFacts } from "../../interpreter/script-facts.ts";
 import type { ScriptsByRole } from "../../monitor/local-types.ts";

@@ -1,5 +1,5 @@
 /** The params of an earlier version's session, as the application's code for the current version reads them. */
-import type { PayloadSchema } from "../../../dsl/event.ts";
+import type { PayloadSchema } from "../../../dsl/model/event.ts";
 import { detached } from "../../event/detached.ts";
 import { parse } from "../../value/parse.ts";
 import { isPlainObject, mutableCopy, partOf } from "../../value/plain.ts";

@@ -1,14 +1,14 @@
 /** Serving several versions of one protocol. A session runs to its end under the version that opened it. */
-import { ProtocolError } from "../../../dsl/errors.ts";
-import type { OnlyFor, Protocol } from "../../../dsl/protocol.ts";
-import type { Participants } from "../../../dsl/role.ts";
+import { ProtocolError } from "../../../dsl/errors/errors.ts";
+import type { OnlyFor, Protocol } from "../../../dsl/application/protocol.ts";
+import type { Participants } from "../../../dsl/model/role.ts";
 import type {
   ActionsOfAll,
   AnyVersion,
   DeviceOfAll,
   EarlierVersion,
   OfOwn,
-} from "../../../dsl/versions-type.ts";
+} from "../../../dsl/application/versions-type.ts";
 import { legacyVersionOf, versionWithLegacyDigest } from "../../compat/scripts.ts";
 import { requireProtocol } from "./arguments.ts";
 import { actionsOfVersion } from "./version-actions.ts";

@@ -1,7 +1,7 @@
 /** Which protocols can run between parties. */
-import { ProtocolError } from "../../../dsl/errors.ts";
-import type { Protocol } from "../../../dsl/protocol.ts";
-import type { Participants } from "../../../dsl/role.ts";
+import { ProtocolError } from "../../../dsl/errors/errors.ts";
+import type { Protocol } from "../../../dsl/application/protocol.ts";
+import type { Participants } from "../../../dsl/model/role.ts";
 import { nodesWithin } from "../../monitor/local-types.ts";
 import { GIVE_LOCK, TAKE_LOCK } from "../calls/session-locks.ts";
 import { requireProtocol } from "../open/arguments.ts";

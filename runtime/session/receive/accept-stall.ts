@@ -1,5 +1,5 @@
 /** With `onFailure: "stall"`, an `accept` that throws stalls the session. The operator's retry checks the message again. */
-import type { Awaitable, Verdict } from "../../../dsl/action.ts";
+import type { Awaitable, Verdict } from "../../../dsl/model/action.ts";
 import { settled } from "../../task.ts";
 import type { Task } from "../../task.ts";
 import { abortWatch } from "../../wait/aborts.ts";

@@ -4,7 +4,7 @@
  *
  * A false commitment cannot be proved false. It spares a cheater the blame, but never makes an event count.
  */
-import type { Verdict } from "../../../dsl/action.ts";
+import type { Verdict } from "../../../dsl/model/action.ts";
 import type { Wanted } from "../../interpreter/instruction.ts";
 import type { Explained } from "../actions/views.ts";
 import { nodesOf } from "../role/computed.ts";

@@ -2,8 +2,8 @@
  * Judges the first events of a choice's branches together. The decider writes one of them, but an honest decider that
  * is several iterations ahead in a loop has written more, one after the other.
  */
-import type { Contribution } from "../../../dsl/action.ts";
-import type { Blame } from "../../../dsl/errors.ts";
+import type { Contribution } from "../../../dsl/model/action.ts";
+import type { Blame } from "../../../dsl/errors/errors.ts";
 import type { SignedEvent } from "../../event/envelope.ts";
 import type { Alternative } from "../../interpreter/instruction.ts";
 import type { Ledger } from "../../ledger/ledger.ts";

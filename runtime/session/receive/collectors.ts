@@ -1,8 +1,8 @@
 /** A role's collectors: one for each iteration of each step that it waits for. */
-import { accepted, rejected, uncounted } from "../../../dsl/action.ts";
-import type { AnyAccept, Awaitable, Contribution, Verdict } from "../../../dsl/action.ts";
-import { ProtocolError } from "../../../dsl/errors.ts";
-import type { Blame } from "../../../dsl/errors.ts";
+import { accepted, rejected, uncounted } from "../../../dsl/model/action.ts";
+import type { AnyAccept, Awaitable, Contribution, Verdict } from "../../../dsl/model/action.ts";
+import { ProtocolError } from "../../../dsl/errors/errors.ts";
+import type { Blame } from "../../../dsl/errors/errors.ts";
 import { addressedStep, labelOf } from "../../event/addressed.ts";
 import { detached } from "../../event/detached.ts";
 import type { SignedEvent } from "../../event/envelope.ts";

@@ -1,7 +1,7 @@
 /** Validates a received pin. Its value is the contributions that it names, read from this device's ledger. */
-import type { Awaitable, Contribution, Verdict } from "../../../dsl/action.ts";
-import { ProtocolError } from "../../../dsl/errors.ts";
-import type { ErrorPlace } from "../../../dsl/errors.ts";
+import type { Awaitable, Contribution, Verdict } from "../../../dsl/model/action.ts";
+import { ProtocolError } from "../../../dsl/errors/errors.ts";
+import type { ErrorPlace } from "../../../dsl/errors/errors.ts";
 import { validatePayload } from "../../event/record.ts";
 import type { Session } from "../../event/session.ts";
 import type { Pinnable } from "../../interpreter/instruction.ts";

@@ -1,6 +1,6 @@
 /** Waits for a step's events: until the quorum is reached, until it can no longer be, or until the deadline. */
-import type { Contribution } from "../../../dsl/action.ts";
-import { ProtocolError } from "../../../dsl/errors.ts";
+import type { Contribution } from "../../../dsl/model/action.ts";
+import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { waitStatus } from "../../interpreter/wait-rule.ts";
 import type { Quorum, Tally } from "../../interpreter/wait-rule.ts";
 import type { Task } from "../../task.ts";

@@ -1,5 +1,5 @@
 /** Keeps a sealed payload out of the blame, whose reason every device can read. */
-import type { Verdict } from "../../../dsl/action.ts";
+import type { Verdict } from "../../../dsl/model/action.ts";
 
 /** A shorter word, such as `id`, is part of too many fixed reasons. */
 const MIN_WORD = 4;

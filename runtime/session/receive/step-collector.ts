@@ -3,10 +3,10 @@
  * causal past has arrived; otherwise a reveal could be judged before its commitment. The cost of an event does not grow
  * with their number, because lists are built and sorted only on request.
  */
-import { rejected } from "../../../dsl/action.ts";
-import type { Awaitable, Contribution, Rejection, Verdict } from "../../../dsl/action.ts";
-import type { Blame } from "../../../dsl/errors.ts";
-import type { AnyEvent } from "../../../dsl/event.ts";
+import { rejected } from "../../../dsl/model/action.ts";
+import type { Awaitable, Contribution, Rejection, Verdict } from "../../../dsl/model/action.ts";
+import type { Blame } from "../../../dsl/errors/errors.ts";
+import type { AnyEvent } from "../../../dsl/model/event.ts";
 import type { SignedEvent } from "../../event/envelope.ts";
 import { readPayload } from "../../event/group-signed.ts";
 import type { Validation } from "../../event/record.ts";

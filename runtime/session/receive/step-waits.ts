@@ -1,6 +1,6 @@
 /** The waits that a script asks for, with their deadlines: for events, for a branch, for an abort and for time. */
-import { ProtocolError } from "../../../dsl/errors.ts";
-import { UNTIL_CANCELLED } from "../../../dsl/stream.ts";
+import { ProtocolError } from "../../../dsl/errors/errors.ts";
+import { UNTIL_CANCELLED } from "../../../dsl/model/stream.ts";
 
 import type { Instruction, OpenStep } from "../../interpreter/instruction.ts";
 import { authorsOf, dependsOnTiming, quorumOf } from "../../interpreter/wait-rule.ts";

@@ -7,9 +7,9 @@
  *
  * The tag `[undo]` may follow. It asks every role to record its end, because its author has steps to undo.
  */
-import type { Blame, ProtocolError } from "../../../dsl/errors.ts";
-import type { AbortPayload } from "../../../dsl/event.ts";
-import { reasonNamed } from "../../../dsl/reasons.ts";
+import type { Blame, ProtocolError } from "../../../dsl/errors/errors.ts";
+import type { AbortPayload } from "../../../dsl/model/event.ts";
+import { reasonNamed } from "../../../dsl/errors/reasons.ts";
 import { openingOf, quotedRecord, translateRecord } from "../../compat/abort-reasons.ts";
 import type { SignedEvent } from "../../event/envelope.ts";
 import { peerText } from "../../event/peer-text.ts";

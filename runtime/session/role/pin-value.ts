@@ -1,6 +1,6 @@
 /** The value of a pin, for its author and its receivers alike: the contributions that it names. */
-import type { Awaitable, Contribution } from "../../../dsl/action.ts";
-import { ProtocolError } from "../../../dsl/errors.ts";
+import type { Awaitable, Contribution } from "../../../dsl/model/action.ts";
+import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import type { SignedEvent } from "../../event/envelope.ts";
 import { readPayload } from "../../event/group-signed.ts";
 import type { Pinnable } from "../../interpreter/instruction.ts";

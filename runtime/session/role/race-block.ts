@@ -1,5 +1,5 @@
 /** One block of a running race, as the stages see it. They find it by a step's label. */
-import type { ProtocolError } from "../../../dsl/errors.ts";
+import type { ProtocolError } from "../../../dsl/errors/errors.ts";
 import type { InterpreterState, Wanted } from "../../interpreter/instruction.ts";
 import type { Task } from "../../task.ts";
 import { fire } from "../../wait/fire.ts";

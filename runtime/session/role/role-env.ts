@@ -2,7 +2,7 @@
  * What every stage takes: a plain record of the role and the services that it runs on. It is built when the role
  * starts.
  */
-import type { ErrorPlace } from "../../../dsl/errors.ts";
+import type { ErrorPlace } from "../../../dsl/errors/errors.ts";
 import type { Script } from "../../../dsl/projection/script.ts";
 import type { FormatRules } from "../../compat/rules.ts";
 import type { Device } from "../../event/device.ts";

@@ -1,6 +1,6 @@
 /** Recognises a stream that a server runs on a schedule, such as a subscription. Its work is due whether or not a client is online. */
 import type { Script, ScriptNode } from "../../../dsl/projection/script.ts";
-import { UNTIL_CANCELLED } from "../../../dsl/stream.ts";
+import { UNTIL_CANCELLED } from "../../../dsl/model/stream.ts";
 import { isOnceInContract, nodesWithin } from "../../monitor/local-types.ts";
 
 /** Whether the server's scripts sleep in a stream, and have a `once` step or a commit point there. */

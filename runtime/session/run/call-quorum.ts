@@ -1,5 +1,5 @@
 /** Runs one nested session for each member of a family, until a quorum has completed. */
-import { ProtocolError } from "../../../dsl/errors.ts";
+import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import type { CallingNode } from "../../../dsl/projection/script.ts";
 import { detached } from "../../event/detached.ts";
 import { amountsOf } from "../../interpreter/amount.ts";

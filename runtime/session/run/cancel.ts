@@ -1,6 +1,6 @@
 /** Stops a role when the application cancels it or shuts down. */
-import { ProtocolError } from "../../../dsl/errors.ts";
-import type { ErrorPlace, ProtocolErrorReason } from "../../../dsl/errors.ts";
+import { ProtocolError } from "../../../dsl/errors/errors.ts";
+import type { ErrorPlace, ProtocolErrorReason } from "../../../dsl/errors/errors.ts";
 import { hasCommitPoint } from "../../monitor/local-types.ts";
 import type { ScriptsByRole } from "../../monitor/local-types.ts";
 import { checkBeforeRepeat } from "../../wait/aborts.ts";

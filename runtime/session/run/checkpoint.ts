@@ -1,5 +1,5 @@
 /** What a role carries into a segment. It is journalled, so that a restart replays only that segment. */
-import { ProtocolError } from "../../../dsl/errors.ts";
+import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import type { Stream } from "../../../dsl/projection/script.ts";
 import type { DatesByName, Facts } from "../../interpreter/instruction.ts";
 import { stored } from "../../task.ts";

@@ -1,5 +1,5 @@
 /** The checks that a host makes before it runs a role, for a `ProtocolContext`, which has no host. */
-import { ProtocolError } from "../../../dsl/errors.ts";
+import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { membersOf } from "../../event/session.ts";
 import { getOrMake } from "../../get-or-make.ts";
 import type { Ledger } from "../../ledger/ledger.ts";

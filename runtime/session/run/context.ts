@@ -1,6 +1,6 @@
 /** The exported way to run one script directly, or one instruction at a time. No stage imports this file. */
-import { ProtocolError } from "../../../dsl/errors.ts";
-import type { Blame } from "../../../dsl/errors.ts";
+import { ProtocolError } from "../../../dsl/errors/errors.ts";
+import type { Blame } from "../../../dsl/errors/errors.ts";
 import type { Script } from "../../../dsl/projection/script.ts";
 import type { InstructionResult, InterpreterState } from "../../interpreter/instruction.ts";
 import { drive } from "../../task.ts";

@@ -1,5 +1,5 @@
 /** Runs one role's script on one device: takes each instruction from the interpreter, and returns its result. */
-import { ProtocolError } from "../../../dsl/errors.ts";
+import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import type { Script } from "../../../dsl/projection/script.ts";
 import { scriptUnder, scriptsUnder } from "../../compat/scripts.ts";
 import { openedStep } from "../../event/record.ts";

@@ -1,6 +1,6 @@
 /** A session with dates, or with durations in time units, fixes the epoch length, so that all devices convert them alike. */
-import { secondsOf } from "../../../dsl/duration.ts";
-import { ProtocolError } from "../../../dsl/errors.ts";
+import { secondsOf } from "../../../dsl/model/duration.ts";
+import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import type { Script } from "../../../dsl/projection/script.ts";
 import type { Session } from "../../event/session.ts";
 import { nodesWithin } from "../../monitor/local-types.ts";

@@ -1,5 +1,5 @@
 /** Aborts a role when its session expires, so that no device acts in it later. */
-import { ProtocolError } from "../../../dsl/errors.ts";
+import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { ownEnd } from "../../ledger/role-records.ts";
 import { checkBeforeRepeat } from "../../wait/aborts.ts";
 import type { RoleAbort } from "../finish/abort.ts";

@@ -1,7 +1,7 @@
 /** Performs a wait with `failover`: the members of the writer's family vote, and every role follows the outcome. */
-import type { Contribution } from "../../../dsl/action.ts";
-import { ProtocolError } from "../../../dsl/errors.ts";
-import type { AnyEvent } from "../../../dsl/event.ts";
+import type { Contribution } from "../../../dsl/model/action.ts";
+import { ProtocolError } from "../../../dsl/errors/errors.ts";
+import type { AnyEvent } from "../../../dsl/model/event.ts";
 import type { SignedEvent } from "../../event/envelope.ts";
 import { membersOf } from "../../event/session.ts";
 import { VOTE, voteStep } from "../../event/vote.ts";

@@ -1,5 +1,5 @@
 /** Tells a run's history what the ledger does not show: which messages a wait has counted, and the sealed values. */
-import type { Contribution } from "../../../dsl/action.ts";
+import type { Contribution } from "../../../dsl/model/action.ts";
 import { addressedStep } from "../../event/addressed.ts";
 import type { Instruction, InstructionResult, Wanted } from "../../interpreter/instruction.ts";
 import { receivingRole } from "../history/steps.ts";

@@ -1,5 +1,5 @@
 /** One member's session of a call with `each`, from its `inputs` to its end. */
-import { ProtocolError } from "../../../dsl/errors.ts";
+import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { membersOf } from "../../event/session.ts";
 import type { Session } from "../../event/session.ts";
 import { callAuthor } from "../../interpreter/instruction.ts";

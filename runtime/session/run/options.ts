@@ -1,5 +1,5 @@
 /** What a role is started with. */
-import type { Awaitable } from "../../../dsl/action.ts";
+import type { Awaitable } from "../../../dsl/model/action.ts";
 import type { Script } from "../../../dsl/projection/script.ts";
 import type { Device } from "../../event/device.ts";
 import type { Session } from "../../event/session.ts";

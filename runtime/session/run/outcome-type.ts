@@ -1,7 +1,7 @@
 /** The outcome of a role, typed by its script: its result, and what the role knows at the end. */
-import type { Collected } from "../../../dsl/action.ts";
-import type { Blame } from "../../../dsl/errors.ts";
-import type { AnyEvent, PayloadOf } from "../../../dsl/event.ts";
+import type { Collected } from "../../../dsl/model/action.ts";
+import type { Blame } from "../../../dsl/errors/errors.ts";
+import type { AnyEvent, PayloadOf } from "../../../dsl/model/event.ts";
 import type { Script, ScriptBody } from "../../../dsl/projection/script.ts";
 import type { Facts } from "../../interpreter/instruction.ts";
 

@@ -1,5 +1,5 @@
 /** Checks that scripts can run in a session, before any event is written. */
-import { ProtocolError } from "../../../dsl/errors.ts";
+import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { bodiesIn } from "../../../dsl/projection/script.ts";
 import type { Script, ScriptBody, ScriptNode } from "../../../dsl/projection/script.ts";
 import { membersOf } from "../../event/session.ts";

@@ -1,6 +1,6 @@
 /** The error of a race that no block can win. */
-import { ProtocolError } from "../../../dsl/errors.ts";
-import type { ErrorPlace } from "../../../dsl/errors.ts";
+import { ProtocolError } from "../../../dsl/errors/errors.ts";
+import type { ErrorPlace } from "../../../dsl/errors/errors.ts";
 import { checkBeforeRepeat } from "../../wait/aborts.ts";
 
 /** What this role knows about a block that has lost. It has neither field if only the arbiter knows the cause. */

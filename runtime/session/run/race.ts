@@ -2,7 +2,7 @@
  * Runs a role's blocks of a race. Only the arbiter decides: it records each block that fails, and the first that ends.
  * Every role stops the other blocks as soon as it has such a record, and leaves once it has finished its part of the winner.
  */
-import { ProtocolError } from "../../../dsl/errors.ts";
+import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { allNodes } from "../../../dsl/projection/script.ts";
 import { isRaceNode } from "../../../dsl/projection/race-node.ts";
 import { blockIn, blocksOf, lostStep, RaceLost, RaceWon, wonStep } from "../../event/race.ts";
@@ -30,7 +30,7 @@ import { abortWatch } from "../../wait/aborts.ts";
 import type { SessionWait } from "../../wait/aborts.ts";
 import { isDue, waitFor } from "../../wait/watch.ts";
 import type { Watch } from "../../wait/watch.ts";
-import { isServer } from "../finish/served.ts";
+import { isServer } from "../finish/server-rule.ts";
 import { hasLost, lostKey } from "../journal/lost-blocks.ts";
 import { requiredOnServer } from "../role/overdue.ts";
 import { RaceBlock } from "../role/race-block.ts";

@@ -1,5 +1,5 @@
 /** The session of a segment. It is called by the session in which its stream begins, which holds segment 0. */
-import { present } from "../../../dsl/present.ts";
+import { present } from "../../../dsl/support/defined-fields.ts";
 import type { Stream } from "../../../dsl/projection/script.ts";
 import { idOf } from "../../event/session.ts";
 import type { Session } from "../../event/session.ts";

@@ -1,5 +1,5 @@
 /** Keeps a role from starting an action, or from waiting for a user's promise, once its session has ended. */
-import type { ProtocolError } from "../../../dsl/errors.ts";
+import type { ProtocolError } from "../../../dsl/errors/errors.ts";
 import type { SignedEvent } from "../../event/envelope.ts";
 import { recordStep } from "../../event/record.ts";
 import { aMoment, settled } from "../../task.ts";
@@ -9,7 +9,7 @@ import { interruptible } from "../../wait/interrupt.ts";
 import { waitFor } from "../../wait/watch.ts";
 import { abortCauseOf } from "../role/abort-record.ts";
 import type { Finishing } from "../finish/complete.ts";
-import { isServer } from "../finish/served.ts";
+import { isServer } from "../finish/server-rule.ts";
 import { isDispensableRole, isOptionalRole } from "../role/required-roles.ts";
 import { placeOf } from "../role/role-env.ts";
 import { hidesAborts } from "../role/turns.ts";

@@ -33,7 +33,7 @@ import { clockFrom, lastEpoch } from "../role/written.ts";
 import { EventWriter } from "../send/write.ts";
 import { recordFinal } from "../undo/commit-thread.ts";
 import { commitPointsOf } from "../undo/commit-rule.ts";
-import { requestTallies } from "../undo/counted.ts";
+import { requestTallies } from "../undo/message-counts.ts";
 import { followMessage } from "../undo/dependencies.ts";
 import { callHold, holdOf } from "../undo/hold.ts";
 import { hasOnlyIdleSteps } from "../undo/follows-server.ts";

@@ -2,7 +2,7 @@
  * Moves a role through the segments of a stream. Each segment is a nested session with stages of its own, so all that a
  * role collects in one is freed with it. The rest of the script, or of its parallel block, runs in the last segment.
  */
-import { ProtocolError } from "../../../dsl/errors.ts";
+import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import type { Stream } from "../../../dsl/projection/script.ts";
 import { StreamContinued, continuedStep } from "../../event/continued.ts";
 import { datesBefore } from "../../interpreter/dates.ts";

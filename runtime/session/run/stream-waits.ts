@@ -1,6 +1,6 @@
 /** The waits that a stream adds to those of its script. */
-import { ProtocolError } from "../../../dsl/errors.ts";
-import type { ErrorPlace } from "../../../dsl/errors.ts";
+import { ProtocolError } from "../../../dsl/errors/errors.ts";
+import type { ErrorPlace } from "../../../dsl/errors/errors.ts";
 import type { Stream } from "../../../dsl/projection/script.ts";
 import { addressedStep } from "../../event/addressed.ts";
 import { continuedStep } from "../../event/continued.ts";
@@ -13,7 +13,7 @@ import { awaitsInterrupt } from "../../interpreter/wait-times.ts";
 import { nowOf } from "../../time/time-source.ts";
 import { abortWatch, checkBeforeRepeat } from "../../wait/aborts.ts";
 import { endOf, waitFor } from "../../wait/watch.ts";
-import { serverRoles } from "../finish/served.ts";
+import { serverRoles } from "../finish/server-rule.ts";
 import { awaitReply } from "../receive/reply.ts";
 import { awaitedOnServer } from "../role/awaited.ts";
 import { deadlineFor } from "../role/deadline.ts";

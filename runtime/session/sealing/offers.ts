@@ -2,9 +2,9 @@
  * The one-time sealing keys on the ledger. Each device publishes one, and a session names the latest key of each
  * participant. A device publishes the next key when its role begins, and erases the old secret when it ends.
  */
-import { ProtocolError } from "../../../dsl/errors.ts";
+import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import type { Script } from "../../../dsl/projection/script.ts";
-import type { Participants } from "../../../dsl/role.ts";
+import type { Participants } from "../../../dsl/model/role.ts";
 import { isSealingOffer } from "../../account/sealing-offer.ts";
 import { labelled, toHex } from "../../crypto/hash.ts";
 import { rolesPlayedBy } from "../../event/session.ts";

@@ -1,5 +1,5 @@
 /** Publishes this device's sealing keys, and erases each secret after the sessions that use it. */
-import { ProtocolError } from "../../../dsl/errors.ts";
+import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { sealingKeyOf } from "../../crypto/hpke.ts";
 import type { Device } from "../../event/device.ts";
 import { openedStep, readRecord } from "../../event/record.ts";

@@ -1,7 +1,7 @@
 /** Encrypts a payload to its receiver's one-time key. */
-import { ProtocolError } from "../../../dsl/errors.ts";
-import type { ErrorPlace } from "../../../dsl/errors.ts";
-import type { AnyEvent } from "../../../dsl/event.ts";
+import { ProtocolError } from "../../../dsl/errors/errors.ts";
+import type { ErrorPlace } from "../../../dsl/errors/errors.ts";
+import type { AnyEvent } from "../../../dsl/model/event.ts";
 import { equalBytes } from "../../crypto/hash.ts";
 import { sealPayload } from "../../event/sealed.ts";
 import { settled } from "../../task.ts";

@@ -1,7 +1,7 @@
 /** Writes and reads `SessionComputed` records. */
 import { scriptFacts } from "../../interpreter/script-facts.ts";
 import { hasPassedSteps } from "../../monitor/local-types.ts";
-import { event } from "../../../dsl/event.ts";
+import { event } from "../../../dsl/model/event.ts";
 import type { Script } from "../../../dsl/projection/script.ts";
 import {
   SessionComputed,
@@ -10,7 +10,7 @@ import {
   isComputedPayload,
 } from "../../event/computed.ts";
 import type { ComputedPayload } from "../../event/computed.ts";
-import type { Awaitable } from "../../../dsl/action.ts";
+import type { Awaitable } from "../../../dsl/model/action.ts";
 import { allReadComputed } from "../../ledger/format-support.ts";
 import type { Task } from "../../task.ts";
 import { isPlainObject } from "../../value/plain.ts";

@@ -2,9 +2,9 @@
  * A draft is an event that the group is asked to sign before it is written. Each role of this device
  * judges it as it will judge the event, so the group signs nothing that the receivers would refuse.
  */
-import { accepted } from "../../../dsl/action.ts";
-import type { Verdict } from "../../../dsl/action.ts";
-import { present } from "../../../dsl/present.ts";
+import { accepted } from "../../../dsl/model/action.ts";
+import type { Verdict } from "../../../dsl/model/action.ts";
+import { present } from "../../../dsl/support/defined-fields.ts";
 import { isEventWait } from "../../../dsl/projection/script.ts";
 import type { Script, ScriptNode } from "../../../dsl/projection/script.ts";
 import { addressedStep } from "../../event/addressed.ts";

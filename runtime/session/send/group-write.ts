@@ -1,6 +1,6 @@
 /** Writes an event that the account's group must sign. */
-import { ProtocolError } from "../../../dsl/errors.ts";
-import type { AnyEvent } from "../../../dsl/event.ts";
+import { ProtocolError } from "../../../dsl/errors/errors.ts";
+import type { AnyEvent } from "../../../dsl/model/event.ts";
 import { readSigned, saidIn } from "../../event/group-signed.ts";
 import type { GroupEvent } from "../../event/group-signed.ts";
 import { anything } from "../../schema.ts";

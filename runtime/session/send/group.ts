@@ -1,6 +1,6 @@
 /** Events that the account signs with its threshold key, as a group. */
-import type { Awaitable } from "../../../dsl/action.ts";
-import { ProtocolError } from "../../../dsl/errors.ts";
+import type { Awaitable } from "../../../dsl/model/action.ts";
+import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import type { Script } from "../../../dsl/projection/script.ts";
 import type { Constitution } from "../../account/constitution.ts";
 import { edwardsOf } from "../../crypto/edwards.ts";

@@ -1,8 +1,8 @@
 /** Validates a payload and converts it to its wire form. */
-import { recogniseCopies } from "../../../dsl/across-copies.ts";
-import { ProtocolError } from "../../../dsl/errors.ts";
-import type { ErrorPlace } from "../../../dsl/errors.ts";
-import type { AnyEvent } from "../../../dsl/event.ts";
+import { recogniseCopies } from "../../../dsl/support/across-copies.ts";
+import { ProtocolError } from "../../../dsl/errors/errors.ts";
+import type { ErrorPlace } from "../../../dsl/errors/errors.ts";
+import type { AnyEvent } from "../../../dsl/model/event.ts";
 import { EVENT_LIMITS } from "../../event/envelope.ts";
 import { SEALED_LIMITS } from "../../event/sealed.ts";
 import type { Task } from "../../task.ts";

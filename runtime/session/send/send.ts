@@ -1,5 +1,5 @@
 /** Sends a step's payload: encodes it, seals it if it is for one device, gets the group's signature if needed, and writes it. */
-import { ProtocolError } from "../../../dsl/errors.ts";
+import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { addressedStep } from "../../event/addressed.ts";
 import { saidIn } from "../../event/group-signed.ts";
 import { validatePayload } from "../../event/record.ts";

@@ -5,7 +5,7 @@
  * All are `SessionComputed` records, which the monitor allows at any point. A session has none unless a role asks,
  * or collects with a passed `accept` (`receive/private-checks.ts`).
  */
-import type { Contribution } from "../../../dsl/action.ts";
+import type { Contribution } from "../../../dsl/model/action.ts";
 import { SessionComputed } from "../../event/computed.ts";
 import { ownEnd } from "../../ledger/role-records.ts";
 import type { Receiver } from "../role/receivers.ts";

@@ -1,7 +1,7 @@
 /** Signs this device's events and appends them to the ledger: at most one for each step and iteration. */
-import { ProtocolError } from "../../../dsl/errors.ts";
-import type { ErrorPlace } from "../../../dsl/errors.ts";
-import type { AnyEvent } from "../../../dsl/event.ts";
+import { ProtocolError } from "../../../dsl/errors/errors.ts";
+import type { ErrorPlace } from "../../../dsl/errors/errors.ts";
+import type { AnyEvent } from "../../../dsl/model/event.ts";
 import { signEvent } from "../../event/envelope.ts";
 import type { SignedEvent } from "../../event/envelope.ts";
 import { SessionOpened, openedStep } from "../../event/record.ts";

@@ -8,7 +8,7 @@ import { membersOf } from "../../event/session.ts";
 import { fold, skip } from "../../interpreter/fold.ts";
 import { causalRecords } from "../../ledger/role-records.ts";
 import { hasCommitPoint } from "../../monitor/local-types.ts";
-import { isServer, serverEnd, serverRoles } from "../finish/served.ts";
+import { isServer, serverEnd, serverRoles } from "../finish/server-rule.ts";
 import type { RoleEnv } from "../role/role-env.ts";
 
 /** A message with `commits`, as one role sees it. It is journalled, because a restart may not have the scripts. */

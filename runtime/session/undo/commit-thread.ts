@@ -1,6 +1,6 @@
 /** One sequence of a role's steps, with the side effects that causally precede its next step. Each parallel block has its own. */
-import { ProtocolError } from "../../../dsl/errors.ts";
-import type { ErrorPlace } from "../../../dsl/errors.ts";
+import { ProtocolError } from "../../../dsl/errors/errors.ts";
+import type { ErrorPlace } from "../../../dsl/errors/errors.ts";
 import { labelOf } from "../../event/addressed.ts";
 import { FINAL_STEP, clockStep } from "../../event/commit.ts";
 import { SessionComputed } from "../../event/computed.ts";
@@ -14,7 +14,7 @@ import { isPartial } from "../../interpreter/wait-rule.ts";
 import { ownEnd } from "../../ledger/role-records.ts";
 import { checkBeforeRepeat } from "../../wait/aborts.ts";
 import type { Finishing } from "../finish/complete.ts";
-import { isServer, isServerAlone } from "../finish/served.ts";
+import { isServer, isServerAlone } from "../finish/server-rule.ts";
 import type { RoleEnv } from "../role/role-env.ts";
 import type { Outlet } from "../send/group-write.ts";
 import { writeNote } from "../send/tally.ts";

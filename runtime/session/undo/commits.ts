@@ -4,7 +4,7 @@ import { labelOf } from "../../event/addressed.ts";
 import { FINAL_STEP, clockStep, clockedStep } from "../../event/commit.ts";
 import type { SignedEvent } from "../../event/envelope.ts";
 import { recentSessions } from "../../ledger/live.ts";
-import { isServer } from "../finish/served.ts";
+import { isServer } from "../finish/server-rule.ts";
 import type { Journal } from "../journal/journal.ts";
 import type { EffectTable } from "../journal/effect-table.ts";
 import { CausalPast } from "../role/causal-past.ts";

@@ -1,5 +1,5 @@
 /** Undoes a role's steps, the latest first, as their fates are decided. */
-import type { ProtocolError } from "../../../dsl/errors.ts";
+import type { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { stored } from "../../task.ts";
 import type { Task } from "../../task.ts";
 import { backoff } from "../../time/backoff.ts";

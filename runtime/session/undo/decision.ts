@@ -4,11 +4,11 @@
  */
 import type { SignedEvent } from "../../event/envelope.ts";
 import { membersOf } from "../../event/session.ts";
-import { courseOf } from "../finish/course.ts";
+import { courseOf } from "../finish/ledger-view.ts";
 import { withoutIdleSteps } from "../finish/idle-steps.ts";
-import { isServer, serverEnd, serverState } from "../finish/served.ts";
-import type { Role, Standing } from "../finish/standing.ts";
-import { standingOf } from "../finish/standing.ts";
+import { isServer, serverEnd, serverState } from "../finish/server-rule.ts";
+import type { Role, Standing } from "../finish/role-progress.ts";
+import { standingOf } from "../finish/role-progress.ts";
 import { requiredRoles } from "../role/required-roles.ts";
 
 export type Decision = "keep" | "undo";

@@ -5,8 +5,8 @@
 import type { Finishing, Hold } from "../finish/complete.ts";
 import type { ActionCall, Site } from "../journal/effect.ts";
 import { longestRun } from "../role/duration.ts";
-import { messageOf, requestTallies } from "./counted.ts";
-import type { Author, Message } from "./counted.ts";
+import { messageOf, requestTallies } from "./message-counts.ts";
+import type { Author, Message } from "./message-counts.ts";
 import type { LaterSteps } from "./later-steps.ts";
 import { laterStepsOf } from "./later-steps.ts";
 

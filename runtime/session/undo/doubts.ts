@@ -2,7 +2,7 @@
  * Waits for the records that a stopped role's effects lack. A served session waits only briefly, and a device tells the
  * application. Steps with and without an `undo` wait separately, so that a failing `undo` delays no report.
  */
-import type { ProtocolError } from "../../../dsl/errors.ts";
+import type { ProtocolError } from "../../../dsl/errors/errors.ts";
 import type { Task } from "../../task.ts";
 import type { Effect } from "../journal/effect.ts";
 import type { Decision } from "./decision.ts";

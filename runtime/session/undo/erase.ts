@@ -1,5 +1,5 @@
 /** Erases the secret and the journal of a role that has ended, once its orphans have been reported. */
-import { ProtocolError } from "../../../dsl/errors.ts";
+import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import type { SessionState } from "../../account/sessions.ts";
 import { rolesPlayedBy } from "../../event/session.ts";
 import { recentSessions } from "../../ledger/live.ts";

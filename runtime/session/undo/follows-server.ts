@@ -3,10 +3,10 @@
  * with such a step, so that a report would have it refunded although it counts.
  */
 import { addressedStep } from "../../event/addressed.ts";
-import { courseOf } from "../finish/course.ts";
-import type { Reader } from "../finish/course.ts";
+import { courseOf } from "../finish/ledger-view.ts";
+import type { Reader } from "../finish/ledger-view.ts";
 import { withoutIdleSteps } from "../finish/idle-steps.ts";
-import { standingOf } from "../finish/standing.ts";
+import { standingOf } from "../finish/role-progress.ts";
 import type { ActionCall } from "../journal/effect.ts";
 import type { RoleEnv } from "../role/role-env.ts";
 

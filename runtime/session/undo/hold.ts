@@ -1,5 +1,5 @@
 /** Keeps a role with side effects from completing while a later step of another role can still fail. */
-import { ProtocolError } from "../../../dsl/errors.ts";
+import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { membersOf } from "../../event/session.ts";
 import { protocolFacts } from "../../interpreter/protocol-facts.ts";
 import { causalRecords, ownEnd } from "../../ledger/role-records.ts";
@@ -11,7 +11,7 @@ import type { Awaited } from "../../wait/lateness.ts";
 import { waitFor } from "../../wait/watch.ts";
 import { abortCauseOf } from "../role/abort-record.ts";
 import type { Finishing, Hold } from "../finish/complete.ts";
-import { courseOf } from "../finish/course.ts";
+import { courseOf } from "../finish/ledger-view.ts";
 import { hasClientPassedUndo } from "../finish/idle-steps.ts";
 import { COMPARE_WITHIN } from "../finish/result-check.ts";
 import {
@@ -22,15 +22,15 @@ import {
   serverFailure,
   serverRoles,
   serverState,
-} from "../finish/served.ts";
-import type { Standing } from "../finish/standing.ts";
-import { abortOf, receivingFamilies, sendersOf } from "../finish/standing.ts";
+} from "../finish/server-rule.ts";
+import type { Standing } from "../finish/role-progress.ts";
+import { abortOf, receivingFamilies, sendersOf } from "../finish/role-progress.ts";
 import { awaitedOnServer } from "../role/awaited.ts";
 import { longestRun, sessionDuration } from "../role/duration.ts";
 import { decisiveRoles, requiredRoles } from "../role/required-roles.ts";
 import { placeOf } from "../role/role-env.ts";
 import type { RoleEnv } from "../role/role-env.ts";
-import { requestTallies } from "./counted.ts";
+import { requestTallies } from "./message-counts.ts";
 import { isRequired, outlookOf } from "./decision.ts";
 import { laterStepsHold } from "./dependencies.ts";
 import { waitPaced } from "./paced.ts";

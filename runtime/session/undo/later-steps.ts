@@ -7,12 +7,12 @@ import { protocolFacts } from "../../interpreter/protocol-facts.ts";
 import { scriptFacts } from "../../interpreter/script-facts.ts";
 import { causalRecords } from "../../ledger/role-records.ts";
 import { hasStream } from "../../monitor/local-types.ts";
-import { courseOf } from "../finish/course.ts";
+import { courseOf } from "../finish/ledger-view.ts";
 import { messagesIn, remainingAfter } from "../finish/remaining.ts";
-import type { Role } from "../finish/standing.ts";
-import { receivingFamilies, sendersOf } from "../finish/standing.ts";
+import type { Role } from "../finish/role-progress.ts";
+import { receivingFamilies, sendersOf } from "../finish/role-progress.ts";
 import { decisiveRoles, requiredRoles } from "../role/required-roles.ts";
-import type { Author } from "./counted.ts";
+import type { Author } from "./message-counts.ts";
 import type { Decision } from "./decision.ts";
 import { outlookOf } from "./decision.ts";
 

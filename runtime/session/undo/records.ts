@@ -1,6 +1,6 @@
 /** Reads the facts that `fateOf` needs from a role's journal and from the ledger. It journals a decision when it first reads it. */
 import type { Finishing } from "../finish/complete.ts";
-import { isServer, serverRoles, serverState } from "../finish/served.ts";
+import { isServer, serverRoles, serverState } from "../finish/server-rule.ts";
 import type { EffectTable } from "../journal/effect-table.ts";
 import type { Effect } from "../journal/effect.ts";
 import type { OutcomeRule, ServerState } from "../journal/hosting.ts";

@@ -1,6 +1,6 @@
 /** Gives a role's orphans to `onOrphan`, and its errors to `onError`. */
-import type { Awaitable } from "../../../dsl/action.ts";
-import type { ProtocolError } from "../../../dsl/errors.ts";
+import type { Awaitable } from "../../../dsl/model/action.ts";
+import type { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { andThen } from "../../task.ts";
 import type { EffectTable } from "../journal/effect-table.ts";
 import { recordSettled } from "../journal/effect.ts";

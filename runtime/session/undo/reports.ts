@@ -1,5 +1,5 @@
 /** What compensation tells the application, through `onError`. */
-import { ProtocolError } from "../../../dsl/errors.ts";
+import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import type { Session } from "../../event/session.ts";
 import { loggable } from "../../value/loggable.ts";
 import type { Doubt } from "../journal/doubt.ts";

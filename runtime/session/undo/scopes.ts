@@ -1,6 +1,6 @@
 /** The sessions in which a role has steps to undo. A callee that has ended is not replayed, so the journal describes it. */
-import { ProtocolError } from "../../../dsl/errors.ts";
-import type { Participants } from "../../../dsl/role.ts";
+import { ProtocolError } from "../../../dsl/errors/errors.ts";
+import type { Participants } from "../../../dsl/model/role.ts";
 import { abortedStep } from "../../event/record.ts";
 import type { Session } from "../../event/session.ts";
 import { ownEnd } from "../../ledger/role-records.ts";
@@ -8,7 +8,7 @@ import { calledScripts } from "../../monitor/local-types.ts";
 import type { CallPlan } from "../calls/calls.ts";
 import { abortRecord } from "../role/abort-record.ts";
 import type { Finishing } from "../finish/complete.ts";
-import type { Role } from "../finish/standing.ts";
+import type { Role } from "../finish/role-progress.ts";
 import { writeRecordAlone } from "../send/write.ts";
 
 type CallMade = Pick<CallPlan, "label" | "roles" | "onAbort" | "member">;

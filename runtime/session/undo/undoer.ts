@@ -10,7 +10,7 @@ import type { ActionCall } from "../journal/effect.ts";
 import { loggableOrphan } from "../journal/orphan.ts";
 import type { ActionEnd, Orphan } from "../journal/orphan.ts";
 import { Scopes } from "./scopes.ts";
-import { Sites } from "./sites.ts";
+import { Sites } from "./undo-contexts.ts";
 import type { UndoableStep } from "./steps.ts";
 
 /** Seconds for an `undo` or a repeated action to answer. */

@@ -1,11 +1,11 @@
 /** Adds compensation to a role whose script has an `undo`. */
-import type { ProtocolError } from "../../../dsl/errors.ts";
+import type { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { ownEnd } from "../../ledger/role-records.ts";
 import { sideBySide } from "../../task.ts";
 import type { Task } from "../../task.ts";
 import { abortedError } from "../../wait/aborts.ts";
 import type { Finishing } from "../finish/complete.ts";
-import { abortOf } from "../finish/standing.ts";
+import { abortOf } from "../finish/role-progress.ts";
 import { placeOf } from "../role/role-env.ts";
 import type { RoleSettlement } from "./role-settlement.ts";
 

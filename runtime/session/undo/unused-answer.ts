@@ -1,5 +1,5 @@
 /** The fate of an answer that a host has stored, and that no prompt will take. */
-import { ProtocolError } from "../../../dsl/errors.ts";
+import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import type { Script, ScriptNode } from "../../../dsl/projection/script.ts";
 import type { Facts } from "../../interpreter/instruction.ts";
 import { nodesAt } from "../../interpreter/reach.ts";

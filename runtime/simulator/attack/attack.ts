@@ -2,7 +2,7 @@
  * Attacks that nobody wrote: one device of a simulated world runs a changed script, and the others are
  * honest. A run is decided by its seed and the name of its attack.
  */
-import { ProtocolError } from "../../../dsl/errors.ts";
+import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { allNodes, isEventWrite } from "../../../dsl/projection/script.ts";
 import type { Script } from "../../../dsl/projection/script.ts";
 import type { End, Trial } from "../trial.ts";

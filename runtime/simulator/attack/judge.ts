@@ -1,6 +1,6 @@
 /** What became of an attack: who noticed it, who was blamed, and whether honest devices were harmed. */
 import { allNodes } from "../../../dsl/projection/script.ts";
-import type { Blame, ProtocolErrorCode } from "../../../dsl/errors.ts";
+import type { Blame, ProtocolErrorCode } from "../../../dsl/errors/errors.ts";
 import type { SignedEvent } from "../../event/envelope.ts";
 import { show } from "../../event/show.ts";
 import { differing } from "../runs/properties.ts";

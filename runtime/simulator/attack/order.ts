@@ -1,5 +1,5 @@
 /** Mutations of the order in which a device writes and waits, of who hears it, and of whose steps it writes. */
-import type { AnyEvent } from "../../../dsl/event.ts";
+import type { AnyEvent } from "../../../dsl/model/event.ts";
 import { allNodes, isEventWait, isEventWrite } from "../../../dsl/projection/script.ts";
 import type { EventWrite, Script, ScriptBody, ScriptNode } from "../../../dsl/projection/script.ts";
 import { aside, isTold, listsOf, moved, pause, replaced } from "../edit.ts";

@@ -1,5 +1,5 @@
 /** Mutations of what a device says: lies, copies, replays, two things at once, and seals for the wrong device. */
-import type { Awaitable } from "../../../dsl/action.ts";
+import type { Awaitable } from "../../../dsl/model/action.ts";
 import { allNodes, isEventWrite } from "../../../dsl/projection/script.ts";
 import type { EventWrite, Script } from "../../../dsl/projection/script.ts";
 import { addressedStep } from "../../event/addressed.ts";

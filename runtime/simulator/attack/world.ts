@@ -1,6 +1,6 @@
 /** The worlds that attacks are tried in: all devices connected, and messages that take an epoch. */
 import type { Script } from "../../../dsl/projection/script.ts";
-import { UNTIL_CANCELLED } from "../../../dsl/stream.ts";
+import { UNTIL_CANCELLED } from "../../../dsl/model/stream.ts";
 import type { Session } from "../../event/session.ts";
 import type { Ledger } from "../../ledger/ledger.ts";
 import { SessionMonitor } from "../../monitor/monitor.ts";

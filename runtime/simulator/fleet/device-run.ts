@@ -1,12 +1,12 @@
 /** One device's run of a session on a fleet. It outlasts the device's restarts, as an application that joins again would. */
-import type { ProtocolError } from "../../../dsl/errors.ts";
-import type { HistoryEntry } from "../../../dsl/history.ts";
-import type { Prompt, Values } from "../../../dsl/prompt.ts";
-import type { Protocol } from "../../../dsl/protocol.ts";
-import type { Participants } from "../../../dsl/role.ts";
+import type { ProtocolError } from "../../../dsl/errors/errors.ts";
+import type { HistoryEntry } from "../../../dsl/application/history.ts";
+import type { Prompt, Values } from "../../../dsl/application/prompt.ts";
+import type { Protocol } from "../../../dsl/application/protocol.ts";
+import type { Participants } from "../../../dsl/model/role.ts";
 import { withParsedParams } from "../../origin/params.ts";
 import { abortCauseOf } from "../../session/role/abort-record.ts";
-import { lateRejection, serverEnd } from "../../session/finish/served.ts";
+import { lateRejection, serverEnd } from "../../session/finish/server-rule.ts";
 import type { PromptingRun, RunOptions } from "../../session/host/run.ts";
 import { SessionHost } from "../../session/host/session-host.ts";
 import { EFFECT_OF_CANCEL, stalledError } from "../../session/host/stall.ts";

@@ -1,10 +1,10 @@
 /** The devices of `fleet.start`. They run as in production, on a clock that the test moves. */
-import { isDate } from "../../../dsl/built-ins.ts";
-import { ProtocolError } from "../../../dsl/errors.ts";
-import type { Awaitable } from "../../../dsl/action.ts";
-import type { Duration } from "../../../dsl/duration.ts";
-import { present } from "../../../dsl/present.ts";
-import type { Participants } from "../../../dsl/role.ts";
+import { isDate } from "../../../dsl/support/built-ins.ts";
+import { ProtocolError } from "../../../dsl/errors/errors.ts";
+import type { Awaitable } from "../../../dsl/model/action.ts";
+import type { Duration } from "../../../dsl/model/duration.ts";
+import { present } from "../../../dsl/support/defined-fields.ts";
+import type { Participants } from "../../../dsl/model/role.ts";
 import type { Device } from "../../event/device.ts";
 import { getOrMake } from "../../get-or-make.ts";
 import type { AccountKeeper } from "../../membership/keeper.ts";

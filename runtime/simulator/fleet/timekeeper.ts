@@ -1,5 +1,5 @@
 /** Moves a fleet's time, but only while its roles rest. */
-import type { Awaitable } from "../../../dsl/action.ts";
+import type { Awaitable } from "../../../dsl/model/action.ts";
 import { activityOf } from "../../session/observe/activity.ts";
 import type { Pause } from "../../task.ts";
 import { drive } from "../../task.ts";

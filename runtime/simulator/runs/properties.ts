@@ -1,7 +1,7 @@
 /** What must hold of every run, whatever befell its devices. */
-import { isError } from "../../../dsl/built-ins.ts";
-import { ProtocolError } from "../../../dsl/errors.ts";
-import type { Blame } from "../../../dsl/errors.ts";
+import { isError } from "../../../dsl/support/built-ins.ts";
+import { ProtocolError } from "../../../dsl/errors/errors.ts";
+import type { Blame } from "../../../dsl/errors/errors.ts";
 import { allNodes, isEventWait } from "../../../dsl/projection/script.ts";
 import type { EventWait } from "../../../dsl/projection/script.ts";
 import { toHex } from "../../crypto/hash.ts";

@@ -2,11 +2,11 @@
  * Whether every quorum gives the same: what everyone combines in a run is combined again afterwards,
  * from other contributions of the same step.
  */
-import { accepted } from "../../../dsl/action.ts";
-import type { AnyAccept, Awaitable, Contribution, Verdict } from "../../../dsl/action.ts";
+import { accepted } from "../../../dsl/model/action.ts";
+import type { AnyAccept, Awaitable, Contribution, Verdict } from "../../../dsl/model/action.ts";
 import { allNodes, changedBody } from "../../../dsl/projection/script.ts";
 import type { Script, ScriptNode } from "../../../dsl/projection/script.ts";
-import type { AnyEvent } from "../../../dsl/event.ts";
+import type { AnyEvent } from "../../../dsl/model/event.ts";
 import { detached } from "../../event/detached.ts";
 import type { SignedEvent } from "../../event/envelope.ts";
 import { readPayload } from "../../event/group-signed.ts";

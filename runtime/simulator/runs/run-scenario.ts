@@ -1,7 +1,7 @@
 /** Runs a scenario to its end, and judges it. */
-import { isBytes } from "../../../dsl/built-ins.ts";
-import type { ProtocolError } from "../../../dsl/errors.ts";
-import { UNTIL_CANCELLED } from "../../../dsl/stream.ts";
+import { isBytes } from "../../../dsl/support/built-ins.ts";
+import type { ProtocolError } from "../../../dsl/errors/errors.ts";
+import { UNTIL_CANCELLED } from "../../../dsl/model/stream.ts";
 import type { Notice } from "../../session/observe/notices.ts";
 import type { SignedEvent } from "../../event/envelope.ts";
 import { openedStep, readRecord } from "../../event/record.ts";

@@ -1,5 +1,5 @@
 /** Opens the session of a trial in a simulated world. */
-import { ProtocolError } from "../../../dsl/errors.ts";
+import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import type { Device } from "../../event/device.ts";
 import { openSession } from "../../origin/new-session.ts";
 import type { Session } from "../../event/session.ts";

@@ -2,7 +2,7 @@
  * Chance that a seed and a name decide. Each part of a world draws from a stream of its own, so that
  * taking one fault away moves no other.
  */
-import type { RandomBytes } from "../../../dsl/action.ts";
+import type { RandomBytes } from "../../../dsl/model/action.ts";
 import { seededEntropy } from "../../crypto/entropy.ts";
 
 const BLOCK_BYTES = 512;

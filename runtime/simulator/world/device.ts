@@ -1,5 +1,5 @@
 /** A simulated device: its keys, its clock, its disk, its replica of the ledger, and the roles it plays. */
-import { ProtocolError } from "../../../dsl/errors.ts";
+import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import type { Device } from "../../event/device.ts";
 import type { AccountRoster } from "../../account/authority.ts";
 import { MemoryLedger } from "../../ledger/memory.ts";

@@ -1,5 +1,5 @@
 /** Lets a role of a session with `undo` outlast a full disk, as it does on a `Home`. */
-import { ProtocolError } from "../../../dsl/errors.ts";
+import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { recordsIn } from "../../ledger/role-records.ts";
 import { writeLateAbort } from "../../session/finish/late-abort.ts";
 import type { Observer } from "../../session/observe/notices.ts";

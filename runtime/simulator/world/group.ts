@@ -2,9 +2,9 @@
  * The group of a simulated account. One key stands in for FROST, but the conditions are those of real
  * devices: a threshold of participants accepts the event, its judge among them, and one payload per slot.
  */
-import { accepted, rejected } from "../../../dsl/action.ts";
-import type { Verdict } from "../../../dsl/action.ts";
-import { ProtocolError } from "../../../dsl/errors.ts";
+import { accepted, rejected } from "../../../dsl/model/action.ts";
+import type { Verdict } from "../../../dsl/model/action.ts";
+import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { labelled } from "../../crypto/hash.ts";
 import { signatures } from "../../crypto/signature.ts";
 import { groupEventBytes } from "../../event/group-signed.ts";

@@ -1,6 +1,6 @@
 /** A simulated device's part in one session. Each process of the device runs it on a `SessionHost` of its own. */
-import type { ProtocolError } from "../../../dsl/errors.ts";
-import { present } from "../../../dsl/present.ts";
+import type { ProtocolError } from "../../../dsl/errors/errors.ts";
+import { present } from "../../../dsl/support/defined-fields.ts";
 import type { Script } from "../../../dsl/projection/script.ts";
 import { getOrMake } from "../../get-or-make.ts";
 import type { Ledger } from "../../ledger/ledger.ts";

@@ -1,5 +1,5 @@
 /** Work that takes real time, such as an action's `fetch`. Simulated time waits for it. */
-import type { Duration } from "../../../dsl/duration.ts";
+import type { Duration } from "../../../dsl/model/duration.ts";
 import { epochsOf } from "../../time/durations.ts";
 import { soon, wallClock } from "../../time/wall-clock.ts";
 

@@ -1,6 +1,6 @@
 /** One role of a session on a simulated device: a task that the scheduler drives. */
-import { ProtocolError } from "../../../dsl/errors.ts";
-import type { ErrorPlace } from "../../../dsl/errors.ts";
+import { ProtocolError } from "../../../dsl/errors/errors.ts";
+import type { ErrorPlace } from "../../../dsl/errors/errors.ts";
 import type { Pause, Task, WakeCondition } from "../../task.ts";
 import type { Outcome } from "../../session/run/outcome-type.ts";
 import type { End } from "../trial.ts";

@@ -2,7 +2,7 @@
  * A simulated world, decided by one seed: an account of devices, each with its own clock, disk and replica
  * of the ledger, on a network that has its faults. What runs on them is what runs on real devices.
  */
-import { ProtocolError } from "../../../dsl/errors.ts";
+import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import type { Script } from "../../../dsl/projection/script.ts";
 import type { AccountRoster } from "../../account/authority.ts";
 import { seededEntropy } from "../../crypto/entropy.ts";

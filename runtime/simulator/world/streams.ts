@@ -1,8 +1,8 @@
 /** Ends a simulated stream, which nothing else might. */
-import type { ProtocolError } from "../../../dsl/errors.ts";
+import type { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { allNodes, changedBody } from "../../../dsl/projection/script.ts";
 import type { Script, ScriptBody, ScriptNode } from "../../../dsl/projection/script.ts";
-import { UNTIL_CANCELLED } from "../../../dsl/stream.ts";
+import { UNTIL_CANCELLED } from "../../../dsl/model/stream.ts";
 import { sessionOn } from "../../session/journal/opened-session.ts";
 import type { RoleOptions } from "../../session/run/options.ts";
 import { endlessLoops } from "../../interpreter/endless.ts";

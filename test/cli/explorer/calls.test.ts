@@ -6,7 +6,7 @@ import { stepAt, withCalledSteps } from "../../../cli/explorer/model.ts";
 import type { ShownRun } from "../../../cli/explorer/model.ts";
 import { calmWorld, play } from "../../../cli/explorer/play.ts";
 import { runOfReceipt } from "../../../cli/explorer/signed-run.ts";
-import { runOfTold } from "../../../cli/explorer/told-run.ts";
+import { runOfTold } from "../../../cli/explorer/counterexample.ts";
 import { compile, openProject } from "../../../codegen/compile.ts";
 import { lodging } from "../../contracts/lodging/generated/lodging.protocol.ts";
 import { servedLodging } from "../../runtime/receipt/lodging.ts";

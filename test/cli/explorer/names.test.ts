@@ -1,14 +1,14 @@
 /** The explorer names parties by their roles, and shows durations. */
 import { expect, it } from "vitest";
-import { durationText } from "../../../cli/duration.ts";
+import { durationText } from "../../../cli/output/duration.ts";
 import { momentInWords, whyItWaits } from "../../../cli/explorer/browser/status.ts";
 import { firstRun } from "../../../cli/explorer/first-run.ts";
 import { nameOf } from "../../../cli/explorer/model.ts";
 import type { ShownRun } from "../../../cli/explorer/model.ts";
 import { play } from "../../../cli/explorer/play.ts";
 import { payloadText } from "../../../cli/explorer/reworded.ts";
-import { serverSignatures } from "../../../cli/served-parties.ts";
-import { served } from "../../../cli/server-flag.ts";
+import { serverSignatures } from "../../../cli/output/served-parties.ts";
+import { served } from "../../../cli/flags/server.ts";
 import { trial as dkd } from "../../../protocols/dkd/trial.ts";
 import { valueInWords } from "../../../runtime/receipt/words.ts";
 import { trialOf } from "../../../runtime/simulator/index.ts";

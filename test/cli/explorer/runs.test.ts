@@ -5,7 +5,7 @@ import { calmWorld, play } from "../../../cli/explorer/play.ts";
 import { Cast } from "../../../cli/explorer/cast.ts";
 import { Recorder } from "../../../cli/explorer/recorder.ts";
 import { runOfReceipt } from "../../../cli/explorer/signed-run.ts";
-import { runOfTold, toldOfWord, wordOfTold } from "../../../cli/explorer/told-run.ts";
+import { runOfTold, toldOfWord, wordOfTold } from "../../../cli/explorer/counterexample.ts";
 import type { TraceStep } from "../../../runtime/verify/trace.ts";
 import type { ShownRun, ShownStep } from "../../../cli/explorer/model.ts";
 import { ticks } from "../../fixtures/protocols/feed/generated/ticks.protocol.ts";

@@ -2,8 +2,8 @@
 import { expect, it } from "vitest";
 import { checkChoreography } from "../../../codegen/problem.ts";
 import { readScribble } from "../../../codegen/scribble/read-scribble.ts";
-import { allSteps } from "../../../dsl/global.ts";
-import { UNTIL_CANCELLED } from "../../../dsl/stream.ts";
+import { allSteps } from "../../../dsl/model/global.ts";
+import { UNTIL_CANCELLED } from "../../../dsl/model/stream.ts";
 
 function imported(body: string) {
   const [found] = readScribble(`global protocol P(role A, role B, role C) { ${body} }`, "p.scr");

@@ -1,7 +1,7 @@
 /** The session notation of a global type, written. */
 import { describe, expect, it } from "vitest";
 import { notationOf } from "../../../codegen/scribble/notation.ts";
-import type { GlobalStep } from "../../../dsl/global.ts";
+import type { GlobalStep } from "../../../dsl/model/global.ts";
 
 const told = { by: "a", event: "E", within: "5", payload: "f" };
 const callee = { name: "inner", roles: {}, steps: [] };

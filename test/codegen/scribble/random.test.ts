@@ -9,7 +9,7 @@ import { describe, expect, it } from "vitest";
 import { writeChoreography } from "../../../codegen/scribble/write-choreography.ts";
 import { notationOf } from "../../../codegen/scribble/notation.ts";
 import type { SourceCode } from "../../../codegen/read/source.ts";
-import type { GlobalStep } from "../../../dsl/global.ts";
+import type { GlobalStep } from "../../../dsl/model/global.ts";
 import { seedOfRun } from "../../seed.ts";
 import { anyItems, printScribble } from "./random-protocol.ts";
 import type { Item, Items } from "./random-protocol.ts";

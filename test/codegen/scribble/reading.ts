@@ -1,5 +1,5 @@
 /** Scribble read in a test, and shown in short. */
-import type { GlobalStep } from "../../../dsl/global.ts";
+import type { GlobalStep } from "../../../dsl/model/global.ts";
 import { ProtocolError } from "../../../dsl/index.ts";
 import type { SourceCode } from "../../../codegen/read/source.ts";
 import { readScribble } from "../../../codegen/scribble/read-scribble.ts";

@@ -7,7 +7,7 @@ import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { pathToFileURL } from "node:url";
-import { accessToLedger } from "../../../cli/ledger-keys.ts";
+import { accessToLedger } from "../../../cli/loading/ledger-keys.ts";
 import { accepted } from "../../../dsl/index.ts";
 import { FORMAT } from "../../../runtime/format.ts";
 import { pack } from "./archive.ts";

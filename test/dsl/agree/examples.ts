@@ -1,6 +1,6 @@
 /** Choreographies that chance seldom comes to, and that types and values must take alike. */
 import { notationOf } from "../../../codegen/scribble/notation.ts";
-import type { GlobalStep, GlobalType } from "../../../dsl/global.ts";
+import type { GlobalStep, GlobalType } from "../../../dsl/model/global.ts";
 import * as make from "../steps.ts";
 
 type Steps = readonly GlobalStep<string>[];

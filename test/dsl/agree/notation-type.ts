@@ -10,7 +10,7 @@ import type {
 } from "../../../dsl/session/tree-type.ts";
 import type { Misread } from "../../../dsl/session/faults.ts";
 import type { Parse, Plain } from "../../../dsl/session/parse-type.ts";
-import type { Snoc } from "../../../dsl/global-type.ts";
+import type { Snoc } from "../../../dsl/model/global-type.ts";
 
 export type Read<S extends string> =
   Parse<S> extends infer Items

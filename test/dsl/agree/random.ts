@@ -1,7 +1,7 @@
 /** Random choreographies of most verbs, right ones and ones that break a rule. */
 import fc from "fast-check";
 import { notationOf } from "../../../codegen/scribble/notation.ts";
-import type { Branch, GlobalStep, GlobalType } from "../../../dsl/global.ts";
+import type { Branch, GlobalStep, GlobalType } from "../../../dsl/model/global.ts";
 import { globalType } from "../global-type.ts";
 
 type Step = GlobalStep<string>;

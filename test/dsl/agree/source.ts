@@ -1,5 +1,5 @@
 /** Random choreographies as the program of an author: one file, checked by one compiler run. */
-import type { Branch, GlobalStep, GlobalType } from "../../../dsl/global.ts";
+import type { Branch, GlobalStep, GlobalType } from "../../../dsl/model/global.ts";
 
 type Steps = readonly GlobalStep<string>[];
 

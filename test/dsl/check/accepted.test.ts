@@ -1,7 +1,7 @@
 /** What is well formed, in every verb: nothing is found in it. */
 import { describe, expect, it } from "vitest";
 import { checkGlobal } from "../../../dsl/check/check.ts";
-import type { GlobalType } from "../../../dsl/global.ts";
+import type { GlobalType } from "../../../dsl/model/global.ts";
 import * as s from "../poll-steps.ts";
 
 const ask = s.broadcast("Ask");

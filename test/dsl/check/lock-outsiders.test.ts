@@ -1,7 +1,7 @@
 /** `clerk` takes no part in the acquire. */
 import { expect, it } from "vitest";
 import { checkLockOutsiders } from "../../../dsl/check/lock-outsiders.ts";
-import type { GlobalStep, Steps } from "../../../dsl/global.ts";
+import type { GlobalStep, Steps } from "../../../dsl/model/global.ts";
 import * as s from "../poll-steps.ts";
 
 const [take, give] = [s.acquire("Take", "keys"), s.release("Give", "keys")];

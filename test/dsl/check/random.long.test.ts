@@ -3,7 +3,7 @@ import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { checkGlobal } from "../../../dsl/check/check.ts";
 import { project, projection } from "../../../dsl/projection/project.ts";
-import type { GlobalStep, GlobalType } from "../../../dsl/global.ts";
+import type { GlobalStep, GlobalType } from "../../../dsl/model/global.ts";
 import { notationOf } from "../../../codegen/scribble/notation.ts";
 import { globalType } from "../global-type.ts";
 

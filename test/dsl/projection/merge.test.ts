@@ -1,10 +1,10 @@
 /** Merging: what a role does that is told of a choice in the branches, later, or not at all. */
 import { describe, expect, it } from "vitest";
 import { project, projection } from "../../../dsl/projection/project.ts";
-import type { GlobalStep } from "../../../dsl/global.ts";
+import type { GlobalStep } from "../../../dsl/model/global.ts";
 import type { ProjectedNode } from "../../../dsl/projection/local.ts";
 import { merge } from "../../../dsl/projection/merge.ts";
-import { sameCode } from "../../../dsl/code.ts";
+import { sameCode } from "../../../dsl/model/code.ts";
 import { shown } from "../shown.ts";
 import { abort, again, between, broadcast, choice, parallel, rec, send } from "../steps.ts";
 import { globalTraces, localTraces } from "../traces.ts";

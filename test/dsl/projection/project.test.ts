@@ -2,7 +2,7 @@
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { project } from "../../../dsl/projection/project.ts";
-import type { Call, Check, Distribute, GlobalStep } from "../../../dsl/global.ts";
+import type { Call, Check, Distribute, GlobalStep } from "../../../dsl/model/global.ts";
 import type { ProjectedNode } from "../../../dsl/projection/local.ts";
 import { protocol } from "../arbitrary.ts";
 import { answer, ask, base, count, note, tell } from "../base.ts";

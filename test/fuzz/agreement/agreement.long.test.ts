@@ -1,7 +1,7 @@
 /** Honest devices agree, whatever the schemas, values, restarts and versions. `SOAK=N` runs N programs, from `SEED`. */
 import { expect, it } from "vitest";
 import { checkGlobal } from "../../../dsl/check/check.ts";
-import { everyone } from "../../../dsl/role.ts";
+import { everyone } from "../../../dsl/model/role.ts";
 import { isBlurred } from "../blurred.ts";
 import { plainChoreography, randomChoreography } from "../choreography.ts";
 import { smallest } from "../smaller.ts";

@@ -1,6 +1,6 @@
 /** A device that can crash after any instruction, ledger write or journal write, or inside an action, and may restart upgraded. */
 import type { ProtocolError } from "../../../dsl/index.ts";
-import type { Participants } from "../../../dsl/role.ts";
+import type { Participants } from "../../../dsl/model/role.ts";
 import { seededEntropy } from "../../../runtime/crypto/entropy.ts";
 import type { SignedEvent } from "../../../runtime/event/envelope.ts";
 import type { ErasableSecrets } from "../../../runtime/event/erasable.ts";

@@ -3,7 +3,7 @@ import { type as ark } from "arktype";
 import type { Type } from "arktype";
 import * as v from "valibot";
 import { z } from "zod";
-import type { PayloadSchema } from "../../../dsl/event.ts";
+import type { PayloadSchema } from "../../../dsl/model/event.ts";
 import type { Chance } from "../../../runtime/simulator/world/chance.ts";
 
 export interface Sample {

@@ -2,7 +2,7 @@
 import { expect, it } from "vitest";
 import { changedBody } from "../../../dsl/projection/script.ts";
 import type { Script, ScriptNode } from "../../../dsl/projection/script.ts";
-import type { Participants } from "../../../dsl/role.ts";
+import type { Participants } from "../../../dsl/model/role.ts";
 import { FORMAT } from "../../../runtime/format.ts";
 import { calledScripts } from "../../../runtime/monitor/local-types.ts";
 import { requiredRoles } from "../../../runtime/session/role/required-roles.ts";

@@ -1,7 +1,7 @@
 /** The actions of a fuzzed contract: as functions that note what they are given, and as source that claims no more. */
-import { accepted } from "../../../dsl/action.ts";
-import { allSteps, isEventStep, receiversOf } from "../../../dsl/global.ts";
-import type { Call } from "../../../dsl/global.ts";
+import { accepted } from "../../../dsl/model/action.ts";
+import { allSteps, isEventStep, receiversOf } from "../../../dsl/model/global.ts";
+import type { Call } from "../../../dsl/model/global.ts";
 import type { Chance } from "../../../runtime/simulator/world/chance.ts";
 import type { Act, Facts, Global, Step } from "../steps.ts";
 import type { Style } from "./source.ts";

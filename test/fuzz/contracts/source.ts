@@ -1,6 +1,6 @@
 /** A fuzzed program as the source of a contract. */
-import type { Branch, EventStep } from "../../../dsl/global.ts";
-import { everyone } from "../../../dsl/role.ts";
+import type { Branch, EventStep } from "../../../dsl/model/global.ts";
+import { everyone } from "../../../dsl/model/role.ts";
 import { Chance } from "../../../runtime/simulator/world/chance.ts";
 import type { Act, Global, List, Step } from "../steps.ts";
 

@@ -2,8 +2,8 @@
 import { checkGlobal } from "../../../dsl/check/check.ts";
 import { allNodes, changedBody } from "../../../dsl/projection/script.ts";
 import type { Script, ScriptNode } from "../../../dsl/projection/script.ts";
-import type { Protocol } from "../../../dsl/protocol.ts";
-import type { Participants } from "../../../dsl/role.ts";
+import type { Protocol } from "../../../dsl/application/protocol.ts";
+import type { Participants } from "../../../dsl/model/role.ts";
 import { sha256Hex } from "../../../runtime/crypto/hash.ts";
 import { FORMAT } from "../../../runtime/format.ts";
 import { Chance } from "../../../runtime/simulator/world/chance.ts";

@@ -3,7 +3,7 @@ import { connect } from "../../../hosts/client/index.ts";
 import type { ClientRun } from "../../../hosts/client/index.ts";
 import { serve } from "../../../hosts/server/index.ts";
 import type { Service } from "../../../hosts/server/index.ts";
-import { ProtocolError } from "../../../dsl/errors.ts";
+import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { virtualClock } from "../../../runtime/index.ts";
 import type { Notice } from "../../../runtime/index.ts";
 import { Chance } from "../../../runtime/simulator/world/chance.ts";

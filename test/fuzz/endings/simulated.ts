@@ -1,5 +1,5 @@
 /** Runs a program in the simulator, with cancels, shutdowns, crashes and storage errors at random moments. */
-import { ProtocolError } from "../../../dsl/errors.ts";
+import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import type { SignedEvent } from "../../../runtime/event/envelope.ts";
 import type { ErasableSecrets } from "../../../runtime/event/erasable.ts";
 import { recordStep } from "../../../runtime/event/record.ts";

@@ -1,6 +1,6 @@
 /** The application's side of a fuzzed session: functions that answer at once, slowly, on their signal, or never. */
-import { accepted } from "../../../dsl/action.ts";
-import type { Awaitable, Verdict } from "../../../dsl/action.ts";
+import { accepted } from "../../../dsl/model/action.ts";
+import type { Awaitable, Verdict } from "../../../dsl/model/action.ts";
 import type { Chance } from "../../../runtime/simulator/world/chance.ts";
 import type { TimeSource } from "../../../runtime/time/time-source.ts";
 import type { Witness } from "./witness.ts";

@@ -1,7 +1,7 @@
 /** Records what the application sees of fuzzed sessions, and checks the invariants of their endings. */
 import { isDeepStrictEqual } from "node:util";
 import { allNodes } from "../../../dsl/projection/script.ts";
-import type { Participants } from "../../../dsl/role.ts";
+import type { Participants } from "../../../dsl/model/role.ts";
 import type { SignedEvent } from "../../../runtime/event/envelope.ts";
 import { recordStep } from "../../../runtime/event/record.ts";
 import type { Orphan } from "../../../runtime/index.ts";

@@ -3,7 +3,7 @@
  * `PROGRAMS=N` runs N contracts, from `SEED`.
  */
 import { beforeAll, describe, expect, it } from "vitest";
-import type { HistoryEntry } from "../../../dsl/history.ts";
+import type { HistoryEntry } from "../../../dsl/application/history.ts";
 import { membersOf } from "../../../runtime/event/session.ts";
 import { fleet } from "../../../runtime/simulator/testing.ts";
 import { ANY_STORE, usePostgres } from "../../hosts/server/cluster.ts";

@@ -1,7 +1,7 @@
 /** Notes what a contract's actions return and read, and checks a history against that and the global type. */
-import { allSteps, isEventStep, receiversOf } from "../../../dsl/global.ts";
-import type { HistoryEntry } from "../../../dsl/history.ts";
-import type { Participants } from "../../../dsl/role.ts";
+import { allSteps, isEventStep, receiversOf } from "../../../dsl/model/global.ts";
+import type { HistoryEntry } from "../../../dsl/application/history.ts";
+import type { Participants } from "../../../dsl/model/role.ts";
 import { membersOf } from "../../../runtime/event/session.ts";
 import { Actions } from "../contracts/actions.ts";
 import type { Act, Facts, Global, Step } from "../steps.ts";

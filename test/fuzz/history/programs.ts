@@ -3,7 +3,7 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { generate } from "../../../codegen/generate.ts";
 import { checkGlobal } from "../../../dsl/check/check.ts";
-import { allSteps } from "../../../dsl/global.ts";
+import { allSteps } from "../../../dsl/model/global.ts";
 import { sized } from "../../seed.ts";
 import { root } from "../../tidy/source.ts";
 import { isBlurred } from "../blurred.ts";

@@ -23,7 +23,7 @@ vi.doMock(import("../../../runtime/session/journal/replay.ts"), async (original)
   };
 });
 
-vi.doMock(import("../../../runtime/session/finish/served.ts"), async (original) => {
+vi.doMock(import("../../../runtime/session/finish/server-rule.ts"), async (original) => {
   const actual = await original();
   return {
     ...actual,

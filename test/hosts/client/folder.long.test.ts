@@ -3,7 +3,7 @@ import fs from "node:fs";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
 import { ask, connect } from "../../../hosts/client/index.ts";
 import { serve } from "../../../hosts/server/index.ts";
-import { passedAction } from "../../../dsl/contract.ts";
+import { passedAction } from "../../../dsl/model/contract.ts";
 import type { ScriptNode } from "../../../dsl/projection/script.ts";
 import { withVersions } from "../../../runtime/index.ts";
 import type { Orphan } from "../../../runtime/index.ts";

@@ -16,7 +16,7 @@ import { setImmediate as nextTurn } from "node:timers/promises";
 import { Worker } from "node:worker_threads";
 import Sqlite from "libsql";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
-import { acrossCopies } from "../../../dsl/across-copies.ts";
+import { acrossCopies } from "../../../dsl/support/across-copies.ts";
 import { RELAY } from "../../../hosts/database/owner.ts";
 import { SqliteFile } from "../../../hosts/database/sqlite-file.ts";
 import { sqliteReader } from "../../../hosts/database/sqlite-reader.ts";

@@ -3,7 +3,7 @@ import { execFileSync } from "node:child_process";
 import { cpSync, existsSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, onTestFinished, vi } from "vitest";
-import { acrossCopies } from "../../../dsl/across-copies.ts";
+import { acrossCopies } from "../../../dsl/support/across-copies.ts";
 import { RELAY } from "../../../hosts/database/owner.ts";
 import { SqliteFile } from "../../../hosts/database/sqlite-file.ts";
 import { wallClock } from "../../../runtime/time/wall-clock.ts";

@@ -1,7 +1,7 @@
 /** What a client can still do to a served session at its last step. */
 import { cpSync } from "node:fs";
 import { expect, it, vi } from "vitest";
-import { rejected } from "../../../dsl/action.ts";
+import { rejected } from "../../../dsl/model/action.ts";
 import { ask } from "../../../runtime/index.ts";
 import { market } from "../../runtime/outcomes/generated/market.protocol.ts";
 import { order } from "../../runtime/outcomes/generated/order.protocol.ts";

@@ -3,7 +3,7 @@ import { EventEmitter, once } from "node:events";
 import type { Duplex } from "node:stream";
 import type { openSessionTables } from "../../../hosts/server/store/open-tables.ts";
 import type { SessionTables, SessionWrite } from "../../../hosts/server/store/session-tables.ts";
-import { ProtocolError } from "../../../dsl/errors.ts";
+import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import type { TimeSource } from "../../../runtime/index.ts";
 
 export const databaseCalls = { begun: 0, running: new Set<Promise<unknown>>() };

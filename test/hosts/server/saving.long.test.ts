@@ -1,6 +1,6 @@
 /** What is undone around a server's `save`, when the session goes on beside it or after it. */
 import { describe, expect, test, vi } from "vitest";
-import { passedAction } from "../../../dsl/contract.ts";
+import { passedAction } from "../../../dsl/model/contract.ts";
 import type { ScriptNode } from "../../../dsl/projection/script.ts";
 import * as holds from "../../../runtime/session/undo/hold.ts";
 import { compute, gather, hear, protocolOf, say, scriptOf } from "../../runtime/scripts.ts";

@@ -1,7 +1,7 @@
 /** A stored session that the server cannot run waits for it, and loses nothing. */
 import { readdirSync } from "node:fs";
 import { describe, expect, test, vi } from "vitest";
-import { passedAction } from "../../../dsl/contract.ts";
+import { passedAction } from "../../../dsl/model/contract.ts";
 import { withVersions } from "../../../runtime/index.ts";
 import { edited, protocolOf, say, scriptOf } from "../../runtime/scripts.ts";
 import { temporaryFolder } from "../relay/harness.ts";

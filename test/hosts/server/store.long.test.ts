@@ -4,7 +4,7 @@ import { createServer } from "node:http";
 import { describe, expect, onTestFinished, test, vi } from "vitest";
 import { serve } from "../../../hosts/server/index.ts";
 import { ServedSessions } from "../../../hosts/server/registry/served-sessions.ts";
-import { passedAction } from "../../../dsl/contract.ts";
+import { passedAction } from "../../../dsl/model/contract.ts";
 import type { ScriptNode } from "../../../dsl/projection/script.ts";
 import { checkReceipt, withVersions } from "../../../runtime/index.ts";
 import { Said, compute, edited, protocolOf, say, scriptOf, sleep } from "../../runtime/scripts.ts";

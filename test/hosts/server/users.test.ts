@@ -1,7 +1,7 @@
 /** Who gets a session: logins that change, expire or work only once, on one folder. */
 import fs from "node:fs";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
-import { passedAction } from "../../../dsl/contract.ts";
+import { passedAction } from "../../../dsl/model/contract.ts";
 import { storeOf } from "../../../hosts/react/run-store.ts";
 import { ask } from "../../../runtime/index.ts";
 import type { Orphan } from "../../../runtime/index.ts";

@@ -3,7 +3,7 @@ import { describe, expect, test } from "vitest";
 import { connect } from "../../../hosts/client/index.ts";
 import { streamTerms } from "../../../hosts/server/state/stream-terms.ts";
 import { changedBody } from "../../../dsl/projection/script.ts";
-import { UNTIL_CANCELLED } from "../../../dsl/stream.ts";
+import { UNTIL_CANCELLED } from "../../../dsl/model/stream.ts";
 import { ticks } from "../../fixtures/protocols/feed/generated/ticks.protocol.ts";
 import { total } from "../../fixtures/protocols/feed/generated/total.protocol.ts";
 import { withSegmentsOf } from "../../fixtures/protocols/feed/short.ts";

@@ -1,6 +1,6 @@
 /** A role that has joined a saga fails while its disk is full. */
 import { describe, expect, it } from "vitest";
-import { ProtocolError } from "../../../dsl/errors.ts";
+import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { stay } from "../../fixtures/protocols/saga/generated/stay.protocol.ts";
 import { KINDS, Shop } from "../device/home/shop.ts";
 import { World } from "../device/world/world.ts";

@@ -1,6 +1,6 @@
 /** The long form of a session and the roles of its steps. */
 import { choreography, event, many, one, type } from "../../../dsl/index.ts";
-import type { AbortPayload, PayloadSchema } from "../../../dsl/event.ts";
+import type { AbortPayload, PayloadSchema } from "../../../dsl/model/event.ts";
 
 declare function schema<T>(): PayloadSchema<T>;
 

@@ -1,5 +1,5 @@
 /** Events with payloads of different types. */
-import type { AbortPayload, PayloadSchema } from "../../../dsl/event.ts";
+import type { AbortPayload, PayloadSchema } from "../../../dsl/model/event.ts";
 import { event } from "../../../dsl/index.ts";
 
 /** The schema of `T` for a compiler: nothing here runs. */

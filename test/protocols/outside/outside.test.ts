@@ -2,7 +2,7 @@
 import { createPrivateKey, createPublicKey, hkdfSync } from "node:crypto";
 import { beforeAll, describe, expect, it } from "vitest";
 import type { PayloadOf } from "../../../dsl/index.ts";
-import type { AnyEvent } from "../../../dsl/event.ts";
+import type { AnyEvent } from "../../../dsl/model/event.ts";
 import {
   CommitGenesis,
   ConfirmGenesis,

@@ -1,9 +1,9 @@
 /** A check that read a computed value blames only an author that is known to hold the same one. */
 import { describe, expect, it } from "vitest";
 import { z } from "zod";
-import { accepted, rejected } from "../../../dsl/action.ts";
-import type { Verdict } from "../../../dsl/action.ts";
-import { event } from "../../../dsl/event.ts";
+import { accepted, rejected } from "../../../dsl/model/action.ts";
+import type { Verdict } from "../../../dsl/model/action.ts";
+import { event } from "../../../dsl/model/event.ts";
 import type { ScriptNode } from "../../../dsl/projection/script.ts";
 import { signEvent } from "../../../runtime/event/envelope.ts";
 import { advertiseFormat, mayReadComputed } from "../../../runtime/ledger/format-support.ts";

@@ -3,7 +3,7 @@ import * as v from "valibot";
 import { afterEach, describe, expect, it, vi } from "vitest";
 import { z } from "zod";
 import { z as z3 } from "zod/v3";
-import type { PayloadSchema } from "../../../dsl/event.ts";
+import type { PayloadSchema } from "../../../dsl/model/event.ts";
 import { outgoing } from "../../../runtime/value/outgoing.ts";
 import { parse } from "../../../runtime/value/parse.ts";
 import { fromWire } from "../../../runtime/value/wire.ts";

@@ -1,8 +1,8 @@
 /** After a restart a role continues from the facts that it had, whatever its actions answer then. */
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { accepted, rejected } from "../../../dsl/action.ts";
-import { ProtocolError } from "../../../dsl/errors.ts";
+import { accepted, rejected } from "../../../dsl/model/action.ts";
+import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import type { ScriptNode } from "../../../dsl/projection/script.ts";
 import { MAX_KEPT_BYTES } from "../../../runtime/event/erasable.ts";
 import type { ErasableSecrets } from "../../../runtime/event/erasable.ts";

@@ -1,7 +1,7 @@
 /** Shared values are compared completely and as they were when computed, or reported as uncompared. */
 import { expect, it, onTestFinished, vi } from "vitest";
 import { z } from "zod";
-import { event } from "../../../dsl/event.ts";
+import { event } from "../../../dsl/model/event.ts";
 import type { ScriptNode } from "../../../dsl/projection/script.ts";
 import { checkReceipt, localAgents, makeReceipt } from "../../../runtime/index.ts";
 import { compute, hear, protocolOf, say } from "../scripts.ts";

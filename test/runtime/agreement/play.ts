@@ -1,5 +1,5 @@
 /** Runs hand-written scripts in the simulator. Role `v` is the family x, y, z; other roles play on devices of their name. */
-import type { PayloadSchema } from "../../../dsl/event.ts";
+import type { PayloadSchema } from "../../../dsl/model/event.ts";
 import type { Script, ScriptNode } from "../../../dsl/projection/script.ts";
 import type { SignedEvent } from "../../../runtime/index.ts";
 import { runScenario } from "../../../runtime/simulator/runs/run-scenario.ts";

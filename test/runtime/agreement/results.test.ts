@@ -1,7 +1,7 @@
 /** Devices compare what they computed before they return. */
 import { describe, expect, it } from "vitest";
 import { z } from "zod";
-import { event } from "../../../dsl/event.ts";
+import { event } from "../../../dsl/model/event.ts";
 import type { ScriptNode } from "../../../dsl/projection/script.ts";
 import { checkReceipt, localAgents, makeReceipt } from "../../../runtime/index.ts";
 import { fleet } from "../../../runtime/simulator/testing.ts";

@@ -1,9 +1,9 @@
 /** A sealed payload that fails puts no part of itself on the ledger. The device's own error keeps the detail. */
 import { expect, it } from "vitest";
 import { z } from "zod";
-import { rejected } from "../../../dsl/action.ts";
-import { ProtocolError } from "../../../dsl/errors.ts";
-import { event } from "../../../dsl/event.ts";
+import { rejected } from "../../../dsl/model/action.ts";
+import { ProtocolError } from "../../../dsl/errors/errors.ts";
+import { event } from "../../../dsl/model/event.ts";
 import type { ScriptNode } from "../../../dsl/projection/script.ts";
 import { hear, say } from "../scripts.ts";
 import { found } from "../stage.ts";

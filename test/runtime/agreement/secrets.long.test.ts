@@ -6,8 +6,8 @@ import { describe, expect, it } from "vitest";
 import { z } from "zod";
 import * as mini from "zod/mini";
 import { z as z3 } from "zod/v3";
-import { event } from "../../../dsl/event.ts";
-import type { PayloadSchema } from "../../../dsl/event.ts";
+import { event } from "../../../dsl/model/event.ts";
+import type { PayloadSchema } from "../../../dsl/model/event.ts";
 import type { ScriptNode } from "../../../dsl/projection/script.ts";
 import {
   anything,

@@ -1,7 +1,7 @@
 /** Ledgers that break one law each: the suite finds them out, and says what was asked. */
 import { describe, expect, test } from "vitest";
 
-import { ProtocolError } from "../../../dsl/errors.ts";
+import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { ledgerConformance } from "../../../runtime/conformance/index.ts";
 import { sha256 } from "../../../runtime/crypto/hash.ts";
 import { EVENT_LIMITS, type SignedEvent, readEvent } from "../../../runtime/event/envelope.ts";

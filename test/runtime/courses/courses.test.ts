@@ -1,8 +1,8 @@
 /** A fee stands once the last needed step is done: no earlier, and without waiting for anyone who has left. */
 import { describe, expect, it, vi } from "vitest";
-import { accepted, rejected } from "../../../dsl/action.ts";
+import { accepted, rejected } from "../../../dsl/model/action.ts";
 import { ask } from "../../../runtime/index.ts";
-import { Course } from "../../../runtime/session/finish/course.ts";
+import { Course } from "../../../runtime/session/finish/ledger-view.ts";
 import { trace } from "../../../runtime/session/finish/trace.ts";
 import { fleet } from "../../../runtime/simulator/testing.ts";
 import { bankAccount, endOf, promptOf } from "../outcomes/helpers.ts";

@@ -1,4 +1,4 @@
-import { ProtocolError } from "../../../dsl/errors.ts";
+import { ProtocolError } from "../../../dsl/errors/errors.ts";
 
 /** The error that `work` throws, which must be one of ours. */
 export async function refusal(work: () => unknown): Promise<ProtocolError> {

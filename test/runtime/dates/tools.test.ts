@@ -2,7 +2,7 @@
 import { expect, it } from "vitest";
 import { sentenceOf, untilText } from "../../../cli/explorer/words.ts";
 import { drawSequence } from "../../../codegen/draw/sequence.ts";
-import { allSteps } from "../../../dsl/global.ts";
+import { allSteps } from "../../../dsl/model/global.ts";
 import type { Script } from "../../../dsl/projection/script.ts";
 import { start } from "../../../runtime/interpreter/interpreter.ts";
 import { localState, reach } from "../../../runtime/monitor/local-state.ts";

@@ -1,7 +1,7 @@
 /** A client's answer after a date does not count, although its server is away or stalled at that date. */
 import { describe, expect, it, vi } from "vitest";
 import { ask } from "../../../index.ts";
-import type { Prompt } from "../../../dsl/prompt.ts";
+import type { Prompt } from "../../../dsl/application/prompt.ts";
 import { fleet } from "../../../runtime/simulator/testing.ts";
 import { invoice } from "../../contracts/dates/generated/invoice.protocol.ts";
 import { survey } from "../../contracts/dates/generated/survey.protocol.ts";

@@ -1,7 +1,7 @@
 /** Each finished `once` action is in a result or reported. */
 import { inspect } from "node:util";
 import { describe, expect, it, vi } from "vitest";
-import type { ProtocolError } from "../../../dsl/errors.ts";
+import type { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { AccountDevice } from "../../../hosts/device/account/device.ts";
 import { memoryMarks } from "../../../protocols/index.ts";
 import { DeviceAgent } from "../../../runtime/index.ts";

@@ -1,6 +1,6 @@
 /** A device reads its backlog before it acts, and starts no action of a session whose end it has. */
 import { describe, expect, it, vi } from "vitest";
-import { accepted } from "../../../dsl/action.ts";
+import { accepted } from "../../../dsl/model/action.ts";
 import { awaitAbort, compute, giveUp, hear, protocolOf, say, scriptOf, sleep } from "../scripts.ts";
 import { checkout, deferred, once, settle, shopWorld, stateOf } from "./shop.ts";
 

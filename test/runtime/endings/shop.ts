@@ -1,6 +1,6 @@
 /** A customer and a shop on a virtual clock. The test decides when the shop's events arrive, and when it restarts. */
-import { accepted } from "../../../dsl/action.ts";
-import type { ProtocolError } from "../../../dsl/errors.ts";
+import { accepted } from "../../../dsl/model/action.ts";
+import type { ProtocolError } from "../../../dsl/errors/errors.ts";
 import type { ScriptNode } from "../../../dsl/projection/script.ts";
 import { seededEntropy } from "../../../runtime/crypto/entropy.ts";
 import {

@@ -2,8 +2,8 @@
 import * as v from "valibot";
 import { afterEach, describe, expect, it, vi } from "vitest";
 import { inSeconds } from "../../../hosts/wire/seconds.ts";
-import { accepted, rejected } from "../../../dsl/action.ts";
-import { event } from "../../../dsl/event.ts";
+import { accepted, rejected } from "../../../dsl/model/action.ts";
+import { event } from "../../../dsl/model/event.ts";
 import { wallClock } from "../../../runtime/index.ts";
 import { deadlineOf } from "../../../runtime/time/durations.ts";
 import { compute, hear, protocolOf, say, scriptOf, sleep } from "../scripts.ts";

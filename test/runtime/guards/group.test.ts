@@ -1,6 +1,6 @@
 /** The group signs only what the event's receivers accept: with FROST, and in the simulator. */
 import { describe, expect, it } from "vitest";
-import type { GlobalType } from "../../../dsl/global.ts";
+import type { GlobalType } from "../../../dsl/model/global.ts";
 import { accepted, choreography, event, rejected } from "../../../dsl/index.ts";
 import type { Verdict } from "../../../dsl/index.ts";
 import { openSession } from "../../../runtime/index.ts";

@@ -1,7 +1,7 @@
 /** Runs a choreography in the simulator: roles a and b on devices of those names, family v on x, y and z. */
-import type { GlobalType } from "../../../dsl/global.ts";
+import type { GlobalType } from "../../../dsl/model/global.ts";
 import { many, one, type } from "../../../dsl/index.ts";
-import type { Participants } from "../../../dsl/role.ts";
+import type { Participants } from "../../../dsl/model/role.ts";
 import type { ScriptsByRole, SignedEvent } from "../../../runtime/index.ts";
 import { Simulation, trialOf } from "../../../runtime/simulator/index.ts";
 import type { End } from "../../../runtime/simulator/index.ts";

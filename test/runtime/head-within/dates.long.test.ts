@@ -1,7 +1,7 @@
 /** In random choreographies, the head's `within` allows for the dates before a step, and for no more. */
 import { expect, it } from "vitest";
 import { checkGlobal } from "../../../dsl/check/check.ts";
-import { allSteps, calleesIn, partsOf } from "../../../dsl/global.ts";
+import { allSteps, calleesIn, partsOf } from "../../../dsl/model/global.ts";
 import { isBlurred } from "../../fuzz/blurred.ts";
 import { givesUp, globalOf } from "../../fuzz/steps.ts";
 import type { Global, List } from "../../fuzz/steps.ts";

@@ -1,6 +1,6 @@
 /** Adds dates and interrupts to a random choreography whose authors are slow. */
-import { isEventStep } from "../../../dsl/global.ts";
-import type { EventStep } from "../../../dsl/global.ts";
+import { isEventStep } from "../../../dsl/model/global.ts";
+import type { EventStep } from "../../../dsl/model/global.ts";
 import { getOrMake } from "../../../runtime/get-or-make.ts";
 import { Chance } from "../../../runtime/simulator/world/chance.ts";
 import { randomChoreography } from "../../fuzz/choreography.ts";

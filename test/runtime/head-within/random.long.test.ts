@@ -1,7 +1,7 @@
 /** In random choreographies, an author that keeps the head's `within` is never timed out. */
 import { expect, it } from "vitest";
 import { checkGlobal } from "../../../dsl/check/check.ts";
-import { calleesIn } from "../../../dsl/global.ts";
+import { calleesIn } from "../../../dsl/model/global.ts";
 import { isBlurred } from "../../fuzz/blurred.ts";
 import { randomCaller, randomChoreography } from "../../fuzz/choreography.ts";
 import { globalOf } from "../../fuzz/steps.ts";

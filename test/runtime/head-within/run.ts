@@ -1,6 +1,6 @@
 /** Runs a choreography whose authors take their time, on a virtual clock. */
 import { checkGlobal } from "../../../dsl/check/check.ts";
-import { ProtocolError } from "../../../dsl/errors.ts";
+import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import type { Notice, TimeSource } from "../../../runtime/index.ts";
 import { openSession } from "../../../runtime/origin/new-session.ts";
 import { players, scriptsOf } from "../../fuzz/play.ts";

@@ -1,6 +1,6 @@
 /** Makes the authors of a random choreography slow. */
-import { isEventStep } from "../../../dsl/global.ts";
-import type { EventStep } from "../../../dsl/global.ts";
+import { isEventStep } from "../../../dsl/model/global.ts";
+import type { EventStep } from "../../../dsl/model/global.ts";
 import { Chance } from "../../../runtime/simulator/world/chance.ts";
 import { call, globalOf } from "../../fuzz/steps.ts";
 import type { Global, Step } from "../../fuzz/steps.ts";

@@ -1,8 +1,8 @@
 /** The interpreter alone: which instruction comes out, and what is learnt from its answer. */
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import type { AnyAmount } from "../../../dsl/amount.ts";
-import { ProtocolError } from "../../../dsl/errors.ts";
+import type { AnyAmount } from "../../../dsl/model/amount.ts";
+import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import type { ScriptNode } from "../../../dsl/projection/script.ts";
 import { proceed, start } from "../../../runtime/index.ts";
 import type { Instruction, InstructionResult, Step } from "../../../runtime/index.ts";

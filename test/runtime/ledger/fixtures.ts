@@ -1,6 +1,6 @@
 /** Devices, events and networks for the tests of the ledger. */
 
-import { ProtocolError } from "../../../dsl/errors.ts";
+import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { signatures } from "../../../runtime/crypto/signature.ts";
 import { sha256 } from "../../../runtime/crypto/hash.ts";
 import { OTHER_SESSION, SESSION, bodyOf as plainStep } from "../../../runtime/conformance/cast.ts";

@@ -3,7 +3,7 @@ import type { EventBody } from "../../../runtime/event/envelope.ts";
 import { SessionCompleted, SessionConfirmed } from "../../../runtime/event/record.ts";
 import { FixedLedger } from "../../../runtime/ledger/fixed.ts";
 import { causalRecords, recordsIn } from "../../../runtime/ledger/role-records.ts";
-import { standingOf } from "../../../runtime/session/finish/standing.ts";
+import { standingOf } from "../../../runtime/session/finish/role-progress.ts";
 import { rosterOf } from "../../../runtime/session/parties/roster.ts";
 import { CausalPast } from "../../../runtime/session/role/causal-past.ts";
 import { forge, write } from "../forge.ts";

@@ -2,7 +2,7 @@
 import { expect, test } from "vitest";
 
 import type { SignedEvent } from "../../../runtime/event/envelope.ts";
-import { Trails } from "../../../runtime/ledger/trails.ts";
+import { Trails } from "../../../runtime/ledger/author-chains.ts";
 import { eventOf } from "./fixtures.ts";
 
 const { previous: _, ...signed } = eventOf();

@@ -1,5 +1,5 @@
 /** A session between devices that sign by hand: what each event says of its order is up to a test. */
-import type { AnyEvent } from "../../../dsl/event.ts";
+import type { AnyEvent } from "../../../dsl/model/event.ts";
 import type { Script, ScriptNode } from "../../../dsl/projection/script.ts";
 import { MemoryLedger } from "../../../runtime/index.ts";
 import type { ScriptsByRole, Session, Participants } from "../../../runtime/index.ts";

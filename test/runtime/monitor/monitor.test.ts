@@ -1,6 +1,6 @@
 /** The monitor: for each rule an event that breaks it, and one next to it that does not. */
 import { describe, expect, it } from "vitest";
-import type { AnyEvent } from "../../../dsl/event.ts";
+import type { AnyEvent } from "../../../dsl/model/event.ts";
 import type { ScriptNode } from "../../../dsl/projection/script.ts";
 import { rules } from "../../../runtime/monitor/rules.ts";
 import { CausalPast } from "../../../runtime/session/role/causal-past.ts";

@@ -1,4 +1,4 @@
-import type { ProtocolError } from "../../../dsl/errors.ts";
+import type { ProtocolError } from "../../../dsl/errors/errors.ts";
 
 /** The run's result, or the reason of its error. */
 export function endOf({ result }: { readonly result: Promise<unknown> }) {

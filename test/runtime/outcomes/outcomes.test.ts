@@ -1,6 +1,6 @@
 /** When a session is over, and what then becomes of the side effects of roles that had ended early. */
 import { describe, expect, it } from "vitest";
-import { rejected } from "../../../dsl/action.ts";
+import { rejected } from "../../../dsl/model/action.ts";
 import { ask } from "../../../runtime/index.ts";
 import { fleet } from "../../../runtime/simulator/testing.ts";
 import { claim } from "./generated/claim.protocol.ts";

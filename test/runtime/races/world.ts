@@ -1,7 +1,7 @@
 /** Simulated devices, one for each role, whose prompts a test answers by name. */
-import type { Prompt } from "../../../dsl/prompt.ts";
-import type { Protocol } from "../../../dsl/protocol.ts";
-import type { Participants } from "../../../dsl/role.ts";
+import type { Prompt } from "../../../dsl/application/prompt.ts";
+import type { Protocol } from "../../../dsl/application/protocol.ts";
+import type { Participants } from "../../../dsl/model/role.ts";
 import { fleet } from "../../../runtime/simulator/testing.ts";
 
 type Contract = Protocol<object, Participants, unknown, unknown, unknown, object>;

@@ -1,7 +1,7 @@
 /** An answer that a host has accepted stands for all of its roles, whatever its schema says when they take it. */
 import { expect, it } from "vitest";
 import * as z from "zod";
-import { event } from "../../../dsl/event.ts";
+import { event } from "../../../dsl/model/event.ts";
 import { ask } from "../../../index.ts";
 import { AcceptedAnswer, acceptAnswer } from "../../../runtime/session/actions/check-answer.ts";
 import { fleet } from "../../../runtime/simulator/testing.ts";

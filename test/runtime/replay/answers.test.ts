@@ -1,7 +1,7 @@
 /** An orphan has what its action returned, also after a restart. */
 import { expect, it } from "vitest";
 import * as z from "zod";
-import { event } from "../../../dsl/event.ts";
+import { event } from "../../../dsl/model/event.ts";
 import { memorySecrets } from "../../../runtime/event/erasable.ts";
 import { keptAnswer } from "../../../runtime/session/journal/answers.ts";
 import { Journal } from "../../../runtime/session/journal/journal.ts";

@@ -2,8 +2,8 @@
 import * as v from "valibot";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
 import * as z from "zod";
-import { accepted } from "../../../dsl/action.ts";
-import { event } from "../../../dsl/event.ts";
+import { accepted } from "../../../dsl/model/action.ts";
+import { event } from "../../../dsl/model/event.ts";
 import * as replay from "../../../runtime/session/journal/replay.ts";
 import { having } from "../agreement/play.ts";
 import { compute, say } from "../scripts.ts";

@@ -1,5 +1,5 @@
 /** One session of the roles `a` and `b` on each real host, on a virtual clock. `a` starts it, and is the web client. */
-import type { PayloadSchema } from "../../../dsl/event.ts";
+import type { PayloadSchema } from "../../../dsl/model/event.ts";
 import type { ScriptNode } from "../../../dsl/projection/script.ts";
 import { connect } from "../../../hosts/client/index.ts";
 import { contact, createAccount } from "../../../hosts/device/index.ts";

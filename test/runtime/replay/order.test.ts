@@ -1,6 +1,6 @@
 /** A replay reaches the point where the role stopped, with its state on `device`, before anything else happens. */
 import { describe, expect, it, onTestFinished, vi } from "vitest";
-import { accepted } from "../../../dsl/action.ts";
+import { accepted } from "../../../dsl/model/action.ts";
 import type { ScriptNode } from "../../../dsl/projection/script.ts";
 import { forEmptyMessage } from "../../../runtime/session/actions/empty-message.ts";
 import * as rules from "../../../runtime/session/journal/resume-rules.ts";

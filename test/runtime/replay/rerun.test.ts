@@ -1,6 +1,6 @@
 /** How long a resumed role waits for the functions whose answers it has. */
 import { expect, it } from "vitest";
-import { accepted } from "../../../dsl/action.ts";
+import { accepted } from "../../../dsl/model/action.ts";
 import type { ScriptNode } from "../../../dsl/projection/script.ts";
 import { deferred, shopWorld, stateOf } from "../endings/shop.ts";
 import { compute, protocolOf, say, scriptOf } from "../scripts.ts";

@@ -1,7 +1,7 @@
 /** Waits that can do without, and looks that do not wait. */
 import { beforeEach, describe, expect, it } from "vitest";
-import { rejected } from "../../../dsl/action.ts";
-import type { AnyAccept } from "../../../dsl/action.ts";
+import { rejected } from "../../../dsl/model/action.ts";
+import type { AnyAccept } from "../../../dsl/model/action.ts";
 import type { ScriptNode } from "../../../dsl/projection/script.ts";
 import type { Session } from "../../../runtime/index.ts";
 import { abortedStep } from "../../../runtime/event/record.ts";

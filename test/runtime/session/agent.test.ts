@@ -1,6 +1,6 @@
 /** An agent plays every role that its device has in a session. */
 import { beforeEach, describe, expect, it } from "vitest";
-import { ProtocolError } from "../../../dsl/errors.ts";
+import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { DeviceAgent } from "../../../runtime/index.ts";
 import type { Notice, Session } from "../../../runtime/index.ts";
 import { compute, gather, hear, say, scriptOf, sessionOf } from "../scripts.ts";

@@ -1,7 +1,7 @@
 /** Devices with ledgers of their own: what arrives out of order, or differs, must wrong nobody. */
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { accepted, rejected } from "../../../dsl/action.ts";
+import { accepted, rejected } from "../../../dsl/model/action.ts";
 import type { Session } from "../../../runtime/index.ts";
 import { outcomeOf as sessionEnding } from "../../../runtime/monitor/outcome.ts";
 import { deliver, forge, write } from "../forge.ts";

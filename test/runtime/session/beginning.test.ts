@@ -1,6 +1,6 @@
 /** What depends on a session's parameters is looked at before anybody writes. */
 import { expect, it } from "vitest";
-import { ProtocolError } from "../../../dsl/errors.ts";
+import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import type { ScriptNode } from "../../../dsl/projection/script.ts";
 import { DeviceAgent } from "../../../runtime/index.ts";
 import { Said, gather, say, scriptOf, sessionOf, sleep } from "../scripts.ts";

@@ -1,6 +1,6 @@
 /** A branch collector alone: the branches are judged until nothing is left to judge. */
 import { expect, it } from "vitest";
-import type { Contribution } from "../../../dsl/action.ts";
+import type { Contribution } from "../../../dsl/model/action.ts";
 import { CausalPast } from "../../../runtime/session/role/causal-past.ts";
 import { drive, settled } from "../../../runtime/task.ts";
 import { BranchCollector } from "../../../runtime/session/receive/branch-collector.ts";

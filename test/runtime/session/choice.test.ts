@@ -1,7 +1,7 @@
 /** Choices between devices: one decides, the others find out from what it writes first. */
 import { beforeEach, describe, expect, it } from "vitest";
 import type { Script, ScriptNode } from "../../../dsl/projection/script.ts";
-import { accepted, rejected } from "../../../dsl/action.ts";
+import { accepted, rejected } from "../../../dsl/model/action.ts";
 import type { Session } from "../../../runtime/index.ts";
 import { write } from "../forge.ts";
 import {

@@ -1,7 +1,7 @@
 /** The collector alone: each event judged once, in time, and what its author wrote. */
 import { beforeEach, describe, expect, it } from "vitest";
-import { accepted, rejected } from "../../../dsl/action.ts";
-import type { Verdict } from "../../../dsl/action.ts";
+import { accepted, rejected } from "../../../dsl/model/action.ts";
+import type { Verdict } from "../../../dsl/model/action.ts";
 import { drive } from "../../../runtime/task.ts";
 import { StepCollector } from "../../../runtime/session/receive/step-collector.ts";
 import { validatePayload } from "../../../runtime/event/record.ts";

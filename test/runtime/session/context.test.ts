@@ -1,6 +1,6 @@
 /** The instructions performed: on a ledger, a clock and the author's own functions. */
 import { beforeEach, describe, expect, it } from "vitest";
-import type { ActionContext } from "../../../dsl/action.ts";
+import type { ActionContext } from "../../../dsl/model/action.ts";
 import type { ScriptNode } from "../../../dsl/projection/script.ts";
 import type { Session } from "../../../runtime/index.ts";
 import { toHex } from "../../../runtime/crypto/hash.ts";

@@ -1,6 +1,6 @@
 /** The interpreter alone: branches, loops, forks and calls, turn by turn. */
 import { describe, expect, it } from "vitest";
-import { ProtocolError } from "../../../dsl/errors.ts";
+import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import type { ScriptNode } from "../../../dsl/projection/script.ts";
 import { proceed } from "../../../runtime/index.ts";
 import { after, begin, brief, chosen, heard, started, value, written } from "../exchange.ts";

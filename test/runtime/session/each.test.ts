@@ -1,7 +1,7 @@
 /** An event for each member of a family: slots, seals and thresholds. */
 import { beforeEach, describe, expect, it } from "vitest";
-import { accepted, rejected } from "../../../dsl/action.ts";
-import type { Collected } from "../../../dsl/action.ts";
+import { accepted, rejected } from "../../../dsl/model/action.ts";
+import type { Collected } from "../../../dsl/model/action.ts";
 import type { ScriptNode } from "../../../dsl/projection/script.ts";
 import type { Session } from "../../../runtime/index.ts";
 import { write } from "../forge.ts";

@@ -1,7 +1,7 @@
 /** `ProtocolContext`, run whole, step by step, or by a program that calls `start` and `proceed`. */
 import { expect, it, vi } from "vitest";
 import { passedAction } from "../../../dsl/index.ts";
-import { ProtocolError } from "../../../dsl/errors.ts";
+import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import type { Script } from "../../../dsl/projection/script.ts";
 import {
   ProtocolContext,

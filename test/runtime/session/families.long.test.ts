@@ -1,7 +1,7 @@
 /** Paxos and a ring, each among one family, in the simulator and the model checker. */
 import { resolve } from "node:path";
 import { describe, expect, it } from "vitest";
-import { SymbolicScripts } from "../../../cli/symbolic.ts";
+import { SymbolicScripts } from "../../../cli/loading/symbolic-scripts.ts";
 import { compile, openProject } from "../../../codegen/compile.ts";
 import { runScenario, swarm } from "../../../runtime/simulator/index.ts";
 import type { Trial } from "../../../runtime/simulator/index.ts";

@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, it } from "vitest";
 import { KeyStore } from "../../../hosts/device/index.ts";
-import type { ActionContext } from "../../../dsl/action.ts";
+import type { ActionContext } from "../../../dsl/model/action.ts";
 import { DeviceAgent, deviceOf, drawDeviceSecrets, toHex } from "../../../runtime/index.ts";
 import type { Session } from "../../../runtime/index.ts";
 import { seededEntropy } from "../../../runtime/crypto/entropy.ts";

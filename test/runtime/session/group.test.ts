@@ -1,6 +1,6 @@
 /** Events of the group stand wherever others do: for all, for each of a family, sealed, and in what is called. */
 import { describe, expect, it } from "vitest";
-import { event } from "../../../dsl/event.ts";
+import { event } from "../../../dsl/model/event.ts";
 import type { Script, ScriptNode } from "../../../dsl/projection/script.ts";
 import type { SignedEvent } from "../../../runtime/index.ts";
 import { Simulation } from "../../../runtime/simulator/world/simulation.ts";

@@ -1,7 +1,7 @@
 /** Loops between devices: each turn has slots, collectors, randomness and sessions of its own. */
 import { beforeEach, describe, expect, it } from "vitest";
-import { accepted, rejected } from "../../../dsl/action.ts";
-import type { ActionContext } from "../../../dsl/action.ts";
+import { accepted, rejected } from "../../../dsl/model/action.ts";
+import type { ActionContext } from "../../../dsl/model/action.ts";
 import type { ScriptNode } from "../../../dsl/projection/script.ts";
 import { MemoryLedger } from "../../../runtime/index.ts";
 import type { Session } from "../../../runtime/index.ts";

@@ -1,8 +1,8 @@
 /** Pins: devices that have heard different quorums go on from the one that a role names; a lie about it is blamed. */
 import { describe, expect, it } from "vitest";
-import { accepted, rejected, uncounted } from "../../../dsl/action.ts";
-import type { AnyAccept, Collected } from "../../../dsl/action.ts";
-import { Pinned } from "../../../dsl/pinned.ts";
+import { accepted, rejected, uncounted } from "../../../dsl/model/action.ts";
+import type { AnyAccept, Collected } from "../../../dsl/model/action.ts";
+import { Pinned } from "../../../dsl/model/pinned.ts";
 import type { Script, ScriptNode } from "../../../dsl/projection/script.ts";
 import { evidenceOn, verifyEvidence } from "../../../runtime/index.ts";
 import { deliver, forge } from "../forge.ts";

@@ -1,6 +1,6 @@
 /** What a wait for many costs: the same for each new event, be it the tenth or the ten thousandth. */
 import { afterEach, expect, it, vi } from "vitest";
-import { accepted } from "../../../dsl/action.ts";
+import { accepted } from "../../../dsl/model/action.ts";
 import { sha256 } from "../../../runtime/crypto/hash.ts";
 import { StepCollector } from "../../../runtime/session/receive/step-collector.ts";
 import { EndRecords } from "../../../runtime/session/finish/end-records.ts";

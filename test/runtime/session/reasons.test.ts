@@ -1,6 +1,6 @@
 /** Every participant learns the same reason, through nested calls and through a device that passes the abort on. */
 import { describe, expect, it } from "vitest";
-import type { GlobalType } from "../../../dsl/global.ts";
+import type { GlobalType } from "../../../dsl/model/global.ts";
 import { ProtocolError, choreography, uncounted } from "../../../dsl/index.ts";
 import { ab, abv, av, play, said } from "../guards/play.ts";
 import { hear, say, scriptOf, sleep } from "../scripts.ts";

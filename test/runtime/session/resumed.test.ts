@@ -3,7 +3,7 @@ import { beforeEach, expect, it } from "vitest";
 import { memorySecrets } from "../../../runtime/event/erasable.ts";
 import { DeviceAgent } from "../../../runtime/index.ts";
 import type { Script } from "../../../dsl/projection/script.ts";
-import type { Protocol } from "../../../dsl/protocol.ts";
+import type { Protocol } from "../../../dsl/application/protocol.ts";
 import { hear, protocolOf, say, scriptOf, sleep } from "../scripts.ts";
 import { found, pass, stageOf } from "../stage.ts";
 import type { Stage } from "../stage.ts";

@@ -1,7 +1,7 @@
 /** A role that runs while events are taken back: it goes on as one that never had them. */
 import { beforeEach, describe, expect, it } from "vitest";
-import type { AnyEvent } from "../../../dsl/event.ts";
-import type { Contribution } from "../../../dsl/action.ts";
+import type { AnyEvent } from "../../../dsl/model/event.ts";
+import type { Contribution } from "../../../dsl/model/action.ts";
 import { amended } from "../../../runtime/account/amendment.ts";
 import { plainConstitution } from "../../../runtime/account/constitution.ts";
 import type { Session } from "../../../runtime/index.ts";

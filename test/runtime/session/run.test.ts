@@ -1,8 +1,8 @@
 /** Whole runs of scripts: how they end, what they leave on the ledger, and what a restart does. */
 import { beforeEach, describe, expect, it } from "vitest";
-import { accepted } from "../../../dsl/action.ts";
-import { ProtocolError } from "../../../dsl/errors.ts";
-import type { Collected } from "../../../dsl/action.ts";
+import { accepted } from "../../../dsl/model/action.ts";
+import { ProtocolError } from "../../../dsl/errors/errors.ts";
+import type { Collected } from "../../../dsl/model/action.ts";
 import type { ScriptNode } from "../../../dsl/projection/script.ts";
 import { MemoryLedger } from "../../../runtime/index.ts";
 import type { Session } from "../../../runtime/index.ts";

@@ -1,8 +1,8 @@
 /** What is sealed to one role: its device alone reads it, and only where it stands. */
 import * as v from "valibot";
 import { beforeEach, describe, expect, it } from "vitest";
-import { event } from "../../../dsl/event.ts";
-import type { PayloadSchema } from "../../../dsl/event.ts";
+import { event } from "../../../dsl/model/event.ts";
+import type { PayloadSchema } from "../../../dsl/model/event.ts";
 import type { ScriptNode } from "../../../dsl/projection/script.ts";
 import type { Session } from "../../../runtime/index.ts";
 import { write } from "../forge.ts";

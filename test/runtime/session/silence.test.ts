@@ -1,6 +1,6 @@
 /** Actions that take long: the role hears the others meanwhile, and goes on without its own part of a collect. */
 import { describe, expect, it } from "vitest";
-import type { Contribution } from "../../../dsl/action.ts";
+import type { Contribution } from "../../../dsl/model/action.ts";
 import type { ScriptNode } from "../../../dsl/projection/script.ts";
 import { Simulation } from "../../../runtime/simulator/index.ts";
 import { trialOf } from "../../../runtime/simulator/trial.ts";

@@ -1,8 +1,8 @@
 /** Turns of the written recursion, for roles whose own loops have another shape or that are told late. */
 import { expect, it } from "vitest";
 import { checkGlobal } from "../../../dsl/check/check.ts";
-import type { ActionContext } from "../../../dsl/action.ts";
-import { everyone } from "../../../dsl/role.ts";
+import type { ActionContext } from "../../../dsl/model/action.ts";
+import { everyone } from "../../../dsl/model/role.ts";
 import { toHex } from "../../../runtime/crypto/hash.ts";
 import { scriptsOf } from "../../fuzz/play.ts";
 import { globalOf } from "../../fuzz/steps.ts";

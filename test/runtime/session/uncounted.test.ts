@@ -1,7 +1,7 @@
 /** An honest "no": it does not count, ends a wait that it makes hopeless, and blames nobody. */
 import { beforeEach, describe, expect, it } from "vitest";
-import { accepted, rejected, uncounted } from "../../../dsl/action.ts";
-import type { AnyAccept, Contribution, Verdict } from "../../../dsl/action.ts";
+import { accepted, rejected, uncounted } from "../../../dsl/model/action.ts";
+import type { AnyAccept, Contribution, Verdict } from "../../../dsl/model/action.ts";
 import type { ScriptNode } from "../../../dsl/projection/script.ts";
 import type { Session } from "../../../runtime/index.ts";
 import { abortedStep } from "../../../runtime/event/record.ts";

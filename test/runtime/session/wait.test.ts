@@ -1,7 +1,7 @@
 /** Waiting: what counts, until when, and who is to blame when it does not. */
 import { beforeEach, describe, expect, it } from "vitest";
-import { accepted, rejected } from "../../../dsl/action.ts";
-import type { Contribution } from "../../../dsl/action.ts";
+import { accepted, rejected } from "../../../dsl/model/action.ts";
+import type { Contribution } from "../../../dsl/model/action.ts";
 import type { Session } from "../../../runtime/index.ts";
 import { abortedStep } from "../../../runtime/event/record.ts";
 import { forge, write } from "../forge.ts";

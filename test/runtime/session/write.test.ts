@@ -1,6 +1,6 @@
 /** Writing: one content a slot, on top of what the device has seen. */
 import { beforeEach, describe, expect, it } from "vitest";
-import type { AnyEvent } from "../../../dsl/event.ts";
+import type { AnyEvent } from "../../../dsl/model/event.ts";
 import { MemoryLedger } from "../../../runtime/index.ts";
 import type { Session } from "../../../runtime/index.ts";
 import { CausalPast } from "../../../runtime/session/role/causal-past.ts";

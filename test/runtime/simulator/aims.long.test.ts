@@ -1,7 +1,7 @@
 /** Faults that are aimed at steps and held past deadlines, and the branches and timeouts that runs reach. */
 import { describe, expect, it } from "vitest";
-import { scenarioOfWord, wordOf } from "../../../cli/scenario.ts";
-import { lanesOf } from "../../../cli/table.ts";
+import { scenarioOfWord, wordOf } from "../../../cli/loading/scenario-text.ts";
+import { lanesOf } from "../../../cli/terminal/table.ts";
 import type { ScriptNode } from "../../../dsl/projection/script.ts";
 import { runScenario, runSeries, shrink, swarm } from "../../../runtime/simulator/index.ts";
 import type { DeviceFault, Report, Scenario, Trial } from "../../../runtime/simulator/index.ts";

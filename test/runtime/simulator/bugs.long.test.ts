@@ -1,7 +1,7 @@
 /** The simulator finds what is wrong with a protocol, says it in a few steps, and shows it again. */
 import { describe, expect, it } from "vitest";
-import { scenarioOfWord, wordOf } from "../../../cli/scenario.ts";
-import { lanesOf } from "../../../cli/table.ts";
+import { scenarioOfWord, wordOf } from "../../../cli/loading/scenario-text.ts";
+import { lanesOf } from "../../../cli/terminal/table.ts";
 import { runScenario, shrink } from "../../../runtime/simulator/index.ts";
 import type { Report } from "../../../runtime/simulator/index.ts";
 import { deviceNames } from "../../../runtime/simulator/world/device.ts";

@@ -3,9 +3,9 @@
  * is not given by its type, it does not find, and what it changes, nobody else sees.
  */
 import { describe, expect, it } from "vitest";
-import { accepted, uncounted } from "../../../dsl/action.ts";
-import type { AnyAccept, Contribution } from "../../../dsl/action.ts";
-import { event } from "../../../dsl/event.ts";
+import { accepted, uncounted } from "../../../dsl/model/action.ts";
+import type { AnyAccept, Contribution } from "../../../dsl/model/action.ts";
+import { event } from "../../../dsl/model/event.ts";
 import type { ScriptNode } from "../../../dsl/projection/script.ts";
 import { anything } from "../../../runtime/schema.ts";
 import { runScenario, trialOf } from "../../../runtime/simulator/index.ts";

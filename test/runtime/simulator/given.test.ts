@@ -1,11 +1,11 @@
 /** What actions are given when they run, against what the choreography says that is known where. */
 import { expect, it } from "vitest";
-import { allSteps } from "../../../dsl/global.ts";
-import type { GlobalStep, GlobalType } from "../../../dsl/global.ts";
-import { agreedBy, knowledgeIn, knownTo } from "../../../dsl/knowledge.ts";
+import { allSteps } from "../../../dsl/model/global.ts";
+import type { GlobalStep, GlobalType } from "../../../dsl/model/global.ts";
+import { agreedBy, knowledgeIn, knownTo } from "../../../dsl/model/knowledge.ts";
 import { changedBody } from "../../../dsl/projection/script.ts";
 import type { ScriptNode } from "../../../dsl/projection/script.ts";
-import { everyone } from "../../../dsl/role.ts";
+import { everyone } from "../../../dsl/model/role.ts";
 import { adder } from "../../fixtures/protocols/adder/choreography.ts";
 import { trial as adderTrial } from "../../fixtures/protocols/adder/trial.ts";
 import { twoPhaseCommit } from "../../fixtures/protocols/two-phase-commit/choreography.ts";

@@ -1,5 +1,5 @@
 /** A poll: the first device asks, the others vote, and all count. */
-import type { Contribution } from "../../../dsl/action.ts";
+import type { Contribution } from "../../../dsl/model/action.ts";
 import { trialOf } from "../../../runtime/simulator/trial.ts";
 import { compute, gather, hear, say, scriptOf } from "../scripts.ts";
 

@@ -1,6 +1,6 @@
 /** Each property finds what it is there for; those that a whole protocol breaks are in `bugs.test.ts`. */
 import { describe, expect, it } from "vitest";
-import { rejected } from "../../../dsl/action.ts";
+import { rejected } from "../../../dsl/model/action.ts";
 import { toHex } from "../../../runtime/crypto/hash.ts";
 import { properties } from "../../../runtime/simulator/runs/properties.ts";
 import { Simulation, runScenario, trialOf } from "../../../runtime/simulator/index.ts";

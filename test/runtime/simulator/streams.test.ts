@@ -2,7 +2,7 @@
 import { expect, it } from "vitest";
 import { changedBody } from "../../../dsl/projection/script.ts";
 import type { ScriptNode } from "../../../dsl/projection/script.ts";
-import { UNTIL_CANCELLED } from "../../../dsl/stream.ts";
+import { UNTIL_CANCELLED } from "../../../dsl/model/stream.ts";
 import { attack, runScenario, swarm, trialOf } from "../../../runtime/simulator/index.ts";
 import { feed } from "../../fixtures/protocols/feed/generated/feed.protocol.ts";
 import { ticks } from "../../fixtures/protocols/feed/generated/ticks.protocol.ts";

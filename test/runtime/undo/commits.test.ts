@@ -7,7 +7,7 @@ import { Journal } from "../../../runtime/session/journal/journal.ts";
 import { ownPart, stampOf } from "../../../runtime/session/undo/commit-clock.ts";
 import { Thread } from "../../../runtime/session/undo/commit-thread.ts";
 import { Commits } from "../../../runtime/session/undo/commits.ts";
-import { Sites } from "../../../runtime/session/undo/sites.ts";
+import { Sites } from "../../../runtime/session/undo/undo-contexts.ts";
 import { runScenario } from "../../../runtime/simulator/runs/run-scenario.ts";
 import { fleet } from "../../../runtime/simulator/testing.ts";
 import { trialOf } from "../../../runtime/simulator/trial.ts";

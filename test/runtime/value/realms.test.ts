@@ -1,7 +1,7 @@
 /** Values of another realm, as an iframe, jsdom and Jest make them, count like this realm's. */
 import { runInNewContext, runInThisContext } from "node:vm";
 import { expect, it } from "vitest";
-import { isBytes, isMap } from "../../../dsl/built-ins.ts";
+import { isBytes, isMap } from "../../../dsl/support/built-ins.ts";
 import { detached } from "../../../runtime/event/detached.ts";
 import { errorCode } from "../../../runtime/platform/node-host.ts";
 import { canonicalText } from "../../../runtime/value/canonical.ts";

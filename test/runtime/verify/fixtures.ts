@@ -1,6 +1,6 @@
 /** Models of choreographies in the repository, read from their source as `aura verify` reads them. */
 import { resolve } from "node:path";
-import { SymbolicScripts } from "../../../cli/symbolic.ts";
+import { SymbolicScripts } from "../../../cli/loading/symbolic-scripts.ts";
 import { compile, openProject } from "../../../codegen/compile.ts";
 import type { VerifyOptions } from "../../../runtime/verify/verify.ts";
 

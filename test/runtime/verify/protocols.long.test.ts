@@ -1,7 +1,7 @@
 /** Every protocol and example of the repository, in a small world with a crash and hasty timeouts. */
 import { dirname, relative, resolve } from "node:path";
 import { expect, it } from "vitest";
-import { SymbolicScripts } from "../../../cli/symbolic.ts";
+import { SymbolicScripts } from "../../../cli/loading/symbolic-scripts.ts";
 import { compile, openProject } from "../../../codegen/compile.ts";
 import { findChoreographies } from "../../../codegen/generate.ts";
 import { verify } from "../../../runtime/verify/verify.ts";

@@ -1,5 +1,5 @@
 /** Deletes old history once every voting device has chosen a retention. See `runtime/ledger/archive/expiry.ts`. */
-import { present } from "../../../../dsl/present.ts";
+import { present } from "../../../../dsl/support/defined-fields.ts";
 import { toHex } from "../../../../runtime/crypto/hash.ts";
 import { signEvent } from "../../../../runtime/event/envelope.ts";
 import type { EventBody, SignedEvent } from "../../../../runtime/event/envelope.ts";

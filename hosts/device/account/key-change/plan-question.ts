@@ -1,6 +1,6 @@
 /** Decides this device's answer to a plan: checks the plan, and asks the user unless the answer is implied. */
 import type { Verdict } from "../../../../dsl/index.ts";
-import { present } from "../../../../dsl/present.ts";
+import { present } from "../../../../dsl/support/defined-fields.ts";
 import type { Asking } from "../../../../protocols/index.ts";
 import type { KeyPlan, PlannedKey } from "../../../../protocols/key-change/context.ts";
 import { amended } from "../../../../runtime/account/amendment.ts";

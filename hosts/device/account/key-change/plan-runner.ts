@@ -1,6 +1,6 @@
 /** Takes one of this device's plans from consent to completion. No lock is held while people decide. */
 import { ProtocolError } from "../../../../dsl/index.ts";
-import { present } from "../../../../dsl/present.ts";
+import { present } from "../../../../dsl/support/defined-fields.ts";
 import type { KeyChangeDevice, KeyPlan } from "../../../../protocols/key-change/context.ts";
 import { keyChangeProtocol } from "../../../../protocols/key-change/index.ts";
 import { isHeld } from "../../../../runtime/account/locks.ts";

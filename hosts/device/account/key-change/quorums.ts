@@ -1,5 +1,5 @@
 /** Whose consent a plan needs, and who has given it. */
-import { present } from "../../../../dsl/present.ts";
+import { present } from "../../../../dsl/support/defined-fields.ts";
 import type { KeyPlan, PlannedKey } from "../../../../protocols/key-change/context.ts";
 import { equalBytes } from "../../../../runtime/crypto/hash.ts";
 import { noteType } from "../../../../runtime/ledger/notes.ts";

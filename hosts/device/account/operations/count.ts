@@ -1,7 +1,7 @@
 /** Counters whose values are each given to one device, once. */
-import type { Duration } from "../../../../dsl/duration.ts";
+import type { Duration } from "../../../../dsl/model/duration.ts";
 import { ProtocolError } from "../../../../dsl/index.ts";
-import { present } from "../../../../dsl/present.ts";
+import { present } from "../../../../dsl/support/defined-fields.ts";
 import { floorOf } from "../../../../protocols/ballot/high-marks.ts";
 import { ShowCount, countProtocol } from "../../../../protocols/index.ts";
 import type { CountParams, CountedValues } from "../../../../protocols/index.ts";

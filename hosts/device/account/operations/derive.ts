@@ -1,6 +1,6 @@
 /** Deterministic key derivation. */
-import { accepted } from "../../../../dsl/action.ts";
-import { present } from "../../../../dsl/present.ts";
+import { accepted } from "../../../../dsl/model/action.ts";
+import { present } from "../../../../dsl/support/defined-fields.ts";
 import { Deriver } from "../../../../protocols/index.ts";
 import type { DerivedKey, DkdRequest, KeyShare } from "../../../../protocols/index.ts";
 import { memorySecrets } from "../../../../runtime/event/erasable.ts";

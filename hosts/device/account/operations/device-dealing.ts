@@ -1,6 +1,6 @@
 /** Proposes resharings among devices, with or without the removal of members. */
-import { ProtocolError } from "../../../../dsl/errors.ts";
-import { present } from "../../../../dsl/present.ts";
+import { ProtocolError } from "../../../../dsl/errors/errors.ts";
+import { present } from "../../../../dsl/support/defined-fields.ts";
 import { aboutKey, protectedResharingProtocol } from "../../../../protocols/index.ts";
 import type { KeyShare, ProtectedParams } from "../../../../protocols/index.ts";
 import { MOST_LEASE } from "../../../../protocols/locking/context.ts";

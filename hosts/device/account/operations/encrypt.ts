@@ -1,5 +1,5 @@
 /** Encryption for all devices of the account. A ciphertext is a header, a version, a key id and XChaCha20-Poly1305 output. */
-import { isBytes } from "../../../../dsl/built-ins.ts";
+import { isBytes } from "../../../../dsl/support/built-ins.ts";
 import { ProtocolError } from "../../../../dsl/index.ts";
 import {
   concatBytes,

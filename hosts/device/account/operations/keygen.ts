@@ -1,6 +1,6 @@
 /** Distributed key generation: a new key, or one that replaces another. */
 import { ProtocolError } from "../../../../dsl/index.ts";
-import { present } from "../../../../dsl/present.ts";
+import { present } from "../../../../dsl/support/defined-fields.ts";
 import { genesisProtocol, groupKeyOf, packageHash } from "../../../../protocols/index.ts";
 import type { GenesisDevice, PublicPackage } from "../../../../protocols/index.ts";
 import type { PlannedKey } from "../../../../protocols/key-change/context.ts";

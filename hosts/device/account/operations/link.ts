@@ -1,8 +1,8 @@
 /** Pairwise secrets with other accounts, stored for all devices of this one. */
-import { isBytes } from "../../../../dsl/built-ins.ts";
-import type { Duration } from "../../../../dsl/duration.ts";
+import { isBytes } from "../../../../dsl/support/built-ins.ts";
+import type { Duration } from "../../../../dsl/model/duration.ts";
 import { ProtocolError, accepted } from "../../../../dsl/index.ts";
-import { present } from "../../../../dsl/present.ts";
+import { present } from "../../../../dsl/support/defined-fields.ts";
 import {
   aboutKey,
   drawEphemeral,

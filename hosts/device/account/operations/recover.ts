@@ -1,8 +1,8 @@
 /** This device's part in a recovery session: as sponsor, guardian, new device, or an owner's device that can veto. */
 import { accepted, rejected } from "../../../../dsl/index.ts";
 import type { Verdict } from "../../../../dsl/index.ts";
-import { present } from "../../../../dsl/present.ts";
-import type { Protocol } from "../../../../dsl/protocol.ts";
+import { present } from "../../../../dsl/support/defined-fields.ts";
+import type { Protocol } from "../../../../dsl/application/protocol.ts";
 import {
   isRecovering,
   recoveringRoster,

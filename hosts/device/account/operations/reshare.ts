@@ -1,7 +1,7 @@
 /** This device's part in every resharing. */
 import { accepted, rejected } from "../../../../dsl/index.ts";
 import type { Verdict } from "../../../../dsl/index.ts";
-import { present } from "../../../../dsl/present.ts";
+import { present } from "../../../../dsl/support/defined-fields.ts";
 import { protectedResharingProtocol, resharingProtocol } from "../../../../protocols/index.ts";
 import type {
   Asking,

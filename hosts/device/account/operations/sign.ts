@@ -1,6 +1,6 @@
 /** Threshold signatures on statements, sealed from guardians. */
 import { ProtocolError, accepted } from "../../../../dsl/index.ts";
-import { present } from "../../../../dsl/present.ts";
+import { present } from "../../../../dsl/support/defined-fields.ts";
 import {
   aboutKey,
   attemptsOf,

@@ -1,6 +1,6 @@
 /** A guardian's calls that start and withdraw a recovery. */
 import { ProtocolError } from "../../../../dsl/index.ts";
-import { present } from "../../../../dsl/present.ts";
+import { present } from "../../../../dsl/support/defined-fields.ts";
 import { planRecovery, recoveryProtocol } from "../../../../protocols/index.ts";
 import type { KeyShare } from "../../../../protocols/index.ts";
 import type { SessionRun } from "../../../../runtime/index.ts";

@@ -1,6 +1,6 @@
 /** Presence tickets: short-lived bearer tokens that any member can check against its ledger. */
-import { isBytes } from "../../../../dsl/built-ins.ts";
-import type { Duration } from "../../../../dsl/duration.ts";
+import { isBytes } from "../../../../dsl/support/built-ins.ts";
+import type { Duration } from "../../../../dsl/model/duration.ts";
 import { concatBytes, equalBytes, labelled } from "../../../../runtime/crypto/hash.ts";
 import type { PresenceTicket } from "../../../../runtime/index.ts";
 import { factEvent, factsIn } from "../../../../runtime/membership/propose.ts";

@@ -2,7 +2,7 @@
  * Members that were opened with another relay. URLs cannot be compared, since one relay may have many. Instead a member
  * posts `left` at both relays and `arrived` only at the new one, so a reader that has only the first is elsewhere.
  */
-import { ProtocolError } from "../../../../dsl/errors.ts";
+import { ProtocolError } from "../../../../dsl/errors/errors.ts";
 import type { Ledger } from "../../../../runtime/index.ts";
 import { noteType } from "../../../../runtime/ledger/notes.ts";
 import type { Note, NoteType } from "../../../../runtime/ledger/notes.ts";

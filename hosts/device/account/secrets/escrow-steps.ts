@@ -1,5 +1,5 @@
 /** Keeps every data key in escrow, and opens the escrows after a recovery. */
-import type { Awaitable } from "../../../../dsl/action.ts";
+import type { Awaitable } from "../../../../dsl/model/action.ts";
 import { packageHash } from "../../../../protocols/index.ts";
 import type { KeyShare } from "../../../../protocols/index.ts";
 import { memberNumber } from "../../../../protocols/shared-key.ts";

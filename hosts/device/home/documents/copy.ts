@@ -1,5 +1,5 @@
 /** Copies the logs of documents to another relay as they are, so each stays under its key and keeps its fence in place. */
-import { ProtocolError } from "../../../../dsl/errors.ts";
+import { ProtocolError } from "../../../../dsl/errors/errors.ts";
 import { sha256, toHex } from "../../../../runtime/crypto/hash.ts";
 import type { LogClient } from "../../../wire/log-client.ts";
 import type { DataKey } from "../../account/secrets/data-keys.ts";

@@ -2,8 +2,8 @@
  * The documents' part in the account's operations and status. Syncing starts when the device has a copy, has left a relay
  * or gets a `Repo`, so an account without documents pays nothing for it.
  */
-import { ProtocolError } from "../../../../dsl/errors.ts";
-import { present } from "../../../../dsl/present.ts";
+import { ProtocolError } from "../../../../dsl/errors/errors.ts";
+import { present } from "../../../../dsl/support/defined-fields.ts";
 import { getOrMake } from "../../../../runtime/get-or-make.ts";
 import { waitUntil } from "../../../../runtime/time/wait-until.ts";
 import { voterIds } from "../../account/calls.ts";

@@ -2,7 +2,7 @@
  * Rewrites the logs when the quota has no space for a second copy. It posts one segment's changes again, in the relay's
  * headroom, and only then deletes that segment. So it can stop at any point, and any device can start it again.
  */
-import { ProtocolError } from "../../../../dsl/errors.ts";
+import { ProtocolError } from "../../../../dsl/errors/errors.ts";
 import { getOrMake } from "../../../../runtime/get-or-make.ts";
 import { batches } from "../../../../runtime/ledger/sync/batches.ts";
 import { EVICTING } from "./batch.ts";

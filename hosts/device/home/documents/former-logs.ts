@@ -2,7 +2,7 @@
  * Reads the documents at the relays that the account has left. `moveRelay` copies them first, but it can lack a key or
  * the space, another device may post meanwhile, and neither `Home.open` with `relay` nor version 0.2 copies anything.
  */
-import type { ProtocolError } from "../../../../dsl/errors.ts";
+import type { ProtocolError } from "../../../../dsl/errors/errors.ts";
 import { getOrMake } from "../../../../runtime/get-or-make.ts";
 import type { OpenDevice } from "../lifecycle.ts";
 import { FormerVisit } from "./former-visit.ts";

@@ -1,5 +1,5 @@
 /** The log of documents under one data key, on one connection to a relay: reading, admitting and posting batches. */
-import type { ProtocolError } from "../../../../dsl/errors.ts";
+import type { ProtocolError } from "../../../../dsl/errors/errors.ts";
 import { equalBytes } from "../../../../runtime/crypto/hash.ts";
 import { newerFormat } from "../../../../runtime/format.ts";
 import { Notifier } from "../../../../runtime/time/notifier.ts";

@@ -1,5 +1,5 @@
 /** The logs of all data keys that a device has. It reads each into the library, and writes to that of the current key. */
-import type { ProtocolError } from "../../../../dsl/errors.ts";
+import type { ProtocolError } from "../../../../dsl/errors/errors.ts";
 import { partsOf } from "../../account/device.ts";
 import type { DataKey } from "../../account/secrets/data-keys.ts";
 import { isRecoverableWith } from "../../account/secrets/escrow-steps.ts";

@@ -1,5 +1,5 @@
 /** Why a device cannot sync documents at all. */
-import type { ProtocolError } from "../../../../dsl/errors.ts";
+import type { ProtocolError } from "../../../../dsl/errors/errors.ts";
 import { getOrMake } from "../../../../runtime/get-or-make.ts";
 import type { Constitution } from "../../../../runtime/index.ts";
 import { lossesIn } from "../../../../runtime/membership/loss.ts";

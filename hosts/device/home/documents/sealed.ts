@@ -1,5 +1,5 @@
 /** Decrypts and decodes bytes that may be anything. */
-import { ProtocolError } from "../../../../dsl/errors.ts";
+import { ProtocolError } from "../../../../dsl/errors/errors.ts";
 import { openAtRest } from "../../../../runtime/crypto/vault.ts";
 import { readCbor } from "../../../../runtime/value/cbor.ts";
 

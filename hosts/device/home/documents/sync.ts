@@ -1,5 +1,5 @@
 /** Keeps a device's library in step with the relay, with or without a `Repo`. */
-import { ProtocolError } from "../../../../dsl/errors.ts";
+import { ProtocolError } from "../../../../dsl/errors/errors.ts";
 import { equalBytes } from "../../../../runtime/crypto/hash.ts";
 import { Notifier } from "../../../../runtime/time/notifier.ts";
 import { waitUntil } from "../../../../runtime/time/wait-until.ts";

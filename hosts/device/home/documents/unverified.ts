@@ -2,7 +2,7 @@
  * Changes at the relay that may or may not count. A restored database can hold a removed device's last edits, or what its
  * thief wrote while the fence was missing, and the two look alike. They stay at the relay until the user decides.
  */
-import { ProtocolError } from "../../../../dsl/errors.ts";
+import { ProtocolError } from "../../../../dsl/errors/errors.ts";
 import { getOrMake } from "../../../../runtime/get-or-make.ts";
 import type { OpenDevice } from "../lifecycle.ts";
 import type { DocumentLibrary } from "./library.ts";

@@ -1,5 +1,5 @@
 /** Posts what the relay lacks, and deletes there what is superseded. */
-import { ProtocolError } from "../../../../dsl/errors.ts";
+import { ProtocolError } from "../../../../dsl/errors/errors.ts";
 import { batches } from "../../../../runtime/ledger/sync/batches.ts";
 import { backoff } from "../../../../runtime/time/backoff.ts";
 import { onlineMembers } from "../../account/context.ts";

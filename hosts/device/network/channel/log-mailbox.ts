@@ -6,7 +6,7 @@
  * that reads the request posts the events that do not follow it yet. This fills a new mailbox, and serves a device that
  * was offline past the retention. The request is a constant, so the relay stores it at most once per retention period.
  */
-import { ProtocolError } from "../../../../dsl/errors.ts";
+import { ProtocolError } from "../../../../dsl/errors/errors.ts";
 import { equalBytes, utf8ToBytes } from "../../../../runtime/crypto/hash.ts";
 import { eventHash } from "../../../../runtime/event/envelope.ts";
 import { recordStep } from "../../../../runtime/event/record.ts";

@@ -1,5 +1,5 @@
 /** The events that a mailbox lacks, until the relay has acknowledged them. */
-import { ProtocolError } from "../../../../dsl/errors.ts";
+import { ProtocolError } from "../../../../dsl/errors/errors.ts";
 import { encode } from "../../../../runtime/value/cbor.ts";
 import type { SignedEvent } from "../../../../runtime/event/envelope.ts";
 import type { MemoryLedger } from "../../../../runtime/ledger/memory.ts";

@@ -4,7 +4,7 @@
  * taken away from those who have read them, and the ledger admits what is in them like anything else: the mailbox
  * decides nothing.
  */
-import { ProtocolError } from "../../../../dsl/errors.ts";
+import { ProtocolError } from "../../../../dsl/errors/errors.ts";
 import { encode } from "../../../../runtime/value/cbor.ts";
 import { eventHash } from "../../../../runtime/event/envelope.ts";
 import type { SignedEvent } from "../../../../runtime/event/envelope.ts";

@@ -5,7 +5,7 @@
  * A relay that watches its connections publishes a notice when one ends or goes silent, so its devices say nothing while
  * they are idle. Any other device says regularly that it is there, and is answered.
  */
-import type { RandomBytes } from "../../../../dsl/action.ts";
+import type { RandomBytes } from "../../../../dsl/model/action.ts";
 import { toHex } from "../../../../runtime/crypto/hash.ts";
 import { encode, readCbor } from "../../../../runtime/value/cbor.ts";
 import { boolean, bytes, fits, optional, record, text } from "../../../../runtime/schema.ts";

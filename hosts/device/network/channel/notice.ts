@@ -3,7 +3,7 @@
  * has left the account. The new secret is sealed to each that is to have it: to the key that it has offered last, whose
  * secret a device keeps however long it is off.
  */
-import { ProtocolError } from "../../../../dsl/errors.ts";
+import { ProtocolError } from "../../../../dsl/errors/errors.ts";
 import { hkdf } from "../../../../runtime/crypto/kdf.ts";
 import { labelled, lengthPrefixed, toHex } from "../../../../runtime/crypto/hash.ts";
 import { open, seal, sealingKeyOf } from "../../../../runtime/crypto/hpke.ts";

@@ -4,10 +4,10 @@
  */
 import { xchacha20poly1305 } from "@noble/ciphers/chacha.js";
 import bs58check from "bs58check";
-import { ProtocolError } from "../../../../dsl/errors.ts";
+import { ProtocolError } from "../../../../dsl/errors/errors.ts";
 import { concatBytes } from "../../../../runtime/crypto/hash.ts";
 import { hkdf } from "../../../../runtime/crypto/kdf.ts";
-import type { RandomBytes } from "../../../../dsl/action.ts";
+import type { RandomBytes } from "../../../../dsl/model/action.ts";
 import { CHANNEL_KEY_BYTES } from "../../transport/place.ts";
 
 const NONCE_BYTES = 24;

@@ -3,7 +3,7 @@
  * what it lacks, which also repairs a lost database. When most of the log is superseded, a device appends the whole set
  * and truncates what came before.
  */
-import { ProtocolError } from "../../../../dsl/errors.ts";
+import { ProtocolError } from "../../../../dsl/errors/errors.ts";
 import { encode } from "../../../../runtime/value/cbor.ts";
 import { eventHash } from "../../../../runtime/event/envelope.ts";
 import type { SignedEvent } from "../../../../runtime/event/envelope.ts";

@@ -1,5 +1,5 @@
 /** The shop's code. Every side effect goes into the books. */
-import { ProtocolError } from "../../../../dsl/errors.ts";
+import { ProtocolError } from "../../../../dsl/errors/errors.ts";
 import { ask } from "../../../../hosts/server/index.ts";
 import { getOrMake } from "../../../../runtime/get-or-make.ts";
 import type { Orphan } from "../../../../runtime/index.ts";

@@ -1,6 +1,6 @@
 /** Plays payment stories, and checks the books after every move. */
 import assert from "node:assert/strict";
-import { ProtocolError } from "../../../../dsl/errors.ts";
+import { ProtocolError } from "../../../../dsl/errors/errors.ts";
 import { compile } from "../compile.ts";
 import type { Deal } from "../compile.ts";
 import type { Verdict } from "../run.ts";

@@ -3,7 +3,7 @@ import { rejects } from "node:assert/strict";
 import { existsSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { ProtocolError } from "../../../../dsl/errors.ts";
+import { ProtocolError } from "../../../../dsl/errors/errors.ts";
 import { connect } from "../../../../hosts/client/index.ts";
 import type { ConnectedRun } from "../../../../hosts/client/index.ts";
 import { Cluster } from "../../../hosts/server/cluster.ts";

@@ -1,6 +1,6 @@
 /** The application on one device of a fuzzed session: it opens, closes and crashes its `Home`, and reports to the witness. */
 import { Home } from "../../../../hosts/device/index.ts";
-import { ProtocolError } from "../../../../dsl/errors.ts";
+import { ProtocolError } from "../../../../dsl/errors/errors.ts";
 import type { Notice, SessionRun } from "../../../../runtime/index.ts";
 import type { Chance } from "../../../../runtime/simulator/world/chance.ts";
 import type { Program } from "../../../fuzz/endings/program.ts";

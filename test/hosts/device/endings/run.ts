@@ -1,5 +1,5 @@
 /** Runs a program on whole `Home`s, with faults at random notices, disk writes and calls of the user's functions. */
-import { ProtocolError } from "../../../../dsl/errors.ts";
+import { ProtocolError } from "../../../../dsl/errors/errors.ts";
 import type { Notice } from "../../../../runtime/index.ts";
 import { abortedStep } from "../../../../runtime/event/record.ts";
 import { Chance } from "../../../../runtime/simulator/world/chance.ts";

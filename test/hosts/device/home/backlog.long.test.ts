@@ -1,7 +1,7 @@
 import { describe, expect, it, vi } from "vitest";
 import { AccountBacklog } from "../../../../hosts/device/home/backlog.ts";
 import { RelayBacklog } from "../../../../hosts/device/network/backlog.ts";
-import { present } from "../../../../dsl/present.ts";
+import { present } from "../../../../dsl/support/defined-fields.ts";
 import { MemoryLedger, virtualClock } from "../../../../runtime/index.ts";
 import type { SignedEvent } from "../../../../runtime/index.ts";
 import { rosterOf } from "../../../../runtime/session/parties/roster.ts";

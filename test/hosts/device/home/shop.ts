@@ -1,6 +1,6 @@
 /** A customer and a shop that charges once per order, in one account or as contacts. */
 import type { OpenHomeOptions } from "../../../../hosts/device/index.ts";
-import type { Awaitable } from "../../../../dsl/action.ts";
+import type { Awaitable } from "../../../../dsl/model/action.ts";
 import type { ScriptNode } from "../../../../dsl/projection/script.ts";
 import type { SessionRun } from "../../../../runtime/index.ts";
 import { hear, protocolOf, say, scriptOf } from "../../../runtime/scripts.ts";

@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
 import type { Home } from "../../../../hosts/device/index.ts";
-import type { ProtocolError } from "../../../../dsl/errors.ts";
+import type { ProtocolError } from "../../../../dsl/errors/errors.ts";
 import { changedByHand } from "../../../../runtime/index.ts";
 import { World } from "../world/world.ts";
 import { sampled } from "../../../seed.ts";

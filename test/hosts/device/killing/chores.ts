@@ -2,8 +2,8 @@
 import { mkdirSync } from "node:fs";
 import type { Home } from "../../../../hosts/device/index.ts";
 import { ProtocolError } from "../../../../dsl/index.ts";
-import type { Protocol } from "../../../../dsl/protocol.ts";
-import type { Participants } from "../../../../dsl/role.ts";
+import type { Protocol } from "../../../../dsl/application/protocol.ts";
+import type { Participants } from "../../../../dsl/model/role.ts";
 import { secretSharing } from "../../../fixtures/protocols/secret-sharing/generated/secret-sharing.protocol.ts";
 import { payment } from "../../../fixtures/protocols/payment/generated/payment.protocol.ts";
 import { countProtocol } from "../../../../protocols/index.ts";

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { Home } from "../../../../hosts/device/index.ts";
 import type { HomeStatus, OpenHomeOptions } from "../../../../hosts/device/index.ts";
-import { present } from "../../../../dsl/present.ts";
+import { present } from "../../../../dsl/support/defined-fields.ts";
 import { pingPong } from "../../../fixtures/protocols/ping-pong/generated/ping-pong.protocol.ts";
 import { checkout } from "../../../fixtures/protocols/checkout/generated/checkout.protocol.ts";
 import type { Constitution } from "../../../../runtime/index.ts";

@@ -1,7 +1,7 @@
 /** Predicts from who is online and willing whether a call may fail, with which codes, and whom it may name. */
 import assert from "node:assert/strict";
 import type { KeyStatus } from "../../../../hosts/device/index.ts";
-import type { ProtocolErrorCode as Code } from "../../../../dsl/errors.ts";
+import type { ProtocolErrorCode as Code } from "../../../../dsl/errors/errors.ts";
 import { ProtocolError } from "../../../../dsl/index.ts";
 import type { FaultKind, Life } from "./life.ts";
 

@@ -8,9 +8,9 @@ import type {
   Policy,
   RecoveryPolicy,
 } from "../../../../hosts/device/index.ts";
-import type { RandomBytes } from "../../../../dsl/action.ts";
+import type { RandomBytes } from "../../../../dsl/model/action.ts";
 import { accepted } from "../../../../dsl/index.ts";
-import { present } from "../../../../dsl/present.ts";
+import { present } from "../../../../dsl/support/defined-fields.ts";
 import { KeptShares } from "../../../../protocols/index.ts";
 import type { KeyShare } from "../../../../protocols/index.ts";
 import { seededEntropy } from "../../../../runtime/crypto/entropy.ts";

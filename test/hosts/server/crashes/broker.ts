@@ -3,7 +3,7 @@ import { randomUUID } from "node:crypto";
 import { appendFileSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
 import { serve } from "../../../../hosts/server/index.ts";
-import { ProtocolError } from "../../../../dsl/errors.ts";
+import { ProtocolError } from "../../../../dsl/errors/errors.ts";
 import { brokerage } from "../../../fixtures/protocols/brokerage/generated/brokerage.protocol.ts";
 import { localServer } from "../http.ts";
 import type { Call } from "./evidence.ts";

@@ -2,7 +2,7 @@
 import { randomUUID } from "node:crypto";
 import { json } from "node:stream/consumers";
 import { setTimeout as sleep } from "node:timers/promises";
-import { ProtocolError } from "../../../../dsl/errors.ts";
+import { ProtocolError } from "../../../../dsl/errors/errors.ts";
 import { ask, serve } from "../../../../hosts/server/index.ts";
 import { refund } from "../../../contracts/refund/generated/refund.protocol.ts";
 import { localServer } from "../http.ts";

@@ -1,8 +1,8 @@
 /** With `onFailure: "stall"`: an `accept` that throws, a failure in an optional call, and the text of nested errors. */
 import { describe, expect, test, vi } from "vitest";
-import { accepted, rejected } from "../../../../dsl/action.ts";
-import type { Verdict } from "../../../../dsl/action.ts";
-import { ProtocolError } from "../../../../dsl/errors.ts";
+import { accepted, rejected } from "../../../../dsl/model/action.ts";
+import type { Verdict } from "../../../../dsl/model/action.ts";
+import { ProtocolError } from "../../../../dsl/errors/errors.ts";
 import { ask } from "../../../../hosts/server/index.ts";
 import { causeOf, Reported } from "../../../../runtime/session/journal/cause.ts";
 import { fleet } from "../../../../runtime/simulator/testing.ts";

@@ -3,7 +3,7 @@ import { inspect } from "node:util";
 import { describe, expect } from "vitest";
 import { accepted, uncounted } from "../../../../dsl/index.ts";
 import type { HistoryEntry } from "../../../../dsl/index.ts";
-import type { Secret } from "../../../../dsl/secret.ts";
+import type { Secret } from "../../../../dsl/model/secret.ts";
 import { ask } from "../../../../hosts/server/index.ts";
 import { expense } from "../../../contracts/office/generated/expense.protocol.ts";
 import { chat } from "../../../contracts/rental/generated/chat.protocol.ts";

@@ -1,6 +1,6 @@
 /** A keyed interrupt stops a loop of instalments at the time at which it was stored, however late the roles run. */
 import { describe, expect, vi } from "vitest";
-import { accepted } from "../../../../dsl/action.ts";
+import { accepted } from "../../../../dsl/model/action.ts";
 import { ask } from "../../../../hosts/server/index.ts";
 import { course } from "../../../contracts/course/generated/course.protocol.ts";
 import { dues } from "../../../contracts/course/generated/dues.protocol.ts";

@@ -1,7 +1,7 @@
 /** `onFailure: "stall"`, on `serve` and on `fleet`, and the causes of failures. */
 import { inspect } from "node:util";
 import { describe, expect, onTestFinished, test, vi } from "vitest";
-import { ProtocolError } from "../../../../dsl/errors.ts";
+import { ProtocolError } from "../../../../dsl/errors/errors.ts";
 import { ask, serve } from "../../../../hosts/server/index.ts";
 import { fleet } from "../../../../runtime/simulator/testing.ts";
 import { hiring } from "../../../contracts/office/generated/hiring.protocol.ts";

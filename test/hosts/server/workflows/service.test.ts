@@ -1,6 +1,6 @@
 /** `start`, `prompts`, `answer`, `result` and `list` mean the same on every store. */
 import { describe, expect, it, onTestFinished } from "vitest";
-import { ProtocolError } from "../../../../dsl/errors.ts";
+import { ProtocolError } from "../../../../dsl/errors/errors.ts";
 import { serve } from "../../../../hosts/server/index.ts";
 import { checkReceipt } from "../../../../runtime/index.ts";
 import { expense } from "../../../contracts/office/generated/expense.protocol.ts";

@@ -4,7 +4,7 @@ import * as api from "@opentelemetry/api";
 import { BasicTracerProvider } from "@opentelemetry/sdk-trace-base";
 import { describe, expect, it, vi } from "vitest";
 import * as z from "zod";
-import { event } from "../../../../dsl/event.ts";
+import { event } from "../../../../dsl/model/event.ts";
 import { ask } from "../../../../hosts/server/index.ts";
 import { spansTo } from "../../../../runtime/index.ts";
 import { closing } from "../../../contracts/calendar/generated/closing.protocol.ts";

@@ -1,6 +1,6 @@
 /** A session that stalls and is retried ends as it does without the stall, and after as much of its own time. */
 import { describe, expect, test } from "vitest";
-import type { Prompt } from "../../../../dsl/prompt.ts";
+import type { Prompt } from "../../../../dsl/application/prompt.ts";
 import { ask } from "../../../../hosts/server/index.ts";
 import { fleet } from "../../../../runtime/simulator/testing.ts";
 import { afterStalls, withStallPeriod } from "../../../../runtime/wait/stall-periods.ts";

@@ -2,7 +2,7 @@
 
 import { describe, expect, test } from "vitest";
 
-import { ProtocolError } from "../../../../dsl/errors.ts";
+import { ProtocolError } from "../../../../dsl/errors/errors.ts";
 import type { OpenLedger } from "../../../../runtime/ledger/store/open.ts";
 import { seedOfRun } from "../../../seed.ts";
 import { FOLDER, drawing, heldBy, openAlice, someEvents } from "./fixtures.ts";

@@ -13,7 +13,7 @@ import { openSession } from "../../../../runtime/origin/new-session.ts";
 import type { KeepPolicy } from "../../../../runtime/ledger/archive/finished.ts";
 import { MemoryLedger } from "../../../../runtime/ledger/memory.ts";
 import { factEvent, voteEvent } from "../../../../runtime/membership/propose.ts";
-import { present } from "../../../../dsl/present.ts";
+import { present } from "../../../../dsl/support/defined-fields.ts";
 
 export const random = seededEntropy(1, "workload");
 const voter = (id: string) => ({

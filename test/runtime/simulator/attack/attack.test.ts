@@ -1,7 +1,7 @@
 /** Attacks that nobody wrote: each does what it says, and a missing check is found. */
 import { beforeAll, describe, expect, it } from "vitest";
-import { accepted } from "../../../../dsl/action.ts";
-import type { AnyAccept } from "../../../../dsl/action.ts";
+import { accepted } from "../../../../dsl/model/action.ts";
+import type { AnyAccept } from "../../../../dsl/model/action.ts";
 import type { Script, ScriptBody } from "../../../../dsl/projection/script.ts";
 import { trial as adder } from "../../../fixtures/protocols/adder/trial.ts";
 import { trial as lottery } from "../../../../examples/09-lottery/trial.ts";

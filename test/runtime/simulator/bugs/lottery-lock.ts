@@ -1,5 +1,5 @@
 /** A lock for the lowest ticket, as each device sees it among the first requests: there are two winners. */
-import type { Collected } from "../../../../dsl/action.ts";
+import type { Collected } from "../../../../dsl/model/action.ts";
 import { trialOf } from "../../../../runtime/simulator/index.ts";
 import { compute, gather, say, scriptOf } from "../../scripts.ts";
 

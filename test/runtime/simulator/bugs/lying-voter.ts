@@ -1,6 +1,6 @@
 /** A majority elects, and nobody votes twice, or so it is thought: with one liar there are two winners. */
-import type { Collected } from "../../../../dsl/action.ts";
-import { event } from "../../../../dsl/event.ts";
+import type { Collected } from "../../../../dsl/model/action.ts";
+import { event } from "../../../../dsl/model/event.ts";
 import type { ScriptNode } from "../../../../dsl/projection/script.ts";
 import { trialOf } from "../../../../runtime/simulator/index.ts";
 import { boolean, record } from "../../../../runtime/schema.ts";

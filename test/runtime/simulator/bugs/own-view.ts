@@ -1,5 +1,5 @@
 /** Each device adds up what it has itself, where any two of them are enough: the sums differ. */
-import type { Collected } from "../../../../dsl/action.ts";
+import type { Collected } from "../../../../dsl/model/action.ts";
 import { trialOf } from "../../../../runtime/simulator/index.ts";
 import { compute, gather, say, scriptOf } from "../../scripts.ts";
 

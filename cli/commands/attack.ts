@@ -1,0 +1,67 @@
+/** The command `aura attack`: what honest devices make of one that cheats, in every way that there is. */
+import type { AddCommand } from "../../codegen/command.ts";
+import type { AttackOptions, AttackReport } from "../../runtime/simulator/index.ts";
+import { expectCurrent } from "../loading/stale-scripts.ts";
+import { deviceCount } from "../flags/parsers.ts";
+import { runAttacks } from "../jobs/attacks.ts";
+import { jobsOption } from "../jobs/jobs.ts";
+import { trialSource } from "../loading/load.ts";
+import { withProgress } from "../terminal/progress.ts";
+import { aligned } from "../terminal/table.ts";
+import { addTrialFlags } from "../flags/trial.ts";
+import type { TrialFlags } from "../flags/trial.ts";
+
+interface AttackFlags extends AttackOptions, TrialFlags {
+  readonly jobs?: number;
+  readonly json?: true;
+}
+
+/** Exits with 1 where an attack harms honest devices. */
+export const addAttack: AddCommand = (program, host, exit) => {
+  addTrialFlags(program.command("attack"))
+    .argument("<protocol>", "a protocol's folder, a simulation fixture (trial), or builtin:NAME")
+    .option("--devices <count>", "number of devices", deviceCount, 3)
+    .option("--threshold <count>", "signing threshold (default: a majority)", deviceCount)
+    .option("--seed <seed>", "random seed", "1")
+    .option("--only <name>", "run only the attacks whose name contains this text")
+    .addOption(jobsOption())
+    .option("--json", "print a JSON list")
+    .action(async (protocol: string, flags: AttackFlags) => {
+      const { json, jobs, actions, params, ...options } = flags;
+      expectCurrent(protocol, host.cwd);
+      const trial = trialSource(protocol, host.cwd, { actions, params });
+      const reports = await withProgress(host.status, (progress) =>
+        runAttacks({ trial, options }, jobs, progress),
+      );
+      const ranked = reports.toSorted((a, b) => rankOf(a) - rankOf(b));
+      const lines = json === true ? [JSON.stringify(ranked, undefined, 2)] : linesOf(ranked);
+      for (const line of lines) host.out(line);
+      if (reports.some(({ harm }) => harm === "bad")) exit(1);
+    });
+};
+
+const marks = { bad: "BAD", unclear: "judge", none: "" } as const;
+
+/** What harms comes first, then what a person must judge, then what went through, then what failed. */
+function rankOf({ harm, noticed, failure }: AttackReport): number {
+  if (harm !== "none") return harm === "bad" ? 0 : 1;
+  return noticed.length === 0 && failure === undefined ? 2 : 3;
+}
+
+function linesOf(reports: readonly AttackReport[]): readonly string[] {
+  const [only] = reports;
+  const head = ["", "attack", "noticed by", "blamed", "outcome"];
+  const rows = reports.map(({ name, harm, noticed, blamed, outcome, failure }) => {
+    const own = failure === undefined ? [] : [`itself: ${failure}`];
+    const seen = [...noticed, ...own].join("; ");
+    return [marks[harm], name, seen === "" ? "nobody" : seen, blamed.join(", "), outcome];
+  });
+  const count = (harm: AttackReport["harm"]) => reports.filter((each) => each.harm === harm).length;
+  return [
+    ...aligned([head, ...rows]),
+    "",
+    reports.length === 1 && only !== undefined
+      ? `${only.does}.`
+      : `${reports.length} attacks: ${count("bad")} bad, ${count("unclear")} for you to judge. Replay one with --only <attack>.`,
+  ];
+}

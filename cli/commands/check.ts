@@ -1,0 +1,246 @@
+/** The command `aura check`: choreographies in TypeScript, and global protocols in Scribble. */
+import { existsSync } from "node:fs";
+import { relative, resolve } from "node:path";
+import { Option } from "commander";
+import type { Project } from "ts-morph";
+import { leakWarnings } from "../../codegen/check/leaks.ts";
+import type { AddCommand, CommandHost } from "../../codegen/command.ts";
+import { compile, compileScribble, openProject } from "../../codegen/compile.ts";
+import {
+  extensionProblem,
+  filesOf,
+  findChoreographies,
+  isScribble,
+  noChoreography,
+  noneFound,
+} from "../../codegen/generate.ts";
+import { messageOf, problemLines, withFiles } from "../../codegen/problem.ts";
+import type { SourceProblem } from "../../codegen/problem.ts";
+import { roleModulesOf } from "../../codegen/role-modules.ts";
+import type { OnFile } from "../../codegen/generate.ts";
+import { declaringSources } from "../../codegen/project/search.ts";
+import { lookUp, readText } from "../../codegen/files/text-file.ts";
+import { warningsIn } from "../../codegen/check/warnings.ts";
+import { secondsOf } from "../../dsl/model/duration.ts";
+import { allSteps } from "../../dsl/model/global.ts";
+import type { Steps } from "../../dsl/model/global.ts";
+import { isUnbounded, lengthOf } from "../../dsl/model/length.ts";
+import { followSources } from "../terminal/watch-folder.ts";
+import { withFileProgress } from "../terminal/progress.ts";
+
+const formats = ["text", "json", "tsc"] as const;
+
+interface CheckOptions {
+  readonly format: (typeof formats)[number];
+  readonly json?: boolean;
+  readonly watch?: boolean;
+}
+
+export const addCheck: AddCommand = (program, host, exit) => {
+  program
+    .command("check")
+    .argument("[files...]", "files, or folders to search (default: this folder)")
+    .addOption(new Option("--format <format>", "output format").choices(formats).default("text"))
+    .option("--json", "print one JSON array: short for --format json")
+    .option("--watch", "check again after each change, until you press Ctrl+C")
+    .action((files: readonly string[], { format, json, watch }: CheckOptions) => {
+      const reports = withFileProgress(host, (onFile) => checkFiles(files, host.cwd, onFile));
+      for (const line of printed(reports, json === true ? "json" : format)) host.out(line);
+      warn(reports, host);
+      if (watch === true) {
+        const following = followSources(host.cwd, () => {
+          const found = checkFiles(files, host.cwd);
+          for (const line of [looking, ...printed(found, format)]) host.out(line);
+          warn(found, host);
+          host.out(watching);
+        });
+        // Only now: what is saved after this line must count as a change.
+        host.out(watching);
+        return following;
+      }
+      if (reports.length === 0) throw noneFound("check");
+      if (reports.some(({ problems }) => problems.length > 0)) exit(1);
+      if (reports.some(({ problems }) => problems.some(({ code }) => code === noText))) exit(2);
+      return undefined;
+    });
+};
+
+/** On stderr, so that the output of every format stays readable to programs. */
+function warn(reports: readonly FileReport[], host: CommandHost): void {
+  for (const warning of new Set(reports.flatMap(({ warnings = [] }) => warnings)))
+    host.error(`warning: ${warning}`);
+}
+
+/** The problem matcher of an editor knows by these lines where the problems of one look begin and end. */
+const [looking, watching] = ["Checking again", "Watching for changes"] as const;
+
+/** What there is to say of one file. */
+interface FileReport {
+  /** The file, as it was named. */
+  readonly file: string;
+  readonly problems: readonly SourceProblem[];
+  /** The choreographies in it, where nothing is wrong, and how many epochs each can take. */
+  readonly lengths: readonly Length[];
+  readonly warnings?: readonly string[];
+}
+
+interface Length {
+  readonly name: string;
+  readonly endsWithin: string;
+  /** Its author counts in time units. */
+  readonly hasDurations: boolean;
+}
+
+/**
+ * Checks every file, whatever is wrong with the others.
+ *
+ * @param files files, and folders to search; without any, the folder `cwd`
+ */
+export function checkFiles(
+  files: readonly string[],
+  cwd: string,
+  onFile?: OnFile,
+): readonly FileReport[] {
+  const named = namesOf(files, cwd);
+  const project = openProject();
+  // All at once, for every file that is added later makes the compiler begin anew.
+  for (const path of named.keys())
+    if (extensionProblem(path) === undefined && typeof readText(path) === "string")
+      project.addSourceFileAtPathIfExists(path);
+  // A file that was found and not named may be of the language without holding a choreography.
+  const given = new Set(files.map((file) => resolve(cwd, file)));
+  const taken = new Set<string>();
+  return [...named].flatMap(([path, file], done) => {
+    onFile?.(done, named.size);
+    const nameOf = (each: string) => named.get(each) ?? relative(cwd, each);
+    const { problems, ...rest } = reportOn(path, project, taken, nameOf);
+    if (!given.has(path) && problems.some(({ code }) => code === noneInside)) return [];
+    return [{ file, ...rest, problems: problems.map((problem) => withFiles(problem, nameOf)) }];
+  });
+}
+
+/** The paths of `files`, and of the choreographies in those that are folders, as the caller names them. */
+function namesOf(files: readonly string[], cwd: string): ReadonlyMap<string, string> {
+  const named = new Map<string, string>();
+  const add = (path: string, name: string) => named.set(path, named.get(path) ?? name);
+  const folders: string[] = [];
+  const addFolder = (folder: string) => {
+    folders.push(folder);
+    for (const path of findChoreographies(folder)) add(path, relative(cwd, path));
+  };
+  if (files.length === 0) addFolder(cwd);
+  for (const file of files) {
+    const path = resolve(cwd, file);
+    // Anything else is read as a file, and its report says why that fails.
+    if (existsSync(`${path}/`) && lookUp(file, cwd) === "folder") addFolder(path);
+    else add(path, file);
+  }
+  if (named.size === 0)
+    for (const path of folders.flatMap(declaringSources)) add(path, relative(cwd, path));
+  return named;
+}
+
+/** The rules that a file can be read, and that it holds a choreography. */
+const [noText, noneInside] = ["AURA1804", "AURA1805"] as const;
+
+function reportOn(
+  path: string,
+  project: Project,
+  taken: Set<string>,
+  nameOf: (path: string) => string,
+): Omit<FileReport, "file"> {
+  const places = [{ file: path, line: 1, column: 1 }] as const;
+  const text = readText(path);
+  const wrong = (problems: readonly SourceProblem[]) => ({ problems, lengths: [] });
+  if (typeof text !== "string") return wrong([{ code: noText, ...text, places }]);
+  // Scribble has no time.
+  if (isScribble(path)) return wrong(compileScribble(text, path).problems);
+  const misnamed = extensionProblem(path);
+  if (misnamed !== undefined) return wrong([{ code: noText, ...misnamed, places }]);
+  const { choreographies, locals, problems } = compile(project.addSourceFileAtPath(path), taken);
+  if (problems.length > 0) return wrong(problems);
+  if (choreographies.length > 0) {
+    const lengths = choreographies.map(({ global }) => ({
+      name: global.name,
+      endsWithin: lengthOf(global),
+      hasDurations: usesDurations(global.steps),
+    }));
+    const generated = new Map([...filesOf(path, locals), ...roleModulesOf(locals, false)]);
+    const leaks = leakWarnings(locals, generated, nameOf);
+    return { problems, lengths, warnings: [...warningsIn(choreographies, nameOf), ...leaks] };
+  }
+  const { todo } = noChoreography(path);
+  return wrong([{ code: noneInside, what: "the file holds no choreography", todo, places }]);
+}
+
+/** The lines that say what was found: for people, for programs, or as the compiler prints its own. */
+function printed(
+  reports: readonly FileReport[],
+  format: CheckOptions["format"],
+): readonly string[] {
+  switch (format) {
+    case "text":
+      return reports.flatMap(({ file, problems, lengths }) =>
+        problems.length > 0
+          ? problems.flatMap(problemLines)
+          : [`${file} is accepted.`, ...lengths.map(lengthLine)],
+      );
+    case "json":
+      return [JSON.stringify(reports.map(asJson), undefined, 2)];
+    case "tsc":
+      return reports.flatMap(({ problems }) =>
+        problems.map((problem) => {
+          const [{ file, line, column }] = problem.places;
+          return `${file}(${line},${column}): error ${problem.code}: ${messageOf(problem)}`;
+        }),
+      );
+  }
+}
+
+function lengthLine({ name, endsWithin, hasDurations }: Length): string {
+  if (isUnbounded(endsWithin)) return `  ${name} can run until it is cancelled.`;
+  const seconds = Number(endsWithin);
+  const time = hasDurations && seconds >= 60 ? ` (${inUnits(seconds)} at one second each)` : "";
+  return `  ${name} ends within ${endsWithin} epoch${endsWithin === "1" ? "" : "s"}${time}.`;
+}
+
+/** As in `1d 2h 30s`. */
+function inUnits(seconds: number): string {
+  const counts = {
+    d: seconds / 86_400,
+    h: (seconds / 3600) % 24,
+    m: (seconds / 60) % 60,
+    s: seconds % 60,
+  };
+  return Object.entries(counts)
+    .flatMap(([unit, count]) => (count >= 1 ? `${Math.floor(count)}${unit}` : []))
+    .join(" ");
+}
+
+function usesDurations(steps: Steps<unknown>): boolean {
+  return allSteps(steps).some((step) => {
+    if ("callee" in step) return usesDurations(step.callee.steps);
+    const wait = step.verb === "wait" ? step.epochs : "within" in step && step.within;
+    return secondsOf(wait) !== undefined;
+  });
+}
+
+function asJson({ file, problems, lengths, warnings = [] }: FileReport) {
+  return {
+    file,
+    accepted: problems.length === 0,
+    choreographies:
+      lengths.length > 0
+        ? lengths.map(({ name, endsWithin }) => ({
+            name,
+            endsWithin: isUnbounded(endsWithin) ? null : endsWithin,
+          }))
+        : undefined,
+    diagnostics: problems.map((problem) => {
+      const { code, role, step, places } = problem;
+      return { code, message: messageOf(problem), role, step, places };
+    }),
+    // Not among the diagnostics, each of which means that the file is refused.
+    warnings: warnings.length > 0 ? warnings : undefined,
+  };
+}

@@ -1,0 +1,123 @@
+/** `aura device`: runs one device of an account from a folder. */
+import { existsSync } from "node:fs";
+import { resolve } from "node:path";
+import type { Command } from "commander";
+import type { HomeFolder } from "../../hosts/device/index.ts";
+import type { AddCommand, CommandHost } from "../../codegen/command.ts";
+import { present } from "../../dsl/support/defined-fields.ts";
+import { wallClock } from "../../runtime/time/wall-clock.ts";
+import type { Observer } from "../../runtime/index.ts";
+import { Keyboard } from "../terminal/keyboard.ts";
+import { secondsUpTo } from "../flags/parsers.ts";
+import { untilInterrupted } from "../terminal/interrupt.ts";
+import { followsFlag, takesNoValue } from "../flags/passphrase.ts";
+
+interface DeviceFlags {
+  readonly folder?: string;
+  readonly yes?: boolean;
+  readonly relay?: string;
+  readonly log?: boolean;
+  readonly passphrase?: boolean;
+  readonly restored?: boolean;
+  readonly cooldown?: number;
+}
+
+const PASSPHRASE = "ask for a passphrase to encrypt the keys (or set AURA_PASSPHRASE)";
+
+export const addDevice: AddCommand = (program, host) => {
+  const device = program
+    .command("device")
+    .description("run an interactive device: manage members, derive keys, sign");
+  const command = (usage: string, description: string): Command =>
+    device
+      .command(usage)
+      .description(description)
+      .option(
+        "--folder <path>",
+        "where the device stores its keys and ledger (default: .aura/<name>)",
+      )
+      .option("--yes", "approve every request without asking")
+      .option(
+        "--cooldown <duration>",
+        "how long a recovery can be vetoed, such as 10m or 2d; a number alone means seconds; saved for later starts (default: the saved one, or 60s)",
+        secondsUpTo(365),
+      )
+      .option("--log", "log protocol steps to stderr, as JSON lines");
+  command("create <name>", "create an account with this device, and run it")
+    .option("--relay <address>", "the URL printed by `aura relay`")
+    .option("--passphrase", PASSPHRASE)
+    .action((name: string, _: unknown, called: Command) =>
+      runDevice(name, called, host, async (home) => {
+        const { createAccount } = await import("../../hosts/device/index.ts");
+        await createAccount(home, name, called.opts<DeviceFlags>().relay);
+      }),
+    );
+  // The shell splits a code that was wrapped across lines.
+  command("join <name> <code...>", "join an account with an invitation code, and run the device")
+    .option("--passphrase", PASSPHRASE)
+    .action((name: string, code: readonly string[], _: unknown, called: Command) =>
+      runDevice(name, called, host, async (home) => {
+        const { joinAccount } = await import("../../hosts/device/index.ts");
+        const onFingerprint = (digits: string): void =>
+          host.out(`Asking to join. Type yes on the other devices, if they show ${digits}.`);
+        const cancel = new AbortController();
+        void untilInterrupted().then(() => cancel.abort());
+        return joinAccount({ ...home, onFingerprint, signal: cancel.signal }, name, code.join(" "));
+      }),
+    );
+  command(
+    "open <name>",
+    "run an existing device; asks for its passphrase unless AURA_PASSPHRASE is set",
+  )
+    .option("--relay <address>", "use and save this relay URL, if the old one has changed")
+    .option("--restored", "catch up before writing, as after restoring a disk image")
+    .option("--no-restored", "treat a copied folder as the device's latest state")
+    .action((name: string, _: unknown, called: Command) => runDevice(name, called, host));
+};
+
+async function runDevice(
+  name: string,
+  called: Command,
+  host: CommandHost,
+  setUp?: (home: HomeFolder) => Promise<void>,
+): Promise<void> {
+  const flags = called.opts<DeviceFlags>();
+  const { needsPassphrase } = await import("../../hosts/device/index.ts");
+  const { DeviceConsole } = await import("../device/console.ts");
+  const keyboard = new Keyboard(process.stdin, (line) => host.out(line));
+  try {
+    const folder = resolve(host.cwd, flags.folder ?? `.aura/${name}`);
+    let passphrase = process.env["AURA_PASSPHRASE"];
+    if (passphrase === "") passphrase = undefined;
+    if (existsSync(folder) && (await needsPassphrase({ folder })))
+      passphrase ??= await keyboard.secret("Passphrase:");
+    else if (setUp === undefined) passphrase = undefined;
+    else if (flags.passphrase === true) passphrase ??= await keyboard.newPassphrase();
+    if (passphrase === name && followsFlag(called, name))
+      throw takesNoValue("the passphrase would also be the device's name, which is not secret");
+    const home = { folder, ...present({ passphrase }) };
+    await setUp?.(home);
+    const { restored, relay, cooldown, yes: agrees = false } = flags;
+    const observe = flags.log === true ? await jsonLog(host) : undefined;
+    const options = {
+      ...home,
+      ...present({ observe, restored, relay }),
+      time: wallClock({ epochMs: 1000 }),
+      agrees,
+      cooldown,
+    };
+    const console = await DeviceConsole.open(options, host);
+    await Promise.race([console.run(keyboard), untilInterrupted()]);
+    await console.close();
+  } finally {
+    // An open stdin would keep the process alive.
+    process.stdin.destroy();
+  }
+}
+
+async function jsonLog(host: CommandHost): Promise<Observer> {
+  const { loggingTo } = await import("../../runtime/index.ts");
+  const { pino } = await import("pino");
+  const lines = { write: (line: string) => host.error(line.trimEnd()) };
+  return loggingTo(pino({ base: null, level: "debug" }, lines));
+}

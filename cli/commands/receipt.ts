@@ -1,0 +1,130 @@
+/** The command `aura receipt`: writes down what devices said in a session, and checks what somebody wrote down. */
+import { resolve } from "node:path";
+import type { AddCommand, CommandHost } from "../../codegen/command.ts";
+import { requireText } from "../../codegen/files/text-file.ts";
+import { ProtocolError } from "../../dsl/index.ts";
+import { openedStep } from "../../runtime/event/record.ts";
+import { counted, printable } from "../../runtime/event/show.ts";
+import { checkReceipt, makeReceipt } from "../../runtime/index.ts";
+import type { Ledger, Receipt } from "../../runtime/index.ts";
+import { openedBy } from "../../runtime/receipt/sessions.ts";
+import { warningsOf } from "../../runtime/receipt/warnings.ts";
+import { readWith } from "../../runtime/inspect.ts";
+import { nodeFiles } from "../../runtime/platform/node-files.ts";
+import { callInWords } from "../output/receipt-calls.ts";
+import { forceFlag, writeOutput } from "../output/write-file.ts";
+import { pageOf } from "../output/html-page.ts";
+import { addPassphraseFlag, takesNoValue } from "../flags/passphrase.ts";
+import { accessToLedger } from "../loading/ledger-keys.ts";
+import { serverSignatures } from "../output/served-parties.ts";
+
+interface ReceiptFlags {
+  readonly check?: string;
+  readonly out?: string;
+  readonly force?: boolean;
+  readonly passphrase?: boolean;
+  readonly page?: string;
+}
+
+/** Exits with 1 for a receipt that does not hold, or whose keys are not proved. */
+export const addReceipt: AddCommand = (program, host, exit) => {
+  addPassphraseFlag(program.command("receipt"), host)
+    .argument("[folder]", "the ledger folder: .aura/<name>/ledger")
+    .argument("[session]", "a session id from `aura ledger inspect`, or a prefix of one")
+    .option("--out <file>", "output file (default: receipt-<session>.json)")
+    .option("--check <file>", "verify a receipt; needs no ledger")
+    .option("--page <file>", "write an HTML page that verifies receipts offline")
+    .option(...forceFlag)
+    .action((folder: string | undefined, session: string | undefined, flags: ReceiptFlags) => {
+      if (flags.page !== undefined) save(flags.page, pageOf("pages/receipt"), flags, host);
+      else if (flags.check !== undefined) {
+        if (!check(flags.check, host)) exit(1);
+      } else if (folder === undefined || session === undefined) {
+        throw refused(
+          "missing ledger folder or session id",
+          "Run aura receipt FOLDER SESSION, or pass --check or --page",
+        );
+      } else write(resolve(host.cwd, folder), session.trim().toLowerCase(), flags, host);
+    });
+};
+
+function write(folder: string, begins: string, flags: ReceiptFlags, host: CommandHost): void {
+  const { ledger } = readWith(folder, nodeFiles, accessToLedger(folder));
+  const ids = ledger.state.sessions().map(({ id }) => id);
+  const [id, other] = ids.filter((each) => each.startsWith(begins));
+  if (id === undefined || other !== undefined) {
+    const what = id === undefined ? "no session" : "more than one session";
+    if (flags.passphrase === true && !/^[\da-f]+$/.test(begins))
+      throw takesNoValue("the session id is not hexadecimal");
+    throw refused(`${what} here begins with ${begins}`, "`aura ledger inspect` lists them");
+  }
+  const receipt = makeReceipt(ledger, id);
+  const file = flags.out ?? `receipt-${id.slice(0, 12)}.json`;
+  for (const line of summary(receipt)) host.out(line);
+  for (const segment of segmentsOf(ledger, id))
+    host.out(`its stream continues in session ${segment}, which has a receipt of its own`);
+  save(file, `${JSON.stringify(receipt, undefined, 2)}\n`, flags, host);
+}
+
+/** A stream's segments, which are sessions of their own. */
+function segmentsOf(ledger: Ledger, session: string): readonly string[] {
+  const openings = ledger.state
+    .sessions()
+    .flatMap(({ id }) => ledger.events({ session: id, step: openedStep }));
+  return openedBy(openings).flatMap(({ id, segment }) => (segment?.of === session ? id : []));
+}
+
+function save(file: string, text: string, { force }: ReceiptFlags, host: CommandHost): void {
+  writeOutput(file, text, {
+    cwd: host.cwd,
+    force,
+    replaces: /^<!doctype html>|^ {2}"proof": \{$/im,
+  });
+  host.out(`written: ${file}`);
+}
+
+function check(file: string, host: CommandHost): boolean {
+  const text = requireText(file, host.cwd);
+  try {
+    const receipt = checkReceipt(text);
+    for (const line of summary(receipt)) host.out(line);
+    const unproved = receipt.members.filter(({ id }) => receipt.unproved.includes(id));
+    for (const { id, key } of unproved)
+      host.error(`Unverified signer: confirm that ${id} has the key ${key}.`);
+    if (unproved.length > 0) return false;
+    host.out("Valid receipt. Check that the account id is the one you expect.");
+    return true;
+  } catch (error) {
+    if (!(error instanceof ProtocolError)) throw error;
+    host.error(`${file}: ${error.message}`);
+    return false;
+  }
+}
+
+function summary(receipt: Receipt): readonly string[] {
+  const { protocol, session, calledBy, account, participants } = receipt;
+  const { events, outcome, faults, calls = [] } = receipt;
+  const roles = Object.entries(participants).map(
+    ([role, who]) => `${role} ${[who].flat().join(", ")}`,
+  );
+  const lines = [
+    `${protocol}, session ${session}`,
+    ...(calledBy === undefined ? [] : [`called by session ${calledBy}`]),
+    `of account ${account}`,
+    `with ${roles.join("; ")}`,
+    ...serverSignatures(participants),
+    `${counted(events.length, "event")}, ${outcome.status}`,
+    ...calls.map((call, at) => `call ${at + 1}: ${callInWords(call)}`),
+    ...warningsOf(receipt).map((doubt) => `but ${doubt}`),
+    ...faults.map(({ device, what, events: shown, saidBy }) => {
+      const source = saidBy.length === 0 ? "it signed both" : `claimed by ${saidBy.join(", ")}`;
+      return `at fault: ${device} ${what} (${source}; events ${shown.join(", ")})`;
+    }),
+  ];
+  // Whoever has opened the session chose the names of its protocol and its roles.
+  return lines.map(printable);
+}
+
+function refused(what: string, todo: string): ProtocolError {
+  return new ProtocolError({ code: "InvalidInput", what, todo });
+}

@@ -1,0 +1,173 @@
+/** The command `aura run`: plays a role of a protocol, with other terminals on this machine as contacts. */
+import { mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { Home, createAccount } from "../../hosts/device/index.ts";
+import type { Policy } from "../../hosts/device/index.ts";
+import { requireAccountless } from "../../runtime/session/parties/requirements.ts";
+import type { AnyProtocol } from "../../runtime/session/parties/requirements.ts";
+import type { AddCommand, CommandHost } from "../../codegen/command.ts";
+import { onDisk } from "../../codegen/files/text-file.ts";
+import { ProtocolError, rejected } from "../../dsl/index.ts";
+import { printable } from "../../runtime/event/show.ts";
+import type { SessionRun } from "../../runtime/index.ts";
+import { requireParams } from "../../runtime/session/open/arguments.ts";
+import { expectCurrent } from "../loading/stale-scripts.ts";
+import { between, deviceCount } from "../flags/parsers.ts";
+import { untilInterrupted } from "../terminal/interrupt.ts";
+import { loadProtocol } from "../loading/load.ts";
+import type { ActionsByRole } from "../loading/contract-actions.ts";
+import { actionsToPlay } from "../loading/played-actions.ts";
+import { readJson } from "../flags/json.ts";
+import { Lobby } from "../run/lobby.ts";
+import { castOf, invalid } from "../run/seats.ts";
+import { actionsOption } from "../flags/trial.ts";
+
+interface RunFlags {
+  readonly role: string;
+  readonly params?: string;
+  readonly inputs?: string;
+  readonly actions?: readonly string[];
+  readonly protocol?: string;
+  readonly port: number;
+  readonly terminals: number;
+}
+
+interface Part {
+  readonly protocol: AnyProtocol;
+  readonly roles: string[];
+  readonly params: unknown;
+  readonly inputs: unknown;
+  readonly actions: ActionsByRole | undefined;
+  readonly terminals: number;
+  readonly signal: AbortSignal;
+}
+
+const refusal = rejected("NoKeys", "a temporary account has no keys");
+const policy: Policy = {
+  change: () => false,
+  derive: () => refusal,
+  reshare: () => refusal,
+  sign: () => refusal,
+};
+
+/** Exits with 1 if the session fails. */
+export const addRun: AddCommand = (program, host, exit) => {
+  program
+    .command("run")
+    .argument("<file>", "a choreography, its folder, or a generated protocol")
+    .requiredOption("--role <roles>", "the role to play, or several separated by commas")
+    .option("--params <json>", "the session's params, or @file; one terminal is enough")
+    .option("--inputs <json>", "this terminal's private inputs, or @file")
+    .addOption(actionsOption())
+    .option("--protocol <name>", "the protocol to run, if there are several")
+    .option(
+      "--terminals <count>",
+      "wait for at least so many terminals, to fill a family",
+      deviceCount,
+      1,
+    )
+    .option("--port <port>", "the local port at which the terminals meet", between(1, 65_535), 4713)
+    .action(async (file: string, flags: RunFlags) => {
+      const [params, inputs] = [
+        readJson("--params", flags.params, host.cwd),
+        readJson("--inputs", flags.inputs, host.cwd),
+      ];
+      expectCurrent(file, host.cwd);
+      const protocol = await loadProtocol(file, flags.protocol, host.cwd);
+      const roles = [...new Set(flags.role.split(",").map((role) => role.trim()))];
+      const unknown = roles.find((role) => !Object.hasOwn(protocol.roles, role));
+      if (unknown !== undefined)
+        throw invalid(
+          `${protocol.name} has no role '${unknown}'`,
+          `Choose from ${Object.keys(protocol.roles).join(", ")}`,
+        );
+      requireAccountless(protocol);
+      if (params !== undefined) requireParams(protocol, params);
+      const actions = await actionsToPlay(protocol, roles, { file, modules: flags.actions }, host);
+      const interrupt = new AbortController();
+      void untilInterrupted().then(() => interrupt.abort("its terminal was interrupted"));
+      const part = {
+        protocol,
+        roles,
+        params,
+        inputs,
+        actions,
+        terminals: flags.terminals,
+        signal: interrupt.signal,
+      };
+      if (!(await inTemporaryAccount(part, flags.port, host))) exit(1);
+    });
+};
+
+async function inTemporaryAccount(part: Part, port: number, host: CommandHost): Promise<boolean> {
+  const root = onDisk(`the temporary folder ${tmpdir()}`, () =>
+    mkdtempSync(join(tmpdir(), "aura-run-")),
+  );
+  const folder = join(root, "device");
+  const name = /[a-z][a-z0-9]{0,14}/.exec(part.roles.join().toLowerCase())?.[0] ?? "terminal";
+  let lobby: Lobby | undefined;
+  let home: Home | undefined;
+  try {
+    lobby = await Lobby.enter(port, root, part.signal);
+    await createAccount({ folder }, name, lobby.url);
+    home = await Home.open({ folder, policy, onError: (error) => host.error(String(error)) });
+    return await report(await begin(part, home, lobby, host), host);
+  } finally {
+    await home?.close();
+    await lobby?.leave();
+    rmSync(root, { recursive: true, force: true });
+  }
+}
+
+async function begin(
+  part: Part,
+  home: Home,
+  lobby: Lobby,
+  host: CommandHost,
+): Promise<SessionRun<unknown>> {
+  const { protocol, roles, params, inputs, actions, terminals, signal } = part;
+  const seat = { card: await home.card(), digest: protocol.digest, roles, params, terminals };
+  const joining: object = { inputs, actions, signal };
+  let run: SessionRun<unknown> | undefined;
+  home.handle(protocol, () => ({
+    ...joining,
+    onRun: (joined) => {
+      run = joined;
+      lobby.changes.notify();
+    },
+  }));
+  lobby.sit(seat);
+  const others = Object.keys(protocol.roles).filter((role) => !roles.includes(role));
+  host.error(
+    `Playing ${roles.join(", ")}. Waiting for ${others.join(", ") || "the session to start"}.`,
+  );
+  const cast = await lobby.until(() => castOf(protocol, lobby.entries, seat));
+  requireParams(protocol, cast.params);
+  if (cast.starter === seat.card) return home.start(protocol, { ...joining, ...cast });
+  return lobby.until(() => {
+    if (run !== undefined || !lobby.entries.includes(cast.starter)) return run;
+    throw invalid("the first terminal left without starting the session", "See the error there");
+  });
+}
+
+async function report(run: SessionRun<unknown>, host: CommandHost): Promise<boolean> {
+  for await (const { role, step, kind } of run.events())
+    host.error(printable(`${role}: ${kind} ${step}`));
+  try {
+    host.out(JSON.stringify((await run.result) ?? null, jsonValue));
+    return true;
+  } catch (error) {
+    if (!(error instanceof ProtocolError)) throw error;
+    host.error(printable(error.message));
+    if (error.code === "ActionFailed")
+      host.error(`Check --inputs and --params. The cause: ${String(error.cause)}`);
+    return false;
+  }
+}
+
+function jsonValue(_: string, value: unknown): unknown {
+  if (value instanceof Uint8Array) return Buffer.from(value).toString("hex");
+  if (value instanceof Map || value instanceof Set) return [...value];
+  return typeof value === "bigint" ? String(value) : value;
+}

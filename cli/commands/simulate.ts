@@ -1,0 +1,198 @@
+/** The command `aura simulate`: runs a protocol in worlds that go wrong, and says where it breaks. */
+import { extname, resolve } from "node:path";
+import { InvalidArgumentError, Option } from "commander";
+import type { AddCommand } from "../../codegen/command.ts";
+import * as simulator from "../../runtime/simulator/index.ts";
+import type { BrokenRuns, FaultKind, Report, RunScenario } from "../../runtime/simulator/index.ts";
+import type { Series, SwarmLimits } from "../../runtime/simulator/index.ts";
+import { choreographyFile } from "../explorer/file.ts";
+import { expectCurrent } from "../loading/stale-scripts.ts";
+import { MAX_RUNS, between, deviceCount, naturalNumber, replayCode } from "../flags/parsers.ts";
+import { jobsOption } from "../jobs/jobs.ts";
+import { batchOf, runScenarios } from "../jobs/scenarios.ts";
+import type { SeriesSetup } from "../jobs/scenarios.ts";
+import { trialSource } from "../loading/load.ts";
+import { mayNeedTrial } from "../loading/needs-trial.ts";
+import { withProgress } from "../terminal/progress.ts";
+import type { ProgressLine } from "../terminal/progress.ts";
+import { expectSteps, readScenario, scenarioOfWord, wordOf } from "../loading/scenario-text.ts";
+import { serverOption } from "../flags/server.ts";
+import { lanesOf } from "../terminal/table.ts";
+import { addTrialFlags, trialWords } from "../flags/trial.ts";
+import type { TrialFlags } from "../flags/trial.ts";
+
+interface SimulateOptions extends SwarmLimits, TrialFlags {
+  readonly runs: number;
+  readonly seed: number;
+  readonly server?: readonly string[];
+  readonly replay?: string;
+  readonly check?: boolean;
+  readonly jobs?: number;
+  readonly json?: boolean;
+}
+
+export const addSimulate: AddCommand = (program, host, exit) => {
+  const { faultKinds, strategyNames } = simulator;
+  addTrialFlags(program.command("simulate"))
+    .argument(
+      "<protocol>",
+      "a protocol's folder, a simulation fixture (trial), builtin:NAME, or a TOML scenario",
+    )
+    .option(
+      "--runs <count>",
+      `number of random scenarios, up to ${MAX_RUNS}`,
+      between(1, MAX_RUNS),
+      100,
+    )
+    .option("--seed <number>", "seed of the first scenario", naturalNumber, 1)
+    .option("--devices <count>", "number of devices (default: 2 to 5)", deviceCount)
+    .option("--threshold <count>", "signing threshold", deviceCount)
+    .option("--faults <kinds>", `none, or some of ${faultKinds.join(",")}`, faultsNamed)
+    .option("--aim", "aim faults at steps in every run (default: for even seeds)")
+    .option("--no-aim", "begin all faults at random epochs")
+    .addOption(new Option("--strategy <name>", "scheduling strategy").choices(strategyNames))
+    .option("--replay <run>", "repeat a run by its replay code and print its steps", replayCode)
+    .option("--check", "run each scenario twice and report nondeterminism")
+    .addOption(serverOption())
+    .addOption(jobsOption())
+    .option("--json", "print one JSON object")
+    .action(async (protocol: string, options: SimulateOptions) => {
+      const setup = setupOf(protocol, options, host.cwd);
+      const batch = await batchOf(setup);
+      const { trial, runOne } = batch;
+      if (setup.file !== undefined && setup.replay === undefined)
+        expectSteps(setup.file, trial, protocol);
+      // Only a random scenario may be replaced by a smaller one.
+      const isFree = setup.file === undefined && setup.replay === undefined;
+      const { series, findings } = await withProgress(host.status, async (progress) => {
+        const all = await runScenarios(batch, setup, options.jobs, progress);
+        const unshrunk = all.broken.map((each) => ({ ...each, smallest: each.first }));
+        return { series: all, findings: isFree ? await shrunk(all, runOne, progress) : unshrunk };
+      });
+      const place = setup.trial.path;
+      const flags =
+        trialWords(options) + (options.server ? ` --server ${options.server.join()}` : "");
+      const again = (report: Report) =>
+        `aura simulate ${protocol}${flags} --replay ${wordOf(report.scenario)}`;
+      const source = choreographyFile(resolve(host.cwd, place));
+      // The explorer has no such flag, and would show another run.
+      const isShown = source !== undefined && options.server === undefined;
+      const see = ({ scenario }: Report): readonly string[] =>
+        isShown ? [`Explore: aura explore ${place}${flags} --replay ${wordOf(scenario)}`] : [];
+      const lines =
+        options.json === true
+          ? [asJson(series, findings, again)]
+          : [
+              ...summary(protocol, series, isFree),
+              ...findings.flatMap((each) => told(each, see, again)),
+            ];
+      for (const line of lines) host.out(line);
+      const isBare = trial.begin === undefined;
+      const hasFailed = isBare && options.json !== true && series.broken.some(isOfReasons);
+      if (hasFailed && mayNeedTrial(trial, source)) host.out(writeTrial);
+      if (series.broken.length > 0) exit(1);
+    });
+};
+
+const isOfReasons = ({ property }: BrokenRuns): boolean => property === "reasons";
+const writeTrial =
+  "There is no trial, so the actions had neither params nor inputs. Write a trial.ts that gives them: docs/guides/testing.md";
+
+function setupOf(protocol: string, options: SimulateOptions, cwd: string): SeriesSetup {
+  const { runs, seed, replay, check = false, actions, params, server, ...limits } = options;
+  const file =
+    extname(protocol).toLowerCase() === ".toml" ? readScenario(protocol, cwd) : undefined;
+  const place = file?.protocol ?? protocol;
+  expectCurrent(place, cwd);
+  return {
+    trial: trialSource(place, cwd, { actions, params }),
+    check,
+    server,
+    file,
+    replay: replay === undefined ? undefined : scenarioOfWord(replay),
+    random: { runs, seed, limits },
+  };
+}
+
+interface Finding extends BrokenRuns {
+  readonly smallest: Report;
+}
+
+async function shrunk(
+  { broken }: Series,
+  run: RunScenario,
+  progress: ProgressLine,
+): Promise<readonly Finding[]> {
+  const findings: Finding[] = [];
+  for (const each of broken) {
+    let tries = 0;
+    const smallest = await simulator.shrink(each, (scenario) => {
+      tries += 1;
+      progress.show(`Shrinking the violation of ${each.property}: attempt ${tries}`);
+      return run(scenario);
+    });
+    findings.push({ ...each, smallest });
+  }
+  return findings;
+}
+
+/** @param isWide whether the runs differ so much that they might have taken each way */
+function summary(
+  protocol: string,
+  { runs, ends, hasty, notReached }: Series,
+  isWide: boolean,
+): readonly string[] {
+  const never = isWide ? notReached : [];
+  const sorted = [...ends].toSorted(([, one], [, other]) => other - one);
+  return [
+    `${protocol}: ${runs === 1 ? "1 run" : `${runs} runs`}. The roles ended with`,
+    ...sorted.map(([end, count]) => `${String(count).padStart(8)}  ${end}`),
+    ...never.map((end) => `${"never".padStart(8)}  ${end}`),
+    ...[...hasty].map(
+      ([end, count]) =>
+        `${end}: ${count} of them though no device had a fault. Is its within too short?`,
+    ),
+  ];
+}
+
+/** What broke, how it comes about, and how to see it again. */
+function told(
+  { property, runs, smallest }: Finding,
+  see: (report: Report) => readonly string[],
+  again: (report: Report) => string,
+): readonly string[] {
+  const { broken, trace } = smallest;
+  const reasons = broken.filter((each) => each.property === property).map(({ what }) => what);
+  return [
+    "",
+    `Violated: ${property}, in ${runs === 1 ? "1 run" : `${runs} runs`}`,
+    ...reasons.map((what) => `  ${what}.`),
+    `In ${trace.length} steps:`,
+    ...lanesOf(smallest),
+    ...see(smallest),
+    `Replay: ${again(smallest)}`,
+  ];
+}
+
+function asJson(
+  { runs, ends, hasty, notReached }: Series,
+  findings: readonly Finding[],
+  again: (report: Report) => string,
+): string {
+  const broken = findings.map(({ property, what, runs: count, smallest }) => {
+    const { scenario, trace, fingerprint } = smallest;
+    return { property, what, runs: count, scenario, trace, fingerprint, again: again(smallest) };
+  });
+  const counts = { ends: Object.fromEntries(ends), hasty: Object.fromEntries(hasty) };
+  return JSON.stringify({ runs, ...counts, notReached, broken }, undefined, 2);
+}
+
+function faultsNamed(text: string): readonly FaultKind[] {
+  const { faultKinds } = simulator;
+  const names = text === "none" ? [] : text.split(",").map((name) => name.trim());
+  const strange = names.find((name) => !faultKinds.some((kind) => kind === name));
+  if (strange === undefined) return faultKinds.filter((kind) => names.includes(kind));
+  throw new InvalidArgumentError(
+    `There is no '${strange}'. Name some of ${faultKinds.join(", ")}; or none.`,
+  );
+}

@@ -1,0 +1,245 @@
+/** The command `aura verify`: every run of a choreography in small worlds. */
+import { relative } from "node:path";
+import { Option } from "commander";
+import type { AddCommand } from "../../codegen/command.ts";
+import { compile, openProject } from "../../codegen/compile.ts";
+import { existing, noChoreography } from "../../codegen/generate.ts";
+import { onDisk } from "../../codegen/files/text-file.ts";
+import { errorOf, withFiles } from "../../codegen/problem.ts";
+import { promelaOf } from "../../runtime/verify/promela.ts";
+import { verifierOf } from "../../runtime/verify/verify.ts";
+import type { Verification, VerifyOptions } from "../../runtime/verify/verify.ts";
+import { WorldSetting, badWorld } from "../../runtime/verify/world.ts";
+import type { Timeouts } from "../../runtime/verify/world.ts";
+import { wordOfTold } from "../explorer/counterexample.ts";
+import { between } from "../flags/parsers.ts";
+import { forceFlag, writeOutput } from "../output/write-file.ts";
+import { withProgress } from "../terminal/progress.ts";
+import type { ProgressLine } from "../terminal/progress.ts";
+import { serverOption } from "../flags/server.ts";
+import { SymbolicScripts } from "../loading/symbolic-scripts.ts";
+import type { SymbolicProtocol } from "../loading/symbolic-scripts.ts";
+import { aligned } from "../terminal/table.ts";
+
+interface VerifyCommandOptions {
+  readonly devices: readonly number[];
+  readonly faults: readonly number[];
+  readonly timeouts: Timeouts;
+  readonly turns: number;
+  readonly limit: number;
+  readonly param: Readonly<Record<string, number>>;
+  readonly server?: readonly string[];
+  readonly promela?: string;
+  readonly force?: boolean;
+  readonly json?: boolean;
+}
+
+type World = Omit<VerifyOptions, "faults">;
+
+/** A choreography in one world. */
+interface CheckedWorld extends Verification {
+  readonly protocol: string;
+  readonly devices: Readonly<Record<string, number>>;
+  readonly faults: number;
+  readonly timeouts: Timeouts;
+}
+
+export const addVerify: AddCommand = (program, host, exit) => {
+  program
+    .command("verify")
+    .argument("<file>", "a file with choreographies")
+    .option("--devices <counts>", "members per role family, comma-separated", numbers, [3, 4])
+    .option("--faults <counts>", "numbers of crashes, comma-separated", numbers, [0, 1, 2])
+    .addOption(timeoutsOption())
+    .option("--turns <count>", "maximum iterations of a loop", between(0, 1_000_000), 2)
+    .option(
+      "--param <name=number>",
+      "set a numeric parameter; quorums default to a majority",
+      param,
+      {},
+    )
+    .option(
+      "--limit <count>",
+      "maximum states per model; reaching it exits with 3",
+      between(1, 999_999_999),
+      200_000,
+    )
+    .addOption(serverOption().conflicts("promela"))
+    .option("--promela <file>", "write the first model for SPIN instead of checking")
+    .option("--json", "print one JSON array")
+    .option(...forceFlag)
+    .action(async (file: string, options: VerifyCommandOptions) => {
+      const [path = ""] = existing([file], host.cwd);
+      const project = openProject();
+      const compiled = compile(onDisk(file, () => project.addSourceFileAtPath(path)));
+      for (const problem of compiled.problems) {
+        host.error(errorOf(withFiles(problem, (name) => relative(host.cwd, name))).message);
+        exit(2);
+      }
+      if (compiled.problems.length > 0) return;
+      const symbolic = new SymbolicScripts(project);
+      const protocols = compiled.choreographies.map((one) =>
+        symbolic.protocolOf(one, compiled.locals),
+      );
+      const [first] = protocols;
+      if (first === undefined) throw noChoreography(file);
+      const worlds = (one: SymbolicProtocol) => worldsOf(one, symbolic, options);
+      if (options.promela !== undefined) {
+        const target = options.promela;
+        const text = worlds(first).map((world) =>
+          promelaOf(new WorldSetting(first.scripts, world), options.faults[0] ?? 0),
+        );
+        writeOutput(target, text[0] ?? "", {
+          cwd: host.cwd,
+          force: options.force,
+          replaces: /^active proctype world/m,
+        });
+        host.out(`written ${target}`);
+        return;
+      }
+      const models = servedAmong(protocols, options).flatMap((one) =>
+        worlds(one).map((world) => ({ one, world })),
+      );
+      const results = await withProgress(host.status, (progress) =>
+        checkAll(models, options.faults, progress),
+      );
+      for (const line of options.json === true ? [jsonOf(results)] : tableOf(results, file))
+        host.out(line);
+      if (results.some(({ holds }) => !holds)) exit(1);
+      else if (results.some(({ isExhaustive }) => !isExhaustive)) {
+        host.error(limitError(results, options.limit));
+        exit(3);
+      }
+    });
+};
+
+function timeoutsOption(): Option {
+  return new Option(
+    "--timeouts <when>",
+    "when timeouts fire; late: only if nothing else can happen",
+  )
+    .choices(["none", "any", "late"])
+    .default("any");
+}
+
+/** With `--server`, the choreographies that have its roles. If none has, checking them says what is wrong. */
+function servedAmong(
+  protocols: readonly SymbolicProtocol[],
+  { server = [] }: VerifyCommandOptions,
+): readonly SymbolicProtocol[] {
+  const served = protocols.filter(({ scripts, families }) =>
+    server.every((role) => Object.hasOwn(scripts, role) && !families.includes(role)),
+  );
+  return served.length > 0 ? served : protocols;
+}
+
+/** The worlds that were asked for; without families, the number of devices makes no difference. */
+function worldsOf(
+  { families }: SymbolicProtocol,
+  { meaning }: SymbolicScripts,
+  options: VerifyCommandOptions,
+): readonly World[] {
+  const { devices, timeouts, turns, limit, server, param: params } = options;
+  const counts = families.length === 0 ? devices.slice(0, 1) : devices;
+  return counts.map((each) => ({
+    devices: Object.fromEntries(families.map((family) => [family, each] as const)),
+    timeouts,
+    turns,
+    limit,
+    params,
+    meaning,
+    server,
+  }));
+}
+
+function checkAll(
+  models: readonly { readonly one: SymbolicProtocol; readonly world: World }[],
+  crashes: readonly number[],
+  progress: ProgressLine,
+): readonly CheckedWorld[] {
+  const results: CheckedWorld[] = [];
+  const total = models.length * crashes.length;
+  for (const { one, world } of models) {
+    let states = 0;
+    const onState = (): void => {
+      states += 1;
+      progress.show(
+        `Model ${results.length + 1} of ${total} (${one.name}): ${states} states explored`,
+      );
+    };
+    const { devices, timeouts } = world;
+    const verify = verifierOf(one.scripts, { ...world, onState });
+    for (const faults of crashes) {
+      results.push({ protocol: one.name, devices, faults, timeouts, ...verify(faults) });
+      states = 0;
+    }
+  }
+  return results;
+}
+
+function limitError(results: readonly CheckedWorld[], limit: number): string {
+  return results.every(({ isExhaustive, unfinished }) => isExhaustive || unfinished !== undefined)
+    ? `Not verified: the check of compensation stopped at ${limit} states. The other properties hold. Raise --limit, or test undo with aura simulate.`
+    : `Not verified: the search stopped at ${limit} states. Raise --limit, or lower --devices, --faults or --turns.`;
+}
+
+function jsonOf(results: readonly CheckedWorld[]): string {
+  return JSON.stringify(results, undefined, 2);
+}
+
+/** A row for each world, and below the first run that shows each thing that is wrong. */
+function tableOf(results: readonly CheckedWorld[], file: string): readonly string[] {
+  const rows = results.map((result) => [
+    result.protocol,
+    Object.entries(result.devices)
+      .map(([family, size]) => `${size} ${family}`)
+      .join(", ") || "one each",
+    String(result.faults),
+    result.timeouts,
+    String(result.states),
+    verdictOf(result),
+  ]);
+  const head = ["protocol", "devices", "crashes", "timeouts", "states", "verdict"];
+  const shown = new Set<string>();
+  const examples = results.flatMap(({ protocol, devices, counterexamples }) =>
+    counterexamples.flatMap(({ property, broken, trace, steps, diagram }) => {
+      if (shown.has(`${protocol} ${property}`)) return [];
+      shown.add(`${protocol} ${property}`);
+      const title = `${protocol}: counterexample to "${broken}":`;
+      const lines = steps.map((step, at) => `  ${at + 1}. ${step}`);
+      const see = `Explore: aura explore ${file} --replay ${wordOfTold({ protocol, devices, broken, steps: trace })}`;
+      return ["", title, ...lines, see, "", diagram.trimEnd()];
+    }),
+  );
+  return [...aligned([head, ...rows]), ...examples];
+}
+
+function verdictOf({
+  holds,
+  isExhaustive,
+  states,
+  counterexamples,
+  unreached,
+}: CheckedWorld): string {
+  const broken = counterexamples.map((each) => `violated: ${each.broken}`);
+  const never = unreached.map((each) => `unreachable: ${each}`);
+  const partly = isExhaustive ? [] : [`not exhaustive: stopped after ${states} states`];
+  return [...(holds && isExhaustive ? ["holds"] : []), ...broken, ...never, ...partly].join("; ");
+}
+
+function numbers(text: string): readonly number[] {
+  return text.split(",").map(count);
+}
+
+function count(text: string): number {
+  if (/^\d{1,9}$/.test(text.trim())) return Number(text);
+  throw badWorld(
+    `'${text}' is not a number from 0 to 999999999`,
+    "Give whole numbers, with commas between them",
+  );
+}
+
+function param(text: string, before: Readonly<Record<string, number>>) {
+  const [name = "", value = ""] = text.split("=");
+  return { ...before, [name]: count(value) };
+}

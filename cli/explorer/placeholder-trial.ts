@@ -1,0 +1,71 @@
+/** A protocol that nobody has told how it begins yet: who speaks to whom, with nothing in what they say. */
+import { accepted } from "../../dsl/model/action.ts";
+import type { AnyAmount } from "../../dsl/model/amount.ts";
+import { allNodes, changedBody, isEventWait } from "../../dsl/projection/script.ts";
+import type { Script, ScriptBranches, ScriptNode } from "../../dsl/projection/script.ts";
+import { unchecked } from "../../runtime/simulator/edit.ts";
+import { secondsOf } from "../../dsl/model/duration.ts";
+
+/** The script without its author's functions: they would need parameters and inputs. */
+export function madeUp(written: Script): Script {
+  const { params: _, dates: _dates, ...script } = written;
+  return {
+    ...script,
+    steps: changedBody(script.steps, (body) => body.map(undated).map(emptied).map(withEmptyUndo)),
+  };
+}
+
+/** A length in the place of a date. */
+function undated(node: ScriptNode): ScriptNode {
+  if (!("until" in node)) return node;
+  const { until: _, ...step } = node;
+  if (step.instruction === "WaitEpochs") return { ...step, epochs: 5 };
+  return step.within === undefined ? step : { ...step, within: 10 };
+}
+
+function emptied(node: ScriptNode): ScriptNode {
+  if (isEventWait(node)) {
+    const waits = { event: unchecked(node.event), accept: () => accepted };
+    const within = fixed(node.within, 10);
+    return node.instruction === "AwaitThreshold"
+      ? { ...node, ...waits, within, atLeast: fixed(node.atLeast, 2) }
+      : { ...node, ...waits, within };
+  }
+  switch (node.instruction) {
+    case "WriteToLedger":
+      return { ...node, event: unchecked(node.event), payload: () => ({}) };
+    case "Compute":
+      return { ...node, action: () => ({}) };
+    case "Branch":
+      return node.decide === undefined ? node : { ...node, decide: () => wayOut(node.branches) };
+    case "WaitEpochs":
+      return { ...node, epochs: fixed(node.epochs, 5) };
+    case "Loop":
+      return { ...node, atMost: fixed(node.atMost, 2) };
+    case "RunSubProtocol": {
+      const { inputs: _, atLeast, within = 10, ...call } = node;
+      const quorum =
+        atLeast === undefined ? {} : { atLeast: fixed(atLeast, 2), within: fixed(within, 10) };
+      return { ...call, ...quorum, script: madeUp(node.script), params: () => ({}) };
+    }
+    default:
+      return node;
+  }
+}
+
+function withEmptyUndo(node: ScriptNode): ScriptNode {
+  return "undo" in node ? { ...node, undo: () => undefined } : node;
+}
+
+/** A number, in the place of one that depends on parameters. */
+function fixed(amount: AnyAmount, usual: number): AnyAmount {
+  return typeof amount === "number" || amount === "all" ? amount : (secondsOf(amount) ?? usual);
+}
+
+/** The first branch that does not go round again. */
+function wayOut(branches: ScriptBranches): string {
+  const names = Object.keys(branches);
+  const isOut = (name: string): boolean =>
+    allNodes(branches[name] ?? []).every(({ instruction }) => instruction !== "Again");
+  return names.find(isOut) ?? names[0] ?? "";
+}

@@ -1,0 +1,40 @@
+/** What the options of several commands take. */
+import { InvalidArgumentError } from "commander";
+import { secondsOf } from "../../dsl/model/duration.ts";
+
+export function naturalNumber(text: string): number {
+  if (/^\d{1,15}$/.test(text)) return Number(text);
+  throw new InvalidArgumentError("Give a whole number.");
+}
+
+export const MAX_DEVICES = 64;
+export const MAX_RUNS = 1_000_000;
+
+type NumberParser = (text: string) => number;
+
+export function between(min: number, max: number): NumberParser {
+  return (text) => {
+    const value = /^\d+$/.test(text.trim()) ? Number(text) : Number.NaN;
+    if (value >= min && value <= max) return value;
+    throw new InvalidArgumentError(`Give a whole number from ${min} to ${max}.`);
+  };
+}
+
+/** Parses a duration such as `10m`, or a bare number of seconds. */
+export function secondsUpTo(maxDays: number): NumberParser {
+  return (text) => {
+    const seconds = secondsOf(text.trim().replace(/^\d+$/, "$&s")) ?? 0;
+    if (seconds >= 1 && seconds <= maxDays * 86_400) return seconds;
+    throw new InvalidArgumentError(
+      `Give a duration from 1s to ${maxDays}d, such as 90s, 10m, 12h or 2d. A number alone means seconds.`,
+    );
+  };
+}
+
+export const deviceCount: NumberParser = between(1, MAX_DEVICES);
+export const portNumber: NumberParser = between(0, 65_535);
+
+/** A replay code without the quotes, line breaks and full stop that pasting adds. */
+export function replayCode(pasted: string): string {
+  return pasted.replaceAll(/[^\w.-]/g, "").replace(/\.+$/, "");
+}

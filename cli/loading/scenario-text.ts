@@ -1,0 +1,247 @@
+/** Scenarios as text: files in TOML for people, and one word for a command line. */
+import { dirname, isAbsolute, join } from "node:path";
+import { deflateRawSync, inflateRawSync } from "node:zlib";
+import { TomlError, parse } from "smol-toml";
+import * as v from "valibot";
+import { lookUp, requireText } from "../../codegen/files/text-file.ts";
+import { ProtocolError } from "../../dsl/index.ts";
+import { DEVICE_ID } from "../../runtime/event/envelope.ts";
+import { faultKinds, healthyIn, strategyNames } from "../../runtime/simulator/index.ts";
+import type { RunScenario, Scenario, Trial } from "../../runtime/simulator/index.ts";
+import { writtenSteps } from "../../runtime/simulator/runs/aims.ts";
+import { isBuiltIn } from "./built-in.ts";
+import { MAX_DEVICES, MAX_RUNS } from "../flags/parsers.ts";
+
+const MAX_EPOCH = 100_000_000;
+const MAX_REPLAY_BYTES = 2 ** 24;
+
+const count = v.pipe(v.number(), v.safeInteger(), v.minValue(1));
+const epoch = v.pipe(v.number(), v.safeInteger(), v.minValue(0), v.maxValue(MAX_EPOCH));
+const chance = v.pipe(v.number(), v.minValue(0), v.maxValue(1));
+const devices = v.pipe(
+  v.array(
+    v.pipe(
+      v.string(),
+      v.regex(DEVICE_ID, "a name has up to 32 lower-case letters, digits and hyphens"),
+    ),
+  ),
+  v.minLength(1),
+  v.maxLength(MAX_DEVICES),
+  v.check((names) => new Set(names).size === names.length, "a device is listed twice"),
+);
+
+/** Epochs from the first to the last, both possible. */
+const range = v.pipe(
+  v.tuple([epoch, epoch]),
+  v.check(([least, most]) => least <= most, "the minimum must not exceed the maximum"),
+);
+
+const network = v.strictObject({
+  latency: v.exactOptional(range),
+  loss: v.exactOptional(chance),
+  duplicates: v.exactOptional(chance),
+  capacity: v.exactOptional(count),
+});
+
+const fault = v.pipe(
+  v.strictObject({
+    kind: v.picklist(faultKinds),
+    devices,
+    at: v.optional(epoch, 0),
+    until: v.exactOptional(epoch),
+    by: v.exactOptional(
+      v.pipe(v.number(), v.safeInteger(), v.minValue(-MAX_EPOCH), v.maxValue(MAX_EPOCH)),
+    ),
+    step: v.exactOptional(v.string()),
+    aim: v.exactOptional(
+      v.strictObject({
+        step: v.union([v.string(), epoch]),
+        iteration: v.exactOptional(epoch),
+        on: v.exactOptional(v.picklist(["write", "receive"])),
+        deadlines: v.exactOptional(epoch),
+      }),
+    ),
+  }),
+  v.check(
+    ({ kind, aim }) => kind !== "delay" || aim !== undefined,
+    "aim: a delay needs the step whose events are late",
+  ),
+  v.check(
+    ({ step, aim }) => step === undefined || aim === undefined,
+    "aim: give either step or aim",
+  ),
+  v.check(
+    ({ kind, step }) => step === undefined || kind === "mute" || kind === "corrupt",
+    "step: only mute and corrupt faults take a step; others take an aim",
+  ),
+);
+
+/** The fields of a scenario, those with a usual value optional. */
+const fields = {
+  seed: v.optional(v.union([v.string(), v.number()]), 1),
+  devices,
+  threshold: count,
+  healed: v.optional(epoch, 60),
+  strategy: v.optional(v.picklist(strategyNames), "random"),
+  network: v.optional(network, {}),
+  faults: v.optional(v.array(fault), []),
+  schedule: v.exactOptional(v.array(epoch)),
+};
+
+const world = v.strictObject(fields);
+
+const file = v.strictObject({
+  ...fields,
+  name: v.string(),
+  /** A path as `loadTrial` takes it, from the folder of the file. */
+  protocol: v.string(),
+  /** How many runs, each with a seed of its own. */
+  runs: v.optional(v.pipe(count, v.maxValue(MAX_RUNS)), 1),
+  expect: v.strictObject({
+    /** All devices that are well return, or all of them give up. */
+    end: v.picklist(["result", "abort"]),
+    /** Exactly those whom somebody blames. */
+    blamed: v.optional(v.array(v.string()), []),
+  }),
+});
+
+export type ScenarioFile = v.InferOutput<typeof file>;
+
+/** Why the parts of a scenario do not fit; empty where they do. */
+function misfitIn(scenario: Scenario, blamed: readonly string[] = []): string {
+  const { devices: all, threshold, faults } = scenario;
+  if (threshold > all.length) return "threshold: exceeds the number of devices";
+  const named = [...faults.flatMap((each) => each.devices), ...blamed];
+  const strangers = named.filter((each) => !all.includes(each));
+  return strangers.length === 0 ? "" : `devices: there is no '${strangers.join("', '")}'`;
+}
+
+/**
+ * The scenario in a file.
+ *
+ * @param path relative to `cwd`, as the scenario's `protocol` is then
+ * @throws ProtocolError `InvalidInput` with the line, or the field, that is wrong
+ */
+export function readScenario(path: string, cwd: string): ScenarioFile {
+  if (lookUp(path, cwd) === undefined) throw malformed(`${path} does not exist`, "Name a scenario");
+  const text = requireText(path, cwd);
+  const read = parsed(file, parseToml(text, path), path);
+  const misfit = misfitIn(read, read.expect.blamed);
+  if (misfit !== "") throw malformed(`${path}: ${misfit}`);
+  const protocol = read.protocol.replaceAll("\\", "/");
+  const isRelative = !isAbsolute(protocol) && !isBuiltIn(protocol);
+  return { ...read, protocol: isRelative ? join(dirname(path), protocol) : protocol };
+}
+
+/**
+ * A fault that begins with a step that nobody writes would never begin.
+ *
+ * @throws ProtocolError `InvalidInput` where the scripts of `trial` write no such step
+ */
+export function expectSteps({ faults }: ScenarioFile, { scripts }: Trial, path: string): void {
+  const labels = writtenSteps(scripts);
+  const strange = faults
+    .map(({ step, aim }) => step ?? aim?.step)
+    .find((step) => typeof step === "string" && !labels.includes(step));
+  if (strange === undefined) return;
+  throw malformed(`${path}: step: nobody writes '${strange}'`, `Name one of ${labels.join(", ")}`);
+}
+
+/** The scenario of one run of the file: the same world, with another seed. */
+export function scenarioAt(read: ScenarioFile, run: number): Scenario {
+  const { name: _name, protocol: _protocol, runs: _runs, expect: _expect, seed, ...rest } = read;
+  return { ...rest, seed: run === 0 ? seed : `${seed}.${run}` };
+}
+
+/** Runs as `run` does, and says where it does not end as it is expected to. */
+export function expecting({ end, blamed }: ScenarioFile["expect"], run: RunScenario): RunScenario {
+  return async (scenario) => {
+    const report = await run(scenario);
+    const well = healthyIn(scenario);
+    const others = report.ends
+      .filter(({ device }) => well.includes(device))
+      .filter(({ error }) => (error === undefined) !== (end === "result"));
+    const unexpected = [
+      ...others.map(
+        ({ device, error }) =>
+          `${device} ended with ${error?.message.replace(/\.$/, "") ?? "a result"}`,
+      ),
+      ...(blamed.toSorted().join() === report.blamed.join()
+        ? []
+        : [
+            `blamed: ${report.blamed.join(", ") || "nobody"}, not ${blamed.join(", ") || "nobody"}`,
+          ]),
+    ].map((what) => ({ property: "expectation", what }));
+    return { ...report, broken: [...report.broken, ...unexpected] };
+  };
+}
+
+/** What most scenarios say, so that their words are short. To change it makes all older words unreadable. */
+const dictionary = Buffer.from(
+  `"kind":"partition""kind":"pause""kind":"mute""kind":"corrupt","devices":["alice"],"at":0,"until":` +
+    `,"devices":["alice","bob","carol"],"threshold":2,"healed":0,"strategy":"in-order",` +
+    `"network":{},"faults":[],"schedule":[0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0`,
+);
+
+/** The scenario in one word, which {@link scenarioOfWord} reads. */
+export function wordOf(scenario: Scenario): string {
+  // Parsed, its fields are in one order.
+  const text = JSON.stringify(v.parse(world, scenario));
+  return deflateRawSync(text, { dictionary, level: 9 }).toString("base64url");
+}
+
+/** @throws ProtocolError `InvalidInput` for a word that `wordOf` did not make */
+export function scenarioOfWord(word: string): Scenario {
+  const scenario = parsed(world, jsonIn(word), "--replay");
+  const misfit = misfitIn(scenario);
+  if (misfit !== "") throw malformed(`--replay: ${misfit}`);
+  return scenario;
+}
+
+function jsonIn(word: string): unknown {
+  try {
+    return JSON.parse(
+      inflateRawSync(Buffer.from(word, "base64url"), {
+        dictionary,
+        maxOutputLength: MAX_REPLAY_BYTES,
+      }).toString(),
+    );
+  } catch {
+    throw malformed(
+      "--replay: the replay code is invalid or incomplete",
+      "Copy the whole code that the failed run printed",
+    );
+  }
+}
+
+function parsed<const Schema extends v.GenericSchema>(
+  schema: Schema,
+  input: unknown,
+  source: string,
+): v.InferOutput<Schema> {
+  const result = v.safeParse(schema, input);
+  if (result.success) return result.output;
+  // A misspelt field is also missing: what is too much says more.
+  const issue = result.issues.find(({ expected }) => expected === "never") ?? result.issues[0];
+  const field = v.getDotPath(issue);
+  throw malformed(`${source}: ${field === null ? "" : `${field}: `}${wordsOf(issue)}`);
+}
+
+function wordsOf({ type, expected, message }: v.BaseIssue<unknown>): string {
+  if (type !== "strict_object") return message;
+  return expected === "never" ? "there is no such field" : "this field is missing";
+}
+
+function parseToml(text: string, path: string): unknown {
+  try {
+    return parse(text);
+  } catch (error) {
+    if (!(error instanceof TomlError)) throw error;
+    const [what = ""] = error.message.split("\n");
+    throw malformed(`${path}:${error.line}:${error.column}: ${what}`);
+  }
+}
+
+function malformed(what: string, todo = "Correct the scenario"): ProtocolError {
+  return new ProtocolError({ code: "InvalidInput", what, todo });
+}

@@ -1,0 +1,222 @@
+/** Scripts as data straight from a choreography's source: to be looked at, not to be run. Time has no length there, so they have no delays. */
+import { posix } from "node:path";
+import type { Project } from "ts-morph";
+import { compile } from "../../codegen/compile.ts";
+import type { SourceChoreography } from "../../codegen/read/choreography.ts";
+import type { ProjectedRole, SourceCode } from "../../codegen/read/source.ts";
+import type { AnyAmount } from "../../dsl/model/amount.ts";
+import { eventName } from "../../dsl/model/code.ts";
+import { allSteps, ownerOf } from "../../dsl/model/global.ts";
+import type { AmountCode, GlobalStep, GlobalType } from "../../dsl/model/global.ts";
+import { ProtocolError, event, everyone } from "../../dsl/index.ts";
+import { agreedBy, knowledgeIn } from "../../dsl/model/knowledge.ts";
+import type { ProjectedBody, ProjectedCall, ProjectedNode } from "../../dsl/projection/local.ts";
+import { recursionsOf } from "../../dsl/projection/turns.ts";
+import type { Script, ScriptBody, ScriptNode } from "../../dsl/projection/script.ts";
+import { abortPayload, anything } from "../../runtime/schema.ts";
+import type { StepMeaning } from "../../runtime/verify/world.ts";
+
+/** A choreography as the explorer takes it. */
+export interface SymbolicProtocol {
+  readonly name: string;
+  readonly families: readonly string[];
+  readonly scripts: Readonly<Record<string, Script>>;
+}
+
+export class SymbolicScripts {
+  readonly #project: Project;
+  readonly #meanings = new Map<string, ReadonlyMap<string, StepMeaning>>();
+
+  constructor(project: Project) {
+    this.#project = project;
+  }
+
+  /** The roles of `choreography`, which are among `locals`. */
+  protocolOf(
+    choreography: SourceChoreography,
+    locals: readonly ProjectedRole<SourceChoreography>[],
+  ): SymbolicProtocol {
+    const { global } = choreography;
+    const own = locals.filter((local) => local.choreography === choreography);
+    this.#meanings.set(global.name, meaningsIn(global));
+    const roles = Object.keys(global.roles);
+    return {
+      name: global.name,
+      families: roles.filter((role) => global.roles[role] === "many"),
+      scripts: Object.fromEntries(own.map((local) => [local.role, this.#script(local)])),
+    };
+  }
+
+  /** What the choreography `protocol` says of its step `label`, and its scripts do not. */
+  readonly meaning = (protocol: string, label: string): StepMeaning | undefined =>
+    this.#meanings.get(protocol)?.get(label);
+
+  #script({ choreography, role, body }: ProjectedRole<SourceChoreography>): Script {
+    const { global, file } = choreography;
+    const name = eventName(global.abort) ?? "Abort";
+    return {
+      protocol: global.name,
+      role,
+      digest: "",
+      abort: event(name, abortPayload, "device"),
+      steps: this.#body(body, posix.dirname(file)),
+      recursions: recursionsOf(global, body).map(({ atMost, ...recursion }) => ({
+        ...recursion,
+        ...(atMost === undefined ? {} : { atMost: amountIn(atMost) }),
+      })),
+    };
+  }
+
+  #body(body: ProjectedBody<SourceCode>, folder: string): ScriptBody {
+    return body.map((node) => this.#node(node, folder));
+  }
+
+  #node(node: ProjectedNode<SourceCode>, folder: string): ScriptNode {
+    const each = (parts: Readonly<Record<string, ProjectedBody<SourceCode>>>) =>
+      Object.fromEntries(
+        Object.entries(parts).map(([name, part]) => [name, this.#body(part, folder)]),
+      );
+    switch (node.instruction) {
+      case "WriteToLedger":
+        return symbolicWrite(node);
+      case "AwaitEvent":
+      case "AwaitThreshold": {
+        const { accept: _, only, toOnly, delay: _delay, ...more } = node;
+        const within = amountIn(node.within);
+        const wait = { ...more, ...naming(only, toOnly), event: named(node.event), within };
+        return wait.instruction === "AwaitEvent"
+          ? wait
+          : { ...wait, atLeast: amountIn(wait.atLeast) };
+      }
+      case "Compute": {
+        const { undo, retry: _, ...compute } = node;
+        return { ...compute, ...(undo && { undo: notRun }), action: notRun };
+      }
+      case "WaitEpochs":
+        return symbolicWait(node);
+      case "CheckForEvent":
+        return { ...node, event: named(node.event) };
+      case "Branch": {
+        const { only, retry: _, ...choice } = { retry: undefined, ...node };
+        const parts = { ...naming(only), branches: each(node.branches) };
+        return "from" in choice ? { ...choice, ...parts } : { ...choice, ...parts, decide: notRun };
+      }
+      case "Loop":
+        return {
+          ...node,
+          atMost: amountIn(node.atMost),
+          steps: this.#body(node.steps, folder),
+        };
+      case "Fork":
+        return { ...node, delays: {}, blocks: each(node.blocks) };
+      case "RunSubProtocol": {
+        const { choreography, as, delays: _, inputs: _inputs, atLeast, within, ...call } = node;
+        const quorum =
+          atLeast === undefined
+            ? {}
+            : { atLeast: amountIn(atLeast), within: amountIn(within ?? 0) };
+        const script = this.#called(choreography, as, folder);
+        return { ...call, ...quorum, script, params: notRun };
+      }
+      case "AwaitAbort": {
+        const { delay: _, ...wait } = node;
+        return { ...wait, within: amountIn(node.within) };
+      }
+      case "Return": {
+        const { label } = node;
+        return label === undefined ? { instruction: "Return" } : { instruction: "Return", label };
+      }
+      default:
+        return node;
+    }
+  }
+
+  /** The script of a nested choreography's role, from that choreography's source. */
+  #called(
+    { scripts, text, place }: ProjectedCall<SourceCode>["choreography"],
+    role: string,
+    folder: string,
+  ): Script {
+    const at = scripts === undefined ? folder : posix.dirname(posix.join(folder, scripts.folder));
+    const files = this.#project.getSourceFiles().filter((file) => file.getDirectoryPath() === at);
+    for (const file of files) {
+      const { choreographies, locals } = compile(file);
+      const callee = choreographies.find(({ global }) => global.name === scripts?.name);
+      const script = callee && this.protocolOf(callee, locals).scripts[role];
+      if (script !== undefined) return script;
+    }
+    throw new ProtocolError({
+      code: "InvalidInput",
+      what: `the nested choreography ${text} has no role '${role}' that can be read`,
+      todo: "Run aura check on its file",
+      where: { source: place },
+    });
+  }
+}
+
+/** No action runs here: a value is known by where it comes from. */
+function notRun(): never {
+  throw new TypeError("an action ran in a script that is only looked at");
+}
+
+/** Any member can be selected. */
+function naming(only: SourceCode | undefined, toOnly?: SourceCode) {
+  return { ...(only && { only: notRun }), ...(toOnly && { toOnly: notRun }) };
+}
+
+function named(code: SourceCode) {
+  return event(eventName(code) ?? code.text, anything(), "device");
+}
+
+function symbolicWrite(
+  node: Extract<ProjectedNode<SourceCode>, { readonly instruction: "WriteToLedger" }>,
+): ScriptNode {
+  const { accept: _, retry: _retry, undo, only, toOnly, within, delay: _delay, ...write } = node;
+  const wait = within === undefined ? {} : { within: amountIn(within) };
+  return {
+    ...write,
+    ...naming(only, toOnly),
+    ...wait,
+    ...(undo && { undo: notRun }),
+    event: named(node.event),
+    payload: notRun,
+  };
+}
+
+function symbolicWait({
+  vetoedBy,
+  atLeast = 1,
+  ...wait
+}: Extract<ProjectedNode<SourceCode>, { readonly instruction: "WaitEpochs" }>): ScriptNode {
+  const sleep = { ...wait, epochs: amountIn(wait.epochs) };
+  return vetoedBy === undefined ? sleep : { ...sleep, vetoedBy, atLeast: amountIn(atLeast) };
+}
+
+/** An amount; the world knows what to take where the source does not spell it out. */
+function amountIn(amount: AmountCode<SourceCode>): AnyAmount {
+  return typeof amount === "object" ? notRun : amount;
+}
+
+/** What the steps of `global` say beside what is projected. */
+function meaningsIn(global: GlobalType<SourceCode>): ReadonlyMap<string, StepMeaning> {
+  const { before } = knowledgeIn(global);
+  const agreed = (step: GlobalStep<SourceCode>) =>
+    agreedBy(Object.keys(global.roles), before.get(step) ?? new Map());
+  const meanings = allSteps(global.steps).flatMap(
+    (step): readonly (readonly [string, StepMeaning])[] => {
+      if ("only" in step) return [[step.label, { selector: `${step.by} ${step.only.text}` }]];
+      switch (step.verb) {
+        case "local":
+        case "choice":
+          return ownerOf(step) === everyone ? [[step.label, { from: agreed(step) }]] : [];
+        case "acquire":
+          return [[step.label, { takes: step.lock }]];
+        case "release":
+          return [[step.label, { gives: step.lock }]];
+        default:
+          return [];
+      }
+    },
+  );
+  return new Map(meanings);
+}

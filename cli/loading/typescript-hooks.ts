@@ -1,0 +1,113 @@
+/**
+ * Module loader hooks that run a user's TypeScript without checking its types. They await nothing, so they
+ * serve both `module.registerHooks` and, on Node 20, `module.register`.
+ */
+import { statSync } from "node:fs";
+import type { LoadFnOutput, LoadHookContext, ResolveHookContext } from "node:module";
+import { fileURLToPath, pathToFileURL } from "node:url";
+import { ts } from "ts-morph";
+import { Resolver } from "../../codegen/reach/resolve.ts";
+import { readSource } from "../../codegen/files/text-file.ts";
+
+/** The folder of the package, with its slash. */
+const home = new URL("../../../", import.meta.url).href;
+
+/** Marks JSON that a source imports. As in CommonJS and bundlers, it needs no import attribute. */
+const asModule = "?as-module";
+const resolver = new Resolver();
+
+/**
+ * Finds modules as the compiler does: `./x.js` and `./x` can be `x.ts`. The language and the runtime are
+ * always those of the running command, since two copies would not recognise each other's errors.
+ */
+export function resolve<Found>(
+  specifier: string,
+  context: ResolveHookContext,
+  next: (specifier: string, context: ResolveHookContext) => Found,
+): Found {
+  if (/^aura-choreography(?:\/|$)/.test(specifier)) {
+    return next(specifier, { ...context, parentURL: import.meta.url });
+  }
+  const source = sourceOf(specifier, context.parentURL ?? home) ?? configured(specifier, context);
+  if (source === undefined) return next(specifier, context);
+  const inPackage = source.startsWith(home) ? source.slice(home.length) : "";
+  const [, own] = /^((?:dsl|runtime)\/.*)\.ts$/.exec(inPackage) ?? [];
+  return next(own === undefined ? source : `${home}dist/${own}.js`, context);
+}
+
+export function load<Loaded>(
+  url: string,
+  context: LoadHookContext,
+  next: (url: string, context: LoadHookContext) => Loaded,
+): Loaded | LoadFnOutput {
+  if (url.endsWith(asModule)) {
+    return { format: "module", shortCircuit: true, source: jsonModule(fileURLToPath(url)) };
+  }
+  if (!isSource(url)) return next(url, context);
+  const path = fileURLToPath(url);
+  return { format: "module", shortCircuit: true, source: transpile(path, readSource(path)) };
+}
+
+function isSource(url: string): boolean {
+  return /\.(?:[cm]?ts|tsx)$/.test(url);
+}
+
+/** The URL of the TypeScript file that is meant. A source prefers it to compiled output, which can be stale. */
+function sourceOf(specifier: string, parent: string): string | undefined {
+  if (!/^(?:\.|file:)/.test(specifier) || !parent.startsWith("file:")) return undefined;
+  const { href } = new URL(specifier, parent);
+  const isFile = (url: string): boolean =>
+    statSync(new URL(url), { throwIfNoEntry: false })?.isFile() === true;
+  if (!isSource(parent) && !isSource(href) && (isFile(href) || parent.includes("/node_modules/")))
+    return undefined;
+  const spellings = /\.m?[jt]s$/.test(href)
+    ? [href.replace(/js$/, "ts")]
+    : [`${href}.ts`, ...(isFile(href) ? [] : [`${href}/index.ts`])];
+  return spellings.find(isFile);
+}
+
+/** The URL of the user's file that a source imports, going by its tsconfig.json: path aliases, for example. */
+function configured(
+  specifier: string,
+  { parentURL = home, conditions }: ResolveHookContext,
+): string | undefined {
+  if (!isSource(parentURL) || new Set(conditions).has("require")) return undefined;
+  const found = resolver.resolve(specifier, fileURLToPath(parentURL).replaceAll("\\", "/"));
+  if (found.kind !== "own" || found.path === found.types) return undefined;
+  return pathToFileURL(found.path).href + (found.path.endsWith(".json") ? asModule : "");
+}
+
+function jsonModule(path: string): string {
+  const text = readSource(path);
+  const value: unknown = JSON.parse(text);
+  const keys = typeof value === "object" && !Array.isArray(value) ? Object.keys(value ?? {}) : [];
+  const named = keys
+    .filter((key) => key !== "default")
+    .map((key) => JSON.stringify(key))
+    .map((key, at) => `const field${at} = value[${key}]; export { field${at} as ${key} };`);
+  return [
+    `const value = JSON.parse(${JSON.stringify(text)}); export default value;`,
+    ...named,
+  ].join("\n");
+}
+
+function transpile(path: string, text: string): string {
+  const { outputText, diagnostics = [] } = ts.transpileModule(text, {
+    // Every source is loaded as an ES module.
+    fileName: path.replace(/\.cts$/, ".ts"),
+    reportDiagnostics: true,
+    compilerOptions: {
+      module: ts.ModuleKind.ESNext,
+      jsx: ts.JsxEmit.ReactJSX,
+      target: ts.ScriptTarget.ES2022,
+      // So that the stack of an error has the lines that its author wrote.
+      inlineSourceMap: true,
+    },
+  });
+  const [problem] = diagnostics;
+  if (problem === undefined) return outputText;
+  const { line = 0, character = 0 } =
+    problem.file?.getLineAndCharacterOfPosition(problem.start ?? 0) ?? {};
+  const what = ts.flattenDiagnosticMessageText(problem.messageText, " ");
+  throw new SyntaxError(`${path}:${line + 1}:${character + 1}: ${what}`);
+}

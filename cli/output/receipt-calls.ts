@@ -1,0 +1,24 @@
+/** The calls of a receipt, for `aura receipt` and the pages. */
+import type { Receipt, ReceiptEvent } from "../../runtime/receipt/receipt.ts";
+
+export type ReceiptCall = NonNullable<Receipt["calls"]>[number];
+
+export function callOf(
+  { calls }: Pick<Receipt, "calls">,
+  { call }: ReceiptEvent,
+): ReceiptCall | undefined {
+  return call === undefined ? undefined : calls?.[call - 1];
+}
+
+/** The event's step in its own session, without the path of its call. */
+export function ownStep({ step }: ReceiptEvent, call: ReceiptCall | undefined): string {
+  return call === undefined ? step : step.slice(call.step.length + 1);
+}
+
+export function callInWords({ step, turn, protocol, participants, outcome }: ReceiptCall): string {
+  const roles = Object.entries(participants).map(
+    ([role, who]) => `${role} ${[who].flat().join(", ")}`,
+  );
+  const iteration = turn === 0 ? "" : `, iteration ${turn}`;
+  return `${step}${iteration} (${protocol}, with ${roles.join("; ")}), ${outcome.status}`;
+}

@@ -1,0 +1,123 @@
+/** Prepares the user's project so that the folder written by `aura new` compiles and runs. */
+import { existsSync, writeFileSync } from "node:fs";
+import { join, relative } from "node:path";
+import { ts } from "ts-morph";
+import * as v from "valibot";
+import type { CommandHost } from "../../codegen/command.ts";
+import { onDisk, requireText } from "../../codegen/files/text-file.ts";
+import { ProtocolError } from "../../dsl/errors/errors.ts";
+
+const manifestShape = v.looseObject({
+  type: v.optional(v.string()),
+  scripts: v.optional(v.record(v.string(), v.string())),
+});
+type Manifest = v.InferOutput<typeof manifestShape>;
+
+const generateAndCompile = "aura generate && tsc";
+
+/** @throws ProtocolError `InvalidInput` if there is a `package.json` that cannot be read */
+export function readManifest(cwd: string): Manifest | undefined {
+  if (!existsSync(join(cwd, "package.json"))) return undefined;
+  const text = requireText("package.json", cwd);
+  try {
+    const manifest: unknown = JSON.parse(text);
+    v.assert(manifestShape, manifest);
+    return manifest;
+  } catch (cause) {
+    const what = `package.json is invalid: ${cause instanceof Error ? cause.message : ""}`;
+    throw new ProtocolError({ code: "InvalidInput", what, todo: "Correct it first", cause });
+  }
+}
+
+/**
+ * Adds missing configuration. Existing settings are never changed.
+ *
+ * @returns what the user has to do next, one line each
+ */
+export function setUpProject(
+  folder: string,
+  manifest: Manifest | undefined,
+  host: CommandHost,
+): readonly string[] {
+  const write = (file: string, value: object, note = ""): void => {
+    const text = `${JSON.stringify(value, undefined, 2)}\n`;
+    onDisk(file, () => writeFileSync(join(host.cwd, file), text));
+    host.out(`written ${file}${note}`);
+  };
+  if (manifest !== undefined && readConfig(host.cwd) === undefined) {
+    const compilerOptions = {
+      target: "es2023",
+      module: "nodenext",
+      strict: true,
+      skipLibCheck: true,
+    };
+    write("tsconfig.json", { compilerOptions });
+  }
+  const config = readConfig(host.cwd);
+  const advice: string[] = [];
+  if (manifest !== undefined && manifest.type !== "module" && needsEsm(config?.options ?? {})) {
+    if (config?.options.outDir === undefined) {
+      write(
+        `${folder}/package.json`,
+        { type: "module" },
+        ": your tsconfig.json needs ES modules here",
+      );
+    } else {
+      advice.push(
+        'In a CommonJS project, set "module": "nodenext" and "verbatimModuleSyntax": false in tsconfig.json',
+      );
+    }
+  }
+  let build = manifest?.scripts?.["build"];
+  if (manifest !== undefined && build === undefined) {
+    build = generateAndCompile;
+    const scripts = { ...manifest.scripts, build };
+    write("package.json", { ...manifest, scripts }, `: npm run build is ${build}`);
+  }
+  const generates = build?.includes("aura generate") === true;
+  if (!generates) {
+    advice.push(
+      'Start your build with "aura generate": the compiler does not detect every change to a protocol',
+    );
+  }
+  return [...advice, nextStep(folder, generates ? "npm run build" : "npx tsc", config, host.cwd)];
+}
+
+function nextStep(
+  folder: string,
+  compile: string,
+  config: ts.ParsedCommandLine | undefined,
+  cwd: string,
+): string {
+  if (config?.options.noEmit === true) {
+    return `Next: npx tsx ${folder}/test.ts and npx tsx ${folder}/main.ts`;
+  }
+  let output = folder;
+  if (config !== undefined) {
+    const main = config.fileNames.find((file) => relative(join(cwd, folder), file) === "main.ts");
+    const { rootDir = cwd } = config.options;
+    if (main === undefined || relative(rootDir, main).startsWith("..")) {
+      return `Next: move ${folder} into the source folder of your tsconfig.json, ${compile}, then run its test.js and main.js`;
+    }
+    const [emitted = main] = ts.getOutputFileNames(config, main, false);
+    output = relative(cwd, join(emitted, "..")) || ".";
+  }
+  return `Next: ${compile}, then node ${output}/test.js and node ${output}/main.js`;
+}
+
+/** With these options, a CommonJS file cannot import this package. `tsc --init` sets the first. */
+function needsEsm({ verbatimModuleSyntax, module, noEmit }: ts.CompilerOptions): boolean {
+  const isOldNode = module === ts.ModuleKind.Node16 || module === ts.ModuleKind.Node18;
+  return isOldNode || (verbatimModuleSyntax === true && noEmit !== true);
+}
+
+function readConfig(cwd: string): ts.ParsedCommandLine | undefined {
+  const file = ts.findConfigFile(cwd, existsSync);
+  const host = { ...ts.sys, onUnRecoverableConfigFileDiagnostic: (): void => undefined };
+  const read = (path: string): ts.ParsedCommandLine | undefined =>
+    ts.getParsedCommandLineOfConfigFile(path, {}, host);
+  const config = file === undefined ? undefined : read(file);
+  // Vite's tsconfig.json has no sources of its own, and refers to the application's first.
+  const [reference] = config?.fileNames.length === 0 ? (config.projectReferences ?? []) : [];
+  return (reference && read(ts.resolveProjectReferencePath(reference))) ?? config;
+}

@@ -1,0 +1,61 @@
+/** Lines from a terminal or a pipe. */
+import { createInterface } from "node:readline";
+import { ReadStream } from "node:tty";
+import { ProtocolError } from "../../dsl/errors/errors.ts";
+
+const [CTRL_C, BACKSPACE, CTRL_U, DELETE] = ["\u0003", "\b", "\u0015", "\u007F"];
+
+export class Keyboard {
+  readonly #input: NodeJS.ReadableStream;
+  readonly #print: (line: string) => void;
+  #lines: AsyncIterator<string> | undefined;
+
+  constructor(input: NodeJS.ReadableStream, print: (line: string) => void) {
+    this.#input = input;
+    this.#print = print;
+  }
+
+  /** Returns nothing at the end of the input. */
+  async line(): Promise<string | undefined> {
+    this.#lines ??= createInterface({ input: this.#input })[Symbol.asyncIterator]();
+    const next = await this.#lines.next();
+    return next.done === true ? undefined : next.value;
+  }
+
+  /** Reads a line without echoing it. */
+  async secret(prompt: string): Promise<string> {
+    const terminal = this.#input instanceof ReadStream ? this.#input : undefined;
+    // Raw mode also turns off the terminal's Ctrl-C and line editing.
+    const interrupt = (typed: Buffer): void => {
+      if (typed.includes(CTRL_C)) process.kill(process.pid, "SIGINT");
+    };
+    terminal?.setRawMode(true).on("data", interrupt);
+    this.#print(prompt);
+    const line = await this.line().finally(() =>
+      terminal?.setRawMode(false).off("data", interrupt),
+    );
+    if (line !== undefined) return terminal === undefined ? line : edited(line);
+    throw new ProtocolError({
+      code: "InvalidInput",
+      what: "the input ended before a passphrase was entered",
+      todo: "Run this in a terminal, or set AURA_PASSPHRASE",
+    });
+  }
+
+  async newPassphrase(): Promise<string> {
+    const [first, second] = [await this.secret("New passphrase:"), await this.secret("Repeat it:")];
+    if (first === second && first !== "") return first;
+    const what = first === second ? "the passphrase is empty" : "the two passphrases differ";
+    throw new ProtocolError({ code: "InvalidInput", what, todo: "Try again. Nothing was changed" });
+  }
+}
+
+function edited(typed: string): string {
+  const characters: string[] = [];
+  for (const character of typed) {
+    if (character === CTRL_U) characters.length = 0;
+    else if (character === BACKSPACE || character === DELETE) characters.pop();
+    else characters.push(character);
+  }
+  return characters.join("");
+}

@@ -1,0 +1,90 @@
+/** Shows on a terminal how far a long command has come. A short one shows nothing. */
+import type { CommandHost, StatusStream } from "../../codegen/command.ts";
+import type { OnFile } from "../../codegen/generate.ts";
+import type { TimeSource } from "../../runtime/time/time-source.ts";
+import { wallClock } from "../../runtime/time/wall-clock.ts";
+
+const FIRST_UPDATE_MS = 1000;
+const UPDATE_MS = 100;
+const BAR = 20;
+const ERASE_LINE = "\r\u001B[K";
+
+/** It uses no timer, since the work that it reports does not yield to the event loop. */
+export class ProgressLine {
+  readonly #stream: StatusStream | undefined;
+  readonly #time: TimeSource;
+  #due: number;
+  #isDrawn = false;
+
+  /** @param time counts milliseconds */
+  constructor(stream: StatusStream | undefined, time: TimeSource = wallClock({ epochMs: 1 })) {
+    [this.#stream, this.#time] = [stream, time];
+    const isTerminal = stream?.isTTY === true && process.env["TERM"] !== "dumb";
+    this.#due = isTerminal ? time.epoch() + FIRST_UPDATE_MS : Infinity;
+  }
+
+  /** Reports `done` of `all` things, such as runs. */
+  count(done: number, all: number, things: string): void {
+    const full = Math.floor((BAR * done) / all);
+    this.show(`${"█".repeat(full)}${"░".repeat(BAR - full)} ${done} of ${all} ${things}`);
+  }
+
+  show(text: string): void {
+    const now = this.#time.epoch();
+    if (now < this.#due) return;
+    this.#due = now + UPDATE_MS;
+    this.#isDrawn = true;
+    // A line that wraps cannot be erased.
+    const columns = this.#stream?.columns ?? 0;
+    const width = (columns > 0 ? columns : 80) - 1;
+    this.#stream?.write(ERASE_LINE + text.slice(0, width));
+  }
+
+  /** Prints a line that stays. */
+  warn(text: string): void {
+    this.erase();
+    this.#stream?.write(`warning: ${text}\n`);
+  }
+
+  erase(): void {
+    if (this.#isDrawn) this.#stream?.write(ERASE_LINE);
+    this.#isDrawn = false;
+  }
+}
+
+/** Erases the progress line when `work` ends, also if it throws. */
+export async function withProgress<T>(
+  stream: StatusStream | undefined,
+  work: (progress: ProgressLine) => T | Promise<T>,
+): Promise<T> {
+  const progress = new ProgressLine(stream);
+  const streams =
+    stream === process.stderr && process.stderr.isTTY ? [process.stdout, process.stderr] : [];
+  const restores = streams.map((each) => eraseBeforeWrites(each, progress));
+  try {
+    return await work(progress);
+  } finally {
+    progress.erase();
+    for (const restore of restores) restore();
+  }
+}
+
+/** Keeps what the user's actions print off the progress line. Returns how to stop. */
+export function eraseBeforeWrites(stream: StatusStream, progress: ProgressLine): () => void {
+  const write = Reflect.get(stream, "write");
+  Reflect.set(stream, "write", (...parts: unknown[]): unknown => {
+    if (typeof parts[0] !== "string" || !parts[0].startsWith(ERASE_LINE)) progress.erase();
+    return Reflect.apply(write, stream, parts);
+  });
+  return () => void Reflect.set(stream, "write", write);
+}
+
+/** Synchronous, as the deprecated `runCli` is. */
+export function withFileProgress<T>(host: CommandHost, work: (onFile: OnFile) => T): T {
+  const progress = new ProgressLine(host.status);
+  try {
+    return work((done, all) => progress.count(done, all, "files"));
+  } finally {
+    progress.erase();
+  }
+}

@@ -1,0 +1,158 @@
+/** The rule that only the source shows: what everyone computes is the same everywhere. */
+import type { SourceFile } from "ts-morph";
+import { isDated } from "../../dsl/model/dates.ts";
+import { allSteps, ownerOf } from "../../dsl/model/global.ts";
+import type { GlobalStep, Steps } from "../../dsl/model/global.ts";
+import { agreedBy, knowledgeIn } from "../../dsl/model/knowledge.ts";
+import type { KnownFacts } from "../../dsl/model/knowledge.ts";
+import { everyone } from "../../dsl/model/role.ts";
+import type { SourceProblem } from "../problem.ts";
+import type { SourceChoreography } from "../read/choreography.ts";
+import { localTimeAt } from "../reach/ambient.ts";
+import { differenceIn } from "../reach/determinism.ts";
+import type { Difference } from "../reach/determinism.ts";
+import { graphOf } from "../reach/graph.ts";
+import { readsOf } from "../read/reads.ts";
+import { expressionOf, placeOfNode } from "../read/source.ts";
+import type { SourceCode } from "../read/source.ts";
+import { isCode } from "../read/option-text.ts";
+
+/** What everyone's functions are given beside facts, and what those are that take off a blinding. */
+const common = ["params", "session", "participants", "cast", "turn", "last", "idempotencyKey"];
+const own = ["self", "device", "entropy", "signal", "account", "epoch"];
+
+const todo = "Let one role compute it, and broadcast it";
+const todoOfZone = "Use the getUTC and setUTC methods";
+const exemption =
+  "if it cannot affect the result, as with a cache or a logger, mark its declaration /** @deterministic */";
+
+/** Spans and counts, and what their functions are given. */
+const amounts = new Set(["within", "epochs", "atLeast", "atMost"]);
+const ofAmounts: ReadonlySet<string> = new Set(["params", "participants", "turn"]);
+const todoOfAmount = "Compute it from params, participants and turn only";
+
+/** What the functions of `choreography`, which `file` holds, make differ between devices. */
+export function checkActions(
+  { global, exportName, places }: SourceChoreography,
+  file: SourceFile,
+): readonly SourceProblem[] {
+  const { before } = knowledgeIn(global);
+  return allSteps(global.steps).flatMap((step) => {
+    const given = givenTo(step, before.get(step) ?? new Map(), Object.keys(global.roles));
+    const all = [
+      ...commonCode(step).map((code) => ({
+        code,
+        given: isDated(step) && code === step.until ? ofDate(given) : given,
+        todo,
+      })),
+      ...amountsIn(step).map((code) => ({ code, given: ofAmounts, todo: todoOfAmount })),
+    ];
+    return all.flatMap(({ code, given: known, todo: usual }): readonly SourceProblem[] => {
+      const fault = faultOf(code, known, file, exportName);
+      if (fault === undefined) return [];
+      const place = placeOfNode(fault.node);
+      const ofStep = places.get(step);
+      const isElsewhere = ofStep !== undefined && ofStep.file !== place.file;
+      const what = `everyone computes this, and ${fault.what}`;
+      const remedy =
+        (known === given ? failoverAdvice(fault.read, global.steps) : undefined) ??
+        (localTimeAt(fault.node.parent) === undefined ? usual : todoOfZone);
+      return [
+        {
+          ...({ code: "AURA1807", protocol: global.name, step: step.label, what } as const),
+          todo: isElsewhere && fault.isExemptible === true ? `${remedy}; ${exemption}` : remedy,
+          places: [place, ...(isElsewhere ? [ofStep] : [])],
+        },
+      ];
+    });
+  });
+}
+
+/** The advice for a shared computation that reads a leader's optional broadcast. */
+function failoverAdvice(read: string | undefined, steps: Steps<SourceCode>): string | undefined {
+  const step = allSteps(steps).find(({ label }) => label === read);
+  if (step?.verb !== "broadcast" || step.only === undefined) return undefined;
+  if (step.onTimeout === undefined || step.failover !== undefined) return undefined;
+  return `Give '${step.label}' the option failover: true, so that a majority of '${step.by}' decides whether it counts`;
+}
+
+/** The functions of a step that say how long, or how many: every device comes to the same, or blames the others. */
+function amountsIn(step: GlobalStep<SourceCode>): readonly SourceCode[] {
+  return Object.entries<unknown>({ ...step }).flatMap(([name, value]) =>
+    amounts.has(name) && isCode(value) ? value : [],
+  );
+}
+
+/** The functions of a step that run on all devices, which go on from what they give. */
+export function commonCode(step: GlobalStep<SourceCode>): readonly SourceCode[] {
+  return [...sharedFunctions(step), ...(isDated(step) ? [step.until] : [])];
+}
+
+/** A date belongs to no call of an action, and a monitor computes it too. */
+function ofDate(given: ReadonlySet<string>): ReadonlySet<string> {
+  return new Set(
+    [...given].filter((name) => !["session", "idempotencyKey", "cast"].includes(name)),
+  );
+}
+
+function sharedFunctions(step: GlobalStep<SourceCode>): readonly SourceCode[] {
+  switch (step.verb) {
+    case "broadcast":
+      return step.only === undefined ? [] : [step.only];
+    case "send":
+      return [step.only ?? [], step.toOnly ?? []].flat();
+    case "local":
+      return ownerOf(step) === everyone ? [step.action] : [];
+    case "choice":
+      return ownerOf(step) === everyone ? [step.decide] : [step.only ?? []].flat();
+    case "call":
+    case "acquire":
+    case "release":
+      return [step.params];
+    default:
+      return [];
+  }
+}
+
+function givenTo(
+  step: GlobalStep<SourceCode>,
+  known: KnownFacts,
+  roles: readonly string[],
+): ReadonlySet<string> {
+  const combined = step.verb === "local" ? (step.combines ?? []) : [];
+  const unblinds = step.verb === "local" && step.unblinds === true;
+  return new Set([
+    ...common,
+    ...agreedBy("callee" in step ? Object.values(step.roles) : roles, known),
+    ...[combined].flat(),
+    ...(unblinds ? own : []),
+    ...("each" in step ? ["member"] : []),
+  ]);
+}
+
+function faultOf(
+  code: SourceCode,
+  given: ReadonlySet<string>,
+  file: SourceFile,
+  exportName: string,
+):
+  | (Pick<Difference, "node" | "what"> & { readonly isExemptible?: true; readonly read?: string })
+  | undefined {
+  const expression = expressionOf(code);
+  if (expression === undefined) return undefined;
+  const unknown = [...readsOf(code).names].find(([name]) => !given.has(name));
+  if (unknown !== undefined) {
+    const [name, node] = unknown;
+    const isOwn = own.includes(name);
+    const why = isOwn ? "differs between devices" : "is not an Agreed value here";
+    return { node, read: name, what: `'${name}' ${why}` };
+  }
+  const found = differenceIn(expression.compilerNode, graphOf(file));
+  if (found === undefined) return undefined;
+  const { user, node, what } = found;
+  return {
+    node,
+    isExemptible: true,
+    what: `${user === undefined || user === exportName ? "it" : `'${user}'`} uses ${what}`,
+  };
+}

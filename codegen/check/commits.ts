@@ -1,0 +1,131 @@
+/** Finds the streams whose end would undo or report the side effects of earlier iterations. */
+import { isCommitPoint } from "../../dsl/check/commits.ts";
+import {
+  allSteps,
+  goesOn,
+  isEventStep,
+  ownerOf,
+  partsOf,
+  receiversOf,
+  roleKind,
+  rolesAt,
+} from "../../dsl/model/global.ts";
+import type { GlobalStep, GlobalType, RolesOf, Steps } from "../../dsl/model/global.ts";
+import { isRace, rolesIn } from "../../dsl/model/races.ts";
+import { UNTIL_CANCELLED } from "../../dsl/model/stream.ts";
+import type { SourceCode } from "../read/source.ts";
+import type { Risk } from "./risks.ts";
+
+/** A step of one role. Inside calls too, roles have their names in the stream's own choreography. */
+interface RoleStep {
+  readonly step: GlobalStep<unknown>;
+  readonly role: string;
+  readonly receivers: readonly string[];
+}
+
+export function commitRisks(global: GlobalType<SourceCode>): readonly Risk[] {
+  return allSteps(global.steps).flatMap((step): readonly Risk[] => {
+    if (step.verb !== "rec" || step.atMost !== UNTIL_CANCELLED) return [];
+    const repeated = stepsBeforeAgain(step.steps, [step.label], false);
+    const inside = roleSteps(repeated, Object.keys(global.roles), (role) => role);
+    const heard = rolesHeard(inside);
+    const effect = inside.find(
+      (each) => ("once" in each.step || "undo" in each.step) && !isCovered(each, inside, heard),
+    );
+    if (effect === undefined) return [];
+    const [committer] = heard;
+    const [cause, todo] = wordsFor(effect.role, committer, global);
+    const what = `${cause}, so a cancellation or failure undoes or reports '${effect.step.label}' of earlier iterations too`;
+    return [{ code: "AURA1431", step, what, todo }];
+  });
+}
+
+function wordsFor(
+  role: string,
+  committer: string | undefined,
+  global: RolesOf,
+): readonly [cause: string, todo: string] {
+  if (committer === undefined)
+    return [
+      "the stream repeats without a commit point",
+      "Give the message that completes an iteration commits: true",
+    ];
+  const [sender, message] =
+    roleKind(role, global) === "many"
+      ? [`each member of '${role}'`, `a collect by '${role}'`]
+      : [`'${role}'`, `a message from '${role}' to '${committer}'`];
+  return [
+    `no message leads from ${sender} to a commit point`,
+    `Put ${message} between that step and the commit point`,
+  ];
+}
+
+/**
+ * The steps, at any depth, after which one of `loops` can repeat.
+ *
+ * @param repeatsAfter whether one can repeat after the last of `steps`
+ */
+export function stepsBeforeAgain(
+  steps: Steps<unknown>,
+  loops: readonly string[],
+  repeatsAfter: boolean,
+): Steps<unknown> {
+  const isAgain = ({ verb, label }: GlobalStep<unknown>): boolean =>
+    verb === "again" && loops.includes(label);
+  return steps.reduceRight<Steps<unknown>>((later, step, at) => {
+    const repeats = goesOn(step) && (at === steps.length - 1 ? repeatsAfter : later.length > 0);
+    if (!repeats && !allSteps([step]).some(isAgain)) return [];
+    const open = step.verb === "rec" ? [...loops, step.label] : loops;
+    return [
+      step,
+      ...partsOf(step).flatMap((part) => stepsBeforeAgain(part.steps, open, repeats)),
+      ...later,
+    ];
+  }, []);
+}
+
+/**
+ * The senders of commit points, then the roles from which messages lead to one. The order of the steps does not
+ * matter, because a chain can continue in the next iteration.
+ */
+function rolesHeard(steps: readonly RoleStep[]): ReadonlySet<string> {
+  const heard = new Set(steps.filter(({ step }) => isCommitPoint(step)).map(({ role }) => role));
+  for (const receiver of heard)
+    for (const { role, receivers } of steps) if (receivers.includes(receiver)) heard.add(role);
+  return heard;
+}
+
+/** The message of one selected member does not cover a step of its whole family. */
+function isCovered(
+  effect: RoleStep,
+  steps: readonly RoleStep[],
+  heard: ReadonlySet<string>,
+): boolean {
+  return steps
+    .filter(
+      ({ step, role }) => role === effect.role && ("only" in effect.step || !("only" in step)),
+    )
+    .some(
+      ({ step, receivers }) => isCommitPoint(step) || receivers.some((role) => heard.has(role)),
+    );
+}
+
+function roleSteps(
+  steps: Steps<unknown>,
+  roles: readonly string[],
+  outerName: (role: string) => string,
+): readonly RoleStep[] {
+  return steps.flatMap((step) => {
+    if ("callee" in step)
+      return roleSteps(allSteps(step.callee.steps), Object.keys(step.roles), (role) =>
+        outerName(step.roles[role] ?? role),
+      );
+    // The arbiter's record is a message to the race's roles.
+    if (isRace(step))
+      return { step, role: outerName(step.first), receivers: rolesIn(step, roles).map(outerName) };
+    const owner = ownerOf(step);
+    if (owner === undefined) return [];
+    const receivers = isEventStep(step) ? receiversOf(step, roles).map(outerName) : [];
+    return rolesAt(owner, roles).map((role) => ({ step, role: outerName(role), receivers }));
+  });
+}

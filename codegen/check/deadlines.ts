@@ -1,0 +1,104 @@
+/** Finds a step whose own `within` can run out while its author is still, in time, at an earlier step. */
+import { numberOf } from "../../dsl/model/code.ts";
+import { lagsIn } from "../../dsl/delay/delays.ts";
+import type { StepLag } from "../../dsl/delay/delays.ts";
+import { allSteps } from "../../dsl/model/global.ts";
+import type { GlobalType } from "../../dsl/model/global.ts";
+import type { SourceCode } from "../read/source.ts";
+import type { Risk } from "./risks.ts";
+
+export function deadlineRisks(global: GlobalType<SourceCode>): readonly Risk[] {
+  const lags = lagsIn(global);
+  return allSteps(global.steps).flatMap((step): Risk | [] => {
+    const own = lags.filter(({ path, step: at }) =>
+      path.length > 1 ? path[0] === step.label : at === step,
+    );
+    const [dated] = own.flatMap(beforeDate);
+    if (dated !== undefined) return { code: "AURA1632", step, ...dated };
+    const [worst] = own
+      .flatMap((lag) => shortWaits(lag, lags))
+      .toSorted((a, b) => b.behind - a.behind);
+    return worst === undefined ? [] : { code: "AURA1632", step, ...wordsFor(worst) };
+  });
+}
+
+function hasOwnWithin({ step }: StepLag): boolean {
+  return (step.isHeadWithin ?? step.until ?? step.interrupts) === undefined;
+}
+
+/** No length is enough to outlast a date. A callee gets its own warnings for its own dates. */
+function beforeDate(lag: StepLag): readonly Pick<Risk, "what" | "todo">[] {
+  const { path, author, dates } = lag;
+  const name = `'${path.join(".")}'`;
+  return [...(hasOwnWithin(lag) ? dates : [])].flatMap(([role, all]) =>
+    all
+      .filter((date) => path.length === 1 || !date.startsWith(`${path[0]}.`))
+      .map((date) => ({
+        what: `'${role}' begins to wait for ${name} while '${author}' may still be waiting for the date of '${date.replace(/ .*/, "")}', so its within can end first`,
+        todo: `Use the head's within for ${name}, which allows for earlier dates, or give it an until`,
+      })),
+  );
+}
+
+interface ShortWait {
+  readonly lag: StepLag;
+  readonly role: string;
+  readonly behind: number;
+  readonly cause: StepLag;
+}
+
+function shortWaits(lag: StepLag, all: readonly StepLag[]): readonly ShortWait[] {
+  const within = numberOf(lag.step.within);
+  if (!hasOwnWithin(lag) || within === undefined) return [];
+  return [...lag.behind].flatMap(([role, behind]) => {
+    const cause = behind > within ? causeOf(lag, role, all) : undefined;
+    return cause === undefined ? [] : { lag, role, behind, cause };
+  });
+}
+
+/**
+ * The longest earlier step that `role` does not see. Steps that all have one deadline are left alone: it bounds the
+ * network's delay, and no step is expected to use it up. A callee gets its own warnings.
+ */
+function causeOf(lag: StepLag, role: string, all: readonly StepLag[]): StepLag | undefined {
+  const at = all.indexOf(lag);
+  const lastIteration = all.slice(at + 1).filter(({ isInLoop }) => isInLoop && lag.isInLoop);
+  const earlier = [...lastIteration, ...all.slice(0, at)];
+  const heard = earlier.findLastIndex(({ behind }) => behind.has(role));
+  // A step that is longer than the lag was over when the role last received a message.
+  return earlier
+    .filter((each, index) => index > heard || lengthOf(each) <= (lag.behind.get(role) ?? 0))
+    .filter(({ author, behind }) => author !== role && !behind.has(role))
+    .filter((each) => each.path[0] !== lag.path[0] && ![0, lengthOf(lag)].includes(lengthOf(each)))
+    .toSorted((a, b) => lengthOf(a) - lengthOf(b))
+    .at(-1);
+}
+
+function lengthOf({ step }: StepLag): number {
+  return numberOf(step.within) ?? 0;
+}
+
+function wordsFor({ lag, role, behind, cause }: ShortWait): Pick<Risk, "what" | "todo"> {
+  const [name, earlier] = [lag, cause].map(({ path }) => `'${path.join(".")}'`);
+  const [own, late] = [lengthOf(lag), behind].map((length) => lengthText(length, lag.step.within));
+  return {
+    what: `'${role}' waits only ${own} for ${name}, but '${lag.author}' may get there ${late} later, so the wait can end while ${earlier} is still in time`,
+    todo: `Use the head's within for ${name}, which allows for earlier steps, or give it more than ${late}`,
+  };
+}
+
+const UNITS = [
+  ["d", 86_400],
+  ["h", 3600],
+  ["m", 60],
+] as const;
+
+/** In the form that the step uses, at one epoch a second. */
+function lengthText(seconds: number, written: unknown): string {
+  if (typeof written !== "string") return `${seconds} epochs`;
+  const [unit, size] = UNITS.find(([, each]) => seconds % each === 0 || seconds >= 48 * each) ?? [
+    "s",
+    1,
+  ];
+  return `${Math.ceil(seconds / size)}${unit}`;
+}

@@ -1,0 +1,125 @@
+/** Finds waits that look like milliseconds, though a number counts epochs. A long wait is legal, so these are warnings. */
+import { SyntaxKind, ts } from "ts-morph";
+import type { SourceLocation } from "../../dsl/errors/errors.ts";
+import { allSteps } from "../../dsl/model/global.ts";
+import { graphOf } from "../reach/graph.ts";
+import type { ModuleGraph } from "../reach/graph.ts";
+import { isBuiltIn } from "../reach/resolve.ts";
+import { localConstantOf, topLevelOf, unwrapped } from "../reach/syntax.ts";
+import { targetsOf, valueOf } from "../reach/targets.ts";
+import { Options } from "../read/calls.ts";
+import type { SourceChoreography } from "../read/choreography.ts";
+import { expressionOf, nodeAt, placeOfNode } from "../read/source.ts";
+import type { SourceCode } from "../read/source.ts";
+
+const INTENDED = /\/\*[^]*?@epochs\b/;
+
+/** @param named shortens a file's path */
+export function durationWarnings(
+  { global, places, file, sessionPlace }: SourceChoreography,
+  named: (path: string) => string,
+): readonly string[] {
+  const source = expressionOf(global.abort)?.getSourceFile();
+  if (source === undefined || isBuiltIn(file)) return [];
+  const spans = allSteps(global.steps).flatMap((step) => {
+    if (step.verb !== "wait" && !("within" in step)) return [];
+    return { name: step.verb === "wait" ? "epochs" : "within", place: places.get(step) };
+  });
+  return [{ name: "within", place: sessionPlace }, ...spans].flatMap(({ name, place }) => {
+    const value = optionAt(place, name);
+    if (value === undefined || INTENDED.test(value.parent.getFullText())) return [];
+    const literals: number[] = [];
+    const epochs = numberIn(value, graphOf(source), [], literals);
+    if (!looksLikeMilliseconds(epochs) || countsSeconds(literals)) return [];
+    const { file: path, line, column } = placeOfNode(value);
+    return (
+      `${named(path)}:${line}:${column}: ${name} is ${epochs} epochs, which is ${inWords(epochs)} at one second each. ` +
+      `If you meant milliseconds, write ${name}: "${Math.ceil(epochs / 1000)}s". ` +
+      `To keep this wait and the digest, write /** @epochs */ before ${name}. (AURA1606)`
+    );
+  });
+}
+
+/** Round in thousands, and not better explained as hours in seconds, as 36,000 or 2,592,000 are. */
+function looksLikeMilliseconds(count: number): boolean {
+  const isHours = count % 3600 === 0 && count % 10_000 !== 0 && count % 45_000 !== 0;
+  return count >= 1000 && count % 500 === 0 && !isHours;
+}
+
+/** As in `25 * 60`: minutes, hours or days, and no factor of a thousand. */
+function countsSeconds(literals: readonly number[]): boolean {
+  return (
+    literals.length > 1 &&
+    literals.some((n) => n % 60 === 0) &&
+    !literals.some((n) => n % 1000 === 0)
+  );
+}
+
+function inWords(seconds: number): string {
+  if (seconds >= 2 * 86_400) return `about ${Math.round(seconds / 86_400)} days`;
+  if (seconds >= 2 * 3600) return `about ${Math.round(seconds / 3600)} hours`;
+  return `about ${Math.round(seconds / 60)} minutes`;
+}
+
+/** The value of an option of the step, or the head, in whose arguments `place` is. */
+function optionAt(place: SourceLocation | undefined, name: string): ts.Node | undefined {
+  const options = (place && nodeAt(place))
+    ?.getFirstAncestorByKind(SyntaxKind.CallExpression)
+    ?.getArguments()
+    .at(-1)
+    ?.asKind(SyntaxKind.ObjectLiteralExpression);
+  const read = options && new Options(options);
+  return read?.has(name) === true ? read.value(name).compilerNode : undefined;
+}
+
+/** The number that the source shows for `node`, which is `code` or is reached from it; otherwise `NaN`. */
+export function constantOf(code: SourceCode, node: ts.Node | undefined): number {
+  const file = expressionOf(code)?.getSourceFile();
+  return file === undefined || node === undefined
+    ? Number.NaN
+    : numberIn(node, graphOf(file), [], []);
+}
+
+/**
+ * The value of arithmetic on literals and constants, or of a function that returns it. It is `NaN` if it cannot be
+ * known, or if a constant is marked as intended. The numbers that it meets are added to `literals`.
+ */
+function numberIn(
+  code: ts.Node,
+  graph: ModuleGraph,
+  open: readonly ts.Node[],
+  literals: number[],
+): number {
+  const node = unwrapped(code);
+  if (open.includes(node)) return Number.NaN;
+  const inner = (each: ts.Node | undefined): number =>
+    each === undefined ? Number.NaN : numberIn(each, graph, [...open, node], literals);
+  if (ts.isNumericLiteral(node)) {
+    literals.push(Number(node.text));
+    return Number(node.text);
+  }
+  if (ts.isArrowFunction(node) || ts.isFunctionDeclaration(node)) return inner(node.body);
+  if (ts.isBlock(node)) return inner(node.statements[0]);
+  if (ts.isReturnStatement(node)) return inner(node.expression);
+  if (ts.isBinaryExpression(node)) {
+    const [left, right, { kind }] = [inner(node.left), inner(node.right), node.operatorToken];
+    if (kind === SyntaxKind.AsteriskToken) return left * right;
+    if (kind === SyntaxKind.SlashToken) return left / right;
+    if (kind === SyntaxKind.MinusToken) return left - right;
+    return kind === SyntaxKind.PlusToken ? left + right : Number.NaN;
+  }
+  const local = ts.isIdentifier(node) ? localConstantOf(node) : undefined;
+  if (local !== undefined)
+    return INTENDED.test(local.parent.getFullText()) ? Number.NaN : inner(valueOf(local));
+  let name = node;
+  while (ts.isPropertyAccessExpression(name)) name = unwrapped(name.expression);
+  const [target] = ts.isIdentifier(name) ? targetsOf(name, graph) : [];
+  if (target?.kind !== "code") return Number.NaN;
+  const top = topLevelOf(target.part);
+  const statement = ts.isVariableDeclaration(top) ? top.parent.parent : top;
+  const comments = [target.part, statement].map((each) =>
+    each.getFullText().slice(0, each.getLeadingTriviaWidth()),
+  );
+  if (comments.some((each) => INTENDED.test(each))) return Number.NaN;
+  return inner(ts.isFunctionDeclaration(target.part) ? target.part : valueOf(target.part));
+}

@@ -1,0 +1,46 @@
+/**
+ * In format 0, a label kept its value into the next iteration of a loop. An action that relies on this still compiles
+ * if it types the label as optional, so regenerating its script would silently change its result.
+ */
+import { posix } from "node:path";
+import { ts } from "ts-morph";
+import { allSteps } from "../../dsl/model/global.ts";
+import { knowledgeIn } from "../../dsl/model/knowledge.ts";
+import type { SourceProblem } from "../problem.ts";
+import type { SourceChoreography } from "../read/choreography.ts";
+import { readsOf } from "../read/reads.ts";
+import { generatedFolder, placeOfNode } from "../read/source.ts";
+import { isCode } from "../read/option-text.ts";
+
+/** Reads of an earlier iteration's labels, if the scripts about to be replaced are of format 0. */
+export function checkFormat0Loops(choreography: SourceChoreography): readonly SourceProblem[] {
+  const { global } = choreography;
+  const steps = allSteps(global.steps);
+  const repeated = steps.flatMap((step) => (step.verb === "rec" ? allSteps(step.steps) : []));
+  if (repeated.length === 0 || !hasFormat0Loop(choreography)) return [];
+  const labels = new Set(repeated.map(({ label }) => label));
+  const { before } = knowledgeIn(global);
+  return steps.flatMap((step) =>
+    Object.entries<unknown>({ ...step })
+      .flatMap(([option, code]) =>
+        isCode(code) ? [...readsOf(code, option === "accept" ? 1 : 0).names] : [],
+      )
+      .filter(([name]) => labels.has(name) && before.get(step)?.has(name) !== true)
+      .map(([name, node]): SourceProblem => ({
+        code: "AURA1808",
+        protocol: global.name,
+        step: step.label,
+        what: `this reads '${name}' of an earlier iteration, which the existing scripts keep and regenerated ones do not`,
+        todo: `Give the rec last: type<{ ${name}: … }>() and read last.${name}. If undefined is right here, delete the old scripts`,
+        places: [placeOfNode(node)],
+      })),
+  );
+}
+
+function hasFormat0Loop({ file, global }: SourceChoreography): boolean {
+  return Object.keys(global.roles).some((role) => {
+    const path = posix.join(posix.dirname(file), generatedFolder, `${global.name}.${role}.ts`);
+    const script = ts.sys.readFile(path) ?? "";
+    return /instruction: ["']Loop["']/.test(script) && !script.includes("recursions:");
+  });
+}

@@ -1,0 +1,197 @@
+/** Finds the imports by which the protocol of one role still gets another role's code. */
+import { dirname, resolve } from "node:path";
+import { ts } from "ts-morph";
+import { allNodes } from "../../dsl/projection/script.ts";
+import { packageFolder, projectFiles } from "../project/project-files.ts";
+import { graphOf } from "../reach/graph.ts";
+import type { ModuleGraph } from "../reach/graph.ts";
+import { Resolver } from "../reach/resolve.ts";
+import { nodesIn, specifierOf } from "../reach/syntax.ts";
+import { targetsOf } from "../reach/targets.ts";
+import { expressionOf, placeOfNode } from "../read/source.ts";
+import { actionsOnlyOf, rolesWithin, sourceFileOf } from "../write/role-code.ts";
+import type { Role } from "../write/role-code.ts";
+import { roleProtocolPath, withRoleModules } from "../role-modules.ts";
+import { isCode } from "../read/option-text.ts";
+import { readText } from "../files/text-file.ts";
+
+/** An import that leads from a role's protocol to a file with other roles' code. */
+interface Leak {
+  readonly role: Role;
+  /** The import in a generated module. */
+  readonly first: ts.Node;
+  readonly file: string;
+  readonly owners: readonly string[];
+  /** The file is a choreography's, or it loads further modules for the other roles. */
+  readonly isSerious: boolean;
+}
+
+/**
+ * A module with functions of several roles is common, and harmless where every device has all roles. It gets a warning
+ * only if it loads more for the other roles, or if the project imports the role's protocol.
+ *
+ * @param generated the text of generated files, by path
+ * @param named shortens a file's path
+ */
+export function leakWarnings(
+  locals: readonly Role[],
+  generated: ReadonlyMap<string, string>,
+  named: (path: string) => string,
+): readonly string[] {
+  const imports = new Imports(generated);
+  return withRoleModules(locals).flatMap((roles) => {
+    const leaks = roles
+      .filter((role) => generated.has(roleProtocolPath(role)))
+      .flatMap((role) => leaksOf(role, roles, imports))
+      .filter(({ isSerious, role }) => isSerious || imports.isImported(roleProtocolPath(role)));
+    // One for each import, whichever roles it concerns.
+    const once = new Map(leaks.toReversed().map((leak) => [specifierOf(leak.first), leak]));
+    return [...once.values()].toReversed().map((leak) => warningOf(leak, named));
+  });
+}
+
+function warningOf({ role, first, file, owners }: Leak, named: (path: string) => string): string {
+  const clause = ts.isImportDeclaration(first) ? first.importClause : undefined;
+  const names = clause
+    ?.getText()
+    .replaceAll(/[{}]|,(?=\s*})/g, "")
+    .replaceAll(/\s+/g, " ")
+    .trim();
+  return (
+    `${named(roleProtocolPath(role))} is not free of other roles' code: it needs ${names} from "${specifierOf(first)}", ` +
+    `and so loads ${named(file)}, which holds code of ${owners.join(" and ")}. ` +
+    `Move ${names} to a module that neither holds nor imports that code, or pass those actions at run time.`
+  );
+}
+
+function leaksOf(role: Role, roles: readonly Role[], imports: Imports): readonly Leak[] {
+  const graph = graphOf(sourceFileOf(role.choreography));
+  const others = roles
+    .filter((each) => each !== role)
+    .map((other) => ({ other, nodes: actionsOnlyOf([other], [role]).map(({ node }) => node) }));
+  const foreign = new Set(others.flatMap(({ nodes }) => nodes));
+  const own = reachOf(
+    codeOf(roles).filter((node) => !foreign.has(node)),
+    graph,
+  );
+  const loaded = imports.loadedBy(roleProtocolPath(role));
+  const found = others.flatMap(({ other, nodes }) =>
+    [...reachOf(nodes, graph)].flatMap((part) =>
+      typeof part === "string" || own.has(part)
+        ? []
+        : { part, owner: other.role, file: fileOf(part) },
+    ),
+  );
+  return [...loaded].flatMap(([file, first]) => {
+    const held = found.filter((each) => each.file === file);
+    if (first === undefined || held.length === 0) return [];
+    const parts = held.map(({ part }) => part);
+    const loadsMore = [...reachOf(parts, graph)].some(
+      (each) => !own.has(each) && (typeof each === "string" || fileOf(each) !== file),
+    );
+    const owners = [...new Set(held.map(({ owner }) => owner))];
+    return {
+      role,
+      first,
+      file,
+      owners,
+      isSerious: loadsMore || parts.some((part) => foreign.has(part)),
+    };
+  });
+}
+
+/** All that the author wrote into these roles' scripts. */
+function codeOf(roles: readonly Role[]): readonly ts.Node[] {
+  return roles
+    .flatMap(rolesWithin)
+    .flatMap(({ choreography: { params, global }, body }) => [
+      { params, abort: global.abort },
+      ...allNodes(body),
+    ])
+    .flatMap((node) => Object.values<unknown>({ ...node, choreography: undefined }))
+    .flatMap((value) => (isCode(value) ? (expressionOf(value)?.compilerNode ?? []) : []));
+}
+
+/** `roots`, the declarations that they use at any depth, and the names of the packages that those use. */
+function reachOf(roots: readonly ts.Node[], graph: ModuleGraph): ReadonlySet<ts.Node | string> {
+  const reached = new Set<ts.Node | string>(roots);
+  for (const each of reached) {
+    if (typeof each === "string") continue;
+    for (const target of nodesIn(each).flatMap((node) => targetsOf(node, graph))) {
+      if (target.kind === "code") reached.add(target.part);
+      else if (!["aura-choreography", "generated"].includes(target.module))
+        reached.add(target.module);
+    }
+  }
+  return reached;
+}
+
+function fileOf(node: ts.Node): string {
+  return resolve(placeOfNode(node).file);
+}
+
+/** The imports of generated modules and of the user's, as they are at run time. */
+class Imports {
+  readonly #generated: ReadonlyMap<string, string>;
+  readonly #resolver = new Resolver();
+  readonly #known = new Map<string, readonly (readonly [ts.Node, string])[]>();
+  readonly #sources = new Map<string, readonly (readonly [string, string])[]>();
+
+  constructor(generated: ReadonlyMap<string, string>) {
+    this.#generated = generated;
+  }
+
+  /** Each module that `path` loads, with the import by which generated code first leads to it. */
+  loadedBy(path: string): ReadonlyMap<string, ts.Node | undefined> {
+    const loaded = new Map<string, ts.Node | undefined>([[path, undefined]]);
+    for (const [file, first] of loaded) {
+      for (const [node, next] of this.#of(file)) {
+        const isGenerated = dirname(next).endsWith("generated");
+        if (!loaded.has(next)) loaded.set(next, first ?? (isGenerated ? undefined : node));
+      }
+    }
+    return loaded;
+  }
+
+  /** Whether a source of the package imports the generated module `path`. */
+  isImported(path: string): boolean {
+    const folder = packageFolder(resolve(path, "../.."));
+    const sources =
+      this.#sources.get(folder) ?? projectFiles(folder).sources.flatMap(roleImportsOf);
+    this.#sources.set(folder, sources);
+    return sources.some(([from, specifier]) => this.#target(specifier, from) === path);
+  }
+
+  #of(path: string): readonly (readonly [ts.Node, string])[] {
+    const known = this.#known.get(path);
+    if (known !== undefined) return known;
+    const text = this.#generated.get(path) ?? textOf(path);
+    const found = nodesIn(ts.createSourceFile(path, text, ts.ScriptTarget.Latest, true)).flatMap(
+      (node) => {
+        const specifier = specifierOf(node);
+        const target = specifier === undefined ? undefined : this.#target(specifier, path);
+        return target === undefined ? [] : [[node, target] as const];
+      },
+    );
+    this.#known.set(path, found);
+    return found;
+  }
+
+  #target(specifier: string, from: string): string | undefined {
+    // A generated module may not be written yet.
+    const path = resolve(from, "..", `${specifier.replace(/\.[jt]s$/, "")}.ts`);
+    if (this.#generated.has(path)) return path;
+    const found = this.#resolver.resolve(specifier, from.replaceAll("\\", "/"));
+    return found.kind === "own" ? resolve(found.path) : undefined;
+  }
+}
+
+function roleImportsOf(path: string): readonly (readonly [from: string, specifier: string])[] {
+  const specifiers = textOf(path).matchAll(/["']([^"'\n]*\.[\w-]+\.protocol(?:\.[jt]s)?)["']/g);
+  return [...specifiers].map(([, specifier = ""]) => [path, specifier]);
+}
+
+function textOf(path: string): string {
+  const text = readText(path);
+  return typeof text === "string" ? text : "";
+}

@@ -1,0 +1,36 @@
+/**
+ * Finds local time in code whose results devices compare. These are warnings: the program is right while its devices share
+ * a time zone, and earlier releases generated it.
+ */
+import { allSteps } from "../../dsl/model/global.ts";
+import { commonCode } from "./actions.ts";
+import { localTimeAt } from "../reach/ambient.ts";
+import { causeIn } from "../reach/determinism.ts";
+import { graphOf } from "../reach/graph.ts";
+import { isBuiltIn } from "../reach/resolve.ts";
+import type { SourceChoreography } from "../read/choreography.ts";
+import { expressionOf, placeOfNode } from "../read/source.ts";
+import { isCode } from "../read/option-text.ts";
+
+/** @param named shortens a file's path */
+export function localTimeWarnings(
+  { global, params, file }: SourceChoreography,
+  named: (path: string) => string,
+): readonly string[] {
+  if (isBuiltIn(file)) return [];
+  const codes = allSteps(global.steps).flatMap((step): readonly unknown[] => [
+    ...commonCode(step),
+    "event" in step && step.event,
+    "accept" in step && step.accept,
+  ]);
+  return [params, ...codes].filter(isCode).flatMap((code) => {
+    const root = expressionOf(code);
+    const found = root && causeIn(root.compilerNode, graphOf(root.getSourceFile()), localTimeAt);
+    if (found === undefined) return [];
+    const place = placeOfNode(found.node);
+    return (
+      `${named(place.file)}:${place.line}:${place.column}: ${found.what} follows the device's time zone, so devices can disagree. ` +
+      "Use Date.UTC, the getUTC and setUTC methods, or a text that ends in Z."
+    );
+  });
+}

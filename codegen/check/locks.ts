@@ -1,0 +1,208 @@
+/** Finds locks that pass the rules and exclude nobody, block their own session, or expire while they are held. */
+import { sameCode } from "../../dsl/model/code.ts";
+import { allSteps, calleesIn, partsOf } from "../../dsl/model/global.ts";
+import type { Acquire, Callee, GlobalStep, Steps } from "../../dsl/model/global.ts";
+import { isUnbounded, lengthOf } from "../../dsl/model/length.ts";
+import { constantOf } from "./durations.ts";
+import { fieldOf, operationOf } from "./operations.ts";
+import { expressionOf } from "../read/source.ts";
+import type { Risk } from "./risks.ts";
+import { isCode } from "../read/option-text.ts";
+
+type Step = GlobalStep<unknown>;
+type Taking = Acquire<unknown>;
+
+/** The protocol that takes the account's locks. */
+const TAKE_LOCK = "take-lock";
+const GIVE_LOCK = "give-lock";
+
+export function lockRisks(global: Callee): readonly Risk[] {
+  return [retaken, renamed, called, releasedEarly, outlasted].flatMap((find) => find(global));
+}
+
+function acquiresIn(steps: Steps<unknown>): readonly Taking[] {
+  return allSteps(steps).filter((step) => step.verb === "acquire");
+}
+
+/** One choreography can do both if its params tell it which. */
+function retaken({ steps }: Callee): readonly Risk[] {
+  return allSteps(steps).flatMap((step) => {
+    if (step.verb !== "release") return [];
+    const { name } = step.callee;
+    const isSame = ({ lock, callee, params }: Taking): boolean =>
+      lock === step.lock && callee.name === name && sameCode(params, step.params);
+    if (name !== TAKE_LOCK && !acquiresIn(steps).some(isSame)) return [];
+    return {
+      code: "AURA1530",
+      step,
+      what: `this release runs '${name}', which takes the lock '${step.lock}' again instead of releasing it`,
+      todo: `Name the choreography that releases it${name === TAKE_LOCK ? ": giveLock" : ""}`,
+    };
+  });
+}
+
+function renamed({ steps }: Callee): readonly Risk[] {
+  const all = allSteps(steps);
+  const takenIn = (step: Step): readonly Taking[] => {
+    if (step.verb === "acquire") return [step];
+    if (step.verb !== "call") return [];
+    return [step.callee, ...calleesIn(step.callee.steps)].flatMap((each) => acquiresIn(each.steps));
+  };
+  return all.flatMap((step, index) =>
+    all
+      .slice(0, index)
+      .flatMap((earlier) =>
+        takenIn(earlier).flatMap((first) =>
+          takenIn(step).flatMap((second): readonly Risk[] => {
+            const isOwn = first === earlier && second === step;
+            if (first.lock === second.lock || !isOneLock(first, second, isOwn)) return [];
+            const what = `'${second.lock}' and '${first.lock}' name the same lock, so the rules against deadlock miss that it is taken twice`;
+            return [
+              {
+                code: "AURA1531",
+                step,
+                what,
+                todo: "Take it under one name, and only while it is not held",
+              },
+            ];
+          }),
+        ),
+      )
+      .slice(0, 1),
+  );
+}
+
+/** @param isOwn whether both are steps of one choreography, where the same names mean the same */
+function isOneLock(first: Taking, second: Taking, isOwn: boolean): boolean {
+  if (first.callee.name !== second.callee.name) return false;
+  const hasSameRoles =
+    isOwn && Object.entries(first.roles).every(([name, role]) => second.roles[name] === role);
+  if (first.callee.name !== TAKE_LOCK && !hasSameRoles) return false;
+  const [one, other] = [first, second].map(({ params }) => operationIn(params));
+  return one === undefined ? isOwn && sameCode(first.params, second.params) : one === other;
+}
+
+/** A choreography that returns the grant is itself a way to take the lock, for its caller's `acquire`. */
+function called({ steps, result }: Callee): readonly Risk[] {
+  const takers = new Set([TAKE_LOCK, ...acquiresIn(steps).map(({ callee }) => callee.name)]);
+  return allSteps(steps).flatMap((step) => {
+    if (step.verb !== "call" || !takers.has(step.callee.name) || step.label === result) return [];
+    return {
+      code: "AURA1532",
+      step,
+      what: `this call takes a lock with '${step.callee.name}', and nothing checks that it is released or that other roles wait for it`,
+      todo: "Use acquire and release",
+    };
+  });
+}
+
+function releasedEarly({ steps }: Callee): readonly Risk[] {
+  return acquiresIn(steps).flatMap((taking) => {
+    const { lock } = taking;
+    const givers = new Set(
+      allSteps(steps).flatMap((step) =>
+        step.verb === "release" && step.lock === lock ? step.callee.name : [],
+      ),
+    );
+    if (taking.callee.name === TAKE_LOCK) givers.add(GIVE_LOCK);
+    // A call of the choreography that takes the lock has a warning already.
+    givers.delete(taking.callee.name);
+    const held = operationIn(taking.params);
+    const gives = (step: Step): boolean => {
+      if (step.verb !== "call") return false;
+      if (!givers.has(step.callee.name)) return allSteps(step.callee.steps).some(gives);
+      const given = operationIn(step.params);
+      return held === undefined || given === undefined || given === held;
+    };
+    return whileHeld(stepsAfter(taking, steps) ?? [], lock)
+      .filter(gives)
+      .map((step): Risk => ({
+        code: "AURA1532",
+        step,
+        what: `this call can release the lock '${lock}', and the steps after it still count on holding it`,
+        todo: "Remove the call, or make it the lock's only release on this path",
+      }));
+  });
+}
+
+function operationIn(params: unknown): string | undefined {
+  return isCode(params) ? operationOf(params) : undefined;
+}
+
+/** The steps, nested ones too, that come before the release on their path. */
+function whileHeld(steps: Steps<unknown>, lock: string): readonly Step[] {
+  const endsHold = (step: Step): boolean => {
+    if (step.verb === "release") return step.lock === lock;
+    const ends = partsOf(step).map((part) => part.steps.some(endsHold));
+    return (
+      step.verb === "again" || (step.verb === "choice" ? ends.every(Boolean) : ends.includes(true))
+    );
+  };
+  const last = steps.findIndex(endsHold);
+  return (last < 0 ? steps : steps.slice(0, last + 1)).flatMap((step) => [
+    step,
+    ...partsOf(step).flatMap((part) => whileHeld(part.steps, lock)),
+  ]);
+}
+
+function outlasted({ steps }: Callee): readonly Risk[] {
+  return acquiresIn(steps).flatMap((step) => {
+    const { params } = step;
+    const lease = isCode(params) ? constantOf(params, fieldOf(params, "lease")) : Number.NaN;
+    const held = untilRelease(stepsAfter(step, steps) ?? [], step.lock);
+    // Terms that depend on parameters follow the number, and only add to it.
+    const epochs = Number(/^\d+(?= \+|$)/.exec(lengthOf({ roles: {}, steps: held }))?.[0] ?? 0);
+    if (!(epochs > lease)) return [];
+    if (isUnbounded(String(epochs)))
+      return {
+        code: "AURA1533",
+        step,
+        what: `the lease of '${step.lock}' is ${lease} epochs, and a stream before its release can outlast any lease`,
+        todo: "Acquire and release the lock in each iteration, or give the loop an atMost",
+      };
+    return {
+      code: "AURA1533",
+      step,
+      what: `the lease of '${step.lock}' is ${lease} epochs, and the waits before its release can take ${epochs}`,
+      todo: `Give a lease above ${epochs}, with time to acquire the lock, or shorten those waits`,
+    };
+  });
+}
+
+/** The rest of the list that holds `target`, and of each list around that. */
+function stepsAfter(target: Step, steps: Steps<unknown>): Steps<unknown> | undefined {
+  for (const [index, step] of steps.entries()) {
+    const inner =
+      step === target
+        ? []
+        : partsOf(step)
+            .map((part) => stepsAfter(target, part.steps))
+            .find(Boolean);
+    if (inner !== undefined) return [...inner, ...steps.slice(index + 1)];
+  }
+  return undefined;
+}
+
+/** The same steps with their constants as numbers. Each path ends where it releases the lock. */
+function untilRelease(steps: Steps<unknown>, lock: string): Steps<unknown> {
+  const cut = <Part extends { readonly steps: Steps<unknown> }>(part: Part): Part => ({
+    ...part,
+    steps: untilRelease(part.steps, lock),
+  });
+  return steps.map((step): Step => {
+    if (step.verb === "release" && step.lock === lock)
+      return { verb: "abort", label: "abort", by: "", reason: "", within: 0 };
+    if (step.verb === "choice") return { ...step, branches: step.branches.map(cut) };
+    if (step.verb === "parallel") return { ...step, blocks: step.blocks.map(cut) };
+    if (step.verb === "rec") return { ...cut(step), atMost: resolved(step.atMost) };
+    if (step.verb === "wait") return { ...step, epochs: resolved(step.epochs) };
+    if ("callee" in step) return { ...step, callee: cut(step.callee) };
+    return "within" in step ? { ...step, within: resolved(step.within) } : step;
+  });
+}
+
+function resolved(amount: unknown): unknown {
+  if (!isCode(amount)) return amount;
+  const number = constantOf(amount, expressionOf(amount)?.compilerNode);
+  return Number.isFinite(number) ? number : amount;
+}

@@ -1,0 +1,107 @@
+/** Finds the steps whose timeout ends a session after a commit point, and before the side effects that settle it. */
+import { isCommitPoint } from "../../dsl/check/commits.ts";
+import { isDated } from "../../dsl/model/dates.ts";
+import {
+  allSteps,
+  canBeMissing,
+  goesOn,
+  isEventStep,
+  ownerOf,
+  partsOf,
+} from "../../dsl/model/global.ts";
+import type { GlobalStep, GlobalType, Steps } from "../../dsl/model/global.ts";
+import { isInterrupting, isRace, openingSteps } from "../../dsl/model/races.ts";
+import type { Risk } from "./risks.ts";
+
+type Step = GlobalStep<unknown>;
+
+/** What surrounds a sequence of steps, for one role that sends commit points. */
+interface Around {
+  readonly role: string;
+  /** A commit point of the role that can come before the sequence. */
+  readonly commit?: Step | undefined;
+  /** A side effect of the role that can come after it. */
+  readonly effect?: Step | undefined;
+  /** The first messages of branches. They cannot be optional. */
+  readonly firsts: ReadonlySet<Step>;
+}
+
+export function payoutRisks({ roles, steps }: GlobalType<unknown>): readonly Risk[] {
+  const firsts = new Set(
+    allSteps(steps).flatMap((step) =>
+      step.verb === "choice" ? step.branches.flatMap(openingSteps) : [],
+    ),
+  );
+  const risks = Object.keys(roles).flatMap((role) => risksIn(steps, { role, firsts }));
+  return risks.filter((risk) => risk === risks.find(({ step }) => step === risk.step));
+}
+
+function risksIn(steps: Steps<unknown>, outer: Around): readonly Risk[] {
+  const { role } = outer;
+  return steps.flatMap((step, at) => {
+    const [before, after] = [steps.slice(0, at), steps.slice(at + 1)];
+    const commit = stepsOf(role, before).findLast(isCommitPoint) ?? outer.commit;
+    const continues = allSteps(after).some(({ verb }) => verb === "again") || after.every(goesOn);
+    const effect = stepsOf(role, after).find(hasEffect) ?? (continues ? outer.effect : undefined);
+    return risksAt(step, { ...outer, commit, effect });
+  });
+}
+
+function risksAt(step: Step, around: Around): readonly Risk[] {
+  const { role, commit, effect } = around;
+  if (step.verb === "rec") {
+    // An iteration that settles itself leaves nothing to pay. With a side effect after the loop, it may.
+    const repeated = effect && stepsOf(role, step.steps).find(isCommitPoint);
+    return risksIn(step.steps, { ...around, commit: commit ?? repeated });
+  }
+  if (partsOf(step).length > 0)
+    return isRace(step) && !canTimeOut(step, role)
+      ? []
+      : partsOf(step).flatMap((part) => risksIn(part.steps, around));
+  const missed = effect ?? stepsOf(role, [step]).find(hasEffect);
+  if (commit === undefined || missed === undefined || !canTimeOut(step, role)) return [];
+  const skipped = missed === step ? "its side effect" : `'${missed.label}'`;
+  const what = `its timeout ends the session without ${skipped}, and undoes nothing before the commit point '${commit.label}'`;
+  return [{ code: "AURA1432", step, what, todo: adviceFor(step, around) }];
+}
+
+function adviceFor(step: Step, { role, firsts }: Around): string {
+  if ("callee" in step)
+    return 'Make the steps of other roles in it optional, or give it onAbort: "absent"';
+  if (ownerOf(step) === role) return "Remove its until, so that it runs however late it is reached";
+  return firsts.has(step)
+    ? `Race its choice with a wait at '${role}'`
+    : `Make it optional, or race it with a wait at '${role}'`;
+}
+
+/** The role's own message is sent whenever the role gets there, unless it has a date. */
+function canTimeOut(step: Step, role: string | undefined): boolean {
+  const isIn = (steps: Steps<unknown>, player = role): boolean =>
+    steps.some((each) => canTimeOut(each, player));
+  if (canBeMissing(step) || "interrupts" in step) return false;
+  if ("callee" in step) return isIn(step.callee.steps, nameIn(step.roles, role) ?? "");
+  if (isEventStep(step)) return step.by !== role || isDated(step);
+  return isRace(step)
+    ? step.blocks.every((block) => isInterrupting(block) || isIn(block.steps))
+    : partsOf(step).some((part) => isIn(part.steps));
+}
+
+/** The role's steps at any depth, also in calls. */
+function stepsOf(role: string | undefined, steps: Steps<unknown>): Steps<unknown> {
+  if (role === undefined) return [];
+  return allSteps(steps).flatMap((step) => {
+    if ("callee" in step) return stepsOf(nameIn(step.roles, role), step.callee.steps);
+    return ownerOf(step) === role ? [step] : [];
+  });
+}
+
+function nameIn(
+  roles: Readonly<Record<string, string>>,
+  role: string | undefined,
+): string | undefined {
+  return Object.keys(roles).find((name) => roles[name] === role);
+}
+
+function hasEffect(step: Step): boolean {
+  return "once" in step || "undo" in step;
+}

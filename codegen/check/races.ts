@@ -1,0 +1,155 @@
+/** Finds blocks of a race that time out, stay open or win when their author would not expect it. */
+import { amountText, numberOf, sameCode } from "../../dsl/model/code.ts";
+import { allSteps, calleesIn, canBeMissing, isEventStep, partsOf } from "../../dsl/model/global.ts";
+import type {
+  Branch,
+  EventStep,
+  GlobalStep,
+  GlobalType,
+  Race,
+  Steps,
+} from "../../dsl/model/global.ts";
+import { canOutlast } from "../../dsl/model/length.ts";
+import { isInterrupting, isRace, openingSteps } from "../../dsl/model/races.ts";
+import type { Risk } from "./risks.ts";
+
+type Block = Branch<unknown>;
+
+export function raceRisks({ steps }: GlobalType<unknown>): readonly Risk[] {
+  return allSteps(steps)
+    .filter(isRace)
+    .flatMap((race) =>
+      race.blocks.flatMap((block) => {
+        const rivals = race.blocks.filter((other) => other !== block && !isInterrupting(other));
+        return [
+          ...earlyTimeouts(block, rivals),
+          ...openingSteps(block).flatMap((step) => lateTimeout(step, block, rivals, race)),
+          ...optionalEnd(block),
+        ];
+      }),
+    );
+}
+
+/** A first message that takes the head's `within`, although a rival block can last longer. Its own `within` is taken to be meant. */
+function earlyTimeouts(block: Block, rivals: readonly Block[]): readonly Risk[] {
+  return firstSteps(block.steps).flatMap((step): Risk | [] => {
+    if (!isEventStep(step) || step.isHeadWithin !== true || canBeMissing(step)) return [];
+    if (isPolled(step, block)) return [];
+    // Of two blocks, the one with fewer steps interrupts the other. A timer is meant for any block.
+    const rival = rivals.find(
+      (other) =>
+        canOutlast(withoutReactions(other.steps), step.within) &&
+        (sizeOf(block) === 1 || sizeOf(block) < sizeOf(other) || hasLongerSleep(other, step)),
+    );
+    if (rival === undefined) return [];
+    const own = "a within of its own";
+    return {
+      code: "AURA1324",
+      step,
+      what: `its block loses after the head's within of ${amountText(step.within)}, although the block '${rival.label}' can last longer`,
+      todo: openingSteps(block).includes(step)
+        ? `Give it interrupts: true, which keeps it open while another block can end, or ${own}`
+        : `Give it ${own}`,
+    };
+  });
+}
+
+/** A first message whose long deadline keeps the race open after a rival block has timed out on its way. */
+function lateTimeout(
+  step: GlobalStep<unknown>,
+  block: Block,
+  rivals: readonly Block[],
+  race: Race<unknown>,
+): readonly Risk[] {
+  if (!isEventStep(step) || canBeMissing(step)) return [];
+  if ((step.isHeadWithin ?? step.interrupts) !== undefined) return [];
+  const missed = rivals
+    .filter((other) => sizeOf(block) <= sizeOf(other))
+    .flatMap((other) => missableIn(other, race.first))
+    .find((each) => mayEndBefore(each, step));
+  if (missed === undefined) return [];
+  return [
+    {
+      code: "AURA1328",
+      step,
+      what: `its deadline keeps the race open after '${missed.label}' has timed out`,
+      todo: `Write interrupts: true in place of ${step.until === undefined ? "within" : "until"}, so that it closes with the other blocks`,
+    },
+  ];
+}
+
+/** The required messages that more steps follow. An arbiter's later messages are its reactions, and are left out. */
+function missableIn(block: Block, arbiter: string): readonly EventStep<unknown>[] {
+  const steps = withCalled(block.steps).filter((step) => partsOf(step).length === 0);
+  const firsts = firstSteps(block.steps);
+  return steps
+    .slice(0, -1)
+    .filter(isEventStep)
+    .filter((step) => step.by !== arbiter || firsts.includes(step))
+    .filter((step) => !canBeMissing(step) && !step.interrupts && !isPolled(step, block));
+}
+
+function mayEndBefore(early: EventStep<unknown>, late: EventStep<unknown>): boolean {
+  if (sameCode(early.until ?? early.within, late.until ?? late.within)) return false;
+  const [short, long] = [early, late].map((step) =>
+    step.until === undefined ? numberOf(step.within) : undefined,
+  );
+  return short === undefined || long === undefined || short < long;
+}
+
+/** A timer's message is sent as soon as its sleep ends, and an abort at once. */
+function withoutReactions(steps: Steps<unknown>): Steps<unknown> {
+  return steps.filter((step, at) => {
+    const before = steps[at - 1];
+    const isReaction = isEventStep(step) && before?.verb === "wait" && before.at === step.by;
+    return !isReaction && step.verb !== "abort";
+  });
+}
+
+/** In a loop that sleeps, a message is sent by a program, at once, and each iteration has a new deadline. */
+function isPolled(step: GlobalStep<unknown>, block: Block): boolean {
+  return withCalled(block.steps)
+    .filter(({ verb }) => verb === "rec")
+    .map((loop) => withCalled([loop]))
+    .some((steps) => steps.includes(step) && steps.some(({ verb }) => verb === "wait"));
+}
+
+function hasLongerSleep({ steps }: Block, { within }: EventStep<unknown>): boolean {
+  const sleeps = withCalled(steps).filter(({ verb }) => verb === "wait");
+  return sleeps.some((sleep) => canOutlast([sleep], within));
+}
+
+/** The number of messages and sleeps. A loop is longer than any sequence. */
+function sizeOf(block: Block): number {
+  const all = withCalled(block.steps);
+  if (all.some(({ verb }) => verb === "again")) return Infinity;
+  const alternatives = Math.max(0, openingSteps(block).length - 1);
+  return all.filter((step) => isEventStep(step) || step.verb === "wait").length - alternatives;
+}
+
+function withCalled(steps: Steps<unknown>): Steps<unknown> {
+  return allSteps(steps).flatMap((step) => [
+    step,
+    ...("callee" in step ? calleesIn([step]).flatMap((callee) => allSteps(callee.steps)) : []),
+  ]);
+}
+
+function firstSteps([first]: Steps<unknown>): Steps<unknown> {
+  return first === undefined
+    ? []
+    : [first, ...partsOf(first).flatMap((part) => firstSteps(part.steps))];
+}
+
+function optionalEnd({ steps }: Block): readonly Risk[] {
+  // A later choice is taken to handle a first message that is missing.
+  const isDecidedOn = allSteps(steps).some(({ verb }) => verb === "choice");
+  return steps
+    .filter((step) => canBeMissing(step) && !("atLeast" in step))
+    .filter((step) => step === steps.at(-1) || (step === steps[0] && !isDecidedOn))
+    .map((step) => ({
+      code: "AURA1325",
+      step,
+      what: "the step is optional, so its block can win the race without it",
+      todo: "If its block should lose without it, make it required. Otherwise write // @allow AURA1325 in its options",
+    }));
+}

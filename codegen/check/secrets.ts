@@ -1,0 +1,107 @@
+/** Rule AURA1830, for schemas whose source shows a `secret`. The compiler and the runtime check the others. */
+import { ts } from "ts-morph";
+import { allSteps, isEventStep } from "../../dsl/model/global.ts";
+import type { SourceProblem } from "../problem.ts";
+import { graphOf } from "../reach/graph.ts";
+import type { ModuleGraph } from "../reach/graph.ts";
+import { keyOf, unwrapped } from "../reach/syntax.ts";
+import { targetsOf, valueOf } from "../reach/targets.ts";
+import type { SourceChoreography } from "../read/choreography.ts";
+import { expressionOf } from "../read/source.ts";
+import type { SourceCode } from "../read/source.ts";
+
+export function checkSecrets({
+  global,
+  params,
+  endPlace,
+}: SourceChoreography): readonly SourceProblem[] {
+  const rule = { code: "AURA1830", protocol: global.name } as const;
+  const inSteps = allSteps(global.steps)
+    .filter(isEventStep)
+    .flatMap((step): readonly SourceProblem[] => {
+      if (!declaresSecret(step.event)) return [];
+      if (!("sealed" in step)) {
+        const canSeal = step.verb === "send" || step.verb === "distribute";
+        const todo = canSeal ? "Add sealed: true" : "Use send or distribute with sealed: true";
+        const what = "its payload holds a secret, and the step is not sealed";
+        return [{ ...rule, step: step.label, what, todo, places: [step.event.place] }];
+      }
+      if (step.label !== global.result) return [];
+      const what = `the result '${step.label}' holds a secret, and results are stored`;
+      const todo = 'Use the secret in a local step, and return another step or "nothing"';
+      return [{ ...rule, what, todo, places: [endPlace] }];
+    });
+  if (params === undefined || !declaresSecret(params)) return inSteps;
+  const what = "the params hold a secret, and params are public";
+  const todo = "Send it in a step with sealed: true";
+  return [{ ...rule, what, todo, places: [params.place] }, ...inSteps];
+}
+
+function declaresSecret(code: SourceCode): boolean {
+  const expression = expressionOf(code);
+  if (expression === undefined) return false;
+  return holdsSecret(expression.compilerNode, graphOf(expression.getSourceFile()), new Set());
+}
+
+/** Calls whose schema may lack a field of the one that they are given. */
+const MAY_DROP = /^(?:pick|omit|keyof|extend|safeExtend|merge|get|at|exclude|extract|map|filter)$/;
+
+/** Follows only what certainly becomes part of the schema, so that no sound program is refused. */
+function holdsSecret(code: ts.Node | undefined, graph: ModuleGraph, seen: Set<ts.Node>): boolean {
+  if (code === undefined || seen.has(code)) return false;
+  seen.add(code);
+  const node = valueOf(code) ?? unwrapped(code);
+  const holds = (part: ts.Node | undefined): boolean => holdsSecret(part, graph, seen);
+  if (ts.isArrayLiteralExpression(node)) return node.elements.some(holds);
+  if (ts.isObjectLiteralExpression(node)) {
+    // A spread may replace the fields before it, and later fields may replace its own.
+    const last = node.properties.findLastIndex(ts.isSpreadAssignment);
+    const fields = node.properties.slice(last + 1);
+    return fields.length === 0 && last >= 0 ? holds(node.properties[last]) : fields.some(holds);
+  }
+  if (ts.isSpreadAssignment(node)) return holds(node.expression);
+  if (!ts.isCallExpression(node)) return declarationsOf(node, graph).some(holds);
+  const callee = unwrapped(node.expression);
+  const method = ts.isPropertyAccessExpression(callee) ? callee : undefined;
+  const [target] = targetsOf(method?.expression ?? callee, graph);
+  const name =
+    target?.kind === "library" && !/^(?:\*|default)$/.test(target.name) && method === undefined
+      ? target.name
+      : keyOf(method?.name ?? callee);
+  if (target?.kind === "library" && target.module === "aura-choreography" && name === "secret")
+    return true;
+  if (MAY_DROP.test(name ?? ""))
+    return /xtend|merge/.test(name ?? "") && node.arguments.some(holds);
+  if (target?.kind === "library") return node.arguments.some(holds);
+  const functions = declarationsOf(callee, graph);
+  return functions.length > 0 ? functions.map(returnedBy).some(holds) : holds(method?.expression);
+}
+
+/** The declarations that a name, or a member of a constant, stands for. */
+function declarationsOf(node: ts.Node, graph: ModuleGraph): readonly ts.Node[] {
+  let root = node;
+  while (ts.isPropertyAccessExpression(root)) root = root.expression;
+  const name = ts.isPropertyAccessExpression(node) ? node.name.text : undefined;
+  return (ts.isIdentifier(root) ? targetsOf(root, graph) : []).flatMap((target) => {
+    if (target.kind !== "code") return [];
+    const isWhole = target.use === node || name === nameOf(target.part);
+    return isWhole ? [target.part] : [];
+  });
+}
+
+function nameOf(declaration: ts.Node): string | undefined {
+  return ts.isPropertyAssignment(declaration) || ts.isShorthandPropertyAssignment(declaration)
+    ? keyOf(declaration.name)
+    : "";
+}
+
+/** The expression of a function that only returns one. */
+function returnedBy(declaration: ts.Node): ts.Node | undefined {
+  const node = valueOf(declaration) ?? declaration;
+  const body = ts.isFunctionLike(node) && "body" in node ? node.body : undefined;
+  if (body === undefined || !ts.isBlock(body)) return body;
+  const [only, next] = body.statements;
+  return only !== undefined && next === undefined && ts.isReturnStatement(only)
+    ? only.expression
+    : undefined;
+}

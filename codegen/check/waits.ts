@@ -1,0 +1,191 @@
+/** Finds roles that act while another role still sleeps, for vetoes or until a date. */
+import { allSteps, isEventStep, ownerOf, receiversOf, rolesAt } from "../../dsl/model/global.ts";
+import type { Callee, GlobalStep, Steps } from "../../dsl/model/global.ts";
+import { isRace, rolesIn } from "../../dsl/model/races.ts";
+import type { Risk } from "./risks.ts";
+import { isCode } from "../read/option-text.ts";
+
+interface OpenWait {
+  /** The label of the `wait`. */
+  readonly wait: string;
+  /** A later message to the role, which it continues without after a timeout or a veto. */
+  readonly optional?: string;
+  /** The wait is in another block of a `parallel` step, so no message can tell of its end. */
+  readonly isParallel?: true;
+}
+
+/** The roles that have not heard of a wait's end. */
+type Unaware = ReadonlyMap<string, OpenWait>;
+
+type Step = GlobalStep<unknown>;
+
+/** The option that marks the waits to follow. */
+type WaitOption = "vetoedBy" | "until";
+
+export function earlyDateRisks(global: Callee): readonly Risk[] {
+  const walk = new WaitWalk(Object.keys(global.roles), "until");
+  walk.sequence(global.steps, new Map());
+  return [...walk.early].map(([step, { role, ...open }]) => ({
+    code: "AURA1634",
+    step,
+    what: `'${role}' can act before the date of '${open.wait}', since only another role waits for it`,
+    todo: adviceFor(role, open),
+  }));
+}
+
+export function vetoRisks(global: Callee): readonly Risk[] {
+  const walk = new WaitWalk(Object.keys(global.roles), "vetoedBy");
+  walk.sequence(global.steps, new Map());
+  return [...walk.early].map(([step, { role, ...open }]) => ({
+    code: "AURA1630",
+    step,
+    what: `'${role}' can act while ${open.isParallel ? "a parallel block" : "another role"} still waits for vetoes in '${open.wait}'`,
+    todo: adviceFor(role, open),
+  }));
+}
+
+function adviceFor(role: string, { optional, isParallel }: OpenWait): string {
+  if (isParallel) return "Move this step after that wait, and make the wait at: everyone";
+  return optional === undefined
+    ? `Make that wait at: everyone, or let the role that waits send '${role}' a message after it`
+    : `Make '${optional}' a required message, or let '${role}' decide by it in a choice`;
+}
+
+class WaitWalk {
+  /** The first step in which each unaware role acts. */
+  readonly early = new Map<Step, OpenWait & { readonly role: string }>();
+  readonly #roles: readonly string[];
+  readonly #option: WaitOption;
+  readonly #agains = new Map<string, Unaware>();
+
+  constructor(roles: readonly string[], option: WaitOption) {
+    this.#roles = roles;
+    this.#option = option;
+  }
+
+  sequence(steps: Steps<unknown>, unaware: Unaware): Unaware {
+    return steps.reduce((now, step) => this.#after(step, now), unaware);
+  }
+
+  #after(step: Step, before: Unaware): Unaware {
+    if (isEventStep(step)) {
+      const [sent, receivers] = [this.#act(step, before), receiversOf(step, this.#roles)];
+      // The deadline of an optional message allows for earlier dates, but not for a veto.
+      if (step.onTimeout === undefined || this.#option === "until") return without(sent, receivers);
+      return new Map(
+        [...sent].map(([role, open]) => [
+          role,
+          receivers.includes(role) ? { ...open, optional: step.label } : open,
+        ]),
+      );
+    }
+    if ("callee" in step) return this.#call(step, before);
+    switch (step.verb) {
+      case "wait": {
+        if (step[this.#option] === undefined) return before;
+        const all = new Map(this.#roles.map((role) => [role, { wait: step.label }]));
+        return without(all, rolesAt(step.at, this.#roles));
+      }
+      case "local":
+        return this.#act(step, before);
+      case "choice": {
+        // A decision may depend on whether an optional message came.
+        const informed = rolesAt(step.by, this.#roles).filter(
+          (role) => before.get(role)?.optional !== undefined,
+        );
+        const decided = this.#act(step, without(before, informed));
+        return union(step.branches.map(({ steps }) => this.sequence(steps, decided)));
+      }
+      case "rec": {
+        const end = this.sequence(step.steps, before);
+        const again = union([before, this.#agains.get(step.label) ?? before]);
+        return again.size === before.size ? end : this.#after(step, again);
+      }
+      case "again":
+        this.#agains.set(step.label, union([before, this.#agains.get(step.label) ?? before]));
+        return new Map();
+      case "parallel": {
+        const ends = step.blocks.map(({ steps }) => this.sequence(steps, before));
+        // Only one block of a race counts, so a step may end the wait in another.
+        if (isRace(step)) {
+          // The arbiter's record tells the race's roles that a date has come.
+          const isTold = this.#option === "until" && !union(ends).has(step.first);
+          return without(union(ends), isTold ? rolesIn(step, this.#roles) : []);
+        }
+        // A step beside a date is meant to run before it.
+        for (const block of this.#option === "vetoedBy" ? step.blocks : []) {
+          const others = step.blocks.flatMap((other) => (other === block ? [] : other.steps));
+          this.#beside(block.steps, waitIn({ steps: others }, this.#option));
+        }
+        // A role has heard of an earlier wait's end if it has in any block.
+        const told = [...before.keys()].filter((role) => ends.some((end) => !end.has(role)));
+        return without(union(ends), told);
+      }
+      case "check":
+        return before;
+      case "abort":
+        return new Map();
+    }
+  }
+
+  /** A role runs its blocks concurrently, so even the one that waits can act early in another. */
+  #beside(block: Steps<unknown>, wait: string | undefined): void {
+    if (wait === undefined) return;
+    const walk = new WaitWalk(this.#roles, this.#option);
+    walk.sequence(block, new Map(this.#roles.map((role) => [role, { wait, isParallel: true }])));
+    for (const [step, open] of walk.early) if (open.isParallel) this.early.set(step, open);
+  }
+
+  #act(step: Step, unaware: Unaware, role = ownerOf(step) ?? ""): Unaware {
+    const open = unaware.get(role);
+    if (open !== undefined && !mentions(step, open.optional))
+      this.early.set(step, { ...open, role });
+    return without(unaware, [role]);
+  }
+
+  /** What a callee does during its own waits is reported where it is declared. */
+  #call(step: Extract<Step, { readonly callee: Callee }>, before: Unaware): Unaware {
+    const { callee, roles } = step;
+    const players = Object.entries(roles);
+    const entering = players.flatMap(([name, role]) => {
+      const open = before.get(role);
+      return open === undefined ? [] : [[name, open] as const];
+    });
+    const inner = new WaitWalk(Object.keys(callee.roles), this.#option);
+    const end = inner.sequence(callee.steps, new Map(entering));
+    const early = [...inner.early.values()].find(
+      ({ role, wait }) => before.get(roles[role] ?? "")?.wait === wait,
+    );
+    if (early !== undefined) this.#act(step, before, roles[early.role]);
+    const own = waitIn(callee, this.#option);
+    const outside =
+      own === undefined ? before : new Map(this.#roles.map((role) => [role, { wait: own }]));
+    const inside = new Map([...end].map(([name, open]) => [roles[name] ?? "", open]));
+    return union([without(outside, Object.values(roles)), inside]);
+  }
+}
+
+/** Whether the step's inline code names `label`. */
+function mentions(step: Step, label: string | undefined): boolean {
+  return (
+    label !== undefined &&
+    Object.values(step).some(
+      (option) => isCode(option) && option.text.split(/[^\w$]+/).includes(label),
+    )
+  );
+}
+
+function waitIn({ steps }: Pick<Callee, "steps">, option: WaitOption): string | undefined {
+  return allSteps(steps).flatMap((step) => {
+    if ("callee" in step) return waitIn(step.callee, option) ?? [];
+    return step.verb === "wait" && step[option] !== undefined ? step.label : [];
+  })[0];
+}
+
+function without(unaware: Unaware, roles: readonly string[]): Unaware {
+  return new Map([...unaware].filter(([role]) => !roles.includes(role)));
+}
+
+function union(all: readonly Unaware[]): Unaware {
+  return new Map(all.flatMap((each) => [...each]));
+}

@@ -1,0 +1,93 @@
+/** The risks in choreographies that do not stop generation. */
+import { ProtocolError } from "../../dsl/errors/errors.ts";
+import { planStreams } from "../../dsl/projection/streams.ts";
+import { deadlineRisks } from "./deadlines.ts";
+import { commitRisks } from "./commits.ts";
+import { durationWarnings } from "./durations.ts";
+import { emptyMessageRisks } from "./empty-messages.ts";
+import { localTimeWarnings } from "./local-time.ts";
+import { lockRisks } from "./locks.ts";
+import { loopDateRisks } from "./loop-dates.ts";
+import { payoutRisks } from "./payouts.ts";
+import { raceRisks } from "./races.ts";
+import { schemaWarnings } from "./schemas.ts";
+import { earlyDateRisks, vetoRisks } from "./waits.ts";
+import { digestOf } from "../digest/digest.ts";
+import type { SourceChoreography } from "../read/choreography.ts";
+import { placeOfNode } from "../read/source.ts";
+import { riskWarnings } from "./risks.ts";
+import type { Risk } from "./risks.ts";
+
+/** @param named shortens a file's path */
+export function warningsIn(
+  choreographies: readonly SourceChoreography[],
+  named: (path: string) => string,
+): readonly string[] {
+  const finders = [
+    importWarnings,
+    schemaWarnings,
+    localTimeWarnings,
+    durationWarnings,
+    protectionWarnings,
+  ];
+  return [
+    ...new Set(choreographies.flatMap((each) => finders.flatMap((find) => find(each, named)))),
+  ];
+}
+
+/** Scripts that seem out of date may be right: regenerating them without an import's code would spoil their digest. */
+export function requireReadableImports(
+  choreographies: readonly SourceChoreography[],
+  named: (path: string) => string,
+): void {
+  const [first] = choreographies.flatMap((each) => digestOf(each).unread);
+  if (first === undefined) return;
+  const { file, line, column } = placeOfNode(first.use);
+  throw new ProtocolError({
+    code: "InvalidInput",
+    what: `the scripts are out of date, or only seem so because ${first.cause} at ${named(file)}:${line}:${column}`,
+    todo: "Install or build it, or correct the import. If they are still out of date then, run aura generate",
+  });
+}
+
+function protectionWarnings(
+  choreography: SourceChoreography,
+  named: (path: string) => string,
+): readonly string[] {
+  const { global } = choreography;
+  const streamRisks = planStreams(global).obstacles.map(({ rec, what, todo }): Risk => ({
+    code: "AURA1430",
+    step: rec,
+    what: `the stream keeps all of its events in memory, because ${what}`,
+    todo,
+  }));
+  return riskWarnings(
+    [
+      ...lockRisks(global),
+      ...vetoRisks(global),
+      ...emptyMessageRisks(global),
+      ...deadlineRisks(global),
+      ...raceRisks(global),
+      ...streamRisks,
+      ...commitRisks(global),
+      ...payoutRisks(global),
+      ...loopDateRisks(global),
+      ...earlyDateRisks(global),
+    ],
+    choreography,
+    named,
+  );
+}
+
+function importWarnings(
+  choreography: SourceChoreography,
+  named: (path: string) => string,
+): readonly string[] {
+  return digestOf(choreography).unread.map(({ use, cause }) => {
+    const { file, line, column } = placeOfNode(use);
+    return (
+      `${named(file)}:${line}:${column}: ${cause}, so the digest may differ from that of a complete build. ` +
+      "Install or build it, or correct the import; then run aura generate. (AURA1809)"
+    );
+  });
+}

@@ -1,0 +1,110 @@
+/** Users' files: read alike in any Unicode encoding and with any line ends, and refused with the real cause. */
+import { accessSync, constants, lstatSync, mkdirSync, readFileSync, statSync } from "node:fs";
+import { relative, resolve } from "node:path";
+import { isError } from "../../dsl/support/built-ins.ts";
+import { decodeText } from "./decode-text.ts";
+import { ProtocolError } from "../../dsl/errors/errors.ts";
+import { fileError, fileFault, makeFolders } from "../../dsl/errors/file-error.ts";
+import type { Fault } from "../../dsl/errors/file-error.ts";
+
+const BROKEN_LINK = "it is a link that leads nowhere";
+
+/** TypeScript source. As in the compiler, a malformed byte becomes U+FFFD. */
+export function readSource(path: string): string {
+  return decodeText(readFileSync(path));
+}
+
+/**
+ * Why there is no file at `path`; `undefined` if there is one.
+ *
+ * @param todo the advice if the path names nothing, or a folder
+ */
+function whyNoFile(path: string, todo: string): Fault | undefined {
+  try {
+    const found = statSync(path, { throwIfNoEntry: false });
+    if (found !== undefined)
+      return found.isDirectory() ? { what: "it is a folder", todo } : undefined;
+    const isLink = lstatSync(path, { throwIfNoEntry: false }) !== undefined;
+    return { what: isLink ? BROKEN_LINK : "there is no such file", todo };
+  } catch (error) {
+    return fileFault(error);
+  }
+}
+
+/** The text of a file, or why it cannot be read. */
+export function readText(path: string): string | Fault {
+  const todo = "Name a text file that can be read";
+  let bytes: Uint8Array;
+  try {
+    bytes = readFileSync(path);
+  } catch (error) {
+    return whyNoFile(path, todo) ?? fileFault(error);
+  }
+  const loose = decodeText(bytes);
+  const isBinary = loose.includes("\0") || (bytes.includes(0) && !/^[\s -~]|^$/.test(loose));
+  if (isBinary) return { what: "the file is not text", todo };
+  try {
+    return decodeText(bytes, { fatal: true });
+  } catch {
+    return { what: "the file is neither UTF-8 nor UTF-16", todo: "Save it as UTF-8" };
+  }
+}
+
+/** @throws ProtocolError `InvalidInput`, naming the file and the cause */
+export function requireText(file: string, cwd: string): string {
+  const text = readText(resolve(cwd, file));
+  if (typeof text === "string") return text;
+  throw new ProtocolError({
+    code: "InvalidInput",
+    what: `${file || "."}: ${text.what}`,
+    todo: text.todo,
+  });
+}
+
+/** Runs a file operation; a failure names `path` and the cause. */
+export function onDisk<T>(path: string, act: () => T): T {
+  try {
+    return act();
+  } catch (cause) {
+    throw fileError("InvalidInput", `${path} cannot be read or written`, cause);
+  }
+}
+
+/**
+ * What a path that the user gave names; `undefined` if nothing is there.
+ *
+ * @throws ProtocolError `InvalidInput` if it cannot be read, with the cause
+ */
+export function lookUp(name: string, cwd: string): "file" | "folder" | undefined {
+  const path = resolve(cwd, name);
+  try {
+    const found = statSync(path, { throwIfNoEntry: false });
+    if (found !== undefined) {
+      accessSync(path, constants.R_OK | (found.isDirectory() ? constants.X_OK : 0));
+      return found.isDirectory() ? "folder" : "file";
+    }
+    if (lstatSync(path, { throwIfNoEntry: false }) === undefined) return undefined;
+  } catch (cause) {
+    throw fileError("InvalidInput", `${name} cannot be read`, cause);
+  }
+  const what = `${name} cannot be read: ${BROKEN_LINK}`;
+  throw new ProtocolError({ code: "InvalidInput", what, todo: "Correct the link or the path" });
+}
+
+export function makeFolder(path: string): void {
+  makeFolders(mkdirSync, path, 0o777);
+}
+
+export function isFileError(error: unknown): error is Error & { readonly path: string } {
+  return isError(error) && "syscall" in error && "path" in error && typeof error.path === "string";
+}
+
+/** Explains a failure at a file that was found along the way, such as an import. Other errors stay as they are. */
+export function explainedFileError(error: unknown, cwd: string): unknown {
+  if (!isFileError(error)) return error;
+  return fileError(
+    "InvalidInput",
+    `${relative(cwd, error.path) || "."} cannot be read or written`,
+    error,
+  );
+}

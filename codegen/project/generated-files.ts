@@ -1,0 +1,101 @@
+/** The files that were generated in a project before: each says in its first line what it is from. */
+import { existsSync, readdirSync, realpathSync } from "node:fs";
+import type { Dirent } from "node:fs";
+import { basename, join } from "node:path";
+import { isError } from "../../dsl/support/built-ins.ts";
+import { instanceNames } from "./instance-search.ts";
+import { generatedFolder } from "../read/source.ts";
+import { readSource } from "../files/text-file.ts";
+import { generatedMark } from "../write/script.ts";
+
+/** A generated file, and the source that it names. */
+interface Generated {
+  readonly path: string;
+  readonly source: string;
+}
+
+/** The generated files beside the sources in `folder`. What they were compiled to is none of them. */
+export function generatedIn(folder: string): readonly Generated[] {
+  const scripts = join(folder, generatedFolder);
+  return filesIn(scripts)
+    .filter((name) => isTypeScript(name) || isScriptOfRoleD(name))
+    .flatMap((name) => {
+      const path = join(scripts, name);
+      const [head = ""] = readSource(path).split("\n", 1);
+      if (!head.startsWith(generatedMark)) return [];
+      const source = /^ from \.\.\/(.+): do not edit/.exec(head.slice(generatedMark.length))?.[1];
+      return source === undefined ? [] : [{ path, source: join(folder, basename(source)) }];
+    });
+}
+
+/**
+ * The sources of the generated files in `folder`. If one is missing it may have been renamed, so every file there
+ * that declares a choreography counts.
+ */
+export function sourcesIn(folder: string): readonly string[] {
+  const sources = [...new Set(generatedIn(folder).map(({ source }) => source))];
+  if (sources.every(existsSync)) return sources;
+  return filesIn(folder)
+    .map((name) => join(folder, name))
+    .filter(
+      (path) =>
+        sources.includes(path) ||
+        (/(?<!\.d)\.[cm]?tsx?$/.test(path) &&
+          (/=\s*(?:\w+\.)?choreography\(/.test(readSource(path)) ||
+            instanceNames(path, readSource(path)).length > 0)),
+    );
+}
+
+/** The protocols in `folder` whose scripts belong to a source, other than `sources`, that still declares them. */
+export function protocolsOfOthers(folder: string, sources: readonly string[]): readonly string[] {
+  return generatedIn(folder).flatMap(({ path, source }) => {
+    if (!path.endsWith(".protocol.ts") || !existsSync(source)) return [];
+    // Where case is ignored, two spellings name one file.
+    if (sources.some((each) => realpathSync.native(each) === realpathSync.native(source)))
+      return [];
+    const declared = [
+      ...readSource(source).matchAll(/=\s*(?:\w+\.)?choreography\(\s*["'`]([^"'`]+)/g),
+    ];
+    const name = basename(path, ".protocol.ts");
+    const isDeclared =
+      declared.some(([, each]) => each === name) ||
+      (!name.includes(".") && instanceNames(source, readSource(source)).includes(name));
+    return isDeclared ? name : [];
+  });
+}
+
+/** Whether `path` holds text that the generator did not write. */
+export function isHandWritten(path: string): boolean {
+  const text = existsSync(path) ? readSource(path).trim() : "";
+  return text !== "" && !text.includes(generatedMark);
+}
+
+/** The generated files whose source has been renamed or deleted. */
+export function orphansIn(folder: string): readonly string[] {
+  return generatedIn(folder).flatMap(({ path, source }) => (existsSync(source) ? [] : path));
+}
+
+function filesIn(folder: string): readonly string[] {
+  return entriesOf(folder).flatMap((entry) => (entry.isFile() ? entry.name : []));
+}
+
+/** Empty for a folder that is absent or another user's, such as a database's volume in the project. */
+export function entriesOf(folder: string): Dirent[] {
+  try {
+    return readdirSync(folder, { withFileTypes: true });
+  } catch (error) {
+    const code = isError(error) && "code" in error ? String(error.code) : "";
+    if (["ENOENT", "ENOTDIR", "EACCES", "EPERM"].includes(code)) return [];
+    throw error;
+  }
+}
+
+/** Version 0.1 wrote the role `d` to `NAME.d.ts`. A real declaration file has one more dot. */
+function isScriptOfRoleD(name: string): boolean {
+  return /^[^.]+\.d\.ts$/.test(name);
+}
+
+/** Whether a file's name is that of a source, and no declaration. */
+export function isTypeScript(name: string): boolean {
+  return /(?<!\.d)\.ts$/.test(name);
+}

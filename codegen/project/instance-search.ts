@@ -1,0 +1,28 @@
+/** Finds the instances of fragments that a source exports, for the searches that otherwise go by text alone. */
+import { Project } from "ts-morph";
+import type { ProtocolError } from "../../dsl/errors/errors.ts";
+import { exportedInstance } from "../read/instances.ts";
+import { attempt } from "../read/steps.ts";
+
+/** `export const bids = commitReveal(`, with the first name of the function. */
+const exportedCall = /^export\s+const\s+[\w$]+[^=;]*=\s*([\w$]+)(?:\.[\w$]+)?\s*[<(]/gm;
+
+/** These export no fragments, and most exported calls are theirs. */
+const libraries = /^(?:aura-choreography|zod|valibot|arktype|react|node:\w+)(?:\/|$)/;
+
+/** The protocol names of those instances. One that cannot be expanded has an empty name. */
+export function instanceNames(path: string, text: string): readonly string[] {
+  const mayBeFragment = (name: string): boolean => {
+    const imports = text.matchAll(/^import\s([^;]*?)\sfrom\s*["']([^"']+)/gm);
+    const found = [...imports].find(([, names = ""]) => names.split(/[^\w$]+/).includes(name));
+    return found ? !libraries.test(found[2] ?? "") : /\bchoreography\b/.test(text);
+  };
+  const callees = [...text.matchAll(exportedCall)].map(([, name = ""]) => name);
+  if (!/\.[cm]?tsx?$/.test(path) || !callees.some(mayBeFragment)) return [];
+  const refused: ProtocolError[] = [];
+  const names = new Project({ skipLoadingLibFiles: true })
+    .createSourceFile(path, text, { overwrite: true })
+    .getVariableDeclarations()
+    .flatMap((each) => attempt(refused, () => exportedInstance(each))?.name ?? []);
+  return [...names, ...refused.map(() => "")];
+}

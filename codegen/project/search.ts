@@ -1,0 +1,69 @@
+/** Finds choreographies by the text of a project's sources, in files of any name. */
+import { existsSync } from "node:fs";
+import { dirname, join, resolve, sep } from "node:path";
+import { ts } from "ts-morph";
+import { entriesOf } from "./generated-files.ts";
+import { instanceNames } from "./instance-search.ts";
+import { projectFiles } from "./project-files.ts";
+import { readConfig } from "../reach/resolve.ts";
+import { generatedFolder } from "../read/source.ts";
+import { readText } from "../files/text-file.ts";
+
+/** The sources under `folder` that declare a choreography. */
+export function declaringSources(folder: string): readonly string[] {
+  const { sources } = projectFiles(folder);
+  return sources.filter((path) => declaresChoreography(path, textOf(path))).toSorted();
+}
+
+/** Those of {@link declaringSources} whose generated modules a source imports. */
+export function importedChoreographies(folder: string): readonly string[] {
+  const texts = projectFiles(folder).sources.map((path) => ({ path, text: textOf(path) }));
+  const imports = texts.flatMap(({ path, text }) =>
+    [...text.matchAll(/["']([^"'\n]*)\/generated\/([^"'\n/.]+)\.[^"'\n/]+["']/g)].map(
+      // An alias such as "@/poll" can stand for any folder.
+      ([, from = "", name]) => ({
+        name,
+        from: from.startsWith(".") ? resolve(path, "..", from) : undefined,
+      }),
+    ),
+  );
+  const isImported = (path: string, text: string): boolean =>
+    [
+      ...[...text.matchAll(/\(\s*["']([^"'\n]+)["']\s*,\s*\{/g)].map(([, declared]) => declared),
+      ...instanceNames(path, text),
+    ].some((declared) =>
+      imports.some(({ name, from = dirname(path) }) => name === declared && from === dirname(path)),
+    );
+  return texts
+    .flatMap(({ path, text }) =>
+      declaresChoreography(path, text) && isImported(path, text) ? path : [],
+    )
+    .toSorted();
+}
+
+function textOf(path: string): string {
+  const text = readText(path);
+  return typeof text === "string" ? text : "";
+}
+
+export function declaresChoreography(path: string, text: string): boolean {
+  return declaresChain(path, text) || instanceNames(path, text).length > 0;
+}
+
+function declaresChain(path: string, text: string): boolean {
+  if (!/\.[cm]?[jt]sx?$/.test(path) || !/\bchoreography\b/.test(text)) return false;
+  const alias = /\bchoreography\s+as\s+(\w+)/.exec(text)?.[1] ?? "choreography";
+  const opening = String.raw`const\s+[\w$]+[^=;]*=\s*(?:[\w$]+\s*\.\s*)?${alias}\s*\(`;
+  if (/\.[cm]?tsx?$/.test(path)) return new RegExp(`^(?:export\\s+)?${opening}`, "m").test(text);
+  return new RegExp(`^export\\s+${opening}`, "m").test(text) && !isCompiled(path);
+}
+
+/** Compiled JavaScript lies in the compiler's `outDir`, beside its source, or beside compiled scripts. */
+function isCompiled(path: string): boolean {
+  const config = ts.findConfigFile(dirname(path), existsSync);
+  const outDir = config === undefined ? undefined : readConfig(config)?.options.outDir;
+  if (outDir !== undefined && path.startsWith(join(outDir, sep))) return true;
+  const scripts = entriesOf(join(dirname(path), generatedFolder)).map(({ name }) => name);
+  const onlyCompiled = scripts.length > 0 && !scripts.some((name) => name.endsWith(".protocol.ts"));
+  return onlyCompiled || existsSync(path.replace(/js(x?)$/, "ts$1"));
+}

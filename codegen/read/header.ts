@@ -1,0 +1,113 @@
+/** The head and the end of a chain read statically. */
+import { Node } from "ts-morph";
+import type { CallExpression } from "ts-morph";
+import { WRITE_DURATION, isMisspeltDuration } from "../../dsl/check/time.ts";
+import type { SourceLocation } from "../../dsl/errors/errors.ts";
+import type { GlobalType } from "../../dsl/model/global.ts";
+import { Options, argument, labelOf } from "./calls.ts";
+import { abortEvent } from "./contract.ts";
+import type { Defaults } from "./contract.ts";
+import type { Language } from "./modules.ts";
+import { placeOfNode, refuse } from "./source.ts";
+import type { SourceCode } from "./source.ts";
+
+export interface SourceHead {
+  readonly global: Omit<GlobalType<SourceCode>, "steps" | "result">;
+  readonly sessionPlace: SourceLocation;
+  /** The schema of its parameters, if it has one. */
+  readonly params?: SourceCode;
+  readonly rerun?: false;
+}
+
+export function readHead(opening: CallExpression, language: Language): SourceHead {
+  const defaults = headDefaults(opening, language);
+  const options = new Options(argument(opening, 1));
+  return {
+    global: {
+      name: nameOf(opening),
+      roles: readRoles(options, language),
+      session: options.text("session"),
+      abort: options.has("abort") ? options.code("abort") : abortEvent(opening, defaults),
+    },
+    sessionPlace: placeOfNode(options.value("session")),
+    ...readParams(options, language),
+    ...readRerun(options),
+  };
+}
+
+function readRerun(options: Options): Pick<SourceHead, "rerun"> {
+  const value = options.has("rerun") ? options.value("rerun") : undefined;
+  if (value === undefined || Node.isTrueLiteral(value)) return {};
+  if (Node.isFalseLiteral(value)) return { rerun: false };
+  const what = "the option 'rerun' is not the word true or false";
+  throw refuse(value, what, "Write false, or leave it out");
+}
+
+/** A schema is there when the program runs; a type is not. */
+function readParams(options: Options, language: Language): Pick<SourceHead, "params"> {
+  const value = options.has("params") ? options.value("params") : undefined;
+  const isType = Node.isCallExpression(value) && language.nameOf(value.getExpression()) === "type";
+  const isSchema = value !== undefined && !isType && !Node.isObjectLiteralExpression(value);
+  return isSchema ? { params: options.code("params") } : {};
+}
+
+/** What the steps of the chain from `opening` take from its head. */
+export function headDefaults(opening: CallExpression, language: Language): Defaults {
+  const options = new Options(argument(opening, 1));
+  const within = options.has("within") ? options.amount("within") : undefined;
+  if (typeof within === "string" && isMisspeltDuration(within))
+    throw refuse(
+      options.value("within"),
+      `"${within}" is not a duration`,
+      WRITE_DURATION,
+      "AURA1604",
+    );
+  return { protocol: nameOf(opening), language, within };
+}
+
+/** The protocol's name, which becomes part of its scripts' file names. */
+export function nameOf(opening: CallExpression): string {
+  const name = labelOf(opening);
+  if (/^[A-Za-z][A-Za-z0-9_-]*$/.test(name)) return name;
+  const what = `the protocol's name '${name}' cannot be part of a file's name`;
+  throw refuse(argument(opening, 0), what, "Write it with letters, digits, '-' and '_'");
+}
+
+export function readRoles(
+  options: Options,
+  language: Language,
+): Readonly<Record<string, "one" | "many">> {
+  const roles = new Options(options.value("roles"));
+  if (roles.names.length === 0) {
+    const what = "the choreography has no roles";
+    throw refuse(options.value("roles"), what, "Declare at least one", "AURA1101");
+  }
+  return Object.fromEntries(
+    roles.names.map((name) => {
+      const kind = roles.value(name);
+      const word = language.nameOf(kind);
+      if (word === "one" || word === "many") return [name, word];
+      throw refuse(kind, `the role '${name}' is neither one nor many`, "Write one or many");
+    }),
+  );
+}
+
+/** What a choreography without a result returns. */
+const nothing = "nothing";
+
+export interface SourceEnd {
+  readonly result: { readonly result?: string };
+  readonly endPlace: SourceLocation;
+}
+
+/** The result that the chain's last call, `returns`, names. */
+export function readEnd(last: CallExpression): SourceEnd {
+  const result = labelOf(last);
+  return { result: result === nothing ? {} : { result }, endPlace: placeOfNode(argument(last, 0)) };
+}
+
+/** Whether `call` ends a chain. */
+export function isEnd(call: CallExpression): boolean {
+  const callee = call.getExpression();
+  return Node.isPropertyAccessExpression(callee) && callee.getName() === "returns";
+}

@@ -1,0 +1,111 @@
+/** Type level: the entries of a session's history, from the steps of its contract. */
+import type { AnyEvent, PayloadOf } from "../model/event.ts";
+import type { ProtocolFromGeneratedFolder } from "../model/hints.ts";
+import type { PassedTo } from "../model/actions-option.ts";
+import type { ActionsOfRole, StepsOfContract } from "../projection/actions-type.ts";
+
+/**
+ * Whether a message has counted. Only `counted` says that it has.
+ *
+ * - `early`: `service.answer` has stored it, and its step has not been reached. Only a service lists it.
+ * - `sent`: no receiver's verdict is known here.
+ * - `provisional`: it has counted in a race's block or an optional call that is still open.
+ * - `discarded`: that block has lost, or that call has failed.
+ * - `uncounted`: it was refused, or came too late.
+ * - `disputed`: one receiving role has counted it, and another has continued without it.
+ */
+export type MessageStatus =
+  | "early"
+  | "sent"
+  | "counted"
+  | "provisional"
+  | "discarded"
+  | "uncounted"
+  | "disputed";
+
+/** One message of a session. */
+export interface HistoryEntry<
+  Step extends string = string,
+  Value = unknown,
+  Role extends string = string,
+> {
+  /** The sender. Inside a call, it is the caller's role that plays it. */
+  readonly role: Role;
+  /** The step's label. Inside a call it follows the call's label, as in `"Pay.Bill"`. */
+  readonly step: Step;
+  /** The iteration of the innermost loop around the step, as its action has it. Outside a loop it is 0. */
+  readonly turn: number;
+  /** When it was sent, by the sender's clock, in whole seconds. */
+  readonly at: Date;
+  /** The schema's output. That of a sealed step is `undefined` where the host cannot decrypt it. */
+  readonly value: Value;
+  readonly status: MessageStatus;
+  /** The sender's id among the session's participants. */
+  readonly author: string;
+  /** The receiver's id, if the message is for one member of a family. */
+  readonly to?: string;
+}
+
+/** The entries that `Role` can get in the contract `P`, the type of a generated protocol: a union that narrows on `step`. */
+export type HistoryEntryOf<
+  P extends ProtocolFromGeneratedFolder,
+  Role extends keyof PassedTo<P> = keyof PassedTo<P>,
+> = HistoryIn<Pick<PassedTo<P>, Role>>;
+
+/** An entry for each message that a role of the option `actions` sends or receives. */
+export type HistoryIn<Actions> = unknown extends Actions
+  ? HistoryEntry
+  : [keyof Actions] extends [never]
+    ? HistoryEntry
+    : { [R in keyof Actions]-?: KnownTo<NonNullable<Actions[R]>> }[keyof Actions];
+
+type KnownTo<OfRole> =
+  OfRole extends ActionsOfRole<infer Role, infer G>
+    ? unknown extends G
+      ? HistoryEntry
+      : EntriesOf<G, Role, "", never>
+    : HistoryEntry;
+
+/** `Outer` maps a callee's roles to those of the outermost contract, for which it is `never`. */
+type EntriesOf<G, Role, Prefix extends string, Outer> = EntryAt<
+  StepsOfContract<G>["sites"],
+  StepsOfContract<G>["declared"],
+  Role,
+  Prefix,
+  Outer
+>;
+
+type EntryAt<Site, Declared, Role, Prefix extends string, Outer> = Site extends {
+  readonly step: infer Step extends { readonly label: string; readonly by: unknown };
+  readonly beside: infer Beside;
+}
+  ? Step extends { readonly verb: "call"; readonly roles: infer Players }
+    ? InCall<Beside, Players, Role, `${Prefix}${Step["label"]}.`, Outer>
+    : Concerns<Step, Role> extends true
+      ? HistoryEntry<
+          `${Prefix}${Step["label"]}`,
+          | PayloadOf<Extract<Declared[Step["label"] & keyof Declared], AnyEvent>>
+          | ("sealed" extends Beside ? undefined : never),
+          OuterName<Step["by"], Outer>
+        >
+      : never
+  : never;
+
+type Concerns<Step, Role> = Step extends { readonly verb: "broadcast" | "collect" }
+  ? true
+  : Step extends { readonly by: infer By; readonly to: infer To }
+    ? Role extends By | To
+      ? true
+      : false
+    : false;
+
+/** A call keeps its callee's steps only if that is a contract. */
+type InCall<Callee, Players, Role, Prefix extends string, Outer> = {
+  [As in keyof Players]: Players[As] extends Role
+    ? unknown extends Callee
+      ? HistoryEntry<`${Prefix}${string}`, unknown, OuterName<Players[keyof Players], Outer>>
+      : EntriesOf<Callee, As, Prefix, { [R in keyof Players]: OuterName<Players[R], Outer> }>
+    : never;
+}[keyof Players];
+
+type OuterName<Role, Outer> = ([Outer] extends [never] ? Role : Outer[Role & keyof Outer]) & string;

@@ -1,0 +1,111 @@
+/** Type level: the prompts and the known values of a run, from the actions that its roles pass. */
+import type { ProtocolFromGeneratedFolder } from "../model/hints.ts";
+import type { PassedTo } from "../model/actions-option.ts";
+import type { KnownByEntry } from "../projection/actions-type.ts";
+
+/** A question for a person: one call of an action that was passed as `ask`. */
+export interface Prompt<
+  Step extends string = string,
+  Context = unknown,
+  Answer = unknown,
+  Role extends string = string,
+  Branch extends string = string,
+> {
+  /** The step's label. Inside a call it follows the call's label, as in `"Pay.Bill"`. */
+  readonly step: Step;
+  /** The role that is asked, as `actions` names it. */
+  readonly role: Role;
+  /** What an action would get at this step. Its `idempotencyKey` identifies the prompt, also after a restart. */
+  readonly context: Context;
+  /** Of a choice: the branches that it takes as an answer. A loop's last iteration lacks those that would exceed `atMost`, and a branch closes at its first message's date. */
+  readonly branches?: readonly Branch[];
+  /**
+   * When the first peer may stop waiting, in milliseconds like `Date.now()`. A restart does not move it. It is
+   * `undefined` if no peer waits for this role's next message and the session does not expire.
+   */
+  readonly deadline: number | undefined;
+  /** Fires when the prompt closes: it is answered, its step or session is over, or the device closes. */
+  readonly signal: AbortSignal;
+  /**
+   * Resolves once the answer is stored. Rejects with `InvalidInput` and `issues` if it is invalid, and the prompt stays
+   * open; with `InvalidState` if the prompt has closed.
+   */
+  answer(this: void, value: Answer): Promise<void>;
+}
+
+/** The prompts of `Role` in the contract `P`, the type of a generated protocol: a union that narrows on `step`. */
+export type PromptOf<
+  P extends ProtocolFromGeneratedFolder,
+  Role extends keyof PassedTo<P> = keyof PassedTo<P>,
+> = PromptsIn<Pick<PassedTo<P>, Role>>;
+
+/** A prompt for each action in the option `actions`. */
+export type PromptsIn<Actions> = unknown extends Actions
+  ? Prompt
+  : {
+      [R in keyof Actions & string]: PromptsAmong<NonNullable<Actions[R]>, R, "">;
+    }[keyof Actions & string];
+
+/** The first message of a branch has no prompt of its own if it is empty: the role's choice is the question. */
+type PromptsAmong<Entries, Role extends string, Prefix extends string> = {
+  [L in keyof Entries & string]: undefined extends Entries[L]
+    ? L extends BranchesIn<Entries>
+      ? never
+      : OptionalPrompt<Entries[L], Role, `${Prefix}${L}`>
+    : PromptAt<Entries[L], Role, `${Prefix}${L}`>;
+}[keyof Entries & string];
+
+type BranchesIn<Entries> = ReturnedBy<Entries[keyof Entries & `${string} | ${string}`]>;
+
+type ReturnedBy<Entry> = Entry extends (context: never) => infer Returned ? Returned : never;
+
+/** An optional entry is an empty message, a call, or a step for which the role passes no action. */
+type OptionalPrompt<Entry, Role extends string, Step extends string> = Entry extends (
+  context: infer Context,
+) => unknown
+  ? Prompt<Step, Context, Ignored, Role>
+  : Entry extends string | undefined
+    ? never
+    : "run" extends keyof Entry
+      ? never
+      : PromptsAmong<Entry, Role, `${Step}.`>;
+
+/** The answer for an empty message. It takes any value, so that it does not restrict the answers of a union of prompts. */
+export type Ignored = void | {} | null;
+
+type PromptAt<Entry, Role extends string, Step extends string> = [
+  Extract<Entry, CallableFunction>,
+] extends [never]
+  ? PromptsAmong<Entry, Role, `${Step}.`>
+  : Entry extends { readonly run: (context: infer Context) => infer Returned }
+    ? StepPrompt<Step, Context, Exclude<Returned, Promise<unknown>>, Role>
+    : never;
+
+type StepPrompt<
+  Step extends string,
+  Context,
+  Answer,
+  Role extends string,
+> = Step extends `${string} | ${string}`
+  ? Prompt<Step, Context, Answer, Role, Answer & string> & {
+      readonly branches: readonly (Answer & string)[];
+    }
+  : Prompt<Step, Context, Answer, Role>;
+
+/** By label, the values that the roles of the option `actions` may come to know. */
+export type ValuesIn<Actions> = unknown extends Actions
+  ? Values
+  : Merged<
+      { [R in keyof Actions]-?: KnownByEntry<ValueOf<NonNullable<Actions[R]>>> }[keyof Actions]
+    >;
+
+/** Values by label, of a choreography that is no contract. */
+export type Values = Readonly<Record<string, unknown>>;
+
+type ValueOf<T> = T[keyof T];
+
+type Merged<Known> = {
+  readonly [L in Known extends unknown ? keyof Known : never]?: Known extends unknown
+    ? Known[L & keyof Known]
+    : never;
+};

@@ -1,0 +1,159 @@
+/**
+ * A served session is over when its steps are. The server orders all events, so no client can equivocate through it, and
+ * confirmations would add nothing.
+ */
+import { ProtocolError } from "../../../dsl/errors/errors.ts";
+import type { SignedEvent } from "../../event/envelope.ts";
+import { readRecord } from "../../event/record.ts";
+import { membersOf, rolesPlayedBy } from "../../event/session.ts";
+import type { Ledger } from "../../ledger/ledger.ts";
+import { recordsIn } from "../../ledger/role-records.ts";
+import type { RoleEnd } from "../../ledger/role-records.ts";
+import type { AbortCause } from "../../wait/aborts.ts";
+import { sessionOn } from "../journal/opened-session.ts";
+import type { Hosting } from "../journal/hosting.ts";
+import type { ServerState } from "../journal/hosting.ts";
+import type { RoleEnv } from "../role/role-env.ts";
+import { abortCauseOf } from "../role/abort-record.ts";
+import { courseOf } from "./ledger-view.ts";
+import type { Reader } from "./ledger-view.ts";
+import { withoutIdleSteps } from "./idle-steps.ts";
+import { standingOf } from "./role-progress.ts";
+
+type Served = Pick<RoleEnv, "ledger" | "session" | "hosting">;
+
+/** Whether the session ends with its last step, and not with the confirmations of its devices. */
+export function endsWithSteps({ hosting }: Pick<RoleEnv, "hosting">): boolean {
+  return hosting.rule.decider === "server";
+}
+
+/** The roles that the server plays. If there are any, the session's outcome is theirs. */
+export function serverRoles({ session: { participants }, hosting }: Served): readonly string[] {
+  return Object.keys(participants).filter((role) => participants[role] === hosting.rule.server);
+}
+
+export function isServer({ device, hosting }: Pick<RoleEnv, "device" | "hosting">): boolean {
+  return device.id === hosting.rule.server;
+}
+
+/** Whether the server plays every role, so that no other party waits for a record. */
+export function isServerAlone({ session, hosting }: Served): boolean {
+  return Object.values(session.participants).every((player) => player === hosting.rule.server);
+}
+
+export function serverState({ hosting: { rule } }: Served): ServerState | undefined {
+  return rule.decider === "server" ? rule.serverState?.() : undefined;
+}
+
+/** The recorded end of the server's roles: their completion, or the error of its clients. A server without a role counts as completed. */
+export function serverEnd(env: Served): "completed" | ProtocolError | undefined {
+  const roles = rolesPlayedBy(env.session.participants, env.hosting.rule.server ?? "");
+  const open = roles.map((role) => endOnServer(env, role)).filter((end) => !end.isCompleted);
+  if (open.length === 0) return "completed";
+  const causes = open
+    .flatMap(({ abort }) => abort ?? [])
+    .flatMap((abort) => abortCauseOf(abort) ?? []);
+  const cause = causes.find(({ reason }) => reason === "OutcomeUnknown") ?? causes[0];
+  return cause && serverFailure(cause);
+}
+
+/** A server of an earlier release writes no record if `save` throws. */
+export function serverFailure(cause?: AbortCause): ProtocolError {
+  return new ProtocolError({
+    code: "Aborted",
+    reason: cause?.reason ?? "SaveFailed",
+    detail: cause?.detail,
+    what: "the server did not complete its role",
+    todo: "See the server's onError for the cause",
+  });
+}
+
+/** Whether no role has a message left, and no single-device role an action. A family member whose messages are not needed may have left instead. */
+export function areStepsOver(env: Reader): boolean {
+  const { participants } = env.session;
+  const course = courseOf(env);
+  return Object.values(env.scripts).every((script) =>
+    membersOf(participants, script.role).every((device) => {
+      const { isThrough, maySend, abort } = standingOf(
+        env,
+        script.role,
+        device,
+        script,
+        course,
+        "all",
+      );
+      if (participants[script.role] === device) return isThrough;
+      return (
+        !maySend ||
+        (abort !== undefined && !standingOf(env, script.role, device, script, course).maySend)
+      );
+    }),
+  );
+}
+
+/** Whether a client has cancelled after the session's last step, or has then failed in an idle step. That ends only its own run. */
+export function isLateCancellation(env: RoleEnv, abort: SignedEvent): boolean {
+  const { device, hosting, past } = env;
+  if ([device.id, hosting.rule.server].includes(abort.author)) return false;
+  const reader = withoutIdleSteps(env);
+  const { reason = "" } = abortCauseOf(abort) ?? {};
+  const mayBeIdle = reader.isIdle !== undefined && ["ActionFailed", "Declined"].includes(reason);
+  if (!mayBeIdle && !["Cancelled", "Disconnected"].includes(reason)) return false;
+  if (env.session.origin.kind !== "opened" && reader.isIdle === undefined) return false;
+  const hasReturnedBefore = (role: string): boolean => {
+    const { isCompleted, confirmation } = endOnServer(env, role);
+    return (
+      isCompleted || (confirmation !== undefined && !past.isBefore(abort.hash, confirmation.hash))
+    );
+  };
+  return serverRoles(env).every(hasReturnedBefore) && areStepsOver(reader);
+}
+
+/** The report for a server that has completed, if a client has rejected a message all the same. */
+export function lateRejection(
+  ledger: Ledger,
+  id: string,
+  hosting: Hosting,
+): ProtocolError | undefined {
+  if (ledger.state.session(id)?.status === "Completed") return undefined;
+  const abort = ledger.events({ session: id }).find(isRejection);
+  const cause = abort && abortCauseOf(abort);
+  const session = cause && sessionOn(ledger, id);
+  if (cause === undefined || session === undefined) return undefined;
+  const env = { ledger, session, hosting };
+  if (serverRoles(env).length === 0 || serverEnd(env) !== "completed") return undefined;
+  return new ProtocolError({
+    code: "Aborted",
+    reason: "CompletedElsewhere",
+    detail: cause.detail,
+    what: `${cause.author} rejected a message of session ${id}, which the server has completed, so nothing was undone`,
+    todo: "Settle it with that user. To let a rejection undo the session, end the contract with a message from that client",
+    where: { protocol: session.protocol },
+  });
+}
+
+/** A quorum that has rejected a contribution fails for another reason, when no further one comes. */
+function isRejection(event: SignedEvent): boolean {
+  const cause = abortCauseOf(event);
+  if (cause === undefined) return false;
+  const record = readRecord(event);
+  const isShort = cause.isPassedOn === true || cause.code === "Timeout";
+  return (
+    cause.reason === "Rejected" ||
+    (isShort && record.kind === "aborted" && record.blamed.length > 0)
+  );
+}
+
+/** Whether to wait for this party's commitment to the result. A client that is offline compares when it returns. */
+export function awaitsCommitment(env: Served, party: string): boolean {
+  const { rule } = env.hosting;
+  if (rule.decider === "server" && rule.isOffline?.(party) === true) return false;
+  const hasCompared = serverRoles(env).some(
+    (role) => endOnServer(env, role).confirmation !== undefined,
+  );
+  return !hasCompared || serverEnd(env) !== "completed";
+}
+
+function endOnServer({ ledger, session, hosting }: Served, role: string): RoleEnd {
+  return recordsIn(ledger, session.id).endOf(role, hosting.rule.server ?? "");
+}

@@ -1,0 +1,197 @@
+/**
+ * Journals what a role knew at each step that it may have to undo. A session that has ended is not replayed, so after
+ * a restart this is the only source of an `undo`'s context.
+ */
+import { ProtocolError } from "../../../dsl/errors/errors.ts";
+import { present } from "../../../dsl/support/defined-fields.ts";
+import type { Facts, Turn } from "../../interpreter/instruction.ts";
+import { restore, snapshotOf } from "../../value/snapshot.ts";
+import { actionContext } from "../actions/action-context.ts";
+import type { Site } from "../journal/effect.ts";
+import type { RoleEnv } from "../role/role-env.ts";
+
+const SITE = "undo at ";
+const VALUE = "undo value ";
+
+/** The journal keys of values, by name. A value that is not plain data has no entry. */
+type References = Readonly<Record<string, string>>;
+
+interface StoredSite extends Pick<KnownSite, "role" | "call" | "to" | "nonce"> {
+  readonly id: string;
+  readonly session: References;
+  readonly facts: References;
+  readonly turns: readonly {
+    readonly loop: string;
+    readonly turn: number;
+    readonly atMost: number | undefined;
+    readonly isOnce: true | undefined;
+    readonly last: References | undefined;
+  }[];
+}
+
+interface KnownSite extends Site {
+  /** Of this device's next event in the step's session, when the action began. */
+  readonly nonce: number;
+  /** The names whose values a restart has lost. */
+  readonly lost: readonly string[];
+}
+
+export class Sites {
+  readonly #env: RoleEnv;
+  /** By the action's journal key. */
+  readonly #ranks = new Map<string, number>();
+  /** Those of this run. The others are read from the journal. */
+  readonly #sites = new Map<string, KnownSite>();
+  /** Each value is journalled once, however many steps know it. */
+  readonly #keys = new Map<unknown, string>();
+  /** Those that this run has journalled. */
+  readonly #stored = new Map<string, StoredSite>();
+  #count = 0;
+
+  constructor(env: RoleEnv) {
+    this.#env = env;
+    for (const name of env.secret.journal.keys)
+      if (name.startsWith(SITE)) this.#ranks.set(name.slice(SITE.length), (this.#count += 1));
+  }
+
+  has(key: string): boolean {
+    return this.#ranks.has(key);
+  }
+
+  /** The position of the action among those that have begun. */
+  rankOf(key: string): number {
+    return this.#ranks.get(key) ?? 0;
+  }
+
+  /** It is durable after the journal's next flush. */
+  add(key: string, site: Site): void {
+    const { ledger, device, session: outermost, secret } = this.#env;
+    const nonce = ledger.nextNonce(device.id, site.session.id);
+    if (!this.has(key)) this.#ranks.set(key, (this.#count += 1));
+    this.#sites.set(key, { ...site, nonce, lost: [] });
+    if (secret.journal.recovered(SITE + key) !== undefined) return;
+    const { session, role, call, to, facts, turns } = site;
+    const { id, params, participants } = session;
+    const refer = (values: Facts, part: string): Record<string, string> =>
+      Object.fromEntries(
+        Object.entries(values).map(([name, value]) => [
+          name,
+          this.#keep(`${VALUE}${key} ${part} ${name}`, value),
+        ]),
+      );
+    const stored: StoredSite = {
+      id,
+      role,
+      call,
+      to,
+      nonce,
+      session: id === outermost.id ? {} : refer({ params, participants }, "session"),
+      facts: refer(facts, "facts"),
+      turns: turns.map(({ loop, turn, atMost, isOnce, last }) => ({
+        loop,
+        turn,
+        isOnce,
+        // A context only asks whether the role counts its iterations.
+        atMost: atMost === undefined ? undefined : 1,
+        last: last && refer(last, `last ${loop}`),
+      })),
+    };
+    secret.journal.record(SITE + key, JSON.stringify(stored));
+    this.#stored.set(key, stored);
+  }
+
+  /** The ids of the sessions that have a step. */
+  get sessions(): readonly string[] {
+    return [...this.#ranks.keys()].map((key) => this.#storedAt(key).id);
+  }
+
+  /** Returns the journal keys of the values that the remaining steps know. */
+  prune(isDone: (key: string) => boolean): ReadonlySet<string> {
+    for (const key of this.#ranks.keys())
+      if (isDone(key)) for (const map of [this.#ranks, this.#sites, this.#stored]) map.delete(key);
+    const needed = new Set([...this.#ranks.keys()].flatMap((key) => valuesOf(this.#storedAt(key))));
+    for (const [value, key] of this.#keys) if (!needed.has(key)) this.#keys.delete(value);
+    return needed;
+  }
+
+  #storedAt(key: string): StoredSite {
+    return this.#stored.get(key) ?? readSite(this.#env.secret.journal.recovered(SITE + key) ?? "");
+  }
+
+  /** Whether this device has sent a message in the session since the action began. Steps of its calls count as sent. */
+  isPublished(key: string, session: string): boolean {
+    const { ledger, device } = this.#env;
+    const site = this.at(key);
+    const own = ledger.events({ session, authors: [device.id] });
+    // Only labels begin with a capital letter.
+    return (
+      site.session.id !== session ||
+      own.some(({ nonce, step }) => nonce >= site.nonce && /^[A-Z]/.test(step))
+    );
+  }
+
+  /** The context that the action had, with this run's private inputs. */
+  contextAt(key: string, signal: () => AbortSignal, extra: Facts): Facts {
+    const { session, role, to, lost, ...known } = this.at(key);
+    const env = { ...this.#env, session, script: { ...this.#env.script, role } };
+    const context = actionContext(env, known, signal, { ...present({ to }), ...extra });
+    for (const name of lost) Object.defineProperty(context, name, { get: () => throwLost(name) });
+    return context;
+  }
+
+  #keep(key: string, value: unknown): string {
+    const known = this.#keys.get(value);
+    if (known !== undefined) return known;
+    const snapshot = snapshotOf(value);
+    if (typeof snapshot === "string") this.#env.secret.journal.record(key, snapshot);
+    this.#keys.set(value, key);
+    return key;
+  }
+
+  at(key: string): KnownSite {
+    return this.#sites.get(key) ?? this.#recover(key);
+  }
+
+  #recover(key: string): KnownSite {
+    const { journal } = this.#env.secret;
+    const stored = this.#storedAt(key);
+    const lost: string[] = [];
+    const read = (keys: References, as?: string): Facts =>
+      Object.fromEntries(
+        Object.entries(keys).map(([name, at]) => {
+          const snapshot = journal.recovered(at);
+          if (snapshot === undefined) lost.push(as ?? name);
+          return [name, snapshot === undefined ? undefined : restore(snapshot)];
+        }),
+      );
+    const { id, role, call, to, nonce } = stored;
+    const turns = stored.turns.map(({ loop, turn, atMost, isOnce, last }): Turn => ({
+      loop,
+      turn,
+      ...present({ atMost, isOnce, last: last && read(last, "last") }),
+    }));
+    const session = { ...this.#env.session, ...read(stored.session), id };
+    return { session, role, call, to, nonce, turns, facts: read(stored.facts), lost };
+  }
+}
+
+function valuesOf({ session, facts, turns }: StoredSite): readonly string[] {
+  return [session, facts, ...turns.map(({ last }) => last ?? {})].flatMap((keys) =>
+    Object.values(keys),
+  );
+}
+
+function readSite(entry: string): StoredSite;
+// The journal is authenticated, and `add` wrote the entry.
+function readSite(entry: string): unknown {
+  const site: unknown = JSON.parse(entry);
+  return site;
+}
+
+function throwLost(name: string): never {
+  throw new ProtocolError({
+    code: "InvalidState",
+    what: `'${name}' is not plain data, so undo cannot read it after a restart`,
+    todo: "Return what undo needs from the step's own action",
+  });
+}
