@@ -134,7 +134,8 @@ function sameNames(
 ): readonly ProtocolError[] {
   return choreographies.flatMap((choreography) => {
     const { global, headPlace } = choreography;
-    const [name, scripts] = [global.name, scriptsKey(choreography)];
+    const name = global.name;
+    const scripts = scriptsKey(choreography);
     if (!taken.has(scripts)) {
       taken.add(scripts);
       return [];

@@ -144,7 +144,8 @@ function compileAll(generating: Generating): readonly Compiled[] {
   const open = (path: string) =>
     onDisk(relative(cwd, path), () => project.addSourceFileAtPath(path));
   // All at once, for every file that is added later makes the compiler begin anew.
-  const [sources, others] = [paths.map(open), check ? [] : optional.map(open)];
+  const sources = paths.map(open);
+  const others = check ? [] : optional.map(open);
   for (const source of [...sources, ...others]) ownModules(source);
   const taken = namesTakenBeside(paths);
   const compiled = [...new Set(sources)].map((source, done, all) => {

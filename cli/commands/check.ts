@@ -72,7 +72,8 @@ function warn(reports: readonly FileReport[], host: CommandHost): void {
 }
 
 /** The problem matcher of an editor knows by these lines where the problems of one look begin and end. */
-const [looking, watching] = ["Checking again", "Watching for changes"] as const;
+const looking = "Checking again";
+const watching = "Watching for changes";
 
 /** What there is to say of one file. */
 interface FileReport {
@@ -141,7 +142,8 @@ function namesOf(files: readonly string[], cwd: string): ReadonlyMap<string, str
 }
 
 /** The rules that a file can be read, and that it holds a choreography. */
-const [noText, noneInside] = ["AURA1804", "AURA1805"] as const;
+const noText = "AURA1804";
+const noneInside = "AURA1805";
 
 function reportOn(
   path: string,

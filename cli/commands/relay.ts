@@ -96,10 +96,8 @@ function addCredentialCommands(relay: Command, host: CommandHost): void {
       database.warnings?.forEach(warn);
       if (database.isShared) return await work(credentialsIn(database, clock));
       const journal = new CredentialJournal(database, folder, "manage", warn);
-      const [beforeChange, record] = [
-        journal.reconcile.bind(journal),
-        journal.record.bind(journal),
-      ];
+      const beforeChange = journal.reconcile.bind(journal);
+      const record = journal.record.bind(journal);
       return await work(
         credentialsIn(database, clock, { beforeChange, onChange: record, onPurge: record }),
       );

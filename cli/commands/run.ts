@@ -69,10 +69,8 @@ export const addRun: AddCommand = (program, host, exit) => {
     )
     .option("--port <port>", "the local port at which the terminals meet", between(1, 65_535), 4713)
     .action(async (file: string, flags: RunFlags) => {
-      const [params, inputs] = [
-        readJson("--params", flags.params, host.cwd),
-        readJson("--inputs", flags.inputs, host.cwd),
-      ];
+      const params = readJson("--params", flags.params, host.cwd);
+      const inputs = readJson("--inputs", flags.inputs, host.cwd);
       expectCurrent(file, host.cwd);
       const protocol = await loadProtocol(file, flags.protocol, host.cwd);
       const roles = [...new Set(flags.role.split(",").map((role) => role.trim()))];

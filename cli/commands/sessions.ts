@@ -52,7 +52,8 @@ export const addSessions: AddCommand = (program, host, exit) => {
     .option("--no-open", "do not open a browser")
     .option(...forceFlag)
     .action(async (place: string, id: string | undefined, flags: SessionsFlags) => {
-      const [store, keys] = [storeOf(place, host.cwd), secretKeys(flags.keyFile, host.cwd)];
+      const store = storeOf(place, host.cwd);
+      const keys = secretKeys(flags.keyFile, host.cwd);
       if (flags.keys === true) {
         if (id !== undefined)
           throw invalid("--keys takes no value and no session", "Pass only the store");

@@ -36,7 +36,8 @@ export function sharingCommands({ home, print }: CommandContext): Commands {
       usage: "<threshold>",
       summary: "let this many guardians recover the account and all its keys",
       run: async ({ words, signal }) => {
-        const [members, threshold] = [ids("guardian"), Number(words[0])];
+        const members = ids("guardian");
+        const threshold = Number(words[0]);
         if (members.length < threshold)
           return print(
             `The account has ${members.length} guardians. Type invite guardian, and have a friend join.`,

@@ -23,7 +23,8 @@ export async function bundled(
   const { build } = await import("esbuild");
   const all = [...modules, ...actions];
   const names = all.map((_, at) => `module${at}`);
-  const [own, added] = [names.slice(0, modules.length), names.slice(modules.length)];
+  const own = names.slice(0, modules.length);
+  const added = names.slice(modules.length);
   const lines = [
     `import { serve } from ${JSON.stringify(fileURLToPath(new URL("worker.js", import.meta.url)))};`,
     ...all.map((path, at) => `import * as ${names[at]} from ${JSON.stringify(path)};`),

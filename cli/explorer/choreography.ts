@@ -71,7 +71,8 @@ class ChoreographyReader {
     locals: readonly ProjectedRole[],
     problems: readonly SourceProblem[],
   ) {
-    [this.#choreography, this.#problems] = [choreography, problems];
+    this.#choreography = choreography;
+    this.#problems = problems;
     this.#known = knowledgeIn(choreography.global);
     this.#doing = new Map(locals.map((local) => [local.role, doingOf(local)]));
   }
@@ -110,7 +111,8 @@ class ChoreographyReader {
     if (verb !== "call" || !isFromSource(inside)) return shownCall(label, roles, []);
     const global = { ...this.#choreography.global, ...callee, steps: inside };
     const reader = new ChoreographyReader({ ...this.#choreography, global }, [], []);
-    [reader.#count, reader.#start] = [this.#count, "the start of the call"];
+    reader.#count = this.#count;
+    reader.#start = "the start of the call";
     const steps = reader.steps(global.steps);
     this.#count = reader.#count;
     return shownCall(label, roles, steps);

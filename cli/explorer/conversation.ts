@@ -32,10 +32,12 @@ export function betweenRoles(events: readonly ReceiptEvent[], scene: SignedScene
   const moments: Moment[] = [];
   const arrows: Arrow[] = [];
   const unseen = new Set<{ author: string; number: number; from: number; lane: number }>();
-  const [pasts, ended] = [pastsOf(events), new Set<number>()];
+  const pasts = pastsOf(events);
+  const ended = new Set<number>();
   const places = events.map((event, at) => {
     const moment = momentOf(event, scene);
-    const [from, sender] = [moments.push(moment) - 1, scene.lanes[moment.lane]];
+    const from = moments.push(moment) - 1;
+    const sender = scene.lanes[moment.lane];
     if (moment.kind === "gave up" || moment.kind === "returned") ended.add(moment.lane);
     for (const sent of unseen) {
       if (sent.lane !== moment.lane || (pasts[at]?.get(sent.author) ?? 0) < sent.number) continue;

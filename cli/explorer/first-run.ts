@@ -33,7 +33,8 @@ export async function firstRun(trial: Trial, isContract: boolean): Promise<Shown
 function worldFor({ scripts, server }: Trial): PlayedWorld {
   const families = familiesIn(scripts).size;
   const count = Math.max(3, Object.keys(scripts).length - families + Math.min(families, 1));
-  const [world, simulated] = [calmWorld(count), deviceNames(count)];
+  const world = calmWorld(count);
+  const simulated = deviceNames(count);
   const isShort = world.scenario.devices.length < count;
   return isShort || simulated.includes(server ?? "") ? withDevices(world, simulated) : world;
 }

@@ -49,7 +49,8 @@ export function inferredWaits(run: Written, steps: readonly ShownStep[]): readon
       while (now < stop) {
         const late = authors.filter(({ at }) => at > now);
         const next = Math.min(stop, ...late.map(({ at }) => at));
-        const [missing, have] = [late.map(({ name }) => name), authors.length - late.length];
+        const missing = late.map(({ name }) => name);
+        const have = authors.length - late.length;
         const wait = { lane, from: now, step: label, at: label, missing, have, need };
         waits.push(next === Infinity ? wait : { ...wait, to: next });
         now = next;
@@ -141,10 +142,8 @@ function pathOf({ moments }: Written, all: readonly ShownStep[]): readonly Visit
     const taken = branches.find((steps) => begun(steps) === earliest);
     if (taken !== undefined && earliest < Infinity) return walk(taken);
     const firsts = branches.flatMap((steps) => told(steps).slice(0, 1));
-    const [from, to] = [firsts.flatMap((each) => each.from), firsts.flatMap((each) => each.to)];
     // Nothing tells whether a branch without events was taken.
-    if (firsts.length === branches.length)
-      path.push({ ...step, kind: "tells", from, to, writes: new Map() });
+    if (firsts.length === branches.length) path.push(openChoice(step, firsts));
     return step;
   };
   const skip = ({ label }: ShownStep, count: number) =>
@@ -193,6 +192,13 @@ function pathOf({ moments }: Written, all: readonly ShownStep[]): readonly Visit
   };
   walk(all);
   return path;
+}
+
+/** An undecided choice, shown as one unsent message between the roles of its branches' first steps. */
+function openChoice(step: ShownStep, firsts: readonly ShownStep[]): Visit {
+  const from = firsts.flatMap((each) => each.from);
+  const to = firsts.flatMap((each) => each.to);
+  return { ...step, kind: "tells", from, to, writes: new Map() };
 }
 
 function writesBySlot(moments: Written["moments"]): ReadonlyMap<string, Writes> {

@@ -45,7 +45,8 @@ export class Recorder implements Onlooker {
 
   error(epoch: number, device: string, error: ProtocolError): void {
     const { protocol = "", role = "", step = "" } = error.where;
-    const [part, said] = [this.#cast.partOf({ protocol, role }), this.#cast.reportOf(error)];
+    const part = this.#cast.partOf({ protocol, role });
+    const said = this.#cast.reportOf(error);
     if (part === undefined || said === undefined) return;
     const lane = this.#laneOf(device, part.role);
     this.#end(lane);

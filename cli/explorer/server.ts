@@ -81,12 +81,11 @@ async function listen(server: Server, port: number): Promise<number> {
   try {
     await once(server.listen(port, "127.0.0.1"), "listening");
   } catch (cause) {
-    const [what, todo] = [
+    const what =
       errorCode(cause) === "EADDRINUSE"
         ? `port ${port} is in use`
-        : `port ${port} cannot be used (${errorMessage(cause)})`,
-      listenRemedy(cause),
-    ];
+        : `port ${port} cannot be used (${errorMessage(cause)})`;
+    const todo = listenRemedy(cause);
     throw new ProtocolError({ code: "InvalidInput", what, todo, cause });
   }
   const address = server.address();

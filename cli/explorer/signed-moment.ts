@@ -41,7 +41,8 @@ export function momentOf(event: ReceiptEvent, scene: SignedScene): Moment {
     rulingOf(own, place) ??
     (call && callRecordOf(own, call, scene)) ??
     recordOf(own, place, scene);
-  const [epoch, step] = [event.epoch - start, call?.step ?? ""];
+  const epoch = event.epoch - start;
+  const step = call?.step ?? "";
   return { epoch, lane, kind: "wrote", step, ...deed, more: withNames(more, lanes) };
 }
 
@@ -79,7 +80,8 @@ function messageOf(
 ): Deed | undefined {
   const step = stepOf(event.step, steps);
   if (step === undefined) return undefined;
-  const [label, addressee] = [prefix + step.label, addresseeOf(event.step)];
+  const label = prefix + step.label;
+  const addressee = addresseeOf(event.step);
   const record = scene.records.get(event.hash);
   const more =
     record?.kind === "cooldown"
@@ -141,8 +143,10 @@ function abortReason(
 }
 
 function recordOf(event: ReceiptEvent, { prefix }: Place, scene: SignedScene): Deed {
-  const [{ step, says, author }, { lanes }] = [event, scene];
-  const [voted, kind] = [votedLabel(step), recordStep(step)?.kind];
+  const { step, says, author } = event;
+  const { lanes } = scene;
+  const voted = votedLabel(step);
+  const kind = recordStep(step)?.kind;
   if (
     step === openedStep &&
     lanes.some((lane) => lane.device === author && lane.isOnServer === true)

@@ -40,7 +40,8 @@ export function isWorkerMessage<Result>(message: unknown): message is WorkerMess
 }
 
 /** The counters: how many items the main thread has begun, and how many claims workers have made. */
-const [BEGUN, CLAIMS] = [0, 1];
+const BEGUN = 0;
+const CLAIMS = 1;
 /** Small enough that few results wait for the main thread, large enough that it seldom meets the workers. */
 const BLOCK = 512;
 

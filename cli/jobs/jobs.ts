@@ -64,7 +64,8 @@ export async function runJobs<Result>(
   const { source, jobs, mustRepeat, done, warn, time = wallClock({ epochMs: 1 }) } = options;
   const { count } = batch;
   const workers = new WorkerPool<Result>(source, count, warn);
-  const [start, cores] = [time.epoch(), usableCores()];
+  const start = time.epoch();
+  const cores = usableCores();
   try {
     for (let index = 0; index < count; index += 1) {
       const finished = workers.begin(index);

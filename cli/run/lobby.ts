@@ -13,7 +13,8 @@ import { waitUntil } from "../../runtime/time/wait-until.ts";
 import { invalid } from "./seats.ts";
 import type { Entry, Seat } from "./seats.ts";
 
-const [TOKEN, CHANNEL] = ["aura-run", "lobby"];
+const TOKEN = "aura-run";
+const CHANNEL = "lobby";
 /** How long the host keeps the relay up for terminals that have not finished. */
 const LINGER_MS = 60_000;
 const entry = v.union([

@@ -48,7 +48,8 @@ export function sourceOf(
 }
 
 function filesIn(place: string, cwd: string): readonly string[] {
-  const [kind, path] = [lookUp(place, cwd), resolve(cwd, place)];
+  const kind = lookUp(place, cwd);
+  const path = resolve(cwd, place);
   if (kind === undefined) return [];
   return kind === "file" ? [path] : searchChoreographies([path]);
 }

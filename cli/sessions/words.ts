@@ -3,7 +3,8 @@ import { printable } from "../../runtime/event/show.ts";
 import { durationText } from "../output/duration.ts";
 import type { Entry, Player, Waiting } from "./entry.ts";
 
-const [MAX_PLAYERS, MAX_NAME] = [3, 40];
+const MAX_PLAYERS = 3;
+const MAX_NAME = 40;
 
 /** One clause for each thing that it does or waits for. */
 export function statusOf(entry: Entry, now: number): readonly string[] {

@@ -3,7 +3,10 @@ import { createInterface } from "node:readline";
 import { ReadStream } from "node:tty";
 import { ProtocolError } from "../../dsl/errors/errors.ts";
 
-const [CTRL_C, BACKSPACE, CTRL_U, DELETE] = ["\u0003", "\b", "\u0015", "\u007F"];
+const CTRL_C = "\u0003";
+const BACKSPACE = "\b";
+const CTRL_U = "\u0015";
+const DELETE = "\u007F";
 
 export class Keyboard {
   readonly #input: NodeJS.ReadableStream;
@@ -43,7 +46,8 @@ export class Keyboard {
   }
 
   async newPassphrase(): Promise<string> {
-    const [first, second] = [await this.secret("New passphrase:"), await this.secret("Repeat it:")];
+    const first = await this.secret("New passphrase:");
+    const second = await this.secret("Repeat it:");
     if (first === second && first !== "") return first;
     const what = first === second ? "the passphrase is empty" : "the two passphrases differ";
     throw new ProtocolError({ code: "InvalidInput", what, todo: "Try again. Nothing was changed" });

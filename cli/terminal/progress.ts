@@ -18,7 +18,8 @@ export class ProgressLine {
 
   /** @param time counts milliseconds */
   constructor(stream: StatusStream | undefined, time: TimeSource = wallClock({ epochMs: 1 })) {
-    [this.#stream, this.#time] = [stream, time];
+    this.#stream = stream;
+    this.#time = time;
     const isTerminal = stream?.isTTY === true && process.env["TERM"] !== "dumb";
     this.#due = isTerminal ? time.epoch() + FIRST_UPDATE_MS : Infinity;
   }

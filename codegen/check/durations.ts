@@ -102,7 +102,9 @@ function numberIn(
   if (ts.isBlock(node)) return inner(node.statements[0]);
   if (ts.isReturnStatement(node)) return inner(node.expression);
   if (ts.isBinaryExpression(node)) {
-    const [left, right, { kind }] = [inner(node.left), inner(node.right), node.operatorToken];
+    const left = inner(node.left);
+    const right = inner(node.right);
+    const { kind } = node.operatorToken;
     if (kind === SyntaxKind.AsteriskToken) return left * right;
     if (kind === SyntaxKind.SlashToken) return left / right;
     if (kind === SyntaxKind.MinusToken) return left - right;

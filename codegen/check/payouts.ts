@@ -39,7 +39,8 @@ export function payoutRisks({ roles, steps }: GlobalType<unknown>): readonly Ris
 function risksIn(steps: Steps<unknown>, outer: Around): readonly Risk[] {
   const { role } = outer;
   return steps.flatMap((step, at) => {
-    const [before, after] = [steps.slice(0, at), steps.slice(at + 1)];
+    const before = steps.slice(0, at);
+    const after = steps.slice(at + 1);
     const commit = stepsOf(role, before).findLast(isCommitPoint) ?? outer.commit;
     const continues = allSteps(after).some(({ verb }) => verb === "again") || after.every(goesOn);
     const effect = stepsOf(role, after).find(hasEffect) ?? (continues ? outer.effect : undefined);

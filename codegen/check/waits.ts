@@ -69,7 +69,8 @@ class WaitWalk {
 
   #after(step: Step, before: Unaware): Unaware {
     if (isEventStep(step)) {
-      const [sent, receivers] = [this.#act(step, before), receiversOf(step, this.#roles)];
+      const sent = this.#act(step, before);
+      const receivers = receiversOf(step, this.#roles);
       // The deadline of an optional message allows for earlier dates, but not for a veto.
       if (step.onTimeout === undefined || this.#option === "until") return without(sent, receivers);
       return new Map(

@@ -112,7 +112,8 @@ function arrows(
 }
 
 function noteOver(roles: readonly string[], text: string): string {
-  const [first, last] = [roles[0], roles.at(-1)];
+  const first = roles[0];
+  const last = roles.at(-1);
   const ends = [...new Set([first, last])].flatMap((role) =>
     role === undefined ? [] : [participant(role)],
   );

@@ -62,10 +62,8 @@ class Drawing {
         this.connect(entries, loops.get(node.label) ?? "[*]");
         return [];
       case "Fork": {
-        const [fork, join] = [
-          this.state("<<fork>>"),
-          this.state(node.first === undefined ? "<<join>>" : "<<choice>>"),
-        ];
+        const fork = this.state("<<fork>>");
+        const join = this.state(node.first === undefined ? "<<join>>" : "<<choice>>");
         this.connect(entries, fork);
         this.connect(this.parts(node.blocks, fork, loops), join);
         if (node.first === undefined) return [{ state: join }];

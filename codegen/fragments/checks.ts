@@ -30,10 +30,8 @@ function valueOf(code: ts.Node, around: Frame | undefined, evaluator: Evaluator)
   const known = evaluator.resolved(termOf(code, around));
   const literal = evaluator.literal(known);
   if (literal !== undefined || known.kind !== "term") return literal;
-  const [node, of] = [
-    unwrapped(known.node),
-    (part: ts.Node): Known => valueOf(part, known.frame, evaluator),
-  ];
+  const node = unwrapped(known.node);
+  const of = (part: ts.Node): Known => valueOf(part, known.frame, evaluator);
   if (ts.isPrefixUnaryExpression(node)) return unary(node.operator, of(node.operand));
   if (ts.isBinaryExpression(node))
     return binary(node.operatorToken.getText(), of(node.left), of(node.right));
@@ -73,7 +71,8 @@ function binary(operator: string, left: Known, right: Known): Known {
   if (operator === "||") return isTrue(left) ? left : right;
   if (operator === "&&") return isTrue(left) ? right : left;
   if (right === undefined) return undefined;
-  const [a, b] = [left.is, right.is];
+  const a = left.is;
+  const b = right.is;
   if (operator === "===" || operator === "!==") return { is: (a === b) === (operator === "===") };
   const apply = onNumbers[operator];
   return apply && typeof a === "number" && typeof b === "number" ? { is: apply(a, b) } : undefined;

@@ -37,7 +37,8 @@ export class Copier {
 
   /** @param reserved names that the instance declares itself */
   constructor(evaluator: Evaluator, topLevel: TopLevelNames, reserved: readonly string[]) {
-    [this.#evaluator, this.#topLevel] = [evaluator, topLevel];
+    this.#evaluator = evaluator;
+    this.#topLevel = topLevel;
     this.#taken = new Set(reserved);
   }
 

@@ -41,7 +41,8 @@ export function termOf(node: ts.Node, frame: Frame | undefined): Term {
 
 /** The parameter, constant, function or destructured name of the frame's fragment that `name` refers to. */
 export function localOf(name: ts.Identifier, frame: Frame | undefined): ts.Node | undefined {
-  const [scope, code] = [scopeOf(name), frame?.fragment.code];
+  const scope = scopeOf(name);
+  const code = frame?.fragment.code;
   if (scope === undefined || (scope !== code && scope !== code?.body)) return undefined;
   const [declaration] = bindingsOf(scope).get(name.text) ?? [];
   if (declaration === undefined || ts.isFunctionDeclaration(declaration)) return declaration;
@@ -85,7 +86,8 @@ export class Evaluator {
   /** Follows `value` through names, members, `??` and conditions, as far as is certain. */
   resolved(value: Value, seen: readonly ts.Node[] = []): Value {
     if (value.kind !== "term") return value;
-    const [node, { frame }] = [unwrapped(value.node), value];
+    const node = unwrapped(value.node);
+    const { frame } = value;
     const next = seen.includes(node) ? undefined : this.#step(node, frame);
     return next === undefined ? termOf(node, frame) : this.resolved(next, [...seen, node]);
   }
@@ -93,7 +95,8 @@ export class Evaluator {
   /** The module's name that `value` was given, through parameters and constants. */
   outerName(value: Value): ts.Identifier | undefined {
     if (value.kind !== "term") return undefined;
-    const [node, { frame }] = [unwrapped(value.node), value];
+    const node = unwrapped(value.node);
+    const { frame } = value;
     if (ts.isIdentifier(node) && localOf(node, frame) === undefined) return node;
     const next = this.#step(node, frame);
     return next && this.outerName(next);
@@ -222,7 +225,9 @@ function literalOf(node: ts.Node, of: (part: ts.Node) => Literal): Literal {
     return parts.includes(undefined) ? undefined : node.head.text + parts.join("");
   }
   if (!ts.isBinaryExpression(node)) return undefined;
-  const [a, b, operator] = [of(node.left), of(node.right), node.operatorToken.getText()];
+  const a = of(node.left);
+  const b = of(node.right);
+  const operator = node.operatorToken.getText();
   if (typeof a === "number" && typeof b === "number") return arithmetic[operator]?.(a, b);
   return typeof a === "string" && b !== undefined && operator === "+" ? `${a}${b}` : undefined;
 }

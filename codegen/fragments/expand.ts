@@ -101,7 +101,9 @@ class Expander {
   readonly #callees = new Map<string, Frame>();
 
   constructor(frame: Frame, naming: Naming, site: Site) {
-    [this.#frame, this.#naming, this.#site] = [frame, naming, site];
+    this.#frame = frame;
+    this.#naming = naming;
+    this.#site = site;
     this.#evaluator = new Evaluator(site.graph);
     const entries = framesTo(frame).flatMap(({ fragment }) => fragment.entry ?? []);
     const topLevel = new TopLevelNames(site, entries);
@@ -187,7 +189,8 @@ class Expander {
   /** @param around the option that holds this object */
   #options(literal: ts.ObjectLiteralExpression, around: string): readonly Piece[] {
     const written = this.#properties(termOf(literal, this.#frame)).flatMap((property) => {
-      const [key, value] = [keyOf(property.name), valueOf(property)];
+      const key = keyOf(property.name);
+      const value = valueOf(property);
       const option = key === undefined || !value ? undefined : this.#option(key, value, around);
       if (option?.length === 0) return [];
       // A comment can mark an option, as `@epochs` does.

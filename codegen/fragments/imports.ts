@@ -39,7 +39,10 @@ export class TopLevelNames {
   readonly #extension: string;
 
   constructor({ graph, file, extension }: Site, entries: readonly PackageEntry[]) {
-    [this.#graph, this.#file, this.#extension, this.#entries] = [graph, file, extension, entries];
+    this.#graph = graph;
+    this.#file = file;
+    this.#extension = extension;
+    this.#entries = entries;
   }
 
   /**

@@ -27,11 +27,13 @@ export function textOf(pieces: readonly Piece[]): string {
 
 /** Where the author wrote `node`. Lines and columns count from 1. */
 export function originOf(node: ts.Node): SourceLocation {
-  let [file, position] = [node.getSourceFile(), node.getStart()];
+  let file = node.getSourceFile();
+  let position = node.getStart();
   for (const piece of origins.get(file) ?? []) {
     if (position < piece.text.length) {
       const isCopy = piece.file.text.startsWith(piece.text, piece.start);
-      [file, position] = [piece.file, piece.start + (isCopy ? position : 0)];
+      file = piece.file;
+      position = piece.start + (isCopy ? position : 0);
       break;
     }
     position -= piece.text.length;

@@ -68,10 +68,12 @@ export function facade(source: Source, declarations: string, code: string, types
     noLib: true,
     types: [],
   });
-  const [checker, file] = [program.getTypeChecker(), program.getSourceFile(declarations)];
+  const checker = program.getTypeChecker();
+  const file = program.getSourceFile(declarations);
   const module = file && checker.getSymbolAtLocation(file);
   const exported = module === undefined ? [] : checker.getExportsOfModule(module);
-  const [ofCode, ofTypes] = [JSON.stringify(code), JSON.stringify(types)];
+  const ofCode = JSON.stringify(code);
+  const ofTypes = JSON.stringify(types);
   const main = exported.find(({ name }) => name === "default");
   const lines = [
     `import type * as $types from ${ofTypes};`,

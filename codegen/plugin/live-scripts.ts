@@ -93,7 +93,8 @@ export class LiveScripts {
     } catch (thrown) {
       const error = explainedFileError(thrown, this.root);
       if (!(error instanceof ProtocolError)) throw error;
-      [this.#generation, this.#listing] = [nothing, undefined];
+      this.#generation = nothing;
+      this.#listing = undefined;
       this.failures = [{ message: error.message }];
     }
     const read = [...(paths ?? []), ...this.#dependencies()];
@@ -139,7 +140,8 @@ export class LiveScripts {
 
   /** @returns the paths of the generated files */
   #generate(files: readonly string[]): readonly string[] {
-    const [cwd, isNamed] = [this.root, this.#options.files !== undefined];
+    const cwd = this.root;
+    const isNamed = this.#options.files !== undefined;
     const named = (path: string) => relative(cwd, path);
     const paths = existing(files.map(named), cwd);
     const folders = [...new Set([...(isNamed ? [] : this.#ownFolders()), ...paths.map(dirname)])];

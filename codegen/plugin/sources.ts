@@ -25,7 +25,8 @@ export class SourceIndex {
   readonly #known = new Map<string, SourceFacts>();
 
   factsOf(path: string): SourceFacts {
-    const [known, stamp] = [this.#known.get(path), stampOf(path)];
+    const known = this.#known.get(path);
+    const stamp = stampOf(path);
     if (known?.stamp === stamp) return known;
     const read = readText(path);
     const text = typeof read === "string" ? read : "";

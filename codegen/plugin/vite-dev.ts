@@ -29,7 +29,8 @@ export class DevServer {
   #hasFailed = false;
 
   constructor(server: Server, scripts: LiveScripts) {
-    [this.#server, this.#scripts] = [server, scripts];
+    this.#server = server;
+    this.#scripts = scripts;
     this.#isBrowser = !server.config.plugins.some(({ name }) => name.startsWith("vitest"));
     this.#show(scripts.refresh());
     server.ws.on("connection", () => this.#showOverlay());
@@ -84,7 +85,8 @@ export class DevServer {
   }
 
   #showOverlay(): void {
-    const [{ failures }, { ws }] = [this.#scripts, this.#server];
+    const { failures } = this.#scripts;
+    const { ws } = this.#server;
     // Without a client Vite would keep the error for the next one, even if it is fixed by then.
     if (failures.length > 0 && ws.clients.size > 0)
       ws.send({ type: "error", err: errorOf(failures) });

@@ -17,7 +17,8 @@ export function viteHooks(options: PluginOptions | undefined): Partial<VitePlugi
     configResolved({ root, build, logger }) {
       scripts = new LiveScripts(root, options, [build.outDir]);
       logError = (error) => logger.error(`[aura] ${String(error)}`);
-      [isSsrBuild, dev] = [Boolean(build.ssr), undefined];
+      isSsrBuild = Boolean(build.ssr);
+      dev = undefined;
     },
     configureServer(server) {
       dev = new DevServer(server, scripts);

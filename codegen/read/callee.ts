@@ -48,7 +48,8 @@ export function readCallee(expression: Expression, readChain: ReadChain): Source
   if (typeof found === "string") throw refuse(expression, found, asName);
   const { opening, language, ...rest } = found;
   const last = callsAfter(opening).at(-1);
-  const [name, instance] = [nameOf(opening), instanceAround(opening)];
+  const name = nameOf(opening);
+  const instance = instanceAround(opening);
   const callee = {
     name,
     ...present({ declaredName: instance?.declaredName }),

@@ -34,7 +34,8 @@ export function passedCode(
 
 /** The event of a step that has a schema, or an empty message. */
 export function stepEvent(call: CallExpression, options: Options, defaults: Defaults): SourceCode {
-  const [label, at] = [labelOf(call), argument(call, 0)];
+  const label = labelOf(call);
+  const at = argument(call, 0);
   requireEventName(label, at);
   if (!options.has("schema"))
     return implied(label, label, ownSchema("nothing", "emptyPayload", defaults), at, defaults);

@@ -61,7 +61,8 @@ export function exportedInstance(declaration: Node | undefined): Instance | unde
  * @throws ProtocolError as {@link exportedInstance}
  */
 export function calledInstance(option: Expression): Instance | undefined {
-  const [around, owner] = [instanceAround(option), ownerFileOf(option)];
+  const around = instanceAround(option);
+  const owner = ownerFileOf(option);
   const frame = around
     ? around.callees.get(option.getText())
     : unexportedInstance(termOf(option.compilerNode, undefined), siteOf(owner));

@@ -110,7 +110,8 @@ function readStep(call: CallExpression, reading: Reading): GlobalStep<SourceCode
       return readChoice(call, reading);
     case "rec": {
       const options = stepOptions(call);
-      const [atMost, last] = [readBound(options), readLast(options)];
+      const atMost = readBound(options);
+      const last = readLast(options);
       const steps = readSteps(callsOfPart(argument(call, 2)), reading);
       return { verb, label: labelOf(call), atMost, ...last, steps };
     }
@@ -158,7 +159,8 @@ function readLocal(call: CallExpression, reading: Reading): GlobalStep<SourceCod
   const combines = options.has("combines") ? options.text("combines") : undefined;
   const at = readPlace(options, "at", reading);
   const action = readFunction(call, options, "action", at, reading);
-  const [unblinds, once] = [readMark(options, "unblinds"), readMark(options, "once")];
+  const unblinds = readMark(options, "unblinds");
+  const once = readMark(options, "once");
   if (options.has("undo") && at === everyone)
     throw refuse(options.key("undo"), sharedUndo.what, sharedUndo.todo, "AURA1020");
   const more = {
@@ -171,7 +173,8 @@ function readLocal(call: CallExpression, reading: Reading): GlobalStep<SourceCod
 
 function readChoice(call: CallExpression, reading: Reading): GlobalStep<SourceCode> {
   const options = stepOptions(call);
-  const [label, by] = [labelOf(call), readPlace(options, "by", reading)];
+  const label = labelOf(call);
+  const by = readPlace(options, "by", reading);
   const decide = readFunction(call, options, "decide", by, reading);
   const branches = readParts(options.value("branches"), reading);
   return {
@@ -201,7 +204,8 @@ function readEventStep(
       return { verb, label: labelOf(call), ...said, ...readOnly(options), ...failover };
     }
     case "send": {
-      const [to, sealed] = [options.text("to"), readMark(options, "sealed")];
+      const to = options.text("to");
+      const sealed = readMark(options, "sealed");
       const toOnly = options.has("toOnly") ? options.code("toOnly") : undefined;
       const more = { ...present({ sealed, toOnly }), ...readOnly(options) };
       return { verb, label: labelOf(call), ...readEvent(call, options, reading), to, ...more };
@@ -211,7 +215,8 @@ function readEventStep(
       return { verb, label: labelOf(call), ...readEvent(call, options, reading), atLeast };
     }
     case "distribute": {
-      const [to, atLeast] = [options.text("to"), options.amount("atLeast")];
+      const to = options.text("to");
+      const atLeast = options.amount("atLeast");
       const sealed = present({ sealed: readMark(options, "sealed") });
       return {
         verb,
@@ -284,8 +289,10 @@ function readPin(options: Options, reading: Reading) {
 
 function readWait(options: Options, reading: Reading) {
   const accept = options.has("accept") ? options.code("accept") : undefined;
-  const [by, within] = [options.text("by"), readWithin(options, reading)];
-  const [onTimeout, commits] = [options.absent("onTimeout"), readMark(options, "commits")];
+  const by = options.text("by");
+  const within = readWithin(options, reading);
+  const onTimeout = options.absent("onTimeout");
+  const commits = readMark(options, "commits");
   return { by, ...within, ...present({ onTimeout, accept, commits }) };
 }
 
@@ -407,6 +414,7 @@ function readAbort(call: CallExpression, reading: Reading): Abort<SourceCode> {
     argument(call, call.getArguments().length > 1 ? 1 : 0),
     reading.defaults.within !== undefined,
   );
-  const [by, reason] = [options.text("by"), options.text("reason")];
+  const by = options.text("by");
+  const reason = options.text("reason");
   return { verb: "abort", label: "abort", by, reason, ...readWithin(options, reading) };
 }

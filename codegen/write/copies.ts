@@ -30,7 +30,8 @@ export function withCopies(
   choreography: SourceChoreography,
   taken: readonly string[],
 ): Copies {
-  const [file, events] = [sourceFileOf(choreography), ownEvents(choreography.global)];
+  const file = sourceFileOf(choreography);
+  const events = ownEvents(choreography.global);
   const isCopied = ({ module, typeOnly, imported }: ImportedName): boolean =>
     module === "" && (typeOnly ? imported === "" : !events.has(imported));
   const all = [...names];

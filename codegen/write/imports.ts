@@ -19,7 +19,8 @@ import { commonJsNames, scriptFile, valuesFile } from "../files/script-names.ts"
 export const scriptTypes = ["ActionsOf", "ChangeIn", "ScriptOf", "Unchanged"] as const;
 
 /** What the script should be, and whether it is: two types of every script. */
-export const [expected, verdict] = ["ScriptOfToday", "ScriptIsOfToday"] as const;
+export const expected = "ScriptOfToday";
+export const verdict = "ScriptIsOfToday";
 
 /** The names of types that no constant of a script may have. */
 export const typesOfScript: readonly string[] = [...scriptTypes, expected, verdict];

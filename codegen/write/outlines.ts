@@ -30,7 +30,8 @@ export function printOutlines(choreography: SourceChoreography, roles: readonly 
   const outlined = roles.map((role) => ({ ...role, body: outlineOf(role.body, choreography) }));
   const own = outlined.flatMap((role) => ownNames(role, params));
   const used = new Set(own.map(({ local }) => local));
-  const [head, all] = [freeName("shared", "head", used), freeName("role", "outlines", used)];
+  const head = freeName("shared", "head", used);
+  const all = freeName("role", "outlines", used);
   const callees = nameCallees(choreography, outlined, [...used, head, all]);
   const fields = outlined.map(
     (role) => [role.role, writeOutline(role, head, callees.nameOf)] as const,

@@ -177,7 +177,8 @@ function twoMeanings<Code>(all: readonly GlobalStep<Code>[]): readonly Problem<C
 
 function differenceOf<Code>(a: GlobalStep<Code>, b: GlobalStep<Code>): string | undefined {
   if (a.verb !== b.verb) return `as two verbs, ${a.verb} and ${b.verb}`;
-  const [ofA, ofB] = [ownerOf(a), ownerOf(b)];
+  const ofA = ownerOf(a);
+  const ofB = ownerOf(b);
   if (ofA !== undefined && ofA !== ofB) return `of two roles, '${ofA}' and '${ofB}'`;
   if (!isEventStep(a) || !isEventStep(b)) return undefined;
   return sameEvent(a.event, b.event) ? undefined : "with two events";

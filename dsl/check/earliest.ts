@@ -17,12 +17,14 @@ function after(step: GlobalStep<unknown>, times: Times): Times | undefined {
   const roles = [...times.keys()];
   if (isEventStep(step)) {
     if (step.onTimeout !== undefined || "toOnly" in step) return times;
-    const [receivers, written] = [receiversOf(step, roles), times.get(step.by) ?? -Infinity];
+    const receivers = receiversOf(step, roles);
+    const written = times.get(step.by) ?? -Infinity;
     return changed(times, (role, at) => (receivers.includes(role) ? Math.max(at, written) : at));
   }
   switch (step.verb) {
     case "wait": {
-      const [asleep, span] = [rolesAt(step.at, roles), numberOf(step.epochs) ?? 0];
+      const asleep = rolesAt(step.at, roles);
+      const span = numberOf(step.epochs) ?? 0;
       return changed(times, (role, at) => (asleep.includes(role) ? at + span : at));
     }
     case "rec":

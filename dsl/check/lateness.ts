@@ -83,7 +83,8 @@ class TimeWalk<Code> {
   readonly #follows: Follows;
 
   constructor(follows: Follows, found: Found<Code> = new Map()) {
-    [this.#follows, this.found] = [follows, found];
+    this.#follows = follows;
+    this.found = found;
   }
 
   /** How far the roles are apart after `steps`; `undefined` where no way comes to their end. */
@@ -265,7 +266,8 @@ class TimeWalk<Code> {
     const spans = "failover" in step ? FAILOVER_SPANS : 1;
     const written = numberOf(step.within);
     const within = written === undefined ? undefined : spans * written;
-    const [by, role] = [playerOf(author, played), playerOf(receiver, played)];
+    const by = playerOf(author, played);
+    const role = playerOf(receiver, played);
     const late = lags.behind(by, role);
     if (within === undefined || late <= Math.max(within, this.found.get(step)?.late ?? 0)) return;
     const whose = by === role ? `another '${by}'` : `'${by}'`;

@@ -130,7 +130,8 @@ function placeFault<Code>(at: string, global: RolesOf): readonly Fault<Code>[] {
 
 function sendFaults<Code>(step: Send<Code>, global: RolesOf): readonly Fault<Code>[] {
   const { by, to, only, toOnly } = step;
-  const [sender, receiver] = [roleKind(by, global), roleKind(to, global)];
+  const sender = roleKind(by, global);
+  const receiver = roleKind(to, global);
   if (only !== undefined && toOnly === undefined && sender === "one" && receiver === "many") {
     const what = `only selects the member that sends, and '${by}' is one device`;
     const todo = `Write toOnly to select the member of '${to}' that receives`;

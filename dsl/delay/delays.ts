@@ -83,9 +83,11 @@ interface Frame<Code> {
   readonly lags?: StepLag[];
 }
 
-const [FAILED, ABORTED] = ["(failed)", "(aborted)"];
+const FAILED = "(failed)";
+const ABORTED = "(aborted)";
 /** Roles that take no step, by which the length of a race's blocks is measured. */
-const [START, BLOCKS_START] = ["(start)", "(start of the blocks)"];
+const START = "(start)";
+const BLOCKS_START = "(start of the blocks)";
 
 /** Epochs that an arbiter has for its record if the head has no `within`. */
 const RACE_MARGIN = 60;
@@ -389,10 +391,8 @@ class DelayWalk<Code> {
     const after = isOptional ? (end?.or(failed) ?? failed) : end;
     if (step.verb !== "call" || step.within === undefined) return after?.elsewhere();
     // A collector continues at any time up to its deadline, and only then ends the other members' sessions.
-    const [collectors, within] = [
-      playing(collectorsOf(step), frame),
-      spanOf(step.within, frame.scope),
-    ];
+    const collectors = playing(collectorsOf(step), frame);
+    const within = spanOf(step.within, frame.scope);
     const collected = drift.map((a, b, span) =>
       [...players.values()].includes(a)
         ? collectors.reduce((most, each) => most.max(drift.behind(each, b).plus(within)), span)

@@ -17,7 +17,8 @@ interface Loop<Leaf> {
 export function driftInLoop<Leaf>(first: Drift<Leaf>, loop: Loop<Leaf>): Drift<Leaf> {
   // A delay passes from role to role in as many iterations as there are roles. What still grows then, keeps growing.
   const settled = Math.sqrt(first.pairs().length) + 2;
-  let [start, second] = [first, first];
+  let start = first;
+  let second = first;
   for (let turn = 1; !loop.atMost.isAtMost(Span.of(turn)); turn += 1) {
     const next = start.or(loop.iterate(start));
     const growing = exceeding(next, start);

@@ -30,7 +30,8 @@ export function merge<Code>(
   merging: Merging,
 ): Merged<Code> {
   const shared = commonPrefix(a, b, merging.same);
-  const [left, right] = [a.slice(shared), b.slice(shared)];
+  const left = a.slice(shared);
+  const right = b.slice(shared);
   const merged = mergeRests(left, right, merging);
   if (merged.clash !== undefined || shared === 0) return merged;
   return { body: [...a.slice(0, shared), ...merged.body] };
@@ -66,7 +67,8 @@ function mergeRests<Code>(
   }
   const decided = mergeDecisions(a, b, merging);
   if (decided !== undefined) return decided;
-  const [left, right] = [alternativesOf(a), alternativesOf(b)];
+  const left = alternativesOf(a);
+  const right = alternativesOf(b);
   if (left === undefined || right === undefined || left.from !== right.from) {
     return { clash: clashOf(a[0], b[0]) };
   }
@@ -198,7 +200,8 @@ function mergeAlternative<Code>(
   merging: Merging,
 ): Merged<Code> {
   if (sameBody(a, b, merging.same)) return { body: a };
-  const [left, right] = [a[0], b[0]];
+  const left = a[0];
+  const right = b[0];
   if (left?.instruction !== "AwaitEvent" || right?.instruction !== "AwaitEvent") {
     return { clash: { reason: "untold", nodes: [left, right] } };
   }
@@ -301,7 +304,8 @@ function sameLists<Code>(
   return (
     names.length === Object.keys(b).length &&
     names.every((name) => {
-      const [left, right] = [a[name], b[name]];
+      const left = a[name];
+      const right = b[name];
       return left !== undefined && right !== undefined && sameBody(left, right, same);
     })
   );

@@ -161,7 +161,8 @@ function projectSend<Code>(step: Send<Code>, env: Env<Code>): ProjectedBody<Code
 
 /** Which members of a family write and receive, and from what everyone works it out. */
 function naming<Code>(step: Broadcast<Code> | Send<Code>, env: Env<Code>) {
-  const [{ only }, toOnly] = [step, step.verb === "send" ? step.toOnly : undefined];
+  const { only } = step;
+  const toOnly = step.verb === "send" ? step.toOnly : undefined;
   if (only === undefined && toOnly === undefined) return {};
   return {
     ...(only === undefined ? {} : { only }),

@@ -94,7 +94,8 @@ function sitesIn<Code>(steps: Steps<Code>, around: Omit<Site<Code>, "rec">): rea
 /** Steps of a segment cannot refer to events of another session. */
 function obstacleAt<Code>(site: Site<Code>, streams: readonly Site<Code>[]): Reason | undefined {
   const { rec, after, outer, isJoined } = site;
-  const [before, inside] = [allSteps(site.before), allSteps([rec, ...after])];
+  const before = allSteps(site.before);
+  const inside = allSteps([rec, ...after]);
   const labels = new Set(inside.map(({ label }) => label));
   const others = streams.filter((other) => other !== site);
   const later = others.find((other) => allSteps(after).includes(other.rec));

@@ -86,7 +86,8 @@ export class NotationError extends ProtocolError {
       what: sentence.replaceAll("%", () => written),
       todo,
     });
-    [this.rule, this.written] = [rule, written];
+    this.rule = rule;
+    this.written = written;
   }
 }
 

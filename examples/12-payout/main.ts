@@ -21,7 +21,10 @@ const { code, joined } = await oldServer.invite();
 await Promise.all([joinAccount(folderOf("phone"), "phone", code), joined]);
 const phone = await open("phone");
 
-const [asked, approved, bookedOnServer, bookedOnPhone] = [latch(), latch(), latch(), latch()];
+const asked = latch();
+const approved = latch();
+const bookedOnServer = latch();
+const bookedOnPhone = latch();
 const services: Services = {
   quote: async () => ({ to: "the roofer", cents: 9000 }),
   ask: async ({ to, cents }) => {

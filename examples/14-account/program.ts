@@ -24,7 +24,8 @@ export class Program {
 
   /** Starts `aura` with these arguments. */
   constructor(name: string, args: readonly string[], print: Print) {
-    [this.#name, this.#print] = [name, print];
+    this.#name = name;
+    this.#print = print;
     this.#process = spawn(process.execPath, [command, ...args], { timeout: MOST });
     for (const stream of [this.#process.stdout, this.#process.stderr])
       createInterface({ input: stream }).on("line", (line) => this.#hear(line));

@@ -118,7 +118,8 @@ await test("a transfer that is confirmed after its claim's end is recalled once"
   const store = mkdtempSync(join(tmpdir(), "expenses-"));
   const recalled: string[] = [];
   const bank = new EventEmitter();
-  const [ordered, recalling] = [once(bank, "pay"), once(bank, "recall")];
+  const ordered = once(bank, "pay");
+  const recalling = once(bank, "recall");
   const claims = serveClaims(store, {
     pay: async () => {
       bank.emit("pay");

@@ -33,7 +33,8 @@ export function routes(bookings: Bookings): Hono<Visited> {
     .get("/", (c) => home(c))
     .get("/bookings/:id", (c) => status(c, c.req.param("id")))
     .post("/bookings/:id/start", async (c) => {
-      const [id, { from = "", to = "" }] = [c.req.param("id"), await formOf(c)];
+      const id = c.req.param("id");
+      const { from = "", to = "" } = await formOf(c);
       const params = { checkIn: new Date(`${from}T15:00Z`), checkOut: new Date(`${to}T10:00Z`) };
       if (!(params.checkIn > c.var.today && params.checkOut > params.checkIn))
         return home(c, "Enter a check-in after today, and a later check-out.");
@@ -42,7 +43,8 @@ export function routes(bookings: Bookings): Hono<Visited> {
       return problem === undefined ? c.redirect(`/bookings/${id}`, 303) : home(c, problem);
     })
     .post("/bookings/:id", async (c) => {
-      const [id, { step = "", promptId = "", euros, text }] = [c.req.param("id"), await formOf(c)];
+      const id = c.req.param("id");
+      const { step = "", promptId = "", euros, text } = await formOf(c);
       // A branch's name as the step answers the host's choice and its message at once.
       const value = euros === undefined ? { text } : { euros: Number(euros || Number.NaN) };
       const problem = await bookings

@@ -73,7 +73,8 @@ export class ClientRoles {
     const { protocol, version, options, roster, device, link, stored, off, isOffline } = given;
     const offer = (events: readonly SignedEvent[]): void =>
       link.offer(events.filter(({ author }) => author === device.id));
-    [this.#options, this.roster] = [given, roster];
+    this.#options = given;
+    this.roster = roster;
     const party = (this.party = new PartyLedger(roster.parties, device.id, (events) => {
       for (const { bytes } of events) stored?.keepEvent(bytes);
       this.#deadlines.clear();
@@ -183,7 +184,8 @@ export class ClientRoles {
 
   /** Drops the old segments of streams, once the server has this client's events in them. */
   dropPassed(): void {
-    const [{ party }, { link, stored, device }] = [this, this.#options];
+    const { party } = this;
+    const { link, stored, device } = this.#options;
     const delivered = (): number => {
       const own = party.events.flatMap(({ author }, at) => (author === device.id ? at : []));
       return own[Math.max(0, own.length - link.undelivered)] ?? Infinity;
@@ -194,7 +196,8 @@ export class ClientRoles {
   }
 
   #offerKept(): void {
-    const [{ events, dropped }, { link, device }] = [this.party, this.#options];
+    const { events, dropped } = this.party;
+    const { link, device } = this.#options;
     link.rebase(
       dropped?.counts[device.id] ?? 0,
       events.filter(({ author }) => author === device.id),

@@ -49,8 +49,11 @@ const PING_SECONDS = 5;
 /** For so long after the last frame, the client dials every second. */
 const EAGER_SECONDS = 15;
 /** How long temporary refusals may last in any case, before admission and afterwards. */
-const [REFUSED_SECONDS, REFUSED_RESUME_SECONDS] = [4, 15];
-const [PATIENCE, FIRST_ATTEMPTS, MAX_RETRY_SECONDS] = [4, 3, 2];
+const REFUSED_SECONDS = 4;
+const REFUSED_RESUME_SECONDS = 15;
+const PATIENCE = 4;
+const FIRST_ATTEMPTS = 3;
+const MAX_RETRY_SECONDS = 2;
 const OPTIONS = { maxPayload: MAX_FRAME_BYTES, perMessageDeflate: false, closeTimeout: 1000 };
 
 export class ClientSocket {
@@ -151,7 +154,10 @@ export class ClientSocket {
         return true;
       }
       this.#heardAt = time.epoch();
-      if (frame.type === "events") [this.#socket.failures, this.#refusedAt] = [0, undefined];
+      if (frame.type === "events") {
+        this.#socket.failures = 0;
+        this.#refusedAt = undefined;
+      }
       onFrame(frame, (answer) => reply(writeFrame(answer)));
     } catch (error) {
       onFailure(error, false);

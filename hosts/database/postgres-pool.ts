@@ -50,7 +50,8 @@ const END_OLD_SESSIONS = `
   WHERE locktype = 'advisory' AND objsubid = 2 AND classid::bigint = $1 AND objid::bigint < $2
     AND database = (SELECT oid FROM pg_database WHERE datname = current_database())
     AND pid <> ALL ($3)`;
-const [END_ATTEMPTS, END_PAUSE_MS] = [20, 25];
+const END_ATTEMPTS = 20;
+const END_PAUSE_MS = 25;
 /** After these the connection is still good. After others, such as a read-only server, a new one may reach another server. */
 const HARMLESS: ReadonlySet<string | undefined> = new Set(["57014", "55P03", "40P01", "53100"]);
 

@@ -81,7 +81,8 @@ export class StandbyWatch {
   }
 
   async stateOf(client: ClientBase, query: Query): Promise<StandbyState> {
-    const [now, known] = [this.#clock.epoch(), this.#known.get(client)];
+    const now = this.#clock.epoch();
+    const known = this.#known.get(client);
     if (known !== undefined && now < known.until) return known.state;
     const state = (this.#lastState = await readState(query));
     if (state === "none" || state === "synchronous")

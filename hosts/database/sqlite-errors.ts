@@ -45,7 +45,13 @@ export function servedWithoutFile({ program }: DatabaseOwner): Fault {
 }
 
 /** By primary result code: https://www.sqlite.org/rescode.html */
-const [BUSY, READONLY, IOERR, CORRUPT, FULL, CANTOPEN, NOTADB] = [5, 8, 10, 11, 13, 14, 26];
+const BUSY = 5;
+const READONLY = 8;
+const IOERR = 10;
+const CORRUPT = 11;
+const FULL = 13;
+const CANTOPEN = 14;
+const NOTADB = 26;
 /** ERROR, as for a missing column, then CONSTRAINT and MISMATCH. */
 const ABOUT_TABLES: ReadonlySet<number> = new Set([1, 19, 20]);
 const NO_ACCESS: Fault = {

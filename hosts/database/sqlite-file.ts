@@ -52,7 +52,8 @@ const READ = "BEGIN; PRAGMA schema_version";
 const WRITE = "BEGIN IMMEDIATE";
 const WRITES = /\b(?:INSERT|UPDATE|DELETE|REPLACE|CREATE|ALTER|DROP)\b/i;
 /** A bulk deletion pauses for longer than a waiting writer polls, so that the writer gets its turn. */
-const [POLL_MS, PAUSE_MS] = [2, 6];
+const POLL_MS = 2;
+const PAUSE_MS = 6;
 /** Rewriting this much blocks other writers for about a second. */
 const QUICK_VACUUM_BYTES = 100e6;
 /** A log grows past this only through a long reader, a restore or a rewrite. */
@@ -296,7 +297,8 @@ export class SqliteFile {
 
   /** Ensures that the database file, wherever it is now, and its log have every commit so far. */
   #checkFiles(): void {
-    const [path, owner] = [this.#path, this.#owner];
+    const path = this.#path;
+    const owner = this.#owner;
     const opened = this.#sqlite.isOpen() ? this.#logFiles : undefined;
     if (identityOf(path) !== this.#identity) {
       // The log stays, because a move to another disk makes a copy, which this checkpoint does not reach.

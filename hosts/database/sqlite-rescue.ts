@@ -41,7 +41,8 @@ export function setLogAside(path: string): void {
 
 /** Whether a database that has replaced ours at `path` may have written to our log or its index. */
 export function isLogTakenOver(path: string, opened: LogFiles): boolean {
-  const [database, { log, index }] = [statsOf(path), logFilesOf(path)];
+  const database = statsOf(path);
+  const { log, index } = logFilesOf(path);
   if (database === undefined) return false;
   if (log !== opened.log) return log !== "" && index === opened.index;
   return (statsOf(`${path}-wal`)?.mtimeNs ?? 0n) >= database.ctimeNs;

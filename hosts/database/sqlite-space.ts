@@ -13,7 +13,8 @@ const LOW_BYTES = 32 * 1024 * KIB;
 const MARGIN_BYTES = 256 * KIB;
 /** Deleting a row, or moving a page, logs up to this much. */
 const LOGGED_BYTES = 16 * KIB;
-const [MIN_BATCH, MAX_BATCH] = [16, 1000];
+const MIN_BATCH = 16;
+const MAX_BATCH = 1000;
 const CHUNK_BYTES = 64 * KIB;
 
 export class DiskSpace {
@@ -57,7 +58,8 @@ export class DiskSpace {
     bytes: number,
     usage: () => { readonly total: number; readonly unused: number },
   ): boolean {
-    const [hasReserve, free] = [this.holdReserve(), this.freeBytes - MARGIN_BYTES];
+    const hasReserve = this.holdReserve();
+    const free = this.freeBytes - MARGIN_BYTES;
     if (hasReserve && free >= this.logBytes + 2 * bytes) return true;
     const { total, unused } = usage();
     const owed = total - sizeOf(this.#path);

@@ -20,22 +20,24 @@ export interface Session {
 }
 
 const MIB = 1024 * 1024;
-const [BURST_BYTES, BYTES_PER_SECOND] = [32 * MIB, 4 * MIB];
+const BURST_BYTES = 32 * MIB;
+const BYTES_PER_SECOND = 4 * MIB;
 /** A short message takes time too. */
 const MIN_COST = 1024;
 const MAX_UNFINISHED_BYTES = 2 * MIB;
 /** As a client's backlog grows, its pages wait, then its topic messages are dropped, then it is disconnected. */
-const [CONGESTED_BYTES, LOSSY_BYTES, MAX_BACKLOG_BYTES] = [MIB / 8, 4 * MIB, 8 * MIB];
+const CONGESTED_BYTES = MIB / 8;
+const LOSSY_BYTES = 4 * MIB;
+const MAX_BACKLOG_BYTES = 8 * MIB;
 export const CHECK_SECONDS = 10;
 /** In seconds without a byte from the client, whose own ping comes after 25. A browser answers even in a hidden tab. */
-const [PING_AFTER, ANSWER_WITHIN] = [27, 3];
+const PING_AFTER = 27;
+const ANSWER_WITHIN = 3;
 /** In checks without a byte from the client. */
 const DROP_AFTER = 18;
 /** An upload is acknowledged, and then announced, after so many bytes and so many seconds. */
-const [HEARTBEAT, BUSY] = [
-  { bytes: 4096, seconds: 1 },
-  { bytes: 16_384, seconds: 3 },
-];
+const HEARTBEAT = { bytes: 4096, seconds: 1 };
+const BUSY = { bytes: 16_384, seconds: 3 };
 
 export class Connection {
   readonly #socket: WebSocket;
@@ -68,7 +70,8 @@ export class Connection {
     const announce = metered(BUSY, time, () => this.#session?.onBusy?.());
     // Bytes count, not messages, so a slow link is not taken for a dead one.
     stream.on("data", ({ length }: Buffer) => {
-      [this.#heardAt, this.#silentChecks] = [time.epoch(), 0];
+      this.#heardAt = time.epoch();
+      this.#silentChecks = 0;
       heartbeat(length);
       announce(length);
     });
@@ -197,14 +200,17 @@ function metered(
   time: TimeSource,
   task: () => void,
 ): (bytes: number) => void {
-  let [count, ranAt, countedAt] = [0, -Infinity, -Infinity];
+  let count = 0;
+  let ranAt = -Infinity;
+  let countedAt = -Infinity;
   return (bytes) => {
     const now = time.epoch();
     // The pings of an idle client do not add up.
     count = now > countedAt + CHECK_SECONDS ? bytes : count + bytes;
     countedAt = now;
     if (count < every.bytes || now < ranAt + every.seconds) return;
-    [count, ranAt] = [0, now];
+    count = 0;
+    ranAt = now;
     task();
   };
 }

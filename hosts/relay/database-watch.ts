@@ -81,8 +81,10 @@ export class DatabaseWatch {
 
   async #check(): Promise<void> {
     if (this.#seen === undefined) return this.start();
-    const [seen, noted] = [this.#seen, [...this.#noted]];
-    const [summary, incarnation] = [await this.#summary(), await this.#database.incarnation()];
+    const seen = this.#seen;
+    const noted = [...this.#noted];
+    const summary = await this.#summary();
+    const incarnation = await this.#database.incarnation();
     if (summary !== seen.summary || incarnation !== seen.incarnation) {
       await this.#compare({ ...seen, accounts: new Map([...seen.accounts, ...noted]) });
       for (const [name, row] of noted) if (this.#noted.get(name) === row) this.#noted.delete(name);

@@ -51,7 +51,8 @@ export class LogSession implements Session {
   }
 
   #answer(frame: Extract<ClientFrame, { id: number }>): void {
-    const [channels, { id }] = [this.#channels, frame];
+    const channels = this.#channels;
+    const { id } = frame;
     const done = (outcome: Outcome): void => this.#send({ type: "result", id, outcome });
     switch (frame.type) {
       case "append":
@@ -110,7 +111,8 @@ export class LogSession implements Session {
   }
 
   #send(frame: ServerFrame): void {
-    const [{ connection }, bytes] = [this.#channels, encodeFrame(frame)];
+    const { connection } = this.#channels;
+    const bytes = encodeFrame(frame);
     if (!this.#takesPieces || bytes.length <= PIECE_BYTES) return connection.send(bytes);
     for (const message of piecesOf(bytes, PIECE_BYTES))
       connection.send(encodeFrame({ type: "piece", message }));

@@ -66,7 +66,8 @@ export async function startRelay(options: RelayServerOptions = {}): Promise<Rela
     await journal?.reconcile();
     const token = await defaultToken(database, folder, clock, onError);
     await importOnce(join(folder, "documents"), context, onError);
-    const [logs, topics] = [new Logs(context), new Topics(database, context.metrics)];
+    const logs = new Logs(context);
+    const topics = new Topics(database, context.metrics);
     await followPeers(database, logs, topics);
     const watch: DatabaseWatch = new DatabaseWatch(database, journal, {
       onChange: () => clients.disconnectRevoked(),

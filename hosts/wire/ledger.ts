@@ -44,7 +44,8 @@ export class PartyLedger {
 
   /** @param store makes events durable before anything acts on them */
   constructor(parties: readonly Party[], self: string, store?: WriteEvents) {
-    [this.#parties, this.#self] = [parties, self];
+    this.#parties = parties;
+    this.#self = self;
     this.ledger = assumeCurrentFormat(
       new FixedLedger(rosterOf(parties), (events) => {
         store?.(events);

@@ -19,7 +19,8 @@ export class LinkBacklog {
 
   /** @param isOpen false from the moment that the peer's close frame is read */
   constructor(time: TimeSource, isOpen: () => boolean) {
-    [this.#time, this.#isOpen] = [time, isOpen];
+    this.#time = time;
+    this.#isOpen = isOpen;
   }
 
   /** `polling` ends without a message or a timer, and with a notification. */

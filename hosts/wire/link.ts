@@ -22,7 +22,8 @@ export class Link {
 
   /** @param isResumed whether the peer may have written events before the first connection */
   constructor(backlog: LinkBacklog, isResumed = false) {
-    [this.backlog, this.#wasAttached] = [backlog, isResumed];
+    this.backlog = backlog;
+    this.#wasAttached = isResumed;
   }
 
   get isDelivered(): boolean {
@@ -47,7 +48,8 @@ export class Link {
 
   /** Replaces the offered events after a drop. A peer that lacks a dropped one may get some others twice. */
   rebase(dropped: number, kept: readonly Pick<SignedEvent, "bytes">[]): void {
-    [this.#base, this.#outbound] = [dropped, []];
+    this.#base = dropped;
+    this.#outbound = [];
     this.offer(kept);
   }
 
@@ -73,7 +75,8 @@ export class Link {
   receive({ have, isDone, hasMore }: Frame<"events">): void {
     if (hasMore === true) this.backlog.expect();
     else this.backlog.drain();
-    [this.#acknowledged, this.isPeerDone] = [have, isDone];
+    this.#acknowledged = have;
+    this.isPeerDone = isDone;
   }
 
   /** This side will write no more events. */

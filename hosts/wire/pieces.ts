@@ -26,13 +26,18 @@ export class Assembler {
   add(piece: Uint8Array): Uint8Array | undefined {
     if (piece.length <= HEAD_BYTES) return undefined;
     const head = new DataView(piece.buffer, piece.byteOffset);
-    const [offset, total] = [head.getUint32(0), head.getUint32(4)];
-    if (offset === 0 && total <= MAX_BYTES)
-      [this.#message, this.#length] = [new Uint8Array(total), 0];
-    const [message, end] = [this.#message, offset + piece.length - HEAD_BYTES];
+    const offset = head.getUint32(0);
+    const total = head.getUint32(4);
+    if (offset === 0 && total <= MAX_BYTES) {
+      this.#message = new Uint8Array(total);
+      this.#length = 0;
+    }
+    const message = this.#message;
+    const end = offset + piece.length - HEAD_BYTES;
     const isNext = offset === this.#length && total === message?.length && end <= total;
     if (isNext) message.set(piece.subarray(HEAD_BYTES), offset);
-    [this.#message, this.#length] = [isNext && end < total ? message : undefined, end];
+    this.#message = isNext && end < total ? message : undefined;
+    this.#length = end;
     return isNext && end === total ? message : undefined;
   }
 }

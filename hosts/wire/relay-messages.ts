@@ -18,7 +18,8 @@ const MOST_ITEMS = 64;
 /** At 128 kbit/s, a piece arrives well within the five-second keep-alive of a stock server. */
 const PIECE_BYTES = 32 * 1024;
 /** Of the Bloom filters that Automerge makes. It runs as many probes as a peer's filter asks for. */
-const [BITS_PER_ENTRY, PROBES] = [10, 7];
+const BITS_PER_ENTRY = 10;
+const PROBES = 7;
 
 const name = v.pipe(v.string(), v.minLength(1), v.maxLength(200));
 /** The library uses it as a key of plain objects. */

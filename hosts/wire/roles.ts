@@ -21,11 +21,10 @@ export function otherRoles(
   role: string | readonly string[],
   isRoom = false,
 ): readonly string[] {
-  const [own, all] = [[role].flat(), Object.keys(roles)];
-  const [unknown, rest] = [
-    own.filter((each) => !all.includes(each)),
-    all.filter((each) => !own.includes(each)),
-  ];
+  const own = [role].flat();
+  const all = Object.keys(roles);
+  const unknown = own.filter((each) => !all.includes(each));
+  const rest = all.filter((each) => !own.includes(each));
   if (unknown.length === 0 && own.length > 0 && (isRoom || rest.length > 0)) return rest;
   throw new ProtocolError({
     code: "InvalidInput",

@@ -42,7 +42,8 @@ export const trial = trialOf({
 function peerOf(random: RandomBytes) {
   const about = { account: "b".repeat(64), members: ["peer"], threshold: 1, keyset: "link" };
   const key = dealTrialKey(about, random);
-  const [ephemeral, group] = [drawEphemeral(random), signatures.keyPair(random(32))];
+  const ephemeral = drawEphemeral(random);
+  const group = signatures.keyPair(random(32));
   const own = { ...sideOf(key.publicPackage, ephemeral), until: 1 };
   const signature = signatures.sign(group.secretKey, statementBytes(linkStatement(own)));
   const { secret } = key.shareOf("peer");

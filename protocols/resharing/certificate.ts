@@ -77,7 +77,8 @@ export function certificateOf(
     return fits(acknowledgeSubShares, acknowledgement) ? [acknowledgement.proof] : [];
   });
   if (proofs.length < members.length) return undefined;
-  const [Propose, pinned] = [payloadOf("Propose", proposer), payloadOf("PinDealers", proposer)];
+  const Propose = payloadOf("Propose", proposer);
+  const pinned = payloadOf("PinDealers", proposer);
   if (!fits(proposeResharing, Propose) || !fits(pins, pinned)) return undefined;
   const PinDealers = pinned.flatMap((hash) => {
     const { author = "", payload } = ledger.get(hash) ?? {};

@@ -117,7 +117,8 @@ export class Authority {
   }
 
   #fold(): readonly string[] {
-    const [known, standing] = [this.#known, this.#standing] as const;
+    const known = this.#known;
+    const standing = this.#standing;
     this.#known = this.#allKnown();
     let next: Constitution | undefined = this.#roster.constitution;
     for (; next !== undefined; next = this.#successor(next)) this.#constitution = next;

@@ -141,7 +141,8 @@ const makers: readonly ((random: Random) => Uint8Array)[] = [
   (random) => Uint8Array.from({ length: 1 + random.below(60) }, () => random.below(256)),
   (random) => {
     const { bytes } = stepBy(name(random));
-    const [at, bit] = [random.below(bytes.length), random.below(8)];
+    const at = random.below(bytes.length);
+    const bit = random.below(8);
     return bytes.map((byte, index) => (index === at ? byte ^ (1 << bit) : byte));
   },
 ];

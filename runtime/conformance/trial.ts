@@ -59,7 +59,8 @@ export class LawTrial {
 
   /** @throws ProtocolError `InvalidInput` where the answer to what was asked is another */
   same(asked: string, got: unknown, expected: unknown): void {
-    const [ours, theirs] = [show(expected), show(got)];
+    const ours = show(expected);
+    const theirs = show(got);
     if (ours === theirs) return;
     let at = 0;
     while (at < ours.length && ours[at] === theirs[at]) at++;

@@ -40,7 +40,8 @@ export function proveFactor(
 /** Whether a proof holds. Malformed bytes and the identity do not. */
 export function provesFactor(statement: FactorStatement, proof: Uint8Array): boolean {
   const { base, product } = statement;
-  const [challenge, response] = [proof.slice(0, 32), proof.slice(32)];
+  const challenge = proof.slice(0, 32);
+  const response = proof.slice(32);
   if (!isElement(base) || !isElement(product)) return false;
   if (!isScalar(challenge) || !isScalar(response)) return false;
   const c = scalars.fromBytes(challenge);

@@ -58,7 +58,8 @@ export function isIncluded(leaf: Uint8Array, proof: InclusionProof, root: Uint8A
 function pathOf(leaves: readonly Uint8Array[], index: number): readonly Uint8Array[] {
   if (leaves.length <= 1) return [];
   const split = splitOf(leaves.length);
-  const [left, right] = [leaves.slice(0, split), leaves.slice(split)];
+  const left = leaves.slice(0, split);
+  const right = leaves.slice(split);
   return index < split
     ? [...pathOf(left, index), merkleRoot(right)]
     : [...pathOf(right, index - split), merkleRoot(left)];

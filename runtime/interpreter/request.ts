@@ -314,7 +314,8 @@ function openStepAt(state: InterpreterState, slot: string): OpenStep | undefined
     // Found out when asked: only a device that has started again does.
     get later() {
       const beside = blocksBeside(frames);
-      const [once, often] = [writesIn(beside), writesIn(allNodes(beside).filter(isLoop))];
+      const once = writesIn(beside);
+      const often = writesIn(allNodes(beside).filter(isLoop));
       return [...writesIn(reachable(frames, []))].flatMap((step) => {
         // A block beside writes it in this turn, too: how often, where it has a loop, is not known here.
         if (often.has(step)) return [];

@@ -20,7 +20,8 @@ export function passedSessions(events: readonly SignedEvent[]): ReadonlySet<stri
   const segments = opened.flatMap(({ session }) => {
     const { id, segment } = session;
     if (segment === undefined) return [];
-    const [deciders, cast] = [castOf(session), castOf(session, 1)];
+    const deciders = castOf(session);
+    const cast = castOf(session, 1);
     const isEnded = Object.keys(cast).every((role) =>
       membersOf(cast, role).every(
         (device) =>

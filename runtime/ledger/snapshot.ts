@@ -31,7 +31,8 @@ export function leafOf({ hash, previous }: Pick<SignedEvent, "hash" | "previous"
 
 /** The event of a leaf. */
 export function eventOfLeaf(leaf: string): Pick<SignedEvent, "hash" | "previous"> {
-  const [hash, previous] = [leaf.slice(0, 64), leaf.slice(64)];
+  const hash = leaf.slice(0, 64);
+  const previous = leaf.slice(64);
   return { hash, ...(previous === NONE ? {} : { previous }) };
 }
 

@@ -51,10 +51,8 @@ export function openWired(
   parser?: Parser,
 ): Session {
   const { roster, script, nonce } = spec;
-  const [params, participants] = [
-    parsedParams(script, fromWire(wire), parser),
-    detached(spec.participants),
-  ];
+  const params = parsedParams(script, fromWire(wire), parser);
+  const participants = detached(spec.participants);
   checkParticipants(participants, roster, script.protocol);
   const { protocol, digest } = script;
   const { expires, pace, epochMs, sealingKeys, groupKey } = spec;

@@ -69,7 +69,8 @@ async function lockDevice(name: string, access: DiskAccess): Promise<() => Promi
     return await lock(name, access);
   } catch (error) {
     if (!(error instanceof ProtocolError) || error.reason !== "AlreadyOpen") throw error;
-    const [database, late] = [new TabDatabase(name), new AbortController()];
+    const database = new TabDatabase(name);
+    const late = new AbortController();
     if (!(await database.isEmpty().finally(() => database.close()))) throw error;
     const cancel = afterDelay(RELEASE_MS, () => late.abort(error));
     return lock(name, { ...access, ifOpen: "wait", signal: late.signal }).finally(cancel);

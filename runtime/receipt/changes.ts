@@ -32,7 +32,8 @@ export function saysOf(one: Constitution, previous: Constitution | undefined): s
   const named = (list: Constitution["members"]) => list.map(({ id }) => id).join(", ");
   if (previous === undefined) return `the account begins with ${named(one.members)}`;
   const isIn = (list: Constitution["members"]) => new Set(list.map(({ id }) => id));
-  const [now, then] = [isIn(one.members), isIn(previous.members)];
+  const now = isIn(one.members);
+  const then = isIn(previous.members);
   const came = one.members.filter(({ id }) => !then.has(id));
   const left = previous.members.filter(({ id }) => !now.has(id));
   const changes = [

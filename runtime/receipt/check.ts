@@ -75,7 +75,8 @@ function eventIn(digits: string, name: string): SignedEvent {
 function difference(one: unknown, other: unknown): readonly string[] | undefined {
   if (!isNested(one) || !isNested(other)) return Object.is(one, other) ? undefined : [];
   if (Array.isArray(one) !== Array.isArray(other)) return [];
-  const [own, others] = [new Map(Object.entries(one)), new Map(Object.entries(other))];
+  const own = new Map(Object.entries(one));
+  const others = new Map(Object.entries(other));
   for (const key of new Set([...own.keys(), ...others.keys()])) {
     const place = own.has(key) && others.has(key) ? difference(own.get(key), others.get(key)) : [];
     if (place !== undefined) return [Array.isArray(one) ? String(Number(key) + 1) : key, ...place];

@@ -120,7 +120,9 @@ function recoveryAt(
   index: number,
   events: readonly SignedEvent[],
 ): readonly SignedEvent[] {
-  const [base, admitted, recovered] = [chain[index - 2], chain[index - 1], chain[index]];
+  const base = chain[index - 2];
+  const admitted = chain[index - 1];
+  const recovered = chain[index];
   if (
     base === undefined ||
     admitted?.previous !== base.hash ||

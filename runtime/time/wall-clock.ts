@@ -33,7 +33,8 @@ export function wallClock({ epochMs }: WallClockOptions): TimeSource {
       todo: "pass a whole number of milliseconds, at least 1",
     });
   }
-  let [latest, read] = [Date.now(), performance.now()];
+  let latest = Date.now();
+  let read = performance.now();
   const now = (): number => {
     const monotonic = performance.now();
     latest = Math.max(Date.now(), latest + (monotonic - read) * PACE_AHEAD);

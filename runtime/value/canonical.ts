@@ -22,7 +22,8 @@ export function sameValue(a: unknown, b: unknown): boolean {
 /** The usual payload, which needs no text. */
 function isSameFlatRecord(a: unknown, b: unknown): boolean {
   if (!isPlainObject(a) || !isPlainObject(b) || isSecret(a) || isSecret(b)) return false;
-  const [keys, others] = [Object.keys(a), Object.keys(b)];
+  const keys = Object.keys(a);
+  const others = Object.keys(b);
   return (
     keys.length === others.length &&
     keys.every((key, at) => {

@@ -121,7 +121,8 @@ export function argumentSize(argument: number | bigint): number {
 /** The bytewise order of encoded keys (RFC 8949, section 4.2.1). Each starts with its length. */
 export function byWireOrder(a: string, b: string): number {
   if (isAscii(a) && isAscii(b)) return byAsciiOrder(a, b);
-  const [left, right] = [utf8.encode(a), utf8.encode(b)];
+  const left = utf8.encode(a);
+  const right = utf8.encode(b);
   const at = left.findIndex((byte, index) => byte !== right[index]);
   return left.length - right.length || (left[at] ?? 0) - (right[at] ?? 0);
 }

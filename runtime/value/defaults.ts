@@ -53,7 +53,8 @@ function missingFields(pairs: readonly Placed[]): readonly (readonly Missing[])[
     if (!isContainer(owner) || !isContainer(output) || above.length > MAX_DEPTH) continue;
     const isCollection = Array.isArray(owner) || Object.keys(owner).length > MAX_SINGLE_TRIES;
     for (const [key, value] of Object.entries<unknown>({ ...output })) {
-      const [input, path] = [partOf(owner, key), [...above, key]];
+      const input = partOf(owner, key);
+      const path = [...above, key];
       if (input !== undefined) {
         append(below, isCollection ? "" : key, { input, output: value, path });
       } else if (isPlainObject(owner) && isPlainObject(output) && value !== undefined) {

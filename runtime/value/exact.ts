@@ -69,7 +69,9 @@ export class Describer {
   #left = 0;
 
   describe(value: unknown, moment: Moment = "recall"): Description {
-    [this.#moment, this.#left, this.#ancestors.length] = [moment, MAX_INSTANCES, 0];
+    this.#moment = moment;
+    this.#left = MAX_INSTANCES;
+    this.#ancestors.length = 0;
     return described((notes) => this.#text(value, notes));
   }
 
@@ -202,7 +204,8 @@ const ACCESSOR =
 
 /** The getters of an instance's classes that return a private field, and whether their source shows other private state. */
 function classOf(instance: object): { getters: readonly string[]; hasHiddenState: boolean } {
-  const [getters, shown]: [string[], (string | undefined)[]] = [[], []];
+  const getters: string[] = [];
+  const shown: (string | undefined)[] = [];
   let source = "";
   for (let at = Reflect.getPrototypeOf(instance); at !== null; at = Reflect.getPrototypeOf(at)) {
     if (isObjectPrototype(at)) break;

@@ -66,7 +66,8 @@ function* parts(
   if (isContainer(value)) {
     const changes: (readonly [string, unknown])[] = [];
     for (const key of new Set([...fields.keys(), ...Object.keys(value)])) {
-      const [schema, part] = [fields.get(key) ?? rest, partOf(value, key)];
+      const schema = fields.get(key) ?? rest;
+      const part = partOf(value, key);
       const next = schema === undefined ? part : yield* below(schema, part);
       if (!Object.is(next, part)) changes.push([key, next]);
     }

@@ -19,7 +19,8 @@ export function secretFields(schema: Schema | undefined): SecretFields {
 
 /** If the schema has a secret, its recursive fields count as secret too. */
 function search(root: Schema): SecretFields {
-  const [found, unread] = [Array<string[]>(), Array<string[]>()];
+  const found = Array<string[]>();
+  const unread = Array<string[]>();
   const parts = [{ schema: root, path: Array<string>(), above: Array<Schema>(), isInput: true }];
   for (const { schema, path, above, isInput } of parts) {
     const add = (part: Schema, keys: readonly string[], readsInput = isInput): void => {

@@ -76,7 +76,8 @@ function candidatesIn(root: unknown, result: unknown, reads: FieldReads | undefi
       input.forEach((item: unknown, at) => visit(item, partOf(output, `${at}`), [...above, "*"]));
     }
     if (!isPlainObject(input)) return;
-    const [keys, read] = [Object.keys(input), new Set(reads?.get(input))];
+    const keys = Object.keys(input);
+    const read = new Set(reads?.get(input));
     const isTakenApart = reads !== undefined && (read.size > 0 || isPlainObject(output));
     const kind = [above, reads?.get(input), isPlainObject(output) && Object.keys(output)];
     const byKey = getOrMake(byOwner, JSON.stringify(kind), () => new Map<string, Field[]>());

@@ -215,7 +215,8 @@ function bySession(written: readonly string[]): readonly string[] {
   const groupOf = (slot: string): string =>
     slot.startsWith("[") ? ` ${slot}` : `/${slot.slice(0, slot.lastIndexOf("/") + 1)}`;
   return written.toSorted((a, b) => {
-    const [one, other] = [groupOf(a), groupOf(b)];
+    const one = groupOf(a);
+    const other = groupOf(b);
     return one < other ? -1 : Number(one > other);
   });
 }
@@ -228,7 +229,8 @@ function withoutRedundant(moves: readonly Move[]): readonly Move[] {
       .toSorted((a, b) => a.when.length - b.when.length)
       .filter(({ kind, to, branch, when }) => {
         const effect = `${kind} ${to} ${branch}`;
-        const [others = [], own] = [effects.get(effect), when.map((each) => JSON.stringify(each))];
+        const others = effects.get(effect) ?? [];
+        const own = when.map((each) => JSON.stringify(each));
         if (others.some((other) => other.every((each) => own.includes(each)))) return false;
         effects.set(effect, [...others, own]);
         return true;

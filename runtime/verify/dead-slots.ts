@@ -11,7 +11,8 @@ type Slots = bigint;
 
 /** The safe answer where an automaton is too large to explore, as that of a role that cannot count its iterations is. */
 const ALL: Slots = -1n;
-const [MAX_MOVES, MAX_DEPTH] = [50_000, 400];
+const MAX_MOVES = 50_000;
+const MAX_DEPTH = 400;
 
 export class DeadSlots {
   readonly #automaton: Automaton;
@@ -26,7 +27,9 @@ export class DeadSlots {
 
   /** @param isKept whether a property reads the slot */
   constructor(automaton: Automaton, names: readonly string[], isKept: (slot: string) => boolean) {
-    [this.#automaton, this.#names, this.#isKept] = [automaton, names, isKept];
+    this.#automaton = automaton;
+    this.#names = names;
+    this.#isKept = isKept;
     this.#asked = names.map(() => new Map<number, Slots>());
   }
 

@@ -142,9 +142,11 @@ export class Planner {
    * then, and it can crash in between. The other roles wait for the record while their blocks go on.
    */
   #racing(standing: Standing, race: RaceRun): readonly PlannedMove[] {
-    const [{ path, place }, { node, wanted }] = [standing, race];
+    const { path, place } = standing;
+    const { node, wanted } = race;
     const { role, protocol } = place.state.script;
-    const [among, label] = [this.#wantedBy(wanted, place).members, place.session + node.label];
+    const among = this.#wantedBy(wanted, place).members;
+    const label = place.session + node.label;
     const slotOf = (block: string): string => eventSlot(place.session, { ...wanted, to: block });
     const recorded = (block: string): PlannedMove => ({
       when: [],
@@ -315,7 +317,8 @@ export class Planner {
     }
     const sets = subsets(members).filter((set) => !isOwn || set.includes(this.#self));
     return sets.flatMap((set) => {
-      const [go, rest] = [answer(set), members.filter((member) => !set.includes(member))];
+      const go = answer(set);
+      const rest = members.filter((member) => !set.includes(member));
       const act = { ...reads, heard: { slot, among: set } };
       const here = { slots: [slot], among: set, least: set.length };
       if (set.length >= need) return [{ when: [here], act, go }];
@@ -334,7 +337,8 @@ export class Planner {
 
   /** Ways to go on from a step with `failover`. The vote is one decision, which needs a majority at the step. */
   #voting(standing: Standing, pending: Waiting): readonly PlannedMove[] {
-    const [{ path, place }, { wanted }] = [standing, pending];
+    const { path, place } = standing;
+    const { wanted } = pending;
     const { participants } = place.state.session;
     const { slot, members } = this.#wantedBy(wanted, place);
     const family = membersOf(participants, wanted.from);

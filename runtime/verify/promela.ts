@@ -132,11 +132,13 @@ class PromelaModel {
   ): readonly string[] {
     const count = this.#names.length;
     const traits = [...this.#traits.values()].flatMap((trait, at) => {
-      const [had, has] = [before !== undefined && hasTrait(before, trait), hasTrait(after, trait)];
+      const had = before !== undefined && hasTrait(before, trait);
+      const has = hasTrait(after, trait);
       return had === has ? [] : [`has[${at * count + index}] = ${has};`];
     });
     const said = this.#topics.flatMap((topic, at) => {
-      const [was, is] = [this.#valueOf(before && topic(before)), this.#valueOf(topic(after))];
+      const was = this.#valueOf(before && topic(before));
+      const is = this.#valueOf(topic(after));
       if (was === is) return [];
       const others = this.#names.flatMap((_, other) => {
         const theirs = `says[${at * count + other}]`;

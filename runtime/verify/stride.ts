@@ -307,7 +307,8 @@ export class Stride {
   /** The sessions of a call with `each` are over when enough have completed, or too few are left. */
   #collect(place: Place, { need, isOptional }: CallQuorum): Place {
     const ended = (kind: string) => place.inner.filter((each) => each.state.pending?.kind === kind);
-    const [have, failed] = [ended("Return").length, ended("Abort")];
+    const have = ended("Return").length;
+    const failed = ended("Abort");
     failed.forEach((each) => this.#abandon(each));
     const left = place.inner.length - failed.length;
     const failure = failed[0]?.state.pending;

@@ -72,7 +72,8 @@ export class Symmetry {
 
   #compare(a: number, b: number): number {
     if (a === b) return 0;
-    const [one, other] = [this.#shapeOf(a), this.#shapeOf(b)];
+    const one = this.#shapeOf(a);
+    const other = this.#shapeOf(b);
     if (one === other) return 0;
     return one < other ? -1 : 1;
   }

@@ -58,7 +58,8 @@ export class EntryTable {
         timeout: abortedStep(role),
         cancellation: abortedStep(role),
       }[kind];
-      const [hash, payload] = [String(this.#entries.size), payloads[kind] ?? null];
+      const hash = String(this.#entries.size);
+      const payload = payloads[kind] ?? null;
       const iteration = Number(/#(\d+)$/.exec(slot)?.[1] ?? 0);
       return {
         author,

@@ -74,7 +74,8 @@ export class UndoRule {
 
   /** What the role does with its steps once it has aborted; `undefined` while it is in doubt. */
   decisionAt(ledger: ModelLedger): Decision | undefined {
-    [this.#ledger, this.isPersonal] = [ledger, false];
+    this.#ledger = ledger;
+    this.isPersonal = false;
     const role = this.#role;
     if (serverRoles(role.env).length === 0) return outlookOf(role).decision;
     // A client can lose its connection at any point.
@@ -97,7 +98,8 @@ export class UndoRule {
   commitsAt(ledger: ModelLedger): number {
     this.#ledger = ledger;
     const { env } = this.#role;
-    const [abort, { length: served }] = [serverAbort(env), serverRoles(env)];
+    const abort = serverAbort(env);
+    const { length: served } = serverRoles(env);
     const client = { ...env, device: { ...env.device, id: "" } };
     return env.ledger.events({ session: "" }).filter((event) => {
       if (!this.isCommit(event)) return false;

@@ -69,7 +69,8 @@ export class UndoSearch {
 
   /** @param setting one in which a wait can time out at any moment */
   constructor(setting: WorldSetting, options: SearchOptions) {
-    [this.#setting, this.#options] = [setting, options];
+    this.#setting = setting;
+    this.#options = options;
     this.#parties = setting.players.map((player) => ({
       player,
       rule: new UndoRule(setting, player),
@@ -199,7 +200,8 @@ export class UndoSearch {
   }
 
   #concludeCommits(ledger: Ledger): void {
-    const [{ entries }, rule] = [ledger, this.#parties[0]?.rule];
+    const { entries } = ledger;
+    const rule = this.#parties[0]?.rule;
     if (rule === undefined || rule.commitPoints.length === 0) return;
     const commits = Number(this.#ask(ledger, "commits", (all) => String(rule.commitsAt(all))));
     ledger.commits = Math.max(ledger.commits, commits);
@@ -295,11 +297,9 @@ export class UndoSearch {
 
   #nextEntries(ledger: Ledger, run: UndoRun, decider: number): readonly Entry[] {
     const { entries } = ledger;
-    const [own = [], history, party] = [
-      entries[decider],
-      run.deciders[decider],
-      this.#deciders[decider],
-    ];
+    const own = entries[decider] ?? [];
+    const history = run.deciders[decider];
+    const party = this.#deciders[decider];
     if (!history || !party || hasAborted(own) || hasCompleted(own)) return [];
     const author = party.rule.device;
     const index = own.length;

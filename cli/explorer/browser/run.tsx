@@ -83,7 +83,8 @@ function Difference({
   const at = useMemo(() => one && other && momentOfParting(one, other), [one, other]);
   if (one === undefined || other === undefined) return null;
   if (at === undefined) return <p>They are the same.</p>;
-  const [before, after] = [momentInWords(one, at), momentInWords(other, at)];
+  const before = momentInWords(one, at);
+  const after = momentInWords(other, at);
   return (
     <p>
       They differ first in{" "}

@@ -23,7 +23,8 @@ export class Whereabouts {
     const waits: ShownWait[][] = run.lanes.map(() => []);
     run.moments.forEach(({ lane }, at) => moments[lane]?.push(at));
     for (const wait of run.waits) waits[wait.lane]?.push(wait);
-    [this.#moments, this.#waits] = [moments, waits];
+    this.#moments = moments;
+    this.#waits = waits;
   }
 
   /** The status of each lane once moment `now` has happened. */
@@ -44,7 +45,8 @@ function lastUntil<T>(
   now: number,
   numberOf: (item: T) => number,
 ): T | undefined {
-  let [low, high] = [0, list.length];
+  let low = 0;
+  let high = list.length;
   while (low < high) {
     const middle = (low + high) >> 1;
     const item = list[middle];

@@ -60,7 +60,8 @@ export function Timeline({ run, now, go, colours }: TimelineProps): JSX.Element 
             );
           })}
           {arrows.map(({ from, to }) => {
-            const [a, b] = [moments[from]?.lane ?? 0, moments[to]?.lane ?? 0];
+            const a = moments[from]?.lane ?? 0;
+            const b = moments[to]?.lane ?? 0;
             const look = `arrow role-${colours[a]} ${to === now || from === now ? "on" : ""}`;
             return a === b ? null : <path class={look} d={arrowPath(x(a), y(from), x(b), y(to))} />;
           })}

@@ -13,7 +13,8 @@ localStorage.setItem("user", credential);
 /** It runs once per page, outside React, so the page has one run however often it renders. */
 function page(): ReactNode {
   const query = new URLSearchParams(location.search);
-  const [buying, selling] = [query.get("buy"), query.get("sell")];
+  const buying = query.get("buy");
+  const selling = query.get("sell");
   const room = buying ?? selling ?? crypto.randomUUID();
   if (buying === null) history.replaceState(null, "", `?sell=${encodeURIComponent(room)}`);
   if (localStorage.getItem(location.search) === "over") return OVER;

@@ -28,7 +28,9 @@ export class AccountDocuments {
   constructor(open: OpenDevice) {
     const sync = custodyOf(open).start();
     const repos = new Repos(open, sync.library);
-    [this.open, this.sync, this.repos] = [open, sync, repos];
+    this.open = open;
+    this.sync = sync;
+    this.repos = repos;
     this.status = nextStatus(undefined, sync.library, { isCurrent: false, error: undefined });
     sync.editors = {
       collect: () => repos.collect(),
@@ -118,7 +120,8 @@ export class AccountDocuments {
   }
 
   #publish(): void {
-    const [before, { isCurrent, error }] = [this.status, this.sync];
+    const before = this.status;
+    const { isCurrent, error } = this.sync;
     this.status = nextStatus(before, this.sync.library, { isCurrent, error });
     if (error !== undefined && error !== before.error) this.open.options.onError(error);
     if (this.status !== before) this.changes.notify();

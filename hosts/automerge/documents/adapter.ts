@@ -174,7 +174,8 @@ class RepoAdapter extends EventEmitter<NetworkAdapterEvents> implements Document
   }
 
   send(message: Message): void {
-    const [peer, { type, documentId: id, data }] = [this.#peer, message];
+    const peer = this.#peer;
+    const { type, documentId: id, data } = message;
     if (peer === undefined || !fits(documentId, id) || data === undefined) return;
     if (type === "ephemeral") {
       const fields = ephemeralMessage(message);

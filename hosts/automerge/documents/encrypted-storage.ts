@@ -69,7 +69,8 @@ class StorageCipher {
   constructor(open: OpenDevice) {
     const { id, signing } = open.device;
     const key = hkdf(signing.secretKey, "aura/documents/own-storage/v1", id, 32);
-    [this.#open, this.#own] = [open, { id: "0".repeat(2 * KEY_ID_BYTES), key }];
+    this.#open = open;
+    this.#own = { id: "0".repeat(2 * KEY_ID_BYTES), key };
   }
 
   async seal(name: StorageKey, data: Uint8Array): Promise<Uint8Array> {
@@ -84,7 +85,8 @@ class StorageCipher {
   /** @throws ProtocolError `Outdated` for a value of a newer release */
   async open(name: StorageKey, value: Uint8Array | undefined): Promise<Uint8Array | undefined> {
     if (value === undefined) return undefined;
-    const [id, sealed] = [toHex(value.subarray(0, KEY_ID_BYTES)), value.subarray(KEY_ID_BYTES)];
+    const id = toHex(value.subarray(0, KEY_ID_BYTES));
+    const sealed = value.subarray(KEY_ID_BYTES);
     refuseNewerSealed("a value in the Repo's storage", sealed);
     const keys = [this.#own, ...(await partsOf(this.#open.account).dataKeys.all())];
     const key = keys.find((one) => one.id === id);

@@ -20,8 +20,11 @@ export interface ExportedDocument {
 const MAGIC: Uint8Array = utf8ToBytes("AURADOCS");
 /** It fixes the cost of the key derivation too, so a file cannot ask for more. */
 const VERSION = 1;
-const [PLAIN, ENCRYPTED] = [0, 1];
-const [HEADER_BYTES, SALT_BYTES, CHECKSUM_BYTES] = [10, 16, 32];
+const PLAIN = 0;
+const ENCRYPTED = 1;
+const HEADER_BYTES = 10;
+const SALT_BYTES = 16;
+const CHECKSUM_BYTES = 32;
 
 /** Without the hash of a tombstone, which would remove the document. */
 const hashes: Schema<readonly string[]> = list(text({ matches: /^(?!0+$)[0-9a-f]{64}$/ }));

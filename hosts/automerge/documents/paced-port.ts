@@ -37,7 +37,8 @@ export class PacedPort implements RepoPort {
   #cancelTurn: (() => void) | undefined;
 
   constructor(port: RepoPort, clock: TimeSource) {
-    [this.#port, this.#clock] = [port, clock];
+    this.#port = port;
+    this.#clock = clock;
   }
 
   sync(id: string, message: Uint8Array): void {
@@ -81,7 +82,9 @@ export class PacedPort implements RepoPort {
   }
 
   #turn(): void {
-    [this.#cancelTurn, this.#sent, this.#isBehind] = [undefined, 0, this.#waiting.size > 0];
+    this.#cancelTurn = undefined;
+    this.#sent = 0;
+    this.#isBehind = this.#waiting.size > 0;
     for (const [id, send] of this.#waiting) {
       if (this.#sent >= MESSAGES_PER_TURN) break;
       this.#waiting.delete(id);

@@ -46,7 +46,8 @@ export class Presence {
     random: RandomBytes,
     deliver: (id: string, message: EphemeralMessage) => void,
   ) {
-    [this.log, this.#random] = [log, random];
+    this.log = log;
+    this.#random = random;
     this.#key = hkdf(log.key.key, "aura/documents/presence/v1", "", 32);
     this.#topic = log.logs.topic(`${documentChannel(log.key)}-presence`, {
       onConnect: () => undefined,

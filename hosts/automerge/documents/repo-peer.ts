@@ -32,7 +32,9 @@ interface Session {
 }
 
 /** A few stalls are normal, because messages cross. More mean that the `Repo` has dropped the document. */
-const [RESEND_AT, DOUBT_AT, SILENT_AT] = [3, 6, 9];
+const RESEND_AT = 3;
+const DOUBT_AT = 6;
+const SILENT_AT = 9;
 
 export class RepoPeer {
   readonly port: PacedPort;
@@ -42,7 +44,8 @@ export class RepoPeer {
   readonly #requests = new Map<string, number>();
 
   constructor(library: DocumentLibrary, port: PacedPort) {
-    [this.#library, this.port] = [library, port];
+    this.#library = library;
+    this.port = port;
   }
 
   get documentCount(): number {
@@ -86,9 +89,11 @@ export class RepoPeer {
 
   /** Ends a request with the document, or says that there is none. */
   answer(id: string): void {
-    const [session, history] = [this.#session(id), this.#library.documents.get(id)];
+    const session = this.#session(id);
+    const history = this.#library.documents.get(id);
     this.#requests.delete(id);
-    [session.heads, session.delivered] = [[], new WeakSet()];
+    session.heads = [];
+    session.delivered = new WeakSet();
     session.stalls += 1;
     if (history?.isHeld === true && session.stalls < SILENT_AT) this.#send(id, session);
     else this.port.unavailable(id);
@@ -96,7 +101,8 @@ export class RepoPeer {
 
   /** Sends the parts that the `Repo` lacks. It opens the document if it has not yet. */
   update(id: string): void {
-    const [session, history] = [this.#session(id), this.#library.documents.get(id)];
+    const session = this.#session(id);
+    const history = this.#library.documents.get(id);
     if (history === undefined || history.isRemoved || this.#requests.has(id)) return;
     for (const part of partsUpTo(history.parts, session.heads)) session.delivered.add(part);
     if (undelivered(history, session).length === 0) return;

@@ -14,11 +14,13 @@ import type { EphemeralMessage, RepoPort } from "./paced-port.ts";
  */
 const PATIENCE = { copy: 2, offline: 5, part: 45 };
 /** Epochs that `find` waits for the next piece of an upload, and for an upload to begin after a change that may link to it. */
-const [NEXT_PIECE, NEXT_UPLOAD] = [30, 3];
+const NEXT_PIECE = 30;
+const NEXT_UPLOAD = 3;
 /** The following are in milliseconds. A `Repo` loads its storage's id before it connects. */
 const CONNECT_WAIT_MS = 3000;
 /** A `Repo` asks its `sharePolicy` before it offers a new document, and sends a change within 100 ms. */
-const [POLICY_WAIT_MS, CHANGE_WAIT_MS] = [50, 120];
+const POLICY_WAIT_MS = 50;
+const CHANGE_WAIT_MS = 120;
 /** With more documents open, only `save` asks for their changes: asking blocks the thread, and reloads evicted documents. */
 const MAX_POLLED = 32;
 
@@ -34,7 +36,8 @@ export class Repos {
   #wasCurrent = false;
 
   constructor(open: OpenDevice, library: DocumentLibrary) {
-    [this.#open, this.#library] = [open, library];
+    this.#open = open;
+    this.#library = library;
     this.#copies = new Set([...library.documents.keys()].filter((id) => this.#isHeld(id)));
   }
 

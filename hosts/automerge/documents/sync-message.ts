@@ -12,16 +12,20 @@ export interface SyncMessage {
   readonly chunks: readonly Uint8Array[];
 }
 
-const [V1, V2] = [0x42, 0x43];
+const V1 = 0x42;
+const V2 = 0x43;
 /** A list of the two versions. A peer that has received it may answer with a whole saved document from then on. */
 const CAPABILITIES = Uint8Array.of(2, 1, 2);
 /** In a chunk, the type follows the magic bytes and the checksum. */
-const [TYPE_AT, DOCUMENT_TYPE] = [8, 0];
+const TYPE_AT = 8;
+const DOCUMENT_TYPE = 0;
 
 /** Says that the sender has exactly these heads, and asks for everything else. */
 export function encodeSync(heads: readonly string[], chunks: readonly Uint8Array[]): Uint8Array {
   const hashes = [unsigned(heads.length), ...heads.toSorted().map(fromHex)];
-  const [noNeeds, oneSummary, emptyBloomFilter] = [unsigned(0), unsigned(1), unsigned(0)];
+  const noNeeds = unsigned(0);
+  const oneSummary = unsigned(1);
+  const emptyBloomFilter = unsigned(0);
   return joinBytes([
     Uint8Array.of(chunks.length > 0 ? V2 : V1),
     ...hashes,

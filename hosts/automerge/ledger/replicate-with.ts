@@ -83,7 +83,9 @@ class DocumentReplicator {
   #cancelTimer: (() => void) | undefined;
 
   constructor(ledger: Ledger, handle: LedgerHandle, time: TimeSource) {
-    [this.#ledger, this.#handle, this.#time] = [new LedgerEntries(ledger), handle, time];
+    this.#ledger = new LedgerEntries(ledger);
+    this.#handle = handle;
+    this.#time = time;
     const onChange = ({ patches }: HandleChange): void => {
       for (const { path } of patches) if (isEntryKey(path[0])) this.#touched.add(path[0]);
     };
@@ -229,10 +231,12 @@ class DocumentReplicator {
   /** The oldest damage first, so that deleting some entries again and again delays no others. */
   #repair(): void {
     const entries: Entry[] = [];
-    let [count, bytes] = [0, 0];
+    let count = 0;
+    let bytes = 0;
     for (const key of this.#damaged) {
       const entry = this.#missing(key);
-      [count, bytes] = [count + 1, bytes + (entry?.bytes.length ?? 0)];
+      count = count + 1;
+      bytes = bytes + (entry?.bytes.length ?? 0);
       if (count > MAX_ENTRIES || (bytes > MAX_BYTES && entries.length > 0)) break;
       this.#damaged.delete(key);
       if (entry !== undefined) entries.push(entry);

@@ -32,7 +32,9 @@ async function openTabLog(
   time: TimeSource,
   listener?: LossListener,
 ): Promise<SessionLog> {
-  const [name, clock, late] = [nameOf(folder), wallClock({ epochMs: 1 }), new AbortController()];
+  const name = nameOf(folder);
+  const clock = wallClock({ epochMs: 1 });
+  const late = new AbortController();
   const cancelTimer = time.at(time.epoch() + RELOAD_SECONDS, () => late.abort());
   let unlock: (() => Promise<void>) | undefined;
   const database = new TabDatabase(name, listener, key);

@@ -167,7 +167,9 @@ export class StoredSession {
     this.events = [...this.#values].flatMap(([name, value]) =>
       name.startsWith(EVENT) ? [value] : [],
     );
-    [this.#log, this.#time, this.#isNew] = [log, time, identity === undefined];
+    this.#log = log;
+    this.#time = time;
+    this.#isNew = identity === undefined;
     this.#writing = new WriteBehind(
       (records) => this.#write(records),
       (error) => onError(unwritten(folder, error)),
@@ -214,7 +216,8 @@ export class StoredSession {
   replaceEvents({ events, dropped }: PartyLedger): void {
     for (const name of this.#values.keys()) if (name.startsWith(EVENT)) this.#delete(name);
     for (const [at, { bytes }] of events.entries()) this.#set(EVENT + at, bytes);
-    [this.#serial, this.#isNew] = [events.length, true];
+    this.#serial = events.length;
+    this.#isNew = true;
     this.#put("dropped", encode({ version: VERSION, dropped }));
   }
 
@@ -240,7 +243,8 @@ export class StoredSession {
     );
     for (const bytes of this.events) party.restore(bytes);
     party.dropped = this.dropped;
-    const [{ ledger }, [script]] = [party, Object.values(version.scripts)];
+    const { ledger } = party;
+    const [script] = Object.values(version.scripts);
     const session = sessionOn(ledger, party.session?.id ?? "");
     if (session === undefined || script === undefined) return [];
     const host = new SessionHost(
@@ -293,7 +297,8 @@ export class StoredSession {
   #write(records: readonly Uint8Array[]): Promise<void> {
     if (!this.#isNew && this.#waste <= Math.max(MAX_WASTE, this.#size))
       return this.#log.write(records, false);
-    [this.#isNew, this.#waste] = [false, 0];
+    this.#isNew = false;
+    this.#waste = 0;
     return this.#log.write([...this.#values].map(recordOf), true);
   }
 }

@@ -114,7 +114,8 @@ export class ClientSeat {
 
   /** Also returns true when the connection is closed. */
   until(condition: () => boolean, signal?: AbortSignal, epoch = Infinity): Promise<boolean> {
-    const [{ watch }, deadline] = [this.changes, { time: this.options.time, epoch }];
+    const { watch } = this.changes;
+    const deadline = { time: this.options.time, epoch };
     return waitUntil(() => condition() || this.isClosed, { watch, signal, deadline });
   }
 }

@@ -31,7 +31,8 @@ export function pendingProposals(context: AccountContext): readonly PendingWork[
     const staying = idsOf(voters).filter((id) => !idsOf(removed).includes(id));
     const needed = staying.length >= quorum ? staying : idsOf(voters);
     // A device that has agreed must still be online to vote.
-    const [silent, online] = [notAgreed(ledger, next.hash), onlineMembers(context)];
+    const silent = notAgreed(ledger, next.hash);
+    const online = onlineMembers(context);
     const waitingFor = needed.filter((id) => silent.includes(id) || !online.includes(id));
     return [
       ...added.map(({ id }) => ({ kind: "join", subject: id, waitingFor })),

@@ -117,7 +117,8 @@ export class RecoveryLog {
 
   /** The latest recovery, if the account still names the package that the key had before it. */
   awaitingKey(keyset: string): AdoptedRecovery | undefined {
-    const [recovery, named] = [this.latest(), this.#context.keys.named(keyset)];
+    const recovery = this.latest();
+    const named = this.#context.keys.named(keyset);
     const isUnchanged =
       named &&
       recovery?.base.keys.some((key) => key.keyset === keyset && key.token === named.token);

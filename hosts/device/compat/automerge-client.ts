@@ -74,7 +74,8 @@ function openLog(repo: Repo, id: string): RelayLog {
     append: (bytes) =>
       handle.update((doc) => Automerge.loadIncremental(doc, documentOf([{ bytes }]))),
     flush: (bytes) => {
-      const [heads, changes] = [Automerge.getHeads(handle.doc()), [documentOf([{ bytes }])]];
+      const heads = Automerge.getHeads(handle.doc());
+      const changes = [documentOf([{ bytes }])];
       const data = Automerge.encodeSyncMessage({ heads, need: [], have: [], changes });
       for (const targetId of repo.peers)
         repo.networkSubsystem.send({ type: "sync", targetId, documentId: handle.documentId, data });

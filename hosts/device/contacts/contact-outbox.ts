@@ -86,7 +86,8 @@ export class ContactOutbox {
 
   constructor(options: OutboxOptions) {
     this.#options = options;
-    [this.#sent, this.#inherited] = [options.sent ?? 0, options.events.length];
+    this.#sent = options.sent ?? 0;
+    this.#inherited = options.events.length;
   }
 
   get isEmpty(): boolean {
@@ -122,7 +123,8 @@ export class ContactOutbox {
   /** The events at these positions were dropped. */
   shift(gone: readonly number[]): void {
     const shifted = (count: number): number => count - gone.filter((at) => at < count).length;
-    [this.#sent, this.#inherited] = [shifted(this.#sent), shifted(this.#inherited)];
+    this.#sent = shifted(this.#sent);
+    this.#inherited = shifted(this.#inherited);
     this.#repeats.clear();
     this.#pausedAt = undefined;
   }
@@ -161,7 +163,8 @@ export class ContactOutbox {
   /** Gives unsent events a moment to leave, whatever pause a failure has called for, and closes. */
   async drain(): Promise<void> {
     const time = inSeconds(this.#options.clock);
-    [this.#isHurried, this.#request] = [!this.#isPatient(), undefined];
+    this.#isHurried = !this.#isPatient();
+    this.#request = undefined;
     this.#changes.notify();
     this.#resume();
     if (!this.isEmpty)
@@ -209,7 +212,8 @@ export class ContactOutbox {
 
   async #sendAll(): Promise<void> {
     const { time, lastDue, onSent } = this.#options;
-    let [pause, due] = [IDLE_SECONDS, -1];
+    let pause = IDLE_SECONDS;
+    let due = -1;
     this.#pausedAt = undefined;
     this.#cancelTimer?.();
     try {
@@ -281,7 +285,8 @@ export class ContactOutbox {
   }
 
   async #sendRequest(logs: LogClient): Promise<void> {
-    const [{ charter, events, device }, request] = [this.#options, this.#request];
+    const { charter, events, device } = this.#options;
+    const request = this.#request;
     if (request === undefined) return;
     // The count must arrive after the repetitions, or the receiver would ask for them.
     const isLast = this.#repeats.size === 0;

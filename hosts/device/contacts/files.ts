@@ -39,7 +39,10 @@ export class SessionFiles {
   readonly #random: RandomBytes;
 
   constructor(files: Files, root: string, key: Uint8Array, random: RandomBytes) {
-    [this.#files, this.#root, this.#key, this.#random] = [files, root, key, random];
+    this.#files = files;
+    this.#root = root;
+    this.#key = key;
+    this.#random = random;
   }
 
   openTags(): readonly string[] {

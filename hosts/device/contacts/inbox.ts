@@ -75,7 +75,8 @@ export class InboxReader {
     const logs = (this.#logs = client.logs?.());
     if (logs === undefined || this.#isClosed) return client;
     const onConnect = (): void => {
-      [this.#hasCaughtUp, this.#isCurrent] = [false, false];
+      this.#hasCaughtUp = false;
+      this.#isCurrent = false;
       this.#backlog.noteConnection();
     };
     this.#read();
@@ -91,7 +92,8 @@ export class InboxReader {
     this.#unsubscribe = this.#logs?.read(this.#options.channel, this.#cursor, (page) => {
       // Live messages do not prolong the wait, because anyone with the card can send them.
       const isBacklog = !this.#isCurrent || !page.isCurrent;
-      [this.#cursor, this.#isCurrent] = [page.cursor, page.isCurrent];
+      this.#cursor = page.cursor;
+      this.#isCurrent = page.isCurrent;
       if (this.#pages.push({ ...page, isBacklog }) === 1) void this.#takePages();
     });
   }
@@ -107,7 +109,9 @@ export class InboxReader {
     } catch (error) {
       if (this.#isClosed) return;
       this.#unsubscribe?.();
-      [this.#pages.length, this.#cursor, this.#isCurrent] = [0, "", false];
+      this.#pages.length = 0;
+      this.#cursor = "";
+      this.#isCurrent = false;
       this.#cancelRetry = time.at(time.epoch() + RETRY_SECONDS, () => this.#read());
       onError(error);
     }

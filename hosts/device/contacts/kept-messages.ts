@@ -5,7 +5,8 @@ import type { Files } from "../../../runtime/platform/files.ts";
 import { stored } from "../disk/storage.ts";
 
 /** Anyone with the card can send them. Beyond either limit, the oldest are deleted. */
-const [MAX_MESSAGES, MAX_BYTES] = [1000, 32 * 1024 * 1024];
+const MAX_MESSAGES = 1000;
+const MAX_BYTES = 32 * 1024 * 1024;
 /** Serial number, size and hash. */
 const NAME = /^\d{12}-\d+-[0-9a-f]{64}$/;
 
@@ -14,7 +15,8 @@ export class KeptMessages {
   readonly #folder: string;
 
   constructor(files: Files, folder: string) {
-    [this.#files, this.#folder] = [files, folder];
+    this.#files = files;
+    this.#folder = folder;
   }
 
   /** In the order of arrival. */
@@ -30,7 +32,8 @@ export class KeptMessages {
 
   /** Returns its name. */
   add(message: Uint8Array): string {
-    const [names, hash] = [this.names(), sha256Hex(message)];
+    const names = this.names();
+    const hash = sha256Hex(message);
     const kept = names.find((name) => name.endsWith(hash));
     if (kept !== undefined) return kept;
     const serial = String(Number(names.at(-1)?.split("-")[0] ?? 0) + 1).padStart(12, "0");

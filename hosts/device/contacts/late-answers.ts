@@ -25,12 +25,14 @@ export class LateAnswers {
 
   /** @param requests keeps a request until its answer has left, because a party that stays connected asks only once */
   constructor(context: ContactsContext, requests: KeptMessages) {
-    [this.#context, this.#requests] = [context, requests];
+    this.#context = context;
+    this.#requests = requests;
   }
 
   /** @param has the number of this device's events that the party has */
   send(stored: StoredPartyLedger, to: Card, has: number, request: Uint8Array): void {
-    const [{ device, time }, { events }] = [this.#context, stored.party];
+    const { device, time } = this.#context;
+    const { events } = stored.party;
     const due = events.slice(0, lastDue(stored, device.id, to) + 1);
     if (lacking(due, device.id, has, stored.party.dropped).length === 0) return;
     const isRecent = time.epoch() < (due.at(-1)?.epoch ?? 0) + PATIENCE_SECONDS;

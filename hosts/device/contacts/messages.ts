@@ -111,7 +111,8 @@ function withEvents(charter: Charter, events: readonly Uint8Array[], sender: Dev
 }
 
 function encrypt({ session, key }: Charter, value: unknown, sender: Device): Uint8Array {
-  const [plain, aad] = [encode(value), utf8ToBytes(tagOf(session))];
+  const plain = encode(value);
+  const aad = utf8ToBytes(tagOf(session));
   return sealAtRest(plain, key, aad, derivedEntropy(sender, "nonce", key, aad, plain));
 }
 

@@ -36,7 +36,9 @@ export class OpenSession {
   constructor(context: ContactsContext, stored: StoredPartyLedger, onArchived: () => void) {
     const { device, time, observe, backlog, onOrphan, onError } = context;
     const { ledger, events } = stored.party;
-    [this.#context, this.stored, this.#onArchived] = [context, stored, onArchived];
+    this.#context = context;
+    this.stored = stored;
+    this.#onArchived = onArchived;
     this.agent = new DeviceAgent({
       device,
       ledger,
@@ -200,7 +202,8 @@ export class OpenSession {
   }
 
   #hasEnded(device: string): boolean {
-    const [{ ledger }, { session }] = [this.agent, this.stored.charter];
+    const { ledger } = this.agent;
+    const { session } = this.stored.charter;
     return this.#roles(device).every(
       (role) => recordsIn(ledger, session).endOf(role, device).hasEnded,
     );
@@ -228,7 +231,8 @@ export class OpenSession {
     if (this.#hasEnded(to.id)) return false;
     if (!this.stored.isAborted) return true;
     if (!this.#mayAsk() || this.#isExpired() || this.#hasAbort.get(to) === true) return false;
-    const [{ id }, { cards, party }] = [this.#context.device, this.stored];
+    const { id } = this.#context.device;
+    const { cards, party } = this.stored;
     const [first = Infinity] = aborts(party.events);
     // A later abort only echoes the first.
     const isSource = party.events[first]?.author === id || cards[0]?.id === id;

@@ -66,7 +66,8 @@ export function openWithContacts(
   requireAccountless(protocol);
   requireRoles(protocol, participants);
   requirePace(protocol, pace);
-  const [self, others] = [partyDevice(device), new Map<string, Card>()];
+  const self = partyDevice(device);
+  const others = new Map<string, Card>();
   const idOf = (name: string): string => {
     if (name === device.id) return self.id;
     if (!isCard(name))
@@ -112,7 +113,8 @@ export function pendingRun(
   session: Session,
   start: (cancelled: AbortSignal, progress: Progress) => Promise<PromptingRun<unknown>>,
 ): PromptingRun<unknown> {
-  const [cancelling, progress] = [new AbortController(), new Progress()];
+  const cancelling = new AbortController();
+  const progress = new Progress();
   const starting = start(cancelling.signal, progress);
   const result = starting.then((started) => started.result);
   result.then(progress.end, progress.end);

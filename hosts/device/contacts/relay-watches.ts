@@ -18,7 +18,8 @@ interface WatchOptions {
 /** In seconds. An attempt is then no more frequent than the ping of an open connection. */
 const LONGEST_PAUSE = 25;
 /** After so many connections in a row that lasted less than so many seconds, a crowded inbox is evicting its senders. */
-const [CROWDED_AFTER, BRIEF] = [3, 60];
+const CROWDED_AFTER = 3;
+const BRIEF = 60;
 
 export class RelayWatches {
   readonly #options: WatchOptions;
@@ -54,12 +55,14 @@ class RelayWatch {
   #cancelTimer: (() => void) | undefined;
 
   constructor(options: WatchOptions, inbox: string) {
-    [this.#options, this.#inbox] = [options, inbox];
+    this.#options = options;
+    this.#inbox = inbox;
     this.#connect().catch(() => undefined);
   }
 
   async stop(): Promise<void> {
-    const [{ connections, onError }, user] = [this.#options, this.#user];
+    const { connections, onError } = this.#options;
+    const user = this.#user;
     this.#user = undefined;
     this.#cancelTimer?.();
     if (user !== undefined) await connections.release(this.#inbox, user).catch(onError);

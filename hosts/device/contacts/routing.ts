@@ -12,7 +12,8 @@ export function lastDue(
   self: string,
   to: Card,
 ): number {
-  const [starter, own] = [cards[0], cards.find(({ id }) => id === self)];
+  const starter = cards[0];
+  const own = cards.find(({ id }) => id === self);
   if (starter === undefined || own === undefined) return -1;
   // The starter forwards declines, which may have reached no one else.
   if (starter === own)

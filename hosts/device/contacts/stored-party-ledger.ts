@@ -30,7 +30,10 @@ export class StoredPartyLedger {
     shelf: "open" | "archive",
     { charter, since, events, dropped }: StoredSession,
   ) {
-    [this.#context, this.#shelf, this.charter, this.since] = [context, shelf, charter, since];
+    this.#context = context;
+    this.#shelf = shelf;
+    this.charter = charter;
+    this.since = since;
     this.#canAppend = events.length > 0;
     this.tag = tagOf(charter.session);
     this.cards = charter.cards.map(parseCard);
@@ -102,7 +105,8 @@ export class StoredPartyLedger {
   }
 
   #store(added: readonly SignedEvent[]): void {
-    const [{ files }, { charter, since }] = [this.#context, this];
+    const { files } = this.#context;
+    const { charter, since } = this;
     const isAppend = this.#canAppend && this.#shelf === "open";
     const events = (isAppend ? added : [...this.party.events, ...added]).map(({ bytes }) => bytes);
     this.#canAppend = false;

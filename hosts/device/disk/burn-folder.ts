@@ -20,7 +20,8 @@ export class BurnFolder {
    * @param files defaults to Node's file system
    */
   constructor(folder: string, files: FileAccess = nodeFileAccess) {
-    [this.#folder, this.#files] = [folder, files];
+    this.#folder = folder;
+    this.#files = files;
     stored(`cannot record used nonces in ${folder}`, () => {
       files.makeFolder(folder);
       // Marks in another layout would look unset, and a nonce would be used twice.

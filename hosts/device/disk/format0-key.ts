@@ -22,7 +22,8 @@ export function format0Key(
 ): Uint8Array | undefined {
   const names = files.list(folder);
   const sealed = names.flatMap((file) => /^(.+)\.sealed$/.exec(file)?.[1] ?? []);
-  const [hasKey, hasSalt] = [names.includes(KEY_FILE), names.includes(SALT_FILE)];
+  const hasKey = names.includes(KEY_FILE);
+  const hasSalt = names.includes(SALT_FILE);
   if (sealed.length === 0 || (!hasKey && !hasSalt)) return undefined;
   const refused = (what: string, todo: string): ProtocolError =>
     new ProtocolError({ code: "Storage", what: `the key store in ${folder} ${what}`, todo });

@@ -46,7 +46,8 @@ export class FormerRelayList {
     this.#name = name;
     const loaded = load(store, name, onError);
     refuseNewer("the list of former relays", loaded);
-    [this.#store, this.#all] = [store, fits(stored, loaded) ? loaded.relays : []];
+    this.#store = store;
+    this.#all = fits(stored, loaded) ? loaded.relays : [];
   }
 
   get all(): readonly FormerRelay[] {

@@ -158,7 +158,8 @@ export class KeyStore {
         what: "the new passphrase is empty",
         todo: "Pass a passphrase, or null to remove it",
       });
-    const [files, { folder, random }] = [this.#files, this.#options];
+    const files = this.#files;
+    const { folder, random } = this.#options;
     const before = this.#vaultKey();
     const { key, record } = newVaultKey(passphrase ?? undefined, random);
     const reseal = (file: string): [string, Uint8Array] => {
@@ -179,7 +180,8 @@ export class KeyStore {
         if (!isKeyChangeCommitted(files, folder)) throw error;
       }
     });
-    [this.#key, this.#isChangingKey] = [key, true];
+    this.#key = key;
+    this.#isChangingKey = true;
     this.#do(
       `${folder} has the new passphrase, but its files could not all be replaced yet`,
       () => undefined,
@@ -188,7 +190,8 @@ export class KeyStore {
 
   /** Removes these files, and the temporary files of `name`. */
   #remove(name: string, others: readonly string[] = []): void {
-    const [{ folder }, file] = [this.#options, fileOf(name)];
+    const { folder } = this.#options;
+    const file = fileOf(name);
     this.#do(`cannot erase ${name} from ${folder}`, () => {
       const found = [
         ...others,
@@ -265,7 +268,8 @@ export class KeyStore {
 
   #writeFile(write: Write, name: string, sealed: Uint8Array): void {
     const { folder, random } = this.#options;
-    const [file, writer] = [fileOf(name), `.${toHex(random(8))}`];
+    const file = fileOf(name);
+    const writer = `.${toHex(random(8))}`;
     this.#logEnds.delete(name);
     this.#do(`cannot save ${name} in ${folder}`, () =>
       write(this.#files, folder, file, sealed, writer),

@@ -54,7 +54,8 @@ export function unlock(
   ledger: string,
   options: ReadLedgerOptions | Files,
 ): { readonly store: KeyStore; readonly keys?: LedgerKeys } {
-  const [files, given] = [filesOf(options), passphraseOf(ledger, options)];
+  const files = filesOf(options);
+  const given = passphraseOf(ledger, options);
   const folder = keysFolder(ledger, files);
   const read = <T>(work: () => T): T => stored(`${folder} cannot be read`, work);
   // The caller expects keys, so a folder that cannot be listed is the fault to report.

@@ -17,7 +17,8 @@ export function stored<T>(what: string, use: () => T): T {
   }
 }
 
-const [PROBE, PROBE_BYTES] = ["space.tmp", 4096];
+const PROBE = "space.tmp";
+const PROBE_BYTES = 4096;
 
 /** Throws the platform's error unless the folder has space for a new file. A short append can succeed on a full disk. */
 export function requireSpace(files: Files, folder: string): void {

@@ -9,7 +9,8 @@ import type { RelayConnection } from "../network/relay.ts";
 import { inSeconds } from "../../wire/seconds.ts";
 
 /** Seconds to wait for a missing event, and then until the next such wait: a gap can stay for good. */
-const [GAP_WAIT, GAP_PAUSE] = [5, 60];
+const GAP_WAIT = 5;
+const GAP_PAUSE = 60;
 
 type Peers = Pick<DeviceNetwork, "wayTo" | "readFrom">;
 

@@ -72,10 +72,12 @@ export class Contacts {
     const { device, options, storage } = open;
     const { disk } = storage;
     const sealingSecret = partySecret(device, "sealing");
-    [this.#open, this.#starts] = [open, starts];
+    this.#open = open;
+    this.#starts = starts;
     this.#inboxId = toHex(partySecret(device, "inbox").subarray(0, 16));
     const access = relayAccess(options, disk);
-    const [connections, time] = [new InboxConnections(access), inSeconds(open.time)];
+    const connections = new InboxConnections(access);
+    const time = inSeconds(open.time);
     this.#context = {
       device: withSealingSecret(partyDevice(device), sealingSecret),
       time,

@@ -112,7 +112,8 @@ export class Handlers {
     const attach = (): void => {
       if (current === this.#activeAgent()) return;
       listening.abort();
-      [current, listening] = [this.#activeAgent(), new AbortController()];
+      current = this.#activeAgent();
+      listening = new AbortController();
       if (current !== undefined) listen(current, listening.signal).catch(open.options.onError);
     };
     const unwatch = open.watch(attach);

@@ -50,7 +50,8 @@ interface Inodes {
 
 function inodesOf({ home, marker: name }: Stamped): Inodes | undefined {
   const { inode } = home[PLATFORM] ?? { inode: nodeInode };
-  const [folder, marker] = [inode?.(home.folder), inode?.(`${home.folder}/${name}`)];
+  const folder = inode?.(home.folder);
+  const marker = inode?.(`${home.folder}/${name}`);
   if (folder === undefined || marker === undefined || marker.born === 0n) return undefined;
   return { folder, marker };
 }

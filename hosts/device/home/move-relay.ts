@@ -85,11 +85,13 @@ class RelayMove {
 
   /** Comes before the announcement, so that a move that is interrupted leaves no document behind. */
   async copyDocuments(url: string): Promise<void> {
-    const [open, from] = [this.#open, this.#relay.place().url];
+    const open = this.#open;
+    const from = this.#relay.place().url;
     if (url === from || this.#relay.client.logs?.() === undefined) return;
     const keys = await availableKeys(open, this.#signal);
     const isCopied = await this.#connected([from, url], async (source, target, errors) => {
-      const [old, next] = [source.logs?.(), target.logs?.()];
+      const old = source.logs?.();
+      const next = target.logs?.();
       if (old === undefined || next === undefined) return false;
       const copy: { steps: number; isWhole?: boolean } = { steps: 0 };
       const onProgress = (): void => void (copy.steps += 1);

@@ -111,7 +111,8 @@ export async function openStorage(
   reportMissingKeys(store, folder, expectedKeys(ledger, id), onError);
   const formerRelays = new FormerRelayList(store, onError);
   const save = (change: Partial<Belonging>, isCopied: boolean = true): void => {
-    const [from, to = from] = [account.place?.url, change.place?.url];
+    const from = account.place?.url;
+    const to = change.place?.url ?? from;
     const removed = idsOf(ledger.state.constitution.former);
     if (from !== undefined && to !== from && ledger.state.member(id)?.kind !== "guardian")
       formerRelays.add({ url: from, leftAt: options.time.epoch(), removed, isCopied });

@@ -115,7 +115,8 @@ export class Starts {
 }
 
 function abortRoles({ agent, scripts, run }: Started<unknown>, error: ProtocolError): void {
-  const [{ device, ledger, time }, { session }] = [agent, run];
+  const { device, ledger, time } = agent;
+  const { session } = run;
   for (const role of rolesPlayedBy(session.participants, device.id)) {
     const script = scripts[role];
     if (script !== undefined) writeLateAbort({ session, device, ledger, time }, script, error);

@@ -50,7 +50,8 @@ export class StatusStore {
 
   promise(): Promise<HomeStatus> {
     if (this.#isStale) this.#current = new StatusPromise(this.#current.value);
-    [this.#isRead, this.#isStale] = [true, false];
+    this.#isRead = true;
+    this.#isStale = false;
     this.#current.latest = this.refresh();
     return this.#current;
   }
@@ -95,7 +96,8 @@ export class StatusStore {
 
   #publish(status: HomeStatus, text: string): void {
     const isNew = text !== this.#text;
-    [this.#current, this.#text] = [new StatusPromise(status), text];
+    this.#current = new StatusPromise(status);
+    this.#text = text;
     for (const subscriber of isNew ? this.#subscribers : []) {
       this.#enqueue(subscriber);
       // A listener from an earlier release may refuse a kind that it does not know. React's takes no argument.
@@ -113,7 +115,8 @@ export class StatusStore {
 
   #enqueue({ seen, queue }: Subscriber): void {
     for (const change of changesOf(this.#open, this.#losses)) {
-      const [before, now] = [seen.get(change.kind), encode(present(change))];
+      const before = seen.get(change.kind);
+      const now = encode(present(change));
       if (before === undefined || !equalBytes(before, now)) queue.push(change);
       seen.set(change.kind, now);
     }

@@ -45,7 +45,8 @@ export async function takeTurn(
   const time = platformOf(options).clock;
   const own: Holder = { isInUse: false, overdue: 0 };
   for (let other = holders.get(folder); other !== undefined; other = holders.get(folder)) {
-    const [holder, { isInUse }] = [other, other];
+    const holder = other;
+    const { isInUse } = other;
     const hasChanged = (): boolean => holders.get(folder) !== holder || holder.isInUse !== isInUse;
     if (isInUse && grace === 0) break;
     const call = (calls += 1);

@@ -128,17 +128,21 @@ export class RelayConnection implements BacklogSource {
   }
 
   async #follow(): Promise<void> {
-    const [url, next] = [this.#destination(), this.#next];
+    const url = this.#destination();
+    const next = this.#next;
     if (next === undefined || next.url !== url) {
       this.#next =
         url === undefined ? undefined : { url, client: await connectClient(url, this.#options) };
       return next?.client.close();
     }
     if (!next.client.isConnected() || this.accountChannel.state === "loading") return;
-    const [place, old] = [{ ...this.place(), url }, this.client];
+    const place = { ...this.place(), url };
+    const old = this.client;
     this.#options.keep(place);
     this.accountChannel.close();
-    [this.#url, this.client, this.#next] = [url, next.client, undefined];
+    this.#url = url;
+    this.client = next.client;
+    this.#next = undefined;
     this.accountChannel = this.#enter(place);
     await this.#closeIfUnused(old);
   }

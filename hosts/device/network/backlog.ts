@@ -20,7 +20,8 @@ export interface BacklogSource {
 
 /** All times are in milliseconds. An answer of the relay counts for this long. */
 export const FRESH = 1000;
-const [TICK, OFFLINE_TICK] = [250, 5000];
+const TICK = 250;
+const OFFLINE_TICK = 5000;
 /** A timer that is this late shows that the process was suspended. */
 const LATE = 2000;
 /** After this much silence, direct peers can answer in place of the relay. */
@@ -72,7 +73,9 @@ export class RelayBacklog {
     group: Set<RelayBacklog> = new Set(),
   ) {
     this.#group = group.add(this);
-    [this.#source, this.#clock, this.#onRead] = [source, clock, onRead];
+    this.#source = source;
+    this.#clock = clock;
+    this.#onRead = onRead;
     this.#wait({ isChecked: true, mayRevive: false });
   }
 
@@ -155,7 +158,8 @@ export class RelayBacklog {
     state.silence = this.#source.isCongested?.() === true ? 0 : state.silence + elapsed;
     state.isStalled ||= state.silence >= STALLED_AFTER;
     if (state.mayRevive && state.silence >= REVIVE_AFTER) {
-      [state.mayRevive, state.silence] = [false, 0];
+      state.mayRevive = false;
+      state.silence = 0;
       this.#source.revive();
     }
     const wasConnected = this.#source.isConnected();

@@ -36,7 +36,8 @@ const PIECE_BYTES = 65_535;
 /** An unreachable STUN server delays the end of gathering. After this many epochs, the candidates so far are sent. */
 const GATHER_WITHIN = 5;
 /** The first byte of a piece says whether more of its message follow. */
-const [LAST, MORE] = [0, 1];
+const LAST = 0;
+const MORE = 1;
 const MOST_PIECES = (2 * MAX_FRAME_BYTES) / PIECE_BYTES;
 /** So many bytes may wait for a slow peer; more are lost. */
 const MOST_WAITING = 8 * 1024 * 1024;

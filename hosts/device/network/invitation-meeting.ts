@@ -38,10 +38,8 @@ export async function meetAtRelay(
 
 /** Leaves a message for the `onClosed` of devices that come to the meeting later. */
 export function markClosed(relay: RelayClient, relayChannel: RelayChannel, reason: string): void {
-  const [log, sealed] = [
-    relay.log(relayChannel.document("closed")),
-    relayChannel.seal(new TextEncoder().encode(reason)),
-  ];
+  const log = relay.log(relayChannel.document("closed"));
+  const sealed = relayChannel.seal(new TextEncoder().encode(reason));
   log.append(sealed);
   log.flush(sealed);
 }

@@ -464,6 +464,9 @@ function refused(why: string): ProtocolError {
 function withResolver<T>() {
   let resolve: (value: T) => void = () => undefined;
   let reject: (error: unknown) => void = () => undefined;
-  const promise = new Promise<T>((settle, fail) => ([resolve, reject] = [settle, fail]));
+  const promise = new Promise<T>((settle, fail) => {
+    resolve = settle;
+    reject = fail;
+  });
   return { promise, resolve, reject };
 }

@@ -15,8 +15,16 @@ export interface WatchedChannel extends Channel {
 }
 
 /** What a message is about: its first byte says it. Version 0.2 and earlier ignore those above 5. */
-export const [LEDGER, APPLICATION, ADDRESS, SIGNAL, DIGEST, SAME, FLUSHED] = [0, 1, 2, 3, 6, 7, 9];
-const [PING, PONG, PIECE] = [4, 5, 8];
+export const LEDGER = 0;
+export const APPLICATION = 1;
+export const ADDRESS = 2;
+export const SIGNAL = 3;
+export const DIGEST = 6;
+export const SAME = 7;
+export const FLUSHED = 9;
+const PING = 4;
+const PONG = 5;
+const PIECE = 8;
 /** Unlike a `PONG`, an `ECHOED` is never sent unasked. */
 const ECHO = 10;
 const ECHOED = 11;
@@ -55,7 +63,9 @@ export class Line {
   #cancelTimer: (() => void) | undefined;
 
   constructor(options: LineOptions) {
-    [this.#options, this.way, this.channel] = [options, options.way, options.channel];
+    this.#options = options;
+    this.way = options.way;
+    this.channel = options.channel;
     this.#heardAt = options.time.epoch();
   }
 
@@ -112,7 +122,9 @@ export class Line {
     const now = this.#options.time.epoch();
     // The sender's own pings wait behind its pieces.
     const isPongDue = bytes[0] === PING || (bytes[0] === PIECE && now > this.#heardAt);
-    [this.#heardAt, this.#unanswered, this.#awaitsAnswer] = [now, 0, false];
+    this.#heardAt = now;
+    this.#unanswered = 0;
+    this.#awaitsAnswer = false;
     this.isModern ||= bytes[0] === DIGEST;
     if (isPongDue) this.send(PONG);
     for (const content of this.held.splice(0)) this.send(APPLICATION, content);

@@ -50,11 +50,13 @@ const PROOF_WITHIN = 10;
 /** Ledgers are compared so often, in epochs, until they are equal: that finds what was lost on the way. */
 const COMPARE_EVERY = 10;
 /** The pause between two announcements of the address doubles from the first number of epochs to the second. */
-const [ANNOUNCE_AFTER, ANNOUNCE_EVERY] = [10, 3600];
+const ANNOUNCE_AFTER = 10;
+const ANNOUNCE_EVERY = 3600;
 /** Of each way to one device; the oldest makes space. */
 const MOST_LINES = 4;
 /** A flushed message comes on each line, with a random tag that tells its copies from other messages. */
-const [TAG_BYTES, MOST_TAGS] = [8, 65_536];
+const TAG_BYTES = 8;
+const MOST_TAGS = 65_536;
 
 /** Of one message of the application: it fits a frame on every kind of line. */
 const MAX_MESSAGE_BYTES = 500_000;
@@ -210,7 +212,8 @@ export class DeviceNetwork {
     line.send(DIGEST, this.#digest());
     // The newest first: the other device may have gone and come back before anybody noticed.
     const all = [line, ...lines()];
-    const [direct, relayed] = [all.filter(isDirect), all.filter((each) => !isDirect(each))];
+    const direct = all.filter(isDirect);
+    const relayed = all.filter((each) => !isDirect(each));
     this.#use(peer, [...direct, ...relayed]);
     for (const some of [direct, relayed]) some[MOST_LINES]?.channel.close();
     line.start();
@@ -235,7 +238,8 @@ export class DeviceNetwork {
   }
 
   #receiveFlushed(peer: string, content: Uint8Array): void {
-    const [tags, tag] = [this.#tags, content.subarray(0, TAG_BYTES).join()];
+    const tags = this.#tags;
+    const tag = content.subarray(0, TAG_BYTES).join();
     if (tags.has(tag)) return;
     if (tags.size >= MOST_TAGS) tags.clear();
     tags.add(tag);

@@ -188,7 +188,8 @@ export class WebSocketLogClient implements LogClient {
 
   #settle(id: number, outcome: Outcome): void {
     const { url, clock } = this.#options;
-    const [request, frame] = [this.#requests.get(id), this.#standing.get(id)];
+    const request = this.#requests.get(id);
+    const frame = this.#standing.get(id);
     if (request === undefined || frame === undefined) return;
     request.cancelRetry?.();
     if (outcome === "unavailable") {

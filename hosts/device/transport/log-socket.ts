@@ -38,8 +38,12 @@ interface Listener {
 
 const INTERVAL_MS = 5000;
 /** In intervals. A link may stall for `ANSWER_WITHIN` and lose nothing, whereas closing it loses the messages on their way. */
-const [PING_EVERY, WATCHED_PING_EVERY, ANSWER_WITHIN] = [2, 5, 4];
-const [CONNECT_PATIENCE, MIN_PATIENCE, MAX_PATIENCE] = [4, 6, 96];
+const PING_EVERY = 2;
+const WATCHED_PING_EVERY = 5;
+const ANSWER_WITHIN = 4;
+const CONNECT_PATIENCE = 4;
+const MIN_PATIENCE = 6;
+const MAX_PATIENCE = 96;
 const RETRY_MS = { first: 100, max: 4000 };
 const REPORT_AFTER_MS = 15_000;
 const SILENT_AFTER_MS = 1000;
@@ -156,7 +160,8 @@ export class LogSocket {
   }
 
   #ping(): void {
-    [this.#pingedAt, this.#quietIntervals] = [this.#options.clock.epoch(), 0];
+    this.#pingedAt = this.#options.clock.epoch();
+    this.#quietIntervals = 0;
     this.#unansweredPings += 1;
     this.send({ type: "ping" });
   }
@@ -184,7 +189,8 @@ export class LogSocket {
   }
 
   #receive(frame: ServerFrame): void {
-    [this.#heardAt, this.#hasSpoken] = [this.#options.clock.epoch(), false];
+    this.#heardAt = this.#options.clock.epoch();
+    this.#hasSpoken = false;
     if (this.state === "open") {
       // A greeting alone does not reset the back-off: the relay may close the connection right after it.
       if (frame.type === "pong" || frame.type === "result") this.#socket.failures = 0;
@@ -201,7 +207,8 @@ export class LogSocket {
         return this.#fail(newerFormat("the relay's greeting", frame.version));
       }
       this.state = "open";
-      [this.#watches, this.#unansweredPings] = [frame.watches === true, 0];
+      this.#watches = frame.watches === true;
+      this.#unansweredPings = 0;
       this.#reportAt = undefined;
       this.#listener.onOpen();
     }

@@ -85,7 +85,8 @@ export class ChannelDocument {
   }
 
   #sync(changes: Uint8Array[]): void {
-    const [heads, need] = [[...this.#stored].toSorted(), this.#missing()];
+    const heads = [...this.#stored].toSorted();
+    const need = this.#missing();
     // With an empty filter, the client sends each later change without being asked.
     const have = this.#isLoaded ? [{ lastSync: heads, bloom: new Uint8Array() }] : [];
     this.#requested = need.join();

@@ -46,7 +46,8 @@ export class AutomergeSession implements Session {
 
   check(): void {
     if (this.#isUploading && !this.#hasSent) this.#greet();
-    [this.#isUploading, this.#hasSent] = [false, false];
+    this.#isUploading = false;
+    this.#hasSent = false;
     // The protocol cannot refuse a change. After a reconnection, the client offers it again.
     if ([...this.#documents.values()].some(({ hasRefused }) => hasRefused))
       this.#channels.connection.close(CLOSE.stopping, "a message was not stored");

@@ -33,6 +33,7 @@ export async function writeSetting(database: Database, name: string, value: stri
  * so that serves. It also does for a SQLite file of version 0.2, until the relay has stored the id.
  */
 export async function databaseId(database: Database): Promise<string | undefined> {
-  const [id, token] = [await readSetting(database, "id"), await readSetting(database, "token")];
+  const id = await readSetting(database, "id");
+  const token = await readSetting(database, "token");
   return id ?? (token === undefined ? undefined : sha256Hex(utf8ToBytes(`id ${token}`)));
 }

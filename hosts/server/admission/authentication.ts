@@ -58,9 +58,11 @@ export async function authenticate(
   const user = context.settings.store === undefined ? login.user : storableUser(login.user);
   const identity = identityOf(user, context);
   if ("code" in identity) return identity;
-  const [key, sealingKey] = [toHex(hello.key), hello.sealingKey && toHex(hello.sealingKey)];
+  const key = toHex(hello.key);
+  const sealingKey = hello.sealingKey && toHex(hello.sealingKey);
   const params = room === undefined ? undefined : hello.params && toHex(hello.params);
-  const [token, isDurable] = [sha256Hex(hello.token), hello.isDurable === true];
+  const token = sha256Hex(hello.token);
+  const isDurable = hello.isDurable === true;
   const hasParams = params === undefined ? undefined : true;
   const seat = {
     id,

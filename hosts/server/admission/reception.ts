@@ -40,7 +40,8 @@ export class Reception {
   #isClosing = false;
 
   constructor(context: ServiceContext, sessions: ServedSessions) {
-    [this.#context, this.#sessions] = [context, sessions];
+    this.#context = context;
+    this.#sessions = sessions;
     this.#logins = new Logins(context, (error) => sessions.reportSeldom(error));
   }
 

@@ -102,7 +102,8 @@ export async function answerPrompt(
   options: unknown,
 ): Promise<void> {
   const fields = fieldsOf("answer", options, ["user", "key", "promptId", "turn"]);
-  const [id, step] = [requireText("session's id", given.id), requireText("step", given.step)];
+  const id = requireText("session's id", given.id);
+  const step = requireText("step", given.step);
   const { key: name, turn } = fields;
   const key = optionalText("key", Number.isSafeInteger(name) ? String(name) : name);
   const shownId = optionalText("promptId", fields["promptId"]);

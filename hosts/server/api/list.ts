@@ -34,7 +34,8 @@ export async function listPrompts(
 ): Promise<readonly ServedPrompt[]> {
   const { served, time } = context;
   const fields = fieldsOf("prompts", given, [...COMMON, "role"]);
-  const [filter, role] = [filterOf(fields), optionalText("role", fields["role"])];
+  const filter = filterOf(fields);
+  const role = optionalText("role", fields["role"]);
   const { id, owner, limit } = filter;
   const after = storedIdOf(filter.after ?? "");
   if (role !== undefined) requireRole(served, role);
@@ -72,7 +73,8 @@ export async function listSessions(
   given: unknown,
 ): Promise<readonly ListedSession[]> {
   const fields = fieldsOf("list", given, [...COMMON, "ended"]);
-  const [{ id, owner, limit, after }, { ended }] = [filterOf(fields), fields];
+  const { id, owner, limit, after } = filterOf(fields);
+  const { ended } = fields;
   if (ended !== undefined && typeof ended !== "boolean")
     throw invalidArgument("the option ended is invalid", "Pass true or false");
   const isEnded = ended ?? (id === undefined ? false : undefined);

@@ -114,7 +114,8 @@ function refuseVetoes({ served, roles }: ServiceContext): void {
 function assigneesOf({ served, roles }: ServiceContext, given: unknown): readonly Assignee[] {
   const users = fieldsOf("users", given, Object.keys(served.roles));
   return Object.entries(served.roles).flatMap(([role, kind]) => {
-    const [name, named] = [`users.${role}`, users[role]];
+    const name = `users.${role}`;
+    const named = users[role];
     if (!Object.hasOwn(users, role) && (kind === "one" || !roles.includes(role))) return [];
     const list: readonly unknown[] = Array.isArray(named) ? named : [named];
     if (kind === "one" && Array.isArray(named))
@@ -164,7 +165,8 @@ async function roomOf(
   const rest = Object.keys(served.roles).filter((role) => !roles.includes(role));
   const given = typeof families === "function" && rest.length > 0 ? await families(name) : families;
   const sizeOf = (role: string): unknown => {
-    const [max, size] = [users.filter((user) => user.role === role).length, fieldOf(given, role)];
+    const max = users.filter((user) => user.role === role).length;
+    const size = fieldOf(given, role);
     const min = fieldOf(size, "min");
     return max === 0 ? size : typeof min === "number" && min < max ? { min, max } : max;
   };

@@ -166,7 +166,9 @@ export class ServedSessions {
       return rival?.refreshed().then(() => undefined);
     if (isFull()) return "full";
     if (this.store.isDurable || own.start !== undefined) this.#requireRunning();
-    const [{ digest }, since, isDone] = [protocol, time.epoch(), roles.length === 0];
+    const { digest } = protocol;
+    const since = time.epoch();
+    const isDone = roles.length === 0;
     const head = {
       digest,
       since,

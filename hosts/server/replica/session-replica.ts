@@ -259,7 +259,8 @@ export class SessionReplica {
       this.events.length = 0;
       this.#hashes.clear();
     }
-    [this.version, this.head] = [version, head];
+    this.version = version;
+    this.head = head;
     this.draft = this.#changes.reduce((draft, change) => change(draft), head);
     for (const event of events) {
       this.events.push(event);

@@ -184,7 +184,8 @@ export class SessionPrompts {
       openPrompts(this.#scope.replica.draft).flatMap((stored) => {
         const prompt = live.get(stored.call);
         if (prompt === undefined) return [];
-        const [deadline, routes] = [deadlineAfterStall(stored, prompt), this.#routesOf(prompt)];
+        const deadline = deadlineAfterStall(stored, prompt);
+        const routes = this.#routesOf(prompt);
         const { until, rivalDate } = datesOf(prompt);
         const isSame =
           deadline === stored.deadline &&

@@ -41,7 +41,8 @@ export interface Progress {
 }
 
 /** What a reconnection and a reported wait count against the session's bytes. */
-const [CONNECTION_COST, WAIT_COST] = [4096, 256];
+const CONNECTION_COST = 4096;
+const WAIT_COST = 256;
 
 export class ClientLink {
   /** When the client last sent a message. */
@@ -87,7 +88,9 @@ export class ClientLink {
   attach(socket: WebSocket, have: number, welcome: Omit<Frame<"welcome">, "have">): void {
     const { time, isStored, onEnd, onDisconnect } = this.#options;
     this.#socket?.terminate();
-    [this.#socket, this.#attachedAt, this.#hasRoster] = [socket, time.epoch(), false];
+    this.#socket = socket;
+    this.#attachedAt = time.epoch();
+    this.#hasRoster = false;
     if (!this.#charge(isStored ? 0 : CONNECTION_COST)) return;
     socket.on("message", (bytes: Buffer) => this.#socket === socket && this.#receive(bytes));
     socket.on("close", (code) => {
@@ -105,7 +108,8 @@ export class ClientLink {
     events: readonly SignedEvent[],
     { roster, isDone, isOver, dropped, stalls }: Progress,
   ): void {
-    const [{ id }, link] = [this.#options, this.#link];
+    const { id } = this.#options;
+    const link = this.#link;
     const frame = this.#hasRoster || !this.isConnected ? undefined : roster();
     if (frame !== undefined) this.#send(frame);
     this.#hasRoster ||= frame !== undefined;
@@ -116,7 +120,10 @@ export class ClientLink {
         [],
       );
       // The limit is on the bytes that are kept.
-      [link.received, this.#seen, this.#bytes, this.#storedBytes] = [own, 0, 0, 0];
+      link.received = own;
+      this.#seen = 0;
+      this.#bytes = 0;
+      this.#storedBytes = 0;
       this.#replacedAt = dropped.version;
     }
     const added = events.slice(this.#seen);
@@ -181,7 +188,8 @@ export class ClientLink {
   }
 
   #receive(bytes: Uint8Array): void {
-    const [{ time, isStored, onFrame, onWait, onEnd }, link] = [this.#options, this.#link];
+    const { time, isStored, onFrame, onWait, onEnd } = this.#options;
+    const link = this.#link;
     const reject = (why: string): void => onEnd({ reason: "Rejected", why });
     if (!isStored && !this.#charge(bytes.length)) return;
     try {

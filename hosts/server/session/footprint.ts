@@ -6,11 +6,14 @@ import type { SessionReplica } from "../replica/session-replica.ts";
 import { ownParties } from "../state/head.ts";
 import type { Head } from "../state/head.ts";
 
-const [ROLE_BYTES, EVENT_BYTES] = [80_000, 6000];
+const ROLE_BYTES = 80_000;
+const EVENT_BYTES = 6000;
 /** For the session itself, and for each of its calls. */
 const SESSION_BYTES = 12_000;
 /** Stored data is in memory both encoded and decoded. The roles share an event's strings, and a journal also keeps its pages. */
-const [EVENT_COPIES, SECRET_COPIES, HEAD_COPIES] = [3, 4, 2];
+const EVENT_COPIES = 3;
+const SECRET_COPIES = 4;
+const HEAD_COPIES = 2;
 /** Each role has its own copy of every object, array and number in a payload, and so has the ledger. */
 const ITEM_BYTES = 70;
 /** Sealed payloads and params are encoded, so their items are guessed from their length. */

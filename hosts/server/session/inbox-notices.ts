@@ -16,7 +16,8 @@ import type { Call, CallbackName } from "./unused-answers.ts";
 
 type Item = StoredPrompt | StoredAnswer;
 
-const [CALLBACK_SECONDS, UNDO_SECONDS] = [60, 600];
+const CALLBACK_SECONDS = 60;
+const UNDO_SECONDS = 600;
 
 export class InboxNotices {
   readonly callbacks = new Callbacks();
@@ -41,7 +42,8 @@ export class InboxNotices {
   update(now: number): void {
     const { head } = this.#copy.replica;
     if (head.inbox === undefined) return;
-    const [before, begun] = [this.#begun, new Set<string>()];
+    const before = this.#begun;
+    const begun = new Set<string>();
     this.#begun = begun;
     for (const item of [...openPrompts(head), ...head.inbox.answers]) {
       if (item.notice === undefined || item.notice.at > now) continue;

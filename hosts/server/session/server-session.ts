@@ -329,7 +329,8 @@ export class ServerSession {
 
   /** Deletes the session, unless it owes something. Connected clients first get their last events. */
   async forget(): Promise<"deleted" | Obstacle | undefined> {
-    const [{ context }, driver] = [this, this.#driver];
+    const { context } = this;
+    const driver = this.#driver;
     const deadline = secondAfter(context.time, SETTLE_SECONDS);
     for (;;) {
       driver.onChange();

@@ -30,7 +30,8 @@ interface SessionClientsOptions {
   readonly onChange: () => void;
 }
 
-const [MAX_STEP_LENGTH, MAX_DRIFT_SECONDS] = [200, 5];
+const MAX_STEP_LENGTH = 200;
+const MAX_DRIFT_SECONDS = 5;
 const SET_BACK: Ending = {
   reason: "ServerRestarted",
   why: "its store has lost events, as after a restore from a backup",
@@ -79,7 +80,8 @@ export class SessionClients {
   /** Tells each client what is stored, and records who is present. */
   update(): void {
     const { context, replica } = this.#options;
-    const [{ head }, now] = [replica, context.time.epoch()];
+    const { head } = replica;
+    const now = context.time.epoch();
     const progress = this.#progress(head);
     const needsAbort = needsAbortRecord(head, context);
     const isAborting = needsAbort && !head.isDone && head.stall === undefined;

@@ -161,7 +161,8 @@ export class SessionDriver implements SessionCopy {
     this.lease.follow(head, claim);
     if (this.#suspended === undefined || !this.lease.isValid) return;
     if (this.residency !== "resident") return this.#stopSuspended();
-    [this.roles, this.#suspended] = [this.#suspended, undefined];
+    this.roles = this.#suspended;
+    this.#suspended = undefined;
     this.roles.unsuspend();
   }
 
@@ -282,7 +283,8 @@ export class SessionDriver implements SessionCopy {
   }
 
   #suspend(): void {
-    [this.#suspended, this.roles] = [this.roles, undefined];
+    this.#suspended = this.roles;
+    this.roles = undefined;
     this.lease.suspend();
   }
 

@@ -99,7 +99,8 @@ export class UnusedAnswers {
     if (typeof settings.actions === "function" && this.client === undefined) return undefined;
     try {
       const actions = ownActions({ ...served, scripts }, await this.#option("actions", call));
-      const [script, [bound]] = [scripts[slot.role], bindRoles(scripts, [slot.role], actions)];
+      const script = scripts[slot.role];
+      const [bound] = bindRoles(scripts, [slot.role], actions);
       return script && bound && answeredStep(script, bound, slot.step.split("."));
     } catch (error) {
       // An application without side effects may be unable to make the actions of a session that has ended.
@@ -120,7 +121,8 @@ export class UnusedAnswers {
     { undo, isInline }: AnsweredStep,
     call: Call,
   ): Promise<boolean> {
-    const [{ context, events }, { client }] = [this.#copy, this];
+    const { context, events } = this.#copy;
+    const { client } = this;
     if (undo === undefined || (isInline === true && client === undefined)) return false;
     const session = (client && sessionOn(events.ledger, client.session)) ?? { id: context.id };
     const undone = loggableOrphan(this.#orphan(answer, true), { session, step: labelOf(answer) });
@@ -149,7 +151,8 @@ export class UnusedAnswers {
   }
 
   #report(answer: StoredAnswer, once: boolean): unknown {
-    const [{ replica, context, events }, { client }] = [this.#copy, this];
+    const { replica, context, events } = this.#copy;
+    const { client } = this;
     const { onOrphan } = context.settings;
     const session = client && sessionOn(events.ledger, client.session);
     const sender = senderOf(replica.head, answer);

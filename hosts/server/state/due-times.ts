@@ -7,7 +7,8 @@ import { phaseOf } from "./phase.ts";
 import type { Terms } from "./terms.ts";
 
 /** How long a client may take to open its session, and to finish after the server has. */
-const [OPEN_SECONDS, FINISH_SECONDS] = [30, 3600];
+const OPEN_SECONDS = 30;
+const FINISH_SECONDS = 3600;
 /** How long the server's roles may take to end by themselves once every client has left. The last client still waits for that decision. */
 const ALONE_SECONDS = 3;
 

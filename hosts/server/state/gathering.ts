@@ -123,7 +123,8 @@ export function gathered(given: Head, venue: Venue, now: number): Head {
   const ready = vacated(head, (seat) => !seat.isDurable && isAway(seat, now));
   const lacking = (bound: "min" | "max"): readonly string[] =>
     sizes.filter((size) => players(ready.seats, size.role).length < size[bound]).map(roleOf);
-  const [{ protocol, serverKey }, missing] = [venue, lacking(now < deadline ? "max" : "min")];
+  const { protocol, serverKey } = venue;
+  const missing = lacking(now < deadline ? "max" : "min");
   if (missing.length === 0 && protocol !== undefined) return begun(ready, protocol, serverKey, now);
   if (now < deadline) return head;
   return withEnding({

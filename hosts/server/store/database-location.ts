@@ -39,7 +39,8 @@ export class DatabaseLocation {
         what: "the option store is invalid",
         todo: "Pass the path of a folder, or a URL that begins with postgres://, without quotes or spaces around it",
       });
-    [this.#location, this.#service] = [isUrl ? location : resolve(location), service];
+    this.#location = isUrl ? location : resolve(location);
+    this.#service = service;
     // A standalone server of Next.js changes into that folder, so a relative path ends up there.
     if (!isUrl && /[\\/]\.next[\\/]/.test(this.#location))
       process.emitWarning(

@@ -45,7 +45,8 @@ export async function* indexPagesOf(
   for (let limit = Math.min(range.limit, PAGE_ROWS); ; limit = Math.max(limit, MIN_FURTHER_ROWS)) {
     const page = await tables.indexed({ above, below, isReversed, limit });
     yield page;
-    const [rows, last] = [page.map(({ row }) => row), page.at(-1)?.key];
+    const rows = page.map(({ row }) => row);
+    const last = page.at(-1)?.key;
     if (last === undefined || !isFull(rows, limit)) return;
     if (isReversed) below = last;
     else above = last;

@@ -26,7 +26,8 @@ export class MissingKeys {
   #reported: ReadonlySet<string> = new Set();
 
   constructor(location: DatabaseLocation, onError: (error: unknown) => void) {
-    [this.#location, this.#onError] = [location, onError];
+    this.#location = location;
+    this.#onError = onError;
   }
 
   errorFor(kind: string): ProtocolError {

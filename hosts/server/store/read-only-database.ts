@@ -27,7 +27,8 @@ export async function openReadOnly(store: string): Promise<DatabaseConnection> {
 }
 
 function databaseIn(folder: string): string {
-  const [path, lenient] = [join(folder, SQLITE_FILE), { throwIfNoEntry: false } as const];
+  const path = join(folder, SQLITE_FILE);
+  const lenient = { throwIfNoEntry: false } as const;
   try {
     if (
       statSync(folder, lenient)?.isDirectory() === true &&

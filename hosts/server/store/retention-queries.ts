@@ -11,7 +11,8 @@ import { storedHeads } from "./session-queries.ts";
 import type { RetentionQueries } from "./session-tables.ts";
 
 const OFFSET = 2 ** 47;
-const [LOWEST, HIGHEST] = [OFFSET - 2 ** 42, OFFSET + 2 ** 42];
+const LOWEST = OFFSET - 2 ** 42;
+const HIGHEST = OFFSET + 2 ** 42;
 /** A condition on a session of the service `$1`, given the `endMark` of a time as `$2`. */
 export const IS_EXPIRED: string = `service = $1 AND expires >= ${LOWEST} AND expires <= $2 AND due IS NULL`;
 

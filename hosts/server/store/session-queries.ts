@@ -64,7 +64,9 @@ const bytes = v.pipe(
   ]),
   v.transform((value): Uint8Array => new Uint8Array(value)),
 );
-const [text, number, maybeBytes] = [v.string(), v.number(), v.nullable(bytes)];
+const text = v.string();
+const number = v.number();
+const maybeBytes = v.nullable(bytes);
 const parts = v.array(
   v.object({ version: number, kind: text, bytes: maybeBytes, secrets: maybeBytes }),
 );

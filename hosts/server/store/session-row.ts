@@ -78,7 +78,9 @@ export class SessionRow {
   #seats: readonly StoredSeat[] | undefined;
 
   constructor(tables: SessionTables, id: string, key: ServerKey) {
-    [this.tables, this.id, this.key] = [tables, id, key];
+    this.tables = tables;
+    this.id = id;
+    this.key = key;
   }
 
   /** Returns false if another write has taken the version, or another session the room. */
@@ -128,7 +130,8 @@ export class SessionRow {
 
   /** As `SessionRecord.read`. */
   async read(after: number): Promise<Revision | "current" | "lost"> {
-    const [row, known] = [await this.tables.read(this.id, after), this.#known];
+    const row = await this.tables.read(this.id, after);
+    const known = this.#known;
     if (row === undefined) return after === 0 ? "current" : "lost";
     if (row.version <= after)
       return sameValue(stampOf(row.head), known?.stamp) ? "current" : "lost";
@@ -151,7 +154,8 @@ export class SessionRow {
       entries.flatMap(({ version, [part]: bytes }) =>
         bytes === undefined ? [] : v.parse(shape, decode(this.#open(part, version, bytes), LIMITS)),
       );
-    const [events, secrets] = [readEvents(all("events", eventList)), all("secrets", editList)];
+    const events = readEvents(all("events", eventList));
+    const secrets = all("secrets", editList);
     this.#known = { head, stamp: stampOf(row.head) };
     this.#seats = undefined;
     return { version: row.version, head, events, secrets };
@@ -169,7 +173,8 @@ export class SessionRow {
   ): Pick<SessionWrite, "seats" | "unseated"> {
     if (before === undefined) return { seats };
     const stored = this.#seats ?? this.#seatsOf(before);
-    const [added, removed] = [without(seats, stored), without(stored, seats)];
+    const added = without(seats, stored);
+    const removed = without(stored, seats);
     if (added.length + removed.length === 0) return { seats: undefined };
     if (this.#seats === undefined || !isOpen(head)) return { seats };
     return { seats: added, unseated: removed.map(({ token }) => token) };

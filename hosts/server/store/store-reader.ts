@@ -94,11 +94,9 @@ export class ServiceReader {
   readonly #keys: readonly ServerKey[];
 
   constructor(database: DatabaseConnection, service: string, keys: readonly ServerKey[]) {
-    [this.#database, this.#tables, this.#keys] = [
-      database,
-      readOnlyTables(database, service),
-      keys,
-    ];
+    this.#database = database;
+    this.#tables = readOnlyTables(database, service);
+    this.#keys = keys;
   }
 
   /**

@@ -13,11 +13,9 @@ import { REFUSAL_CODES } from "../../wire/web-frames.ts";
 
 const VERSION = 3;
 
-const [text, time, flag] = [
-  v.optional(v.string()),
-  v.optional(v.number()),
-  v.optional(v.boolean()),
-];
+const text = v.optional(v.string());
+const time = v.optional(v.number());
+const flag = v.optional(v.boolean());
 const names = v.array(v.string());
 const counts = v.record(v.string(), v.number());
 const wait = v.object({ step: v.string(), from: names, deadline: v.number() });

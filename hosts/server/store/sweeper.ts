@@ -24,7 +24,8 @@ export interface SweeperOptions {
 /** After a start, clients get this long to come back with what they wrote while no process ran. */
 const START_SECONDS = 3;
 /** Other processes add sessions without telling this one. */
-const [SHARED_SECONDS, TICK_SECONDS] = [2, 10];
+const SHARED_SECONDS = 2;
+const TICK_SECONDS = 10;
 const BATCH = 32;
 /** The stored size of the sessions that are woken together. In memory they take several times as much. */
 const GROUP_BYTES = 2 * 1024 * 1024;

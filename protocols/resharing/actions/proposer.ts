@@ -33,7 +33,8 @@ export async function complete(context: Reshared): Promise<CompleteResharing> {
   const { params, device, Lock, Reshare } = context;
   const { publicPackage } = heldKey({ ...context, params: params.key });
   const { keyset, groupKey } = publicPackage;
-  const [{ packageHash: hash }, { token }] = [Reshare, Lock];
+  const { packageHash: hash } = Reshare;
+  const { token } = Lock;
   const key = { keyset, groupKey, packageHash: hash, threshold: params.key.nextThreshold, token };
   if (device.adopt === undefined) {
     throw new ProtocolError({

@@ -46,7 +46,9 @@ export interface Replica {
 const LATEST = 10;
 /** Epochs by which a lease or ticket must have run out, to allow for clock skew. */
 const GRACE = 600;
-const [GRANT, RELEASE, COUNTER] = ["GrantOperationLock.", "ReleaseOperationLock.", "Counter."];
+const GRANT = "GrantOperationLock.";
+const RELEASE = "ReleaseOperationLock.";
+const COUNTER = "Counter.";
 
 /** Oldest first. */
 export function finishedUnits(replica: Replica, policy: KeepPolicy): readonly Unit[] {

@@ -44,12 +44,14 @@ export class SortedTable {
     );
     if (added.length === 0) return;
     const merged = new Uint8Array(this.bytes.length + added.length * this.#width);
-    let [from, shift] = [0, 0];
+    let from = 0;
+    let shift = 0;
     for (const [key, row] of added.sort(([a], [b]) => (a < b ? -1 : 1))) {
       const to = this.#bound(key, 0) * this.#width;
       merged.set(this.bytes.subarray(from, to), from + shift);
       merged.set(row, to + shift);
-      [from, shift] = [to, shift + this.#width];
+      from = to;
+      shift = shift + this.#width;
     }
     merged.set(this.bytes.subarray(from), from + shift);
     this.bytes = merged;
@@ -71,7 +73,8 @@ export class SortedTable {
 
   /** The first row that begins with the prefix or follows it (0), or the first that follows it (1). */
   #bound(prefix: string, order: 0 | 1): number {
-    let [low, high] = [0, this.size];
+    let low = 0;
+    let high = this.size;
     while (low < high) {
       const middle = (low + high) >>> 1;
       if (this.#compare(middle, prefix) < order) low = middle + 1;

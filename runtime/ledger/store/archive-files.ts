@@ -23,7 +23,9 @@ export class ArchiveFiles implements SegmentStore {
   #key = { keyId: "", keyFrom: 0 };
 
   constructor(files: Files, folder: string, codec: RecordCodec) {
-    [this.#files, this.#folder, this.#codec] = [files, folder, codec];
+    this.#files = files;
+    this.#folder = folder;
+    this.#codec = codec;
     this.#nextId = (this.ids().at(-1) ?? 0) + 1;
   }
 

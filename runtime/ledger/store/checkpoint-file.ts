@@ -16,7 +16,8 @@ export interface StoredCheckpoint extends Checkpoint {
 const PIECE_BYTES = 16 * 1024 * 1024;
 const LIMITS = { maxBytes: 64 * 1024 * 1024, maxDepth: 8 };
 
-const [text, count] = [v.string(), v.number()];
+const text = v.string();
+const count = v.number();
 const counts = v.array(v.tuple([text, count]));
 const steps = v.array(
   v.object({ step: text, type: text, first: count, last: count, decided: count }),

@@ -14,12 +14,11 @@ export class CheckpointSchedule {
 
   constructor(ledger: StoredLedger, last: Checkpoint | undefined) {
     this.#ledger = ledger;
-    if (last !== undefined)
-      [this.#inMemory, this.#expired, this.#constitution] = [
-        last.admitted.length,
-        (last.tables[2]?.length ?? 0) / LEAF_BYTES,
-        last.constitution,
-      ];
+    if (last !== undefined) {
+      this.#inMemory = last.admitted.length;
+      this.#expired = (last.tables[2]?.length ?? 0) / LEAF_BYTES;
+      this.#constitution = last.constitution;
+    }
   }
 
   isDue(isClosing: boolean): boolean {
@@ -35,11 +34,9 @@ export class CheckpointSchedule {
   /** After an attempt, even a failed one: a full disk is not tried again at each event. */
   reset(): void {
     const { history, state } = this.#ledger;
-    [this.#inMemory, this.#expired, this.#constitution] = [
-      this.#countInMemory(),
-      history.expired.size,
-      state.constitution.hash,
-    ];
+    this.#inMemory = this.#countInMemory();
+    this.#expired = history.expired.size;
+    this.#constitution = state.constitution.hash;
   }
 
   #countInMemory(): number {

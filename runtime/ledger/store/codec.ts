@@ -58,7 +58,8 @@ export class RecordCodec {
     const id = record.kind === "encrypted" ? toHex(header.subarray(1)) : "";
     if (id !== this.keyId) this.hasReadStale = true;
     if (id === "") return record;
-    const [kind, key] = [RECORD_KINDS[header[0] ?? 0], this.#byId.get(id)];
+    const kind = RECORD_KINDS[header[0] ?? 0];
+    const key = this.#byId.get(id);
     if (kind === undefined) throw newerFormat(path);
     if (key !== undefined)
       return { kind, payload: openAtRest(record.payload.subarray(HEADER_BYTES), key, header) };

@@ -171,7 +171,10 @@ class FolderLedger {
     upkeep?: Upkeep,
   ) {
     const { roster, device } = options;
-    [this.#folder, this.#files, this.#unlock, this.#device] = [folder, files, unlock, device];
+    this.#folder = folder;
+    this.#files = files;
+    this.#unlock = unlock;
+    this.#device = device;
     this.#upkeep = upkeep;
     const codec = (this.#codec = new RecordCodec(upkeep?.keys()));
     const contents = ownContents(folder, options, readFolder(files, folder, codec));

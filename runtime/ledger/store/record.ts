@@ -60,10 +60,8 @@ export function hasNewerRecord(bytes: Uint8Array): boolean {
     if (versionAt(at) === 1 && (bytes[at + 4] ?? 0) < RECORD_KINDS.length) continue;
     if (versionAt(at) > 1 && versionAt(end) === versionAt(at)) return true;
     // After a flipped bit in the header, the checksum still fits a known kind.
-    const [check, payload] = [
-      bytes.subarray(at + 9, at + HEADER_BYTES),
-      bytes.subarray(at + HEADER_BYTES, end),
-    ];
+    const check = bytes.subarray(at + 9, at + HEADER_BYTES);
+    const payload = bytes.subarray(at + HEADER_BYTES, end);
     if (!RECORD_KINDS.some((kind) => equalBytes(check, checksum(kind, payload)))) return true;
   }
   return false;

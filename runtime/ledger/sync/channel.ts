@@ -24,7 +24,8 @@ export interface InProcessOptions {
 /** Two ends of one connection inside a process. Messages arrive in order, never within `send`. */
 export function inProcessChannel(options: InProcessOptions = {}): readonly [Channel, Channel] {
   const { deliver = soon, capacity = 4096 } = options;
-  const [left, right] = [new Inbox(), new Inbox()];
+  const left = new Inbox();
+  const right = new Inbox();
   const close = (): void => {
     left.close();
     right.close();

@@ -66,7 +66,8 @@ export function readEventChanges(changes: Uint8Array): readonly Uint8Array[] {
 
 function readChunks(document: Uint8Array, readOther: typeof eventsInChunk): DocumentReading {
   const events: (readonly Uint8Array[])[] = [];
-  let [damaged, at] = [0, 0];
+  let damaged = 0;
+  let at = 0;
   while (at < document.length) {
     const chunk = chunkAt(document, at);
     const bytes = document.subarray(at, chunk?.end ?? nextChunk(document, at + 1));

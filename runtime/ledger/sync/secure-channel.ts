@@ -133,7 +133,8 @@ function encrypted(
   sealed: Inbox,
   keys: { readonly in: Uint8Array; readonly out: Uint8Array },
 ): Channel {
-  let [sent, heard] = [0n, 0n];
+  let sent = 0n;
+  let heard = 0n;
   const inbox = new Inbox();
   channel.onClose(() => inbox.close());
   sealed.onMessage((received) => {

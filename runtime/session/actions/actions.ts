@@ -178,7 +178,8 @@ export class Actions {
       hold.release();
     }
     const use = new DeviceUse(env, label);
-    const [run, key] = [this.#caller(step, call, use), this.#keyOf(call)];
+    const run = this.#caller(step, call, use);
+    const key = this.#keyOf(call);
     const answer = needsRerun(env, key, use)
       ? yield* rerunAction({ env, replay, label, use }, run, this.#hooks.waitAt(label), needs)
       : undefined;
@@ -215,7 +216,8 @@ export class Actions {
   }
 
   #intend(step: Compute, call: string): ActionCall {
-    const [{ session, script, effects }, { facts, turns, to }] = [this.#env, step];
+    const { session, script, effects } = this.#env;
+    const { facts, turns, to } = step;
     const effect = this.#effectOf(step, call);
     if (effect.undo !== undefined)
       this.#hooks.prepareUndo(effect.key, { session, role: script.role, call, facts, turns, to });

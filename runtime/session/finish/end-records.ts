@@ -36,7 +36,8 @@ export class EndRecords {
 
   /** Drops the cached aborts. */
   invalidate(): void {
-    [this.#aborts, this.#recorded] = [undefined, undefined];
+    this.#aborts = undefined;
+    this.#recorded = undefined;
   }
 
   /**

@@ -23,7 +23,8 @@ export function writeLateAbort(
   script: Script,
   error: ProtocolError,
 ): void {
-  const [{ session, device, ledger }, { role }] = [participant, script];
+  const { session, device, ledger } = participant;
+  const { role } = script;
   if (recordsIn(ledger, session.id).endOf(role, device.id).hasEnded) return;
   const place = { protocol: session.protocol, role, device: device.id };
   const shown = isBetweenParties(ledger) || isSealed([script]) ? concealed(error) : error;

@@ -192,7 +192,8 @@ export class ResultCheck {
 
   /** The error, if a required device differs; without one to go by, if this device is not in the majority. */
   verdict(where: ErrorPlace): ProtocolError | undefined {
-    const [same, differing] = [this.#with("same"), this.#with("differs")];
+    const same = this.#with("same");
+    const differing = this.#with("differs");
     if (differing.length === 0) return undefined;
     const isBacked =
       isRequiredToAgree(this.#env, this.#env.script.role) ||

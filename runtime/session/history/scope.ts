@@ -50,7 +50,10 @@ export class HistoryScope {
   readonly #placer: SessionMonitor | undefined;
 
   constructor(ledger: Ledger, session: Session, scripts: ScriptsByRole, caller?: Caller) {
-    [this.ledger, this.session, this.scripts, this.caller] = [ledger, session, scripts, caller];
+    this.ledger = ledger;
+    this.session = session;
+    this.scripts = scripts;
+    this.caller = caller;
     const lacksParams = session.params === WITHHELD_PARAMS;
     const [script] = Object.values(scripts);
     const options: MonitorOptions = {

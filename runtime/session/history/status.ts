@@ -68,7 +68,8 @@ function receiversStatus(message: Message, host: HostKnowledge): MessageStatus {
   const outcomes = deciders.map((each) => roleOutcome(message, each, host));
   const having = (outcome: WaitOutcome): readonly Receiver[] =>
     deciders.filter((_, at) => outcomes[at] === outcome);
-  const [isCounted, refusing] = [outcomes.includes("counted"), having("uncounted")];
+  const isCounted = outcomes.includes("counted");
+  const refusing = having("uncounted");
   if (refusing.length > 0)
     return isCounted && refusing.every(({ isPartial }) => isPartial) ? "disputed" : "uncounted";
   const isOwn = ({ devices }: Receiver): boolean =>
@@ -95,7 +96,8 @@ function outcomeOf(
 ): WaitOutcome {
   const { role, isPartial } = receiver;
   const { event, scope, node } = message;
-  const [{ ledger, monitor }, { session, author, iteration }] = [scope, event];
+  const { ledger, monitor } = scope;
+  const { session, author, iteration } = event;
   if (ledger.equivocation(event).length > 0) return "uncounted";
   const { label } = node;
   const stepCount = stepCountOf(host.stepCounts(), { session, role, label });
@@ -113,7 +115,8 @@ function outcomeOf(
 function wasNeeded(message: Message, { role, need }: Receiver, device: string): boolean {
   if (need === 0) return false;
   const { event, scope, node } = message;
-  const [{ ledger, monitor }, { session, step, iteration }] = [scope, event];
+  const { ledger, monitor } = scope;
+  const { session, step, iteration } = event;
   const isPassedAt = (heads: readonly SignedEvent[]): boolean =>
     monitor.hasWaited({ role, device }, { label: node.label, iteration }, heads);
   const sent = ledger.events({ session, step, iteration });

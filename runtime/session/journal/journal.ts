@@ -47,7 +47,8 @@ export class Journal {
 
   constructor(store: ErasableSecrets, name: string, isCompacted = false) {
     this.#recorded = isCompacted ? new Map() : undefined;
-    [this.#store, this.#name] = [store, name];
+    this.#store = store;
+    this.#name = name;
   }
 
   /** Keys of the entries of earlier runs. */
@@ -183,8 +184,10 @@ export class Journal {
     const isFull = this.#page.text.length >= length && !this.#isUnsynced;
     const header = logs ? `${HEADER.slice(0, -1)},"after":${this.#page.text.length}}` : HEADER;
     const page = isFull ? { index: this.#page.index + 1, text: header } : { ...this.#page };
-    const [name, before] = [this.#pageName(page.index), page.text];
-    let [count, added] = [0, ""];
+    const name = this.#pageName(page.index);
+    const before = page.text;
+    let count = 0;
+    let added = "";
     for (; count < this.#unsaved.length && before.length + added.length < length; count += 1)
       added += `\n${this.#unsaved[count]}`;
     page.text += added;

@@ -92,7 +92,8 @@ export function* beginSecret(
   const { device, session, script } = identity;
   const name = roleSecretName(session.id, script.role);
   const before = yield* loadRole(device, name);
-  const [isNew, hasWritten] = [before === undefined, hasActed(identity)];
+  const isNew = before === undefined;
+  const hasWritten = hasActed(identity);
   const isLost = isNew && hasWritten;
   // A new secret must not pass for the lost one after the next restart, nor a declined session for a joined one.
   const store =

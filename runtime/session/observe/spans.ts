@@ -70,7 +70,8 @@ class RoleSpans {
   #next: SpanLike | undefined;
 
   constructor(root: SpanLike, begin: () => SpanLike) {
-    [this.#root, this.#begin] = [root, begin];
+    this.#root = root;
+    this.#begin = begin;
     this.#next = begin();
   }
 

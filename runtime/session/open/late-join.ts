@@ -31,7 +31,8 @@ export function isStillAwaited(
       (other) => other !== device && !recordsIn(ledger, id).endOf(role, other).hasEnded,
     ),
   );
-  const [settled, awaited] = [labels(singles, isEventWait), labels(unfinished, isEventWait)];
+  const settled = labels(singles, isEventWait);
+  const awaited = labels(unfinished, isEventWait);
   return labels(rolesPlayedBy(participants, device), isEventWrite).some(
     (label) => awaited.includes(label) && !settled.includes(label),
   );

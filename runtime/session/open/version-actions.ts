@@ -24,7 +24,8 @@ export function actionsOfVersion(
   const roles = new Set([...Object.keys(actions ?? {}), ...Object.keys(own)]);
   return Object.fromEntries(
     [...roles].flatMap((role) => {
-      const [script, entries] = [own[role], fieldOf(actions, role)];
+      const script = own[role];
+      const entries = fieldOf(actions, role);
       const scripts = all.flatMap((version) => version[role] ?? []);
       if (script === undefined) return scripts.length > 0 ? [] : [[role, entries]];
       return [[role, entriesOf(script, scripts, entries, params)]];
@@ -46,7 +47,8 @@ function entriesOf(
   ]);
   const entryAt = (label: string): unknown => {
     const entry = fieldOf(entries, label);
-    const [callee, callees] = [calleesAt([script], label)[0], calleesAt(all, label)];
+    const callee = calleesAt([script], label)[0];
+    const callees = calleesAt(all, label);
     // A callee has params of its own.
     if (callee !== undefined) {
       const inputs = fieldOf(entry, "inputs");

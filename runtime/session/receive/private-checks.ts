@@ -50,9 +50,12 @@ function checkedSteps(script: Script, prefix = ""): readonly (readonly [string, 
 
 /** The collectors that have announced a passed `accept` for this step. */
 function checkersOf(env: RoleEnv, label: string): readonly Receiver[] {
-  let [root, path] = [env, label];
-  for (let from = env.call?.from; from !== undefined; from = root.call?.from)
-    [root, path] = [from.env, `${from.label}.${path}`];
+  let root = env;
+  let path = label;
+  for (let from = env.call?.from; from !== undefined; from = root.call?.from) {
+    root = from.env;
+    path = `${from.label}.${path}`;
+  }
   const { id, segment, participants } = root.session;
   return Object.keys(participants)
     .flatMap((role) =>

@@ -91,7 +91,8 @@ export class CausalPast {
 
   /** Whether `first` is an ancestor of `second`, as far as the ledger has the events between them. */
   isBefore(first: string, second: string): boolean {
-    const [one, other] = [this.#ledger.get(first), this.#ledger.get(second)];
+    const one = this.#ledger.get(first);
+    const other = this.#ledger.get(second);
     if (other === undefined) return false;
     // The order has no cycles, and a search that succeeds stops early.
     if (one !== undefined && one.nonce > other.nonce && this.#follows(one, second)) return false;

@@ -36,7 +36,8 @@ export class Cancellation {
   readonly detail: string | undefined;
 
   constructor(reason: ProtocolErrorReason, detail?: string) {
-    [this.reason, this.detail] = [reason, detail];
+    this.reason = reason;
+    this.detail = detail;
   }
 }
 

@@ -38,7 +38,10 @@ export class MemberCall {
   #dropInputs: (() => void) | undefined;
 
   constructor(stages: Stages, plan: CallPlan, prepare: Prepare | undefined, run: RunCallee) {
-    [this.#stages, this.#plan, this.#prepare, this.#run] = [stages, plan, prepare, run];
+    this.#stages = stages;
+    this.#plan = plan;
+    this.#prepare = prepare;
+    this.#run = run;
     this.member = plan.member?.id ?? "";
   }
 

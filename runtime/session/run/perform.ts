@@ -79,7 +79,8 @@ export function* performReturn(
 }
 
 function* receive(stages: Stages, wait: EventsWait): Task<Contributions> {
-  const [{ env, receiver }, { label, iteration }] = [stages, wait.wanted];
+  const { env, receiver } = stages;
+  const { label, iteration } = wait.wanted;
   const events = yield* receiver.receive(wait);
   stages.waits.ended(wait, events);
   const isCollect = wait.kind === "AwaitThreshold";

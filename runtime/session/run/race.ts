@@ -102,7 +102,8 @@ export class Race {
   #winner: Lane | undefined;
 
   constructor(stages: Stages, race: RaceRun, state: InterpreterState, { thread, block }: Track) {
-    const [{ env, abort }, { label, first, blocks }] = [stages, race.node];
+    const { env, abort } = stages;
+    const { label, first, blocks } = race.node;
     this.#stages = stages;
     this.#race = race;
     this.#state = state;
@@ -148,7 +149,8 @@ export class Race {
   }
 
   #openLane(name: string): Lane {
-    const [{ env, options }, { node, wanted }] = [this.#stages, this.#race];
+    const { env, options } = this.#stages;
+    const { node, wanted } = this.#race;
     const body = node.blocks[name] ?? [];
     const block = new RaceBlock({
       id: {
@@ -223,7 +225,8 @@ export class Race {
 
   /** At an arbiter that is late, a block ends only after all that was due before its last step. */
   *#awaitEarlier(lane: Lane): Task<void> {
-    const [{ env }, { block }] = [this.#stages, lane];
+    const { env } = this.#stages;
+    const { block } = lane;
     yield* this.#awaitHeldDates(lane);
     if (this.#isRecorded()) return;
     if (!isServer(env)) yield* awaitBacklog(this.#wait);
@@ -286,7 +289,8 @@ export class Race {
       ...this.#watch(() => lane === this.#winner || (!hadCome && hasCome())),
       isPassive: true,
     });
-    [lane.failure, lane.uncounted] = [undefined, undefined];
+    lane.failure = undefined;
+    lane.uncounted = undefined;
     this.#changes.notify();
     return end === true;
   }
@@ -389,7 +393,9 @@ export class Race {
 
   /** Records that a block has won or lost. The winner's side effects precede its record, as they would a message. */
   *#record({ name, block, thread }: Lane): Task<void> {
-    const [stages, { label }, { iteration }] = [this.#stages, this.#race.node, this.#race.wanted];
+    const stages = this.#stages;
+    const { label } = this.#race.node;
+    const { iteration } = this.#race.wanted;
     const [event, step] = block.isLost
       ? [RaceLost, lostStep(label, name)]
       : [RaceWon, wonStep(label)];
@@ -410,7 +416,8 @@ export class Race {
     const start = keepDeadline(`race ${wanted.label} ${wanted.iteration}`, nowOf(time));
     // A date can follow from a message in a block, and so move the deadline.
     const endOf = ({ name }: Lane): number => {
-      const [path, span] = [`${label} ${name}`, spans.get(name) ?? Infinity];
+      const path = `${label} ${name}`;
+      const span = spans.get(name) ?? Infinity;
       const known = { ...this.#state, earlierDates: Object.fromEntries(dates) };
       const own = Math.max(start + span, afterDates(delays[name], known));
       return Math.max(own + (call?.delayAt?.(path) ?? 0), call?.afterDatesAt?.(path) ?? 0);

@@ -20,7 +20,8 @@ import { expiryError } from "./expiry.ts";
  * Epochs that a promise still gets after the end. A check that is about to finish can name the culprit of a peer's abort.
  * It gets longer if the role could complete without that peer.
  */
-const [GRACE, LONG_GRACE] = [2, 60];
+const GRACE = 2;
+const LONG_GRACE = 60;
 
 const SAVE_CUT_OFF = new Cancellation(
   "OutcomeUnknown",

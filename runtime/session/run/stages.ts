@@ -282,7 +282,8 @@ function subscribe({
     collectors.take(event);
   }, filter);
   const onRetract = ledger.onRetract((event) => {
-    const [wasInPast, wasJudged] = [past.forget(event.hash), monitor.forget(event.hash)];
+    const wasInPast = past.forget(event.hash);
+    const wasJudged = monitor.forget(event.hash);
     records.invalidate();
     collectors.retract(event, wasInPast || wasJudged);
   }, filter);

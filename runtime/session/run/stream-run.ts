@@ -75,7 +75,8 @@ export class StreamRun {
 
   /** Completes the last segment. The base compares the result. */
   *#finish(): Task<void> {
-    const [stages, base] = [this.stages, this.#base];
+    const stages = this.stages;
+    const base = this.#base;
     if (stages === base) return;
     base.step = stages.step;
     yield* complete(stages, { result: undefined, lastStep: stages.step }, {});
@@ -83,7 +84,8 @@ export class StreamRun {
   }
 
   #abort(thrown: unknown): ProtocolError {
-    const [{ abort, env, step }, base] = [this.stages, this.#base];
+    const { abort, env, step } = this.stages;
+    const base = this.#base;
     if (this.stages === base)
       return thrown instanceof ProtocolError ? thrown : abort.errorAt(step, thrown);
     // A step fails in many ways once the ledger has dropped its segment.
@@ -132,7 +134,9 @@ export class StreamRun {
   }
 
   *#leave(state: InterpreterState, stream: Stream): Task<Step> {
-    const [stages, base, index] = [this.stages, this.#base, this.#index];
+    const stages = this.stages;
+    const base = this.#base;
+    const index = this.#index;
     const { script, computed } = stages.env;
     const error = sessionEnd(stages, stream.loop);
     if (error !== undefined) throw error;
@@ -175,7 +179,8 @@ export class StreamRun {
   }
 
   #closePrevious(): void {
-    const [previous, { callees, env }] = [this.#previous, this.#base];
+    const previous = this.#previous;
+    const { callees, env } = this.#base;
     if (previous === undefined) return;
     for (const { results } of withCallees(previous))
       for (const label of results.uncompared()) env.computed.uncompared.add(label);
@@ -184,7 +189,8 @@ export class StreamRun {
   }
 
   *#enter(state: InterpreterState, stream: Stream, checkpoint: Checkpoint): Task<Step> {
-    const [base, { index, entry, last, agreed, labels }] = [this.#base, checkpoint];
+    const base = this.#base;
+    const { index, entry, last, agreed, labels } = checkpoint;
     const { env } = base;
     const session = segmentOf(env.session, stream, index);
     if (env.ledger.hasExpired?.(session.id) === true) throw leftBehind(env, stream.loop);
@@ -197,7 +203,8 @@ export class StreamRun {
     if (agreed.length > 0) stages.results.note("earlier", stream.loop, agreed);
     base.settlement.undoer?.scopes.enter(stages, { label: stream.loop, roles: {} });
     options.progress?.trim(KEPT_NOTICES);
-    [this.stages, this.#streams] = [stages, [stream]];
+    this.stages = stages;
+    this.#streams = [stream];
     const { computed } = stages.env;
     for (const [at, set] of [stages.views.labels, computed.labels, computed.derived].entries())
       for (const label of labels[at] ?? []) set.add(label);

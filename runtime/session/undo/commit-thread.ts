@@ -38,7 +38,9 @@ export class Thread {
   readonly #id: string;
 
   constructor(commits: Commits, root: RoleEnv, id = shortHash(root.device.id, root.script.role)) {
-    [this.#commits, this.#root, this.#id] = [commits, root, id];
+    this.#commits = commits;
+    this.#root = root;
+    this.#id = id;
     this.past = { own: {}, heard: {}, told: {} };
   }
 

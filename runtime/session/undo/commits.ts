@@ -15,7 +15,9 @@ import type { CommitPoint, Witness } from "./commit-rule.ts";
 import type { Decision } from "./decision.ts";
 import type { Owner } from "./owner.ts";
 
-const [TERMS, STATE, STAMP] = ["commit terms", "commit state", "commit stamp "];
+const TERMS = "commit terms";
+const STATE = "commit state";
+const STAMP = "commit stamp ";
 
 interface Terms {
   readonly secret: string;
@@ -74,7 +76,10 @@ export class Commits {
   constructor(owner: Owner, effects: EffectTable, terms: Terms, onChange: () => void) {
     const { ledger } = owner;
     const { journal, off } = effects.options;
-    [this.#owner, this.#effects, this.#journal, this.#terms] = [owner, effects, journal, terms];
+    this.#owner = owner;
+    this.#effects = effects;
+    this.#journal = journal;
+    this.#terms = terms;
     this.#onChange = onChange;
     this.#state = { ...START, ...readEntry(journal.recovered(STATE) ?? "{}") };
     this.#scan();
@@ -196,7 +201,8 @@ export class Commits {
 
   /** Returns whether more has become final. */
   #count(): boolean {
-    const [{ finalRecord }, env] = [this, this.#witness()];
+    const { finalRecord } = this;
+    const env = this.#witness();
     const clocks = finalRecord === undefined ? [] : [clockIn(finalRecord)];
     for (const [commit, clock] of this.#pending) {
       if (

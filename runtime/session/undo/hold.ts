@@ -37,7 +37,8 @@ import { waitPaced } from "./paced.ts";
 import type { Scope } from "./scopes.ts";
 
 /** Epochs: for a server's clients to finish their steps, and for a callee's receivers to finish. */
-const [CLIENTS_WITHIN, CALLEE_GRACE] = [3600, 2];
+const CLIENTS_WITHIN = 3600;
+const CALLEE_GRACE = 2;
 
 /** What a role whose script has returned must wait for under its host's outcome rule, if anything. */
 export function holdOf(role: Finishing): Hold | undefined {

@@ -20,7 +20,9 @@ export class Liar {
   readonly #world: Simulation;
 
   constructor(world: Simulation, { keys }: SimulatedDevice, session: Session) {
-    [this.#world, this.device, this.session] = [world, keys, session];
+    this.#world = world;
+    this.device = keys;
+    this.session = session;
     this.others = world.devices.map(({ id }) => id).filter((id) => id !== keys.id);
     const players = new Set(Object.values(session.participants).flat());
     this.peers = this.others.filter((id) => players.has(id));

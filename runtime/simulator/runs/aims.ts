@@ -57,7 +57,9 @@ export class Hold {
   #cancel = (): void => undefined;
 
   constructor(world: Simulation, deadlines: number, release: () => void) {
-    [this.#world, this.#left, this.#release] = [world, deadlines, release];
+    this.#world = world;
+    this.#left = deadlines;
+    this.#release = release;
     this.review();
   }
 

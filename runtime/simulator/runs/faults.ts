@@ -118,7 +118,9 @@ export class Faults {
   hasHeld = false;
 
   constructor(world: Simulation, scenario: Scenario, say: Say) {
-    [this.#world, this.#scenario, this.#say] = [world, scenario, say];
+    this.#world = world;
+    this.#scenario = scenario;
+    this.#say = say;
     this.segments = new Segments(world);
   }
 

@@ -107,7 +107,8 @@ export async function runScenario(
       drawn: (device, bytes) => void witness.secrets.push({ device, bytes }),
     },
   );
-  [witness.world, witness.segments] = [world, faults.segments];
+  witness.world = world;
+  witness.segments = faults.segments;
   const roles = await world.start(witness.watch(trial), threshold);
   const well = healthyIn(scenario);
   const core = roles.filter(({ place }) => well.includes(place.device));

@@ -24,7 +24,8 @@ export class Chance {
       // Most streams of a world are never drawn from.
       this.#random ??= seededEntropy(...this.#name);
       const { buffer, byteOffset, byteLength } = this.#random(BLOCK_BYTES);
-      [this.#block, this.#at] = [new DataView(buffer, byteOffset, byteLength), 0];
+      this.#block = new DataView(buffer, byteOffset, byteLength);
+      this.#at = 0;
     }
     const word = this.#block.getUint32(this.#at);
     this.#at += WORD_BYTES;

@@ -37,7 +37,10 @@ export class SimulatedDevice {
   #state: "on" | "paused" | "off" = "on";
 
   constructor({ keys, roster, time, disk }: DeviceOptions) {
-    [this.keys, this.time, this.disk, this.#roster] = [keys, time, disk, roster];
+    this.keys = keys;
+    this.time = time;
+    this.disk = disk;
+    this.#roster = roster;
     this.#ledger = assumeCurrentFormat(this.#open(ACCOUNT_LEDGER, roster));
   }
 

@@ -59,18 +59,22 @@ export class SimulatedDisk implements Files {
     const pending = [...new Set([...this.#names.keys(), ...this.#syncedNames.keys()])];
     const names = new Map<string, Node>();
     for (const name of pending) {
-      const [now, before] = [this.#names.get(name), this.#syncedNames.get(name)];
+      const now = this.#names.get(name);
+      const before = this.#syncedNames.get(name);
       const node = now === before || this.#draw() < 0.5 ? before : now;
       if (node !== undefined) names.set(name, node);
     }
     for (const node of new Set(names.values())) {
       const left = this.#afterLoss(node);
-      [node.bytes, node.synced] = [left, left];
+      node.bytes = left;
+      node.synced = left;
     }
     this.#names = names;
     this.#syncedNames = new Map(names);
     this.#locked.clear();
-    [this.#dead, this.isFull, this.plan] = [false, false, undefined];
+    this.#dead = false;
+    this.isFull = false;
+    this.plan = undefined;
   }
 
   /** Copies of all files, for tests that corrupt them. */

@@ -66,7 +66,9 @@ export class SimulatedNetwork {
     options: NetworkOptions,
     copies = true,
   ) {
-    [this.#seed, this.#scheduler, this.#options] = [seed, scheduler, options];
+    this.#seed = seed;
+    this.#scheduler = scheduler;
+    this.#options = options;
     this.#copies = copies;
   }
 

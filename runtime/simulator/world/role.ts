@@ -47,7 +47,9 @@ export class SimulatedRole {
     start: (signal: AbortSignal) => Task<Outcome>,
     world: Surroundings,
   ) {
-    [this.place, this.#start, this.#world] = [place, start, world];
+    this.place = place;
+    this.#start = start;
+    this.#world = world;
   }
 
   /** Whoever runs the role gives it up, with the next thing that happens to the device. */
@@ -76,7 +78,8 @@ export class SimulatedRole {
   /** The device is off: whatever the role knew is gone. */
   stop(): void {
     const task = this.#task;
-    [this.#task, this.#wake] = [undefined, undefined];
+    this.#task = undefined;
+    this.#wake = undefined;
     this.#world.asks(this, false);
     if (!this.#isActing) task?.return();
   }
@@ -112,7 +115,8 @@ export class SimulatedRole {
     }
     this.#world.asks(this, next.done !== true && next.value.isAsking === true);
     if (next.done === true) {
-      [this.#task, this.#wake] = [undefined, undefined];
+      this.#task = undefined;
+      this.#wake = undefined;
       return;
     }
     const { value } = next;

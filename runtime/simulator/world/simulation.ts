@@ -99,7 +99,8 @@ export class Simulation {
 
   constructor(seed: number | string, options: SimulationOptions = {}) {
     const { network = {}, strategy = strategies["in-order"](seed) } = options;
-    [this.seed, this.#options] = [seed, options];
+    this.seed = seed;
+    this.#options = options;
     this.scheduler = new SimulationScheduler(strategy);
     this.network = new SimulatedNetwork(seed, this.scheduler, network, options.tags !== true);
   }
@@ -347,7 +348,8 @@ export class Simulation {
 
   /** What a device draws, and keeps for a while: not the same in every world. */
   #memoryOf(kind: string, id: string): Pick<Device, "erasable" | "random"> {
-    const [draw, { drawn }] = [seededEntropy(this.seed, kind, id), this.#options];
+    const draw = seededEntropy(this.seed, kind, id);
+    const { drawn } = this.#options;
     const random: Device["random"] = (length) => {
       const bytes = draw(length);
       drawn?.(id, bytes);

@@ -26,7 +26,8 @@ interface CutContext {
 const CUT = "the simulator ends a stream";
 
 /** Default iterations of a stream without an exit, and of one that has the chance to end by itself. */
-const [ENDLESS, WITH_EXIT] = [20, 1000];
+const ENDLESS = 20;
+const WITH_EXIT = 1000;
 
 export function withStreamsCut(role: Role, iterations: number | undefined): Role {
   const end = new AbortController();

@@ -12,7 +12,8 @@ export function Recovery({ home, status }: AccountProps): ReactNode {
   const enabling = useTask();
   const idsOf = (kind: string): string[] =>
     status.members.filter((member) => member.kind === kind).map(({ id }) => id);
-  const [devices, guardians] = [idsOf("device"), idsOf("guardian")];
+  const devices = idsOf("device");
+  const guardians = idsOf("guardian");
   const key = status.keys.find(({ keyset }) => keyset === KEY);
   const holders = key?.guardians;
   const outOfDate = status.pending.some(({ kind }) => kind === "documents")

@@ -95,7 +95,8 @@ export class Notebook {
 
   /** The account's documents are the list of notes. */
   #follow(): void {
-    const [before, { urls }] = [this.#urls, this.network.status()];
+    const before = this.#urls;
+    const { urls } = this.network.status();
     if (urls === before || this.#closing !== undefined) return;
     this.#urls = urls;
     for (const url of urls.filter((one) => !before.includes(one))) void this.#load(url);

@@ -136,7 +136,8 @@ export class PlanRunner {
   async #reach(plan: Plan, signal: AbortSignal, call: Proposing): Promise<void> {
     const { reconciler, time } = this.#context;
     const silent = (): readonly string[] => {
-      const [answers, isReady] = [answersTo(this.#context, plan), readiness(this.#context, plan)];
+      const answers = answersTo(this.#context, plan);
+      const isReady = readiness(this.#context, plan);
       return planBlockers(
         this.#context,
         plan,
@@ -189,7 +190,8 @@ export class PlanRunner {
       if (usesLock) await this.#awaitLock(signal);
       await this.#ready(plan, signal, call);
       if (this.#isDone(plan.params)) return;
-      const [{ height }, token] = [state.constitution, state.nextToken("resharing")];
+      const { height } = state.constitution;
+      const token = state.nextToken("resharing");
       const isReady = readiness(this.#context, plan);
       try {
         return await this.#execute({ plan, isReady, signal });

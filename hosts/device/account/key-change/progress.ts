@@ -6,7 +6,8 @@ import { blockers, hasConsented, quorumsOf } from "./quorums.ts";
 import type { Test } from "./quorums.ts";
 
 export function readiness(context: KeyContext, plan: Plan): Test {
-  const [consented, online] = [hasConsented(context, plan), onlineMembers(context)];
+  const consented = hasConsented(context, plan);
+  const online = onlineMembers(context);
   return (id, duty) => consented(id, duty) && (plan.params.pace > 1 || online.includes(id));
 }
 

@@ -40,7 +40,8 @@ export class Derivations {
   ): Promise<DerivedKey> {
     const context = await contextFor(this.#context, "dkd");
     const options: DeriveOptions = isDeviceList(given) ? { devices: given } : given;
-    const [devices, { pace }] = [devicesIn(options), options];
+    const devices = devicesIn(options);
+    const { pace } = options;
     const call = new Call(context, "key derivation", options);
     if (typeof request.application !== "string" || typeof request.context !== "string")
       throw call.error(

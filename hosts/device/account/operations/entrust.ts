@@ -39,7 +39,8 @@ import { openedStep } from "../../../../runtime/event/record.ts";
 import { waitUntil } from "../../../../runtime/time/wait-until.ts";
 
 /** Epochs without progress after which its leader restarts an automatic dealing, and after which another device does. */
-const [RESTART_AFTER, TAKE_OVER_AFTER] = [2 * WEEK, 3 * WEEK];
+const RESTART_AFTER = 2 * WEEK;
+const TAKE_OVER_AFTER = 3 * WEEK;
 
 export class Entrusting {
   readonly #context: KeyContext;

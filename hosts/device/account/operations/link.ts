@@ -122,7 +122,8 @@ export class Links {
         "takes own, offer and publicKey as bytes",
         "Pass { own: mine.offer, ...theirs }",
       );
-    const [own, offer] = [readOffer(offers.own), readOffer(offers.offer)];
+    const own = readOffer(offers.own);
+    const offer = readOffer(offers.offer);
     const refuse = (fault: string): never => {
       throw call.error(
         "InvalidInput",

@@ -111,7 +111,8 @@ export class Rewrap {
 
   /** A new device knows of no current key until it has read the ledger, which does not mean that the account has none. */
   async #needsRotation(): Promise<boolean> {
-    const [context, held] = [this.#context, await this.keys.all()];
+    const context = this.#context;
+    const held = await this.keys.all();
     if (this.keys.currentIds().length > 0) return false;
     const kinds = new Set(held.map((key) => this.keys.kindOf(key)));
     const knowsHistory = kinds.has("regular") && !kinds.has(undefined);

@@ -128,7 +128,8 @@ function kindsToSkip(
   next: Constitution = ledger.state.constitution,
 ): readonly SkipKind[] {
   return KINDS.filter((kind) => {
-    const [needed, forgetful] = [DECIDED_BY[kind], forgetfulVoters(ledger, kind, next).length];
+    const needed = DECIDED_BY[kind];
+    const forgetful = forgetfulVoters(ledger, kind, next).length;
     const remembering = needed(ledger.state.constitution) - forgetful;
     return forgetful > 0 && remembering <= next.voters.length - needed(next);
   });

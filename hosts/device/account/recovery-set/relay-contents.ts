@@ -28,10 +28,8 @@ export function recordEvents(ledger: Ledger): readonly SignedEvent[] {
     type: "OfferSealingKey",
     authors: guardiansOf(ledger),
   });
-  const [acknowledgements, epochVotes] = [
-    copies.read(ledger),
-    recentEvents(ledger, { session: account, type: "BumpSessionEpoch" }),
-  ];
+  const acknowledgements = copies.read(ledger);
+  const epochVotes = recentEvents(ledger, { session: account, type: "BumpSessionEpoch" });
   const events = [
     ...notes(FORMAT_SESSION),
     ...notes(SECRETS_SESSION, "DecryptionShare", "WrappedDataKey"),

@@ -29,7 +29,8 @@ export class SponsorAdmission {
 
   /** The session is open, or could not be opened. */
   end(): void {
-    [this.#isInProgress, this.#mayHaveMark] = [false, true];
+    this.#isInProgress = false;
+    this.#mayHaveMark = true;
     this.#context.reconciler.wake();
   }
 
@@ -77,7 +78,8 @@ export function beforeAdmission(ledger: Ledger): AccountRoster | undefined {
 
 /** What a new device waits for until it hears of its session. Only the session tells it which guardian is the sponsor. */
 export function pendingOpening({ ledger, device, recoveries }: KeyContext): readonly PendingWork[] {
-  const [before, waitingFor] = [beforeAdmission(ledger), guardiansOf(ledger)];
+  const before = beforeAdmission(ledger);
+  const waitingFor = guardiansOf(ledger);
   if (before === undefined || waitingFor.length === 0) return [];
   const known = [
     ...idsOf(before.constitution.members),

@@ -9,7 +9,8 @@ export class Alarm {
   #isClosed = false;
 
   constructor(open: OpenDevice, task: () => void) {
-    [this.#open, this.#task] = [open, task];
+    this.#open = open;
+    this.#task = task;
   }
 
   /** Without an epoch, the task runs in the next turn of the event loop, even if the application's time stands still. */

@@ -40,8 +40,10 @@ export class LogAuthors {
 
   constructor(options: AuthorsOptions) {
     const { cursor = "", fenced = [] } = options.position ?? {};
-    [this.#options, this.#isFence] = [options, fenceTest(options.key)];
-    [this.#remembered, this.#passed] = [fenced, new Set(cursor === "" ? [] : fenced)];
+    this.#options = options;
+    this.#isFence = fenceTest(options.key);
+    this.#remembered = fenced;
+    this.#passed = new Set(cursor === "" ? [] : fenced);
   }
 
   /** The fences to remember. */
@@ -80,7 +82,8 @@ export class LogAuthors {
   /** Returns whether the message is a fence. */
   readFence(message: Uint8Array): boolean {
     if (!this.#isFence(message)) return false;
-    const [{ open, key }, { members, former }] = [this.#options, this.#constitution];
+    const { open, key } = this.#options;
+    const { members, former } = this.#constitution;
     for (const { id } of [...members, ...former]) {
       const tag = fenceTag(key, id);
       for (let at = TAG_BYTES; at < message.length; at += TAG_BYTES) {

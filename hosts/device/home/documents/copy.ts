@@ -20,7 +20,8 @@ export async function copyLogs({ keys, from, to, onProgress }: Copying): Promise
   const created: string[] = [];
   try {
     for (const key of keys) {
-      const [channel, isFence] = [documentChannel(key), fenceTest(key)];
+      const channel = documentChannel(key);
+      const isFence = fenceTest(key);
       const messages = await read(from, channel);
       if (messages.length === 0) continue;
       // The two URLs may lead to the same relay, and an earlier call may have copied a part.

@@ -46,7 +46,8 @@ export class DocumentCustody {
   }
 
   status(): Description {
-    const [sync, { pending, isAtRisk }] = [this.#sync, this.#ofSync];
+    const sync = this.#sync;
+    const { pending, isAtRisk } = this.#ofSync;
     const isUncopied = uncopiedRelays(this.#open).length > 0;
     if (!isUncopied || pending.length > 0) return { pending, isAtRisk: isAtRisk || isUncopied };
     const waitingFor = sync?.keys.holders ?? voterIds(this.#open);
@@ -99,7 +100,8 @@ export class DocumentCustody {
 
   /** What this device sends after its removal does not count. Only its own call waits for an unreachable relay. */
   async beforeLeaving({ isOwnCall, signal }: Leaving): Promise<void> {
-    const [open, sync] = [this.#open, this.#sync];
+    const open = this.#open;
+    const sync = this.#sync;
     if (sync === undefined) return;
     const hide = partsOf(open.account).reconciler.show(() => ({
       kind: "call",
@@ -115,7 +117,8 @@ export class DocumentCustody {
   }
 
   async #requireSent(sync: DocumentSync, signal: AbortSignal | undefined): Promise<void> {
-    const [open, refusal] = [this.#open, sync.stepNow()];
+    const open = this.#open;
+    const refusal = sync.stepNow();
     const isOver = (): boolean =>
       sync.library.unsent().length === 0 ||
       (sync.obstacles.error ?? refusal()) !== undefined ||

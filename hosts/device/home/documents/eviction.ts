@@ -35,7 +35,8 @@ export class Eviction {
   #isKeyKept = false;
 
   constructor(options: EvictionOptions) {
-    [this.#options, this.#interruptions] = [options, options.current.interruptions];
+    this.#options = options;
+    this.#interruptions = options.current.interruptions;
   }
 
   /** Returns whether it has rewritten every log. */

@@ -38,7 +38,8 @@ export function postFences(open: OpenDevice): void {
   const post = async (): Promise<void> => {
     const { former } = open.ledger.state.constitution;
     const removed = former.filter(({ kind }) => kind === "device").map(({ id }) => id);
-    const [keys, logs] = [partsOf(open.account).dataKeys, open.relay?.client.logs?.()];
+    const keys = partsOf(open.account).dataKeys;
+    const logs = open.relay?.client.logs?.();
     if (removed.length === 0 || open.isClosed || logs?.isConnected() !== true) return;
     if (logs !== followed) {
       followed = logs;

@@ -8,9 +8,11 @@ import type { DocumentLibrary } from "./library.ts";
 import { DocumentLog } from "./log.ts";
 
 /** Epochs of silence after which the relay counts as unreachable: at first, and once it has answered. */
-const [FIRST_PAGE_WAIT, NEXT_PAGE_WAIT] = [5, 60];
+const FIRST_PAGE_WAIT = 5;
+const NEXT_PAGE_WAIT = 60;
 /** It is taken to be gone after this much silence, so long after the move. */
-const [LAST_WAIT, GONE_AFTER] = [600, 30 * 86_400];
+const LAST_WAIT = 600;
+const GONE_AFTER = 30 * 86_400;
 
 export interface VisitOptions {
   readonly open: OpenDevice;
@@ -38,7 +40,9 @@ export class FormerVisit {
   constructor(relay: FormerVisit["relay"], options: VisitOptions) {
     const { open, library, wake } = options;
     const ignore = (): void => undefined;
-    [this.relay, this.#options, this.#positions] = [relay, options, library.positions.logs];
+    this.relay = relay;
+    this.#options = options;
+    this.#positions = library.positions.logs;
     this.#heardAt = open.time.epoch();
     this.#stop = open.relay?.client.logs?.()?.onConnect(() => void (this.#onlineAt = Infinity));
     this.#connecting = open.connectTo(relay.url, ignore).then((client) => {
@@ -112,12 +116,14 @@ export class FormerVisit {
     const logs = this.#client?.logs?.();
     if (logs === undefined) return;
     const onPage = (): void => {
-      [this.#heardAt, this.#hasAnswered] = [this.#now, true];
+      this.#heardAt = this.#now;
+      this.#hasAnswered = true;
       this.#options.onPage();
     };
     const lacksFence = (id: string): boolean => !this.relay.removed.includes(id);
     for (const key of keys.all) {
-      const [before, position] = [this.#logs.get(key.id), this.#positions[key.id]];
+      const before = this.#logs.get(key.id);
+      const position = this.#positions[key.id];
       if (before?.needsRereading === false) continue;
       before?.close();
       this.#heardAt = this.#now;

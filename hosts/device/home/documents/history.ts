@@ -103,7 +103,8 @@ export class PartHistory {
   /** Replaces the knowledge of what the relay has. */
   setPosted(heads: readonly string[]): void {
     this.#posted.clear();
-    [this.#atRelay, this.#unconfirmed] = [new Set(heads), []];
+    this.#atRelay = new Set(heads);
+    this.#unconfirmed = [];
     this.#markPosted();
   }
 
@@ -185,10 +186,18 @@ export class PartHistory {
       );
     const recent = recentHashes([...covered, whole], whole.heads);
     const base = [...new Set([...anchors.slice(0, RECENT_HASHES), ...recent])];
-    [this.parts, this.size, this.#changes, this.#changesAtRequest] = [[], 0, 0, 0];
-    [this.#heads, this.#known, this.#atRelay] = [new Set(), new Set(), new Set()];
+    this.parts = [];
+    this.size = 0;
+    this.#changes = 0;
+    this.#changesAtRequest = 0;
+    this.#heads = new Set();
+    this.#known = new Set();
+    this.#atRelay = new Set();
     for (const part of [{ ...whole, base }, ...rest]) this.#append(part);
-    if (this.isRemoved) [this.detached, this.#unconfirmed] = [[], []];
+    if (this.isRemoved) {
+      this.detached = [];
+      this.#unconfirmed = [];
+    }
     this.#snapshot = undefined;
     this.#posted.clear();
     this.#atRelay = new Set([...atRelay].filter((hash) => this.#known.has(hash)));

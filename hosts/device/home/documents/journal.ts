@@ -84,7 +84,9 @@ export class DocumentJournal {
 
   /** The key is derived from the device's identity, so a passphrase protects it, and every backup has it. */
   constructor(files: Files, folder: string, device: Device) {
-    [this.#files, this.#folder, this.#device] = [files, folder, device];
+    this.#files = files;
+    this.#folder = folder;
+    this.#device = device;
     this.#file = new RecordFile(files, folder, FILE);
     this.path = this.#file.path;
     this.#key = hkdf(device.signing.secretKey, "aura/documents/journal/v1", device.id, 32);
@@ -120,7 +122,8 @@ export class DocumentJournal {
 
   /** @throws ProtocolError `Storage` */
   append(added: JournalRecord): void {
-    const [bytes, before = 0] = [this.#seal(added), this.size];
+    const bytes = this.#seal(added);
+    const before = this.size ?? 0;
     this.#write(before + bytes.length, () => this.#file.append(bytes));
   }
 

@@ -35,7 +35,8 @@ export class KeyRing {
 
   /** @param wake asks for the keys to be looked at, at once or in that epoch */
   constructor(open: OpenDevice, wake: (epoch?: number) => void) {
-    [this.#open, this.#wake] = [open, wake];
+    this.#open = open;
+    this.#wake = wake;
     const load = (): void => {
       // Not after the wait: a key must not stay current for a moment after a removal.
       this.currentIds = this.#usableIds();
@@ -119,7 +120,10 @@ export class KeyRing {
     if (this.#isExpected && elsewhere.length === 0) this.#missingSince = time.epoch();
     this.#isExpected = elsewhere.length > 0 || awaitsResharing;
     this.holders = voters.filter((id) => id !== device.id && elsewhere.some(({ to }) => to === id));
-    if (missing !== this.#missing) [this.#missing, this.#missingSince] = [missing, time.epoch()];
+    if (missing !== this.#missing) {
+      this.#missing = missing;
+      this.#missingSince = time.epoch();
+    }
     this.#wake();
   }
 }
@@ -142,7 +146,8 @@ export async function availableKeys(
   open: OpenDevice,
   signal: AbortSignal | undefined,
 ): Promise<Pick<KeyRing, "all" | "isComplete">> {
-  const [changes, { time }] = [new Notifier(), open];
+  const changes = new Notifier();
+  const { time } = open;
   const ring = new KeyRing(open, (epoch) => epoch ?? changes.notify());
   const deadline = { time, epoch: time.epoch() + KEY_WAIT + 1 };
   const isOver = (): boolean => ring.isComplete || open.isClosed;

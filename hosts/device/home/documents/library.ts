@@ -27,7 +27,8 @@ export class DocumentLibrary {
 
   constructor(journal: DocumentJournal) {
     const { records, isDamaged } = journal.read();
-    [this.#journal, this.wasDamaged] = [journal, isDamaged];
+    this.#journal = journal;
+    this.wasDamaged = isDamaged;
     for (const { added, posted, positions } of records) {
       for (const { from, document } of added)
         this.#update(document.id, (one) => one.add(document.part, from === "repo" && !isDamaged));

@@ -82,8 +82,11 @@ export class DocumentLog {
 
   constructor(options: DocumentLogOptions) {
     const { open, key, logs, position, wake, onPage } = options;
-    [this.#options, this.key, this.logs] = [options, key, logs];
-    [this.cursor, this.bytes] = [position?.cursor ?? "", position?.bytes ?? 0];
+    this.#options = options;
+    this.key = key;
+    this.logs = logs;
+    this.cursor = position?.cursor ?? "";
+    this.bytes = position?.bytes ?? 0;
     this.#hasReadBefore = this.cursor !== "";
     this.#authors = new LogAuthors(options);
     this.#codec = new PieceCodec(key, open.device);
@@ -214,7 +217,10 @@ export class DocumentLog {
       const bytes = segments.reduce((sum, one) => sum + one.bytes, 0);
       const isRead = (): boolean => bytes === 0 || this.cursor === segments.at(-1)?.cursor;
       await waitUntil(() => isRead() || this.isCurrent || this.#isClosed, this.#progress);
-      if (isRead()) [this.segments, this.bytes] = [segments, bytes];
+      if (isRead()) {
+        this.segments = segments;
+        this.bytes = bytes;
+      }
     };
     this.segments = undefined;
     const pages = readToEnd(this.logs, this.#codec.channel, this.#options.onPage);
@@ -244,10 +250,15 @@ export class DocumentLog {
   }
 
   #restart(): void {
-    [this.#assembly, this.#unverifiedAssembly, this.bytes] = [new Assembly(), new Assembly(), 0];
-    [this.unverified, this.segments] = [[], undefined];
-    [this.#hasSkipped, this.outdated] = [false, undefined];
-    [this.#hasReadBefore, this.isEvictedByOther] = [false, false];
+    this.#assembly = new Assembly();
+    this.#unverifiedAssembly = new Assembly();
+    this.bytes = 0;
+    this.unverified = [];
+    this.segments = undefined;
+    this.#hasSkipped = false;
+    this.outdated = undefined;
+    this.#hasReadBefore = false;
+    this.isEvictedByOther = false;
     this.#authors.restart();
     this.interruptions += 1;
   }
@@ -280,7 +291,8 @@ export class DocumentLog {
   }
 
   #assemble(piece: Piece): Batch | undefined {
-    const [bytes, { device, time }] = [this.#assembly.add(piece), this.#options.open];
+    const bytes = this.#assembly.add(piece);
+    const { device, time } = this.#options.open;
     if (piece.upload !== this.#own?.upload) this.foreignPieces += 1;
     else if (piece.index === piece.count - 1) this.#own.isRead = bytes !== undefined;
     if (piece.author !== device.id) this.lastForeignAt = time.epoch();

@@ -42,7 +42,9 @@ export class DocumentLogs {
 
   constructor(options: LogsOptions) {
     const { open, library } = options;
-    [this.#options, this.#open, this.#library] = [options, open, library];
+    this.#options = options;
+    this.#open = open;
+    this.#library = library;
     this.mayHaveLost = library.unsent().length > 0;
     this.#currentId = library.positions.current.replace(WITH_OLD, "");
     this.keepsOld = library.positions.current.endsWith(WITH_OLD);
@@ -120,7 +122,9 @@ export class DocumentLogs {
    * because a cursor behind the deleted messages would show neither the log's size nor a missing tombstone.
    */
   async evict(current: DocumentLog, isKeyKept: () => boolean): Promise<boolean> {
-    const [open, library, { old }] = [this.#open, this.#library, this];
+    const open = this.#open;
+    const library = this.#library;
+    const { old } = this;
     const mayContinue = (): boolean => this.current === current;
     let isDone = false;
     try {
@@ -131,7 +135,8 @@ export class DocumentLogs {
       return isDone;
     } finally {
       if (this.#isEvicting && !isDone) this.readAgain();
-      [this.#isEvicting, current.segments] = [false, undefined];
+      this.#isEvicting = false;
+      current.segments = undefined;
     }
   }
 
@@ -162,7 +167,8 @@ export class DocumentLogs {
 
   #follow(key: DataKey, isFromStart: boolean): void {
     const { relay } = this.#open;
-    const [logs, before] = [relay?.client.logs?.(), this.#logs.get(key.id)];
+    const logs = relay?.client.logs?.();
+    const before = this.#logs.get(key.id);
     if (logs === undefined || (before?.logs === logs && !before.needsRereading && !isFromStart))
       return;
     before?.close();
@@ -182,7 +188,8 @@ export class DocumentLogs {
 
   /** A device that a recovery has added may have found the relay empty only because its database was lost. */
   #isBlank(lost: string): boolean {
-    const [{ recoveries }, { id }] = [partsOf(this.#open.account), this.#open.device];
+    const { recoveries } = partsOf(this.#open.account);
+    const { id } = this.#open.device;
     const isRecovered = (): boolean =>
       recoveries.sessions
         .all()

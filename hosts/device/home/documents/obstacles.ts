@@ -39,7 +39,9 @@ export class Obstacles {
   #isRemoved: boolean;
 
   constructor(open: OpenDevice, logs: DocumentLogs) {
-    [this.#open, this.#logs, this.#isRemoved] = [open, logs, isRemoved(open)];
+    this.#open = open;
+    this.#logs = logs;
+    this.#isRemoved = isRemoved(open);
     open.watch(() => void (this.#isRemoved = isRemoved(open)));
   }
 

@@ -92,7 +92,8 @@ export class PieceCodec {
 
   open(message: Uint8Array): OpenedPiece {
     const plain = tryOpening(message, this.#key, this.#aad) ?? new Uint8Array();
-    const [signature, body] = [plain.subarray(0, SIGNATURE_BYTES), plain.subarray(SIGNATURE_BYTES)];
+    const signature = plain.subarray(0, SIGNATURE_BYTES);
+    const body = plain.subarray(SIGNATURE_BYTES);
     const value = tryDecoding(body);
     if (versionOf(value) > FORMAT) return { kind: "newer", version: versionOf(value) };
     if (!fits(schema, value)) return { kind: "junk" };

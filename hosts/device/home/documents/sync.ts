@@ -64,7 +64,10 @@ export class DocumentSync {
     const onPage = (): void => void (this.#lastPageAt = this.#seconds);
     const logs = new DocumentLogs({ open, library, wake, onPage });
     const reconcile = (id: string): void => this.editors?.reconcile(id);
-    [this.#open, this.library, this.alarm, this.logs] = [open, library, alarm, logs];
+    this.#open = open;
+    this.library = library;
+    this.alarm = alarm;
+    this.logs = logs;
     this.#startedAt = this.#seconds;
     this.keys = new KeyRing(open, wake);
     this.former = new FormerLogs({ open, library, keys: this.keys, wake, onPage });
@@ -145,7 +148,8 @@ export class DocumentSync {
     condition: () => boolean,
     { signal }: { readonly signal?: AbortSignal | undefined } = {},
   ): Promise<boolean> {
-    const [time, start] = [inSeconds(this.#open.clock), this.#seconds];
+    const time = inSeconds(this.#open.clock);
+    const start = this.#seconds;
     const isOver = (): boolean =>
       condition() ||
       this.isClosed ||
@@ -203,7 +207,9 @@ export class DocumentSync {
   }
 
   #save(): void {
-    const [{ library }, now, { positions }] = [this, this.#open.time.epoch(), this.logs];
+    const { library } = this;
+    const now = this.#open.time.epoch();
+    const { positions } = this.logs;
     // An account without documents gets no file, or each of its starts would look for them.
     if (library.documents.size === 0 && this.editors === undefined) return;
     const hasMoved = positions && !equalBytes(encode(positions), encode(library.positions));
@@ -228,7 +234,8 @@ export class DocumentSync {
   }
 
   async #close(): Promise<void> {
-    const [{ clock }, { library, uploader, editors }] = [this.#open, this];
+    const { clock } = this.#open;
+    const { library, uploader, editors } = this;
     try {
       await editors?.collect();
       const refusal = this.stepNow();

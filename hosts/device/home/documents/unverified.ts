@@ -25,17 +25,26 @@ export class UnverifiedChanges {
   #reportAt: number | undefined;
 
   constructor(open: OpenDevice, library: DocumentLibrary, wake: (epoch?: number) => void) {
-    [this.#open, this.#library, this.#wake] = [open, library, wake];
+    this.#open = open;
+    this.#library = library;
+    this.#wake = wake;
   }
 
   /** Drops the changes that the device has anyway, and reports the others. */
   update(logs: readonly DocumentLog[], ask: Ask | undefined): void {
     for (const log of logs) log.unverified = this.#unknown(log.unverified);
     const left = logs.flatMap(({ unverified }) => unverified);
-    if (left.length === 0) return void ([this.error, this.#reportAt] = [undefined, undefined]);
+    if (left.length === 0) {
+      this.error = undefined;
+      this.#reportAt = undefined;
+      return;
+    }
     if (!logs.every(({ isCurrent }) => isCurrent)) return;
     // A Repo that has just been made gets its time to answer too.
-    if (ask !== undefined && !this.#couldAsk) [this.error, this.#reportAt] = [undefined, undefined];
+    if (ask !== undefined && !this.#couldAsk) {
+      this.error = undefined;
+      this.#reportAt = undefined;
+    }
     this.#couldAsk = ask !== undefined;
     if (ask !== undefined) this.#ask(left, ask);
     const now = this.#open.time.epoch();

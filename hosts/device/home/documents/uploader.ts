@@ -72,8 +72,10 @@ export class Uploader {
   update(): void {
     const { open, library, logs, wake } = this.#options;
     const log = logs.current;
-    if (this.error !== undefined && library.unsent().length === 0)
-      [this.error, this.#isFull] = [undefined, false];
+    if (this.error !== undefined && library.unsent().length === 0) {
+      this.error = undefined;
+      this.#isFull = false;
+    }
     if (this.isBusy || log === undefined || !this.#mayPost(log)) return;
     if (log.isEvictedByOther) {
       const givesUpAt = log.lastForeignAt + MAX_HOLD;
@@ -85,7 +87,8 @@ export class Uploader {
     if (task === undefined || !logs.confirmMembers()) return;
     this.isBusy = true;
     void this.#run(task).finally(() => {
-      [this.isBusy, this.finished] = [false, this.finished + 1];
+      this.isBusy = false;
+      this.finished = this.finished + 1;
       wake();
     });
   }
@@ -208,14 +211,16 @@ export class Uploader {
       const gone = segments.splice(0, count);
       await old.truncate(gone.at(-1)?.cursor ?? "");
       old.bytes = Math.max(0, old.bytes - gone.reduce((sum, { bytes }) => sum + bytes, 0));
-      [isTrimmed, this.#isFull] = [true, false];
+      isTrimmed = true;
+      this.#isFull = false;
     }
     return isTrimmed;
   }
 
   async #rewriteIfBloated(log: DocumentLog): Promise<boolean> {
     const { open, library } = this.#options;
-    const [{ bytes }, { size }] = [log, library];
+    const { bytes } = log;
+    const { size } = library;
     const isBloated = bytes > 2 * size + SLACK_BYTES;
     // A rewrite that is cut short only adds to the log.
     const hasTime = !open.isClosed || size <= PIECE_BYTES;
@@ -229,7 +234,8 @@ export class Uploader {
 
   /** The relay deletes only from the start of a log, so all documents are posted again first. */
   async #rewrite(log: DocumentLog): Promise<boolean> {
-    const [{ library }, { cursor, bytes }] = [this.#options, log];
+    const { library } = this.#options;
+    const { cursor, bytes } = log;
     log.hadUnverified = false;
     const wholes = [...library.documents]
       .filter(([, { parts }]) => parts.length > 0)
@@ -260,7 +266,8 @@ export class Uploader {
    */
   #mayEvict(): boolean {
     const { open, library, logs } = this.#options;
-    const [log, { size }] = [logs.current, library];
+    const log = logs.current;
+    const { size } = library;
     const isSafe = logs.all.every(({ isUnderstood }) => isUnderstood) && this.#mayDropOldKeys();
     if (log === undefined || !this.#mayPost(log) || !isSafe || open.isClosed) return false;
     if (log.isEvictedByOther || this.#sizeAtEviction < size + SLACK_BYTES) return false;
@@ -273,7 +280,8 @@ export class Uploader {
 
   async #evict(): Promise<boolean> {
     const { open, library, logs } = this.#options;
-    const [log, { size }] = [logs.current, library];
+    const log = logs.current;
+    const { size } = library;
     if (log === undefined) return false;
     // The documents leave an old log only once the relay has the escrow of their new key.
     await open.relay?.accountChannel.storedSets.flushOverQuota();

@@ -148,7 +148,9 @@ export class AccountChannel {
 
   async #followAhead(): Promise<void> {
     const { relay, ledger, device, onError } = this.#options;
-    const [ahead, logs, said] = [this.#ahead, relay.logs?.(), this.board.laterNotice()];
+    const ahead = this.#ahead;
+    const logs = relay.logs?.();
+    const said = this.board.laterNotice();
     if (ahead?.stuckAt !== ledger.state.constitution.hash) {
       this.#ahead = undefined;
       return ahead?.stop?.();

@@ -38,7 +38,10 @@ export interface LogMailboxOptions {
 }
 
 /** In epochs. The events of other devices wait, because their authors usually post them. */
-const [OTHERS_AFTER, REFILL_AFTER, SAVE_EVERY, REQUEST_EVERY] = [5, 3, 10, 30];
+const OTHERS_AFTER = 5;
+const REFILL_AFTER = 3;
+const SAVE_EVERY = 10;
+const REQUEST_EVERY = 30;
 
 /** Gives the ledger the events of a mailbox whose key is not trusted, and posts none there. Returns how to stop. */
 export function readMailbox(
@@ -141,7 +144,8 @@ export class LogMailbox {
   check(): void {
     if (this.#isClosed) return;
     this.#stopReading?.();
-    [this.#stopReading, this.#isChecking] = [undefined, true];
+    this.#stopReading = undefined;
+    this.#isChecking = true;
     this.#read();
   }
 
@@ -209,7 +213,8 @@ export class LogMailbox {
       } catch (error) {
         // The disk may be full. The next tick reads this page again.
         this.#stopReading?.();
-        [this.#stopReading, this.#isCurrent] = [undefined, false];
+        this.#stopReading = undefined;
+        this.#isCurrent = false;
         this.#wake();
         if (!(error instanceof ProtocolError) || error.code !== "Storage") throw error;
         this.#options.ledger.refuse("NotStored", error.message);
@@ -238,7 +243,9 @@ export class LogMailbox {
     }
     for (const hash of this.#waiting) if (!waiting.has(hash)) this.#waiting.delete(hash);
     if (isCurrent) this.#expectUnread();
-    [this.#cursor, this.#isCurrent, this.#isChecking] = [cursor, isCurrent, false];
+    this.#cursor = cursor;
+    this.#isCurrent = isCurrent;
+    this.#isChecking = false;
     if (!isCurrent && messages.length > 0) this.#options.onPiece?.();
     if (this.#waiting.size === 0 && events.length > 0) this.#safeCursor = cursor;
     this.#isDirty ||= messages.length > 0;
@@ -299,7 +306,8 @@ export class LogMailbox {
   #save(): void {
     const { ledger, time, positions } = this.#options;
     const unposted = [...this.#outbox.due.keys(), ...this.#outbox.unread];
-    [this.#isDirty, this.#savedAt] = [false, time.epoch()];
+    this.#isDirty = false;
+    this.#savedAt = time.epoch();
     if (this.#safeCursor !== "" && !this.#needsRefill && unposted.length <= MAX_UNPOSTED)
       positions?.save(positionOf(ledger, this.#safeCursor, unposted));
   }

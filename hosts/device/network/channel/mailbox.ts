@@ -35,7 +35,8 @@ const FULL = 128;
 const OWN_AFTER = 1;
 const OTHERS_AFTER = 5;
 /** Automerge does not say when a document is complete. Epochs without older messages stand for that, more if none has come. */
-const [QUIET, QUIET_IF_EMPTY] = [2, 5];
+const QUIET = 2;
+const QUIET_IF_EMPTY = 5;
 
 export class Mailbox {
   readonly #options: MailboxOptions;

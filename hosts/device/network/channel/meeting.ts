@@ -152,7 +152,8 @@ export class Meeting {
   /** One round: now, and again from time to time. */
   #sayHello(): void {
     const { time } = this.#options;
-    const [isWatched, isCongested] = [this.#isWatched(), this.#topic.isCongested?.() === true];
+    const isWatched = this.#isWatched();
+    const isCongested = this.#topic.isCongested?.() === true;
     this.#attempts.clear();
     for (const other of this.#others.values()) {
       if (other.isWatched && isWatched) other.unheard = 1;
@@ -164,7 +165,8 @@ export class Meeting {
   }
 
   #greet(): void {
-    [this.#greetedAt, this.#owesGreeting] = [this.#options.time.epoch(), false];
+    this.#greetedAt = this.#options.time.epoch();
+    this.#owesGreeting = false;
     this.#say({});
   }
 
@@ -200,7 +202,8 @@ export class Meeting {
     if (other === undefined) return;
     other.cancelGrace?.();
     other.cancelGrace = other.askedAt = undefined;
-    [other.unheard, other.isWatched] = [0, isOver === false];
+    other.unheard = 0;
+    other.isWatched = isOver === false;
     other.onPresence?.("present");
     if (message !== undefined) other.inbox.receive(message);
   };

@@ -97,12 +97,15 @@ export class StoredSet {
 
   constructor(logs: LogClient, contents: SetContents, options: StoredSetOptions) {
     const { relayChannel, ledger, onError } = options;
-    [this.#logs, this.#contents, this.#options] = [logs, contents, options];
+    this.#logs = logs;
+    this.#contents = contents;
+    this.#options = options;
     this.#channel = relayChannel.document(contents.name);
     this.#reportNewer = newerReporter("the recovery set at the relay", onError);
     const saved = contents.position?.load();
     const position = saved?.channel === this.#channel ? saved : undefined;
-    [this.#cursor, this.#held] = [position?.cursor ?? "", new Set(position?.held)];
+    this.#cursor = position?.cursor ?? "";
+    this.#held = new Set(position?.held);
     this.#unsubscribe = ledger.subscribe((event) => this.#wake(contents.delayAfter(event)));
     this.#read();
   }
@@ -156,7 +159,8 @@ export class StoredSet {
       } catch (error) {
         // The disk may be full. The next tick reads this page again.
         this.#stopReading?.();
-        [this.#stopReading, this.isCurrent] = [undefined, false];
+        this.#stopReading = undefined;
+        this.isCurrent = false;
         if (!(error instanceof ProtocolError) || error.code !== "Storage") throw error;
       } finally {
         this.#wake(1);
@@ -180,7 +184,8 @@ export class StoredSet {
         this.#waiting.add(hash);
       }
     }
-    [this.#cursor, this.isCurrent] = [cursor, isCurrent];
+    this.#cursor = cursor;
+    this.isCurrent = isCurrent;
     if (isCurrent) onProgress();
   }
 

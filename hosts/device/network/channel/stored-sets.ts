@@ -66,7 +66,8 @@ export class StoredSets {
   close(): void {
     this.#stopWatching?.();
     for (const set of this.#all) set.close();
-    [this.#membership, this.#records] = [undefined, undefined];
+    this.#membership = undefined;
+    this.#records = undefined;
   }
 
   get #all(): readonly StoredSet[] {
@@ -74,7 +75,8 @@ export class StoredSets {
   }
 
   #open(part: keyof RecoveryContents, relayChannel: RelayChannel): StoredSet | undefined {
-    const [logs, contents] = [this.#options.relay.logs?.(), this.#options.recoverySet?.[part]];
+    const logs = this.#options.relay.logs?.();
+    const contents = this.#options.recoverySet?.[part];
     const onProgress = (): void => {
       this.#discardSuperseded();
       this.#options.onProgress();
