@@ -1,10 +1,13 @@
-/** The ways to continue without a lost device, for error messages. */
+/** Advice in error messages on how an account can continue without a lost device. */
 import type { Ledger } from "../../../runtime/index.ts";
 import { guardiansOf } from "./sharing.ts";
 
 export const OVERRIDE = "use changedByHand and Home.adopt (in aura device: override)";
 
-/** `Home.lost` refuses one device of two. */
+/**
+ * Returns the remedies that this account has for a lost device. With two voters or fewer
+ * `Home.lost` refuses, so it suggests the manual override.
+ */
 export function ifDeviceIsLost(ledger: Ledger): string {
   const ways = [
     ...(guardiansOf(ledger).length > 0 ? ["have a guardian call recover"] : []),

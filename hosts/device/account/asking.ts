@@ -1,20 +1,26 @@
-/** Questions to a device's holder that no step of a session asks. */
+/**
+ * Asks the device's user a question outside any session step, and withdraws the question when its
+ * answer is moot.
+ */
 import type { Awaitable } from "../../../dsl/model/action.ts";
 import type { Asking } from "../../../protocols/index.ts";
 import type { Ledger } from "../../../runtime/index.ts";
 import { anySignal } from "../../../runtime/time/signals.ts";
 
-interface Wanted {
+interface WithdrawalConditions {
   readonly ledger: Ledger;
-  /** The device was closed. */
+  /** Fires when the device closes. */
   readonly signal: AbortSignal;
-  /** Whether the answer comes too late, by what the ledger has now. */
+  /** Returns true once the answer is not needed any more. It is checked after each ledger event. */
   readonly isLate: () => boolean;
 }
 
-/** Asks with a signal that fires once the answer is not wanted any more; there is none then. */
+/**
+ * Calls `ask` with a signal that fires when `isLate` holds or the device closes. In both cases it
+ * resolves with `undefined`.
+ */
 export async function askWhileWanted<Answer>(
-  { ledger, signal: closing, isLate }: Wanted,
+  { ledger, signal: closing, isLate }: WithdrawalConditions,
   ask: (asking: Asking) => Awaitable<Answer>,
 ): Promise<Answer | undefined> {
   if (isLate() || closing.aborted) return undefined;

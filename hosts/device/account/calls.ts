@@ -1,4 +1,7 @@
-/** Shared by the everyday operations: cancellation, waiting, and retrying after a stale view. */
+/**
+ * Support for account operations such as `sign` and `lock`: cancellation, errors, waiting, and
+ * retrying when this device's view of the account was out of date.
+ */
 import type { Awaitable } from "../../../dsl/model/action.ts";
 import { ProtocolError } from "../../../dsl/index.ts";
 import type { ProtocolErrorCode, ProtocolErrorReason } from "../../../dsl/errors/errors.ts";
@@ -31,18 +34,22 @@ export const PEER_WAIT = 30;
 const ATTEMPTS = 3;
 
 /**
- * Statements and link offers leave the account, whose epochs may have any length, so they expire in Unix time. The
- * clock has whole seconds, so that a credential is never valid for longer than its duration.
+ * Returns a clock of Unix seconds. Signed statements and link offers expire in Unix time, because
+ * outsiders do not know the account's epoch length. Whole seconds ensure that a credential is never
+ * valid for longer than its duration.
  */
 export function unixClock(): TimeSource {
   const clock = wallClock({ epochMs: 1000 });
   return { epoch: () => clock.epoch(), at: (...timer) => clock.at(...timer) };
 }
 
-/** As Unix seconds, this is in the year 5138. As milliseconds, it is in 1973. */
+/**
+ * A timestamp this large is assumed to be in milliseconds. As seconds it is in the year 5138, as
+ * milliseconds in 1973.
+ */
 const MILLISECONDS_FROM = 1e11;
 
-/** Warns of a number that was probably not meant as a Unix time in seconds. */
+/** Warns if `until` is a number that is unlikely to be a Unix time in seconds. */
 export function warnOfUnit(method: string, until: unknown): void {
   if (typeof until !== "number") return;
   const warn = (what: string): void =>
@@ -55,7 +62,10 @@ export function warnOfUnit(method: string, until: unknown): void {
     warn("is in the past, so the signature has already expired");
 }
 
-/** One call of an operation. */
+/**
+ * One invocation of an account operation. It holds the abort signal, builds errors, waits and
+ * retries.
+ */
 export class Call {
   /** Fires when the caller cancels and, within `retryIfStale`, when this device is removed. */
   signal: AbortSignal;
@@ -70,7 +80,10 @@ export class Call {
     this.#requireActive();
   }
 
-  /** @param what continues a sentence that starts with the call's name */
+  /**
+   * Builds an error for this call.
+   * @param what the rest of a sentence that starts with the call's name
+   */
   error(
     code: Exclude<ProtocolErrorCode, "Aborted">,
     what: string,
@@ -90,7 +103,7 @@ export class Call {
     return new ProtocolError({ code: "Aborted", reason, ...this.about(what), todo, missing });
   }
 
-  /** The fields that all errors of this call have. */
+  /** Returns the message and location fields that all errors of this call share. */
   about(what: string): Pick<ProtocolError, "what" | "where"> {
     return { what: `${this.#name} ${what}`, where: { device: this.#context.device.id } };
   }
@@ -109,8 +122,8 @@ export class Call {
   }
 
   /**
-   * Checks the condition after each ledger event and each epoch. Returns whether it held in time.
-   *
+   * Waits up to `epochs` for the condition, checking after each ledger event and each epoch.
+   * Returns false on timeout.
    * @param waitingFor the members that `status().pending` names meanwhile
    */
   async waitFor(
@@ -161,8 +174,9 @@ export class Call {
   }
 
   /**
-   * Repeats an attempt that failed because this device's view was out of date, as it is just after connecting: the
-   * session named an earlier key package, membership or one-time sealing key. The removal of this device ends the attempts.
+   * Runs `attempt`, and repeats it if it failed because this device's view was out of date, as is
+   * common just after connecting: the session named an earlier key package, membership or one-time
+   * sealing key. Stops if this device is removed.
    */
   retryIfStale<Result>(attempt: () => Promise<Result>): Promise<Result> {
     return unlessRemoved(this.#context, this.#name, this.signal, (signal) => {
@@ -180,7 +194,8 @@ export class Call {
       } catch (error) {
         if (!(error instanceof ProtocolError) || error.blamed.length > 0) throw error;
         const { code, reason } = error;
-        // Nobody waits for the result after a restart, so the call does not resume.
+        // The device closed mid-session. The caller is gone after a restart, so the call fails
+        // instead of resuming.
         if (reason === "Paused") throw this.#closed();
         const isPeerOutdated = code === "Aborted" && reason === "Outdated";
         const isStale =
@@ -212,15 +227,15 @@ export function voterIds({ ledger }: Pick<AccountContext, "ledger">): readonly s
   return ledger.state.constitution.voters.map(({ id }) => id);
 }
 
-/** Some calls take a list of devices in place of their options. */
+/** Distinguishes a list of device ids from an options object, for the calls that accept either. */
 export function isDeviceList(value: readonly string[] | object): value is readonly string[] {
   return Array.isArray(value);
 }
 
 /**
- * The devices that a call is to ask, under either name of the option.
- *
- * @throws ProtocolError `InvalidInput` if they are not a list, or the two names differ
+ * Returns the `devices` option, or its deprecated alias `present`.
+ * @throws ProtocolError `InvalidInput` if the value is not a list, or both options are set and
+ * differ
  */
 export function devicesIn(choice: DeviceChoice): readonly string[] | undefined {
   const present = choice.present ?? undefined;

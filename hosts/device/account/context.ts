@@ -10,9 +10,15 @@ import type { AccountKeys } from "./keys.ts";
 import type { AccountDeviceOptions } from "./options.ts";
 import type { Reconciler } from "./reconcile.ts";
 
-/** A removal of this device that is about to be proposed, or voted for. */
+/**
+ * Describes this device's own removal to the `beforeLeaving` hook, just before the device proposes
+ * or votes for it.
+ */
 export interface Leaving {
-  /** Whether this device's user has asked for it, and can be given an error. */
+  /**
+   * True if this device's user requested the removal, so that there is a caller to receive an
+   * error.
+   */
   readonly isOwnCall: boolean;
   readonly signal: AbortSignal | undefined;
 }
@@ -23,30 +29,45 @@ export interface AccountContext extends AccountDeviceOptions {
   readonly shares: KeptShares;
   readonly keys: AccountKeys;
   readonly reconciler: Reconciler;
-  /** Set by the parts that are constructed later, mostly by `Home`. */
+  /** Callbacks that components constructed later fill in, mostly `Home`. */
   readonly hooks: {
-    /** Whether a committed recovery has removed this device. */
+    /** Returns true if a committed recovery has removed this device. */
     isReplaced?: () => boolean;
-    /** Sends the documents that only this device has. */
+    /** Uploads the documents that only this device has, before the device is removed. */
     beforeLeaving?: ((leaving: Leaving) => Promise<void>) | undefined;
-    /** The epoch at which this device was opened with another relay, until the ledger shows that. */
+    /**
+     * Returns the epoch at which this device was opened with a different relay, until the ledger
+     * records the switch.
+     */
     unrecordedSwitch?: () => number | undefined;
-    /** Whether the account has a relay that this device is disconnected from, or still loading. */
+    /**
+     * Returns true if the account has a relay that this device is disconnected from or still
+     * loading.
+     */
     isRelayUnread?: () => boolean;
   };
   /** Fires when the device closes. */
   readonly signal: AbortSignal;
-  /** While a restored device must not write: the error that says what it is waiting for. */
+  /**
+   * Returns an error while a restored device is read-only. The error says what the device is
+   * waiting for.
+   */
   readonly suspension: () => ProtocolError | undefined;
 }
 
-/** The context for a call that writes nothing, and so also runs on a suspended device. */
+/**
+ * Returns a context that ignores suspension, so that a call that writes nothing also works on a
+ * read-only restored device.
+ */
 export function readOnly<Context extends AccountContext>(context: Context): Context {
   if (context.suspension() === undefined) return context;
   return { ...context, signal: new AbortController().signal, suspension: () => undefined };
 }
 
-/** Ids of the members that are online, including this device. Without `connected`, all members. */
+/**
+ * Returns the ids of the online members, including this device. Without the `connected` option, all
+ * members count as online.
+ */
 export function onlineMembers({ ledger, device, connected }: AccountContext): readonly string[] {
   const peers = connected?.();
   return ledger.state.constitution.members

@@ -1,4 +1,7 @@
-/** A device of an account. It assembles the operations in `operations/` and delegates to them. */
+/**
+ * `AccountDevice`, the facade of an account's operations on one device. It constructs the classes
+ * in `operations/` and delegates to them.
+ */
 import type { Verdict } from "../../../dsl/model/action.ts";
 import type { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { KeptShares, NonceVault, countersigning } from "../../../protocols/index.ts";
@@ -72,7 +75,9 @@ type Parts = KeyContext & {
 
 const contexts = new WeakMap<AccountDevice, Parts>();
 
-/** The device's parts, for `Home`. The package does not export it. */
+/**
+ * Gives `Home` access to an account device's internals. The package does not export this function.
+ */
 export function partsOf(account: AccountDevice): Parts {
   const context = contexts.get(account);
   if (context === undefined) throw new TypeError("the account device is not constructed yet");
@@ -114,7 +119,8 @@ export class AccountDevice {
     const nonces = new NonceVault({ marks: options.marks, random: device.random });
     const keys = new AccountKeys({ device: device.id, ledger, time, shares, signal });
     const group = countersigning({ key: () => keys.present("sig"), nonces, onError, signal });
-    // The answers of built-in protocols hold key shares. They have no `once` step.
+    // Only orphans of `once` steps reach the application. Built-in protocols have no such steps,
+    // and their orphaned answers contain key shares.
     const onOrphan: typeof options.onOrphan =
       options.onOrphan && ((orphan) => (orphan.once ? options.onOrphan?.(orphan) : undefined));
     const agent = new DeviceAgent({ ...options, off: signal, group, onOrphan });
@@ -164,7 +170,10 @@ export class AccountDevice {
     this.#sponsor = new Sponsor(this.#context, this.#recoveries);
   }
 
-  /** Each key's holders, threshold and guardians, whether the account is recoverable, and what is pending. */
+  /**
+   * Returns each key's holders, threshold and guardians, whether the account is recoverable, and
+   * the pending work.
+   */
   status(): Promise<AccountStatus> {
     return statusOf(this.#context, this.#recoveries, this.#rewrap, this.#keyChanges.entrusting);
   }
@@ -194,7 +203,7 @@ export class AccountDevice {
     return this.#context.ledger.state.constitution;
   }
 
-  /** This device's share of the account's current key of this name, if it has one. */
+  /** Returns this device's share of the account's current key with this name, if it has a share. */
   key(keyset: string): Promise<KeyShare | undefined> {
     return this.#context.keys.present(keyset);
   }
@@ -320,8 +329,8 @@ export class AccountDevice {
   }
 
   /**
-   * Notes that this guardian is about to adopt the roster for `recover`, so that a crash in between undoes it.
-   *
+   * Records that this guardian is about to adopt the roster for `recover`, so that the adoption is
+   * undone if it crashes before the recovery starts.
    * @internal
    */
   prepareRecovery(roster: AccountRoster): Promise<void> {
@@ -337,7 +346,10 @@ export class AccountDevice {
     return this.#derivations.derive(request, options);
   }
 
-  /** Encrypts for all present, future and recovered devices of the account. Works offline and asks nobody. */
+  /**
+   * Encrypts for all present, future and recovered devices of the account. Works offline and needs
+   * no approval.
+   */
   encrypt(plaintext: Uint8Array, options?: EncryptionOptions): Promise<Uint8Array> {
     return this.#encryption.encrypt(plaintext, options);
   }
@@ -368,7 +380,7 @@ export class AccountDevice {
     return this.#links.link(offers, options);
   }
 
-  /** The latest link with each other account, whichever device made it. */
+  /** Returns the latest link with each other account, whichever device made it. */
   async links(options?: CallOptions): Promise<readonly Link[]> {
     return this.#links.all(options);
   }
@@ -396,8 +408,8 @@ export class AccountDevice {
   }
 
   /**
-   * Stops like `close`, for a restored device that must not write yet. Calls that would write reject with the latest reason.
-   *
+   * Stops like `close`, for a restored device that must not write yet. Calls that would write
+   * reject with the latest `reason`.
    * @internal
    */
   suspend(reason: ProtocolError): void {

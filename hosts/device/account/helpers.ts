@@ -1,4 +1,6 @@
-/** Finds the other devices that a call needs. */
+/**
+ * Finds the online devices whose help an operation needs, such as the holders of a key's shares.
+ */
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import type { ProtocolErrorCode } from "../../../dsl/errors/errors.ts";
 import type { KeyShare } from "../../../protocols/index.ts";
@@ -20,11 +22,14 @@ export async function findOnline(
   const online = (): string[] => devices.filter((id) => onlineMembers(context).includes(id));
   const offline = (): string[] => devices.filter((id) => !online().includes(id));
   if (await call.waitFor(() => online().length >= needed, PEER_WAIT, offline)) return online();
-  throw unanswered(context, call, code, offline(), needed);
+  throw noQuorumError(context, call, code, offline(), needed);
 }
 
-/** The error for devices that were needed and stayed silent. */
-export function unanswered(
+/**
+ * Builds the `NoQuorum` error, which says of each missing device whether it is offline or did not
+ * answer.
+ */
+export function noQuorumError(
   context: AccountContext,
   call: Call,
   code: ProtocolErrorCode,
@@ -40,7 +45,10 @@ export function unanswered(
   return new ProtocolError({ code, reason: "NoQuorum", ...about, todo, missing });
 }
 
-/** The share holders that are still members. */
+/**
+ * Returns the key's share holders that are still members. Throws if they are fewer than the
+ * threshold.
+ */
 export function remainingHolders(
   { ledger }: AccountContext,
   call: Call,
@@ -61,7 +69,10 @@ export function remainingHolders(
   );
 }
 
-/** The devices to invite: the online holders, all holders for a slow session, or only this device if it is enough. */
+/**
+ * Returns the devices to invite to a threshold operation: the online share holders, all holders if
+ * `pace` is above 1, or only this device if the threshold is 1.
+ */
 export async function helpersFor(
   context: AccountContext,
   call: Call,

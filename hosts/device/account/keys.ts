@@ -1,4 +1,4 @@
-/** Which keys an account has, and which share of them one of its devices has. */
+/** Looks up the account's threshold keys in the constitution, and this device's shares of them. */
 import { ProtocolError } from "../../../dsl/index.ts";
 import { groupKeyOf, packageHash } from "../../../protocols/index.ts";
 import type { AboutKey, KeptShares, KeyShare, PublicPackage } from "../../../protocols/index.ts";
@@ -9,27 +9,27 @@ import { accountSays } from "../../../runtime/index.ts";
 import type { GroupKey, Ledger, TimeSource } from "../../../runtime/index.ts";
 import { anySignal } from "../../../runtime/time/signals.ts";
 
-/** The advice for a device that a recovery has admitted, and has not given a vote. */
+/** Advice in errors on a new device that a recovery has admitted but not yet given a vote. */
 export const AWAIT_RECOVERY =
   "Wait for its recovery, which status().recoveries shows. If that has failed, have a guardian call recover again";
 
-/** Epochs in which a message comes that was written already. */
-const patience = 10;
+/** Epochs to wait for a constitution that other devices may already have adopted. */
+const ADOPTION_WAIT = 10;
 
 interface AccountKeysOptions {
-  /** Id of the device. */
+  /** This device's id. */
   readonly device: string;
   readonly ledger: Ledger;
   readonly time: TimeSource;
   readonly shares: KeptShares;
-  /** Ends all waiting: the device was closed. */
+  /** Fires when the device closes, which ends all waits. */
   readonly signal: AbortSignal;
 }
 
 export class AccountKeys {
   readonly #options: AccountKeysOptions;
-  /** Hash of the constitution for which it has erased what was before. */
-  #forgotFor = "";
+  /** The hash of the last constitution for which superseded shares were erased. */
+  #erasedFor = "";
 
   constructor(options: AccountKeysOptions) {
     this.#options = options;
@@ -39,47 +39,56 @@ export class AccountKeys {
     return this.#options.ledger.state.constitution.keys;
   }
 
-  /** What the account says of its key of that name. */
+  /** Returns the constitution's entry for the key with this name. */
   named(keyset: string): GroupKey | undefined {
     return this.#all.find((key) => key.keyset === keyset);
   }
 
-  /** This device's share of a key that the account has. */
+  /** Returns this device's share of the key's current package, if it has one. */
   present(keyset: string): Promise<KeyShare | undefined> {
     return this.#options.shares.present(keyset, this.#options.ledger.state);
   }
 
-  /** This device's share of the package, where the account goes by that; or will, as soon as it does. */
+  /**
+   * Returns this device's share of a key package, if it has one. First waits until the constitution
+   * lists that package.
+   */
   async shareOf({
     packageHash: hash,
   }: Pick<AboutKey, "packageHash">): Promise<KeyShare | undefined> {
     const share = await this.#options.shares.of(hash);
-    if (share !== undefined) await this.#adopted(hash, this.#options.signal);
+    if (share !== undefined) await this.#awaitAdopted(hash, this.#options.signal);
     return share;
   }
 
-  /** Whether it is a share of a key that the account has, in whatever package. */
+  /**
+   * Returns true if the share belongs to one of the account's current keys, in any of that key's
+   * packages.
+   */
   isOwn({ publicPackage: { keyset, groupKey } }: KeyShare): boolean {
     const own = this.named(keyset)?.groupKey;
     return own !== undefined && equalBytes(own, groupKey);
   }
 
-  /** 0 for a current key, more the longer ago a key was replaced, and -1 for one that the account never had. */
+  /**
+   * Returns 0 for a current key, a larger number the longer ago a key was replaced, and -1 for a
+   * key that the account never had.
+   */
   ageOf({ groupKey }: Pick<GroupKey, "groupKey">): number {
     const isSame = (key: GroupKey): boolean => equalBytes(key.groupKey, groupKey);
     if (this.#all.some(isSame)) return 0;
     return [...this.#all, ...earlierKeys(this.#options.ledger.state)].findIndex(isSame);
   }
 
-  /** Whether `replaceKey` has retired the key, so that a thief may have it. */
+  /** Returns true if `replaceKey` has retired the key, which means that a thief may have it. */
   isReplaced(key: Pick<GroupKey, "groupKey">): boolean {
     return this.ageOf(key) > 0;
   }
 
   /**
-   * Keeps a share that a resharing has made. Of another key than the account's, whoever has shared it may know all.
-   *
-   * @throws ProtocolError `InvalidInput` for such a one
+   * Stores a share from a resharing. It refuses a share of a foreign key, since the dealer may know
+   * that whole key.
+   * @throws ProtocolError `InvalidInput` if the share is not of one of the account's keys
    */
   async saveReshared(share: KeyShare): Promise<void> {
     if (this.isOwn(share)) return this.#options.shares.save(share);
@@ -91,7 +100,11 @@ export class AccountKeys {
     });
   }
 
-  /** Whether the account only goes on with a key that it has, as those who have a share of it have agreed. */
+  /**
+   * Returns true if the proposal only adopts a resharing that gave this device a share: the key is
+   * the same, the threshold is no lower, and the proposer holds the lock. Such a vote needs no
+   * further consent.
+   */
   async isExpected(next: GroupKey, from: string): Promise<boolean> {
     const { ledger, shares } = this.#options;
     const before = this.named(next.keyset);
@@ -101,7 +114,8 @@ export class AccountKeys {
       before !== undefined &&
       equalBytes(next.groupKey, before.groupKey) &&
       next.threshold >= before.threshold &&
-      // Whoever proposes it could say anything of a package that this device knows.
+      // The proposer could misdescribe the package, so compare the proposal with this device's own
+      // copy.
       share !== undefined &&
       show(next) === show(groupKeyOf(share.publicPackage, next.token)) &&
       lock?.holder === from &&
@@ -109,7 +123,10 @@ export class AccountKeys {
     );
   }
 
-  /** @throws ProtocolError `InvalidState` where the account has no key of that name */
+  /**
+   * Returns the constitution's entry for the key.
+   * @throws ProtocolError `InvalidState` if the account has no key with this name
+   */
   require(keyset: string): GroupKey {
     const key = this.named(keyset);
     if (key !== undefined) return key;
@@ -120,9 +137,9 @@ export class AccountKeys {
   }
 
   /**
-   * This device's share of a key that is to be shared anew.
-   *
-   * @throws ProtocolError `InvalidState` where the account has no such key, or this device no share of it
+   * Returns this device's share of a key, to deal from in a resharing.
+   * @throws ProtocolError `InvalidState` if the account has no such key, or this device has no
+   * share of it
    */
   async need(keyset: string): Promise<KeyShare> {
     this.require(keyset);
@@ -136,31 +153,37 @@ export class AccountKeys {
     throw this.refused(`this device has no share of the account's ${keyset} key`, todo);
   }
 
-  /** This device's current share, or else its latest: after a recovery, the account still names the lost devices' package. */
+  /**
+   * Returns this device's current share, or else its latest share of the same key. After a
+   * recovery, the constitution still lists the lost devices' package.
+   */
   async usable(keyset: string): Promise<KeyShare | undefined> {
     const share = (await this.present(keyset)) ?? (await this.#options.shares.latest(keyset));
     return share !== undefined && this.isOwn(share) ? share : undefined;
   }
 
   /**
-   * That these devices can use the key from here.
-   *
-   * @throws ProtocolError `InvalidState` where they cannot
+   * Checks that the key exists and, if this device has a share, that `devices` includes this device
+   * and a threshold of holders.
+   * @throws ProtocolError `InvalidState` otherwise
    */
   async requireFor(keyset: string, devices: readonly string[]): Promise<void> {
-    await this.#heard(keyset);
+    await this.#awaitLatestAdopted(keyset);
     this.require(keyset);
     const shared = (await this.present(keyset))?.publicPackage;
     if (shared !== undefined) this.#requireShares(shared, devices);
   }
 
-  /** Erases, from now on, the shares that the account has left behind: they are of use to nobody but a finder. */
+  /**
+   * Erases superseded shares, now and after each change of the constitution. They are useful only
+   * to an attacker.
+   */
   forgetPast(onError: (error: unknown) => void): void {
     const { ledger, shares, signal } = this.#options;
     const forget = (): void => {
       const { hash } = ledger.state.constitution;
-      if (hash === this.#forgotFor) return;
-      this.#forgotFor = hash;
+      if (hash === this.#erasedFor) return;
+      this.#erasedFor = hash;
       shares.erasePast(ledger.state).catch(onError);
     };
     signal.addEventListener("abort", ledger.subscribe(forget, { session: ledger.account }), {
@@ -169,36 +192,39 @@ export class AccountKeys {
     forget();
   }
 
-  /** What this device cannot do as things are. */
+  /** Builds an `InvalidState` error for this device. */
   refused(what: string, todo: string): ProtocolError {
     const where = { device: this.#options.device };
     return new ProtocolError({ code: "InvalidState", what, todo, where });
   }
 
-  /** The error of a key generation that another device completed first. */
+  /** Builds the error for a key generation that another device completed first. */
   outdone(keyset: string): ProtocolError {
     const todo = "Use that key, or call replaceKey if it was stolen too";
     return this.refused(`another device has made a new ${keyset} key meanwhile`, todo);
   }
 
-  /** Where a key was made or shared anew just now, waits until this device hears that the account goes by it. */
-  async #heard(keyset: string): Promise<void> {
+  /**
+   * If this device's latest share of the key is not in the constitution yet, waits briefly for the
+   * constitution that adopts it.
+   */
+  async #awaitLatestAdopted(keyset: string): Promise<void> {
     const { time, shares, signal } = this.#options;
     const made = await shares.latest(keyset);
     if (made === undefined || (await this.present(keyset)) !== undefined) return;
     const late = new AbortController();
-    const cancel = time.at(time.epoch() + patience, () => late.abort());
+    const cancel = time.at(time.epoch() + ADOPTION_WAIT, () => late.abort());
     const either = anySignal([late.signal, signal]);
-    await this.#adopted(packageHash(made.publicPackage), either).finally(cancel);
+    await this.#awaitAdopted(packageHash(made.publicPackage), either).finally(cancel);
   }
 
-  /** Waits until the account goes by the package. */
-  #adopted(hash: Uint8Array, signal: AbortSignal): Promise<void> {
+  /** Waits until the constitution lists the key package with this hash. */
+  #awaitAdopted(hash: Uint8Array, signal: AbortSignal): Promise<void> {
     const isNamed = (): boolean => this.#all.some((key) => equalBytes(key.packageHash, hash));
     return accountSays(this.#options.ledger, isNamed, signal);
   }
 
-  /** That enough of these devices can use the key, and this one among them. */
+  /** Throws unless `devices` includes this device and at least a threshold of the key's holders. */
   #requireShares({ members, threshold }: PublicPackage, devices: readonly string[]): void {
     const { device } = this.#options;
     const able = members.filter((id) => devices.includes(id));

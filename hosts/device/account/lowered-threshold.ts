@@ -1,4 +1,7 @@
-/** Remembers a threshold that a removal or a recovery has forced down, until the user restores it or accepts the new one. */
+/**
+ * Remembers a key's original threshold after a removal or recovery has forced it down, until the
+ * user restores it or accepts the lower one.
+ */
 import { keptNotes } from "../../../runtime/ledger/kept-notes.ts";
 import { noteType } from "../../../runtime/ledger/notes.ts";
 import type { NoteType } from "../../../runtime/ledger/notes.ts";
@@ -8,7 +11,7 @@ import type { AccountContext } from "./context.ts";
 interface IntendedThreshold {
   readonly keyset: string;
   readonly threshold: number;
-  /** The key's fencing token at the time. It orders the notes. */
+  /** The key's fencing token when the note was written, which orders the notes. */
   readonly token: number;
 }
 
@@ -22,21 +25,31 @@ export const thresholdNotes: NoteType<IntendedThreshold> = noteType(
   }),
 );
 
-/** The threshold that the key had before it was forced down, while it is still lower. */
+/**
+ * Returns the key's threshold from before it was forced down, or `undefined` if the current
+ * threshold is not lower.
+ */
 export function loweredFrom(context: AccountContext, keyset: string): number | undefined {
   const intended = latestIntended(context, keyset)?.threshold ?? 0;
   return intended > context.keys.require(keyset).threshold ? intended : undefined;
 }
 
-/** Call it before the key is reshared with a threshold that the user did not choose. */
-export function beforeForcing(context: AccountContext, keyset: string, threshold: number): void {
+/**
+ * Records the key's current threshold if a resharing is about to lower it without the user having
+ * chosen that.
+ */
+export function recordForcedThreshold(
+  context: AccountContext,
+  keyset: string,
+  threshold: number,
+): void {
   const current = context.keys.require(keyset).threshold;
   if (threshold < current && current > (latestIntended(context, keyset)?.threshold ?? 0))
     intend(context, keyset, current);
 }
 
-/** Call it when the key has a threshold that the user chose. */
-export function afterChoosing(context: AccountContext, keyset: string): void {
+/** Records the key's current threshold as the user's choice, which clears `loweredFrom`. */
+export function recordChosenThreshold(context: AccountContext, keyset: string): void {
   if (loweredFrom(context, keyset) !== undefined)
     intend(context, keyset, context.keys.require(keyset).threshold);
 }

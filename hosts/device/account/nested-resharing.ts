@@ -1,6 +1,7 @@
 /**
- * Derives a nested resharing from its caller. The first device to reach the call writes its opening record, and a reader
- * may not admit that author: the new device of a recovery, or one that has been removed since.
+ * Reconstructs a nested resharing session from its parent session. The nested session's opening
+ * record cannot be relied on, because a reader may not admit its author: the new device of a
+ * recovery, or a device removed since.
  */
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import type { Script } from "../../../dsl/projection/script.ts";
@@ -10,7 +11,10 @@ import type { Session } from "../../../runtime/event/session.ts";
 import { childSession } from "../../../runtime/origin/child-session.ts";
 import type { SessionLog } from "./session-log.ts";
 
-/** @param protocol the caller's, which has a step `Reshare` */
+/**
+ * Adds the resharing that the session `caller` runs to the log of resharings.
+ * @param protocol the parent's protocol, which must have a step labelled `Reshare`
+ */
 export function includeResharing(
   resharings: SessionLog<ResharingParams>,
   caller: Session,
@@ -26,7 +30,8 @@ export function includeResharing(
   try {
     resharings.include(childSession(caller, { ...call, iteration: 0, params }));
   } catch (error) {
-    // No device can run the call of a session with invalid participants.
+    // If the participants are invalid, no device can run the nested session, so there is nothing to
+    // add.
     if (!(error instanceof ProtocolError)) throw error;
   }
 }

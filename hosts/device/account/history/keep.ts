@@ -1,4 +1,7 @@
-/** The finished sessions and old key offers that account operations still read through `recentSessions` and `recentEvents`. */
+/**
+ * Decides which finished sessions and old sealing-key offers must stay available, because account
+ * operations still read them through `recentSessions` and `recentEvents`.
+ */
 import {
   genesisProtocol,
   lockParams,
@@ -22,7 +25,10 @@ import { nameOfKey } from "../../../../runtime/session/sealing/offers.ts";
 import { roleSecretName } from "../../../../runtime/session/journal/secret.ts";
 import { keyChangeProtocol } from "../../../../protocols/key-change/index.ts";
 
-/** Packages, guardians' shares and recoveries are read from these sessions for the life of the account. */
+/**
+ * Protocols whose sessions are kept forever, since key packages, guardians' shares and recoveries
+ * are read from them.
+ */
 const KEY_MANAGEMENT: ReadonlySet<string> = new Set(
   [
     genesisProtocol,
@@ -33,7 +39,9 @@ const KEY_MANAGEMENT: ReadonlySet<string> = new Set(
   ].map(({ name }) => name),
 );
 
-/** What every device needs. It never expires. */
+/**
+ * Returns the policy for the history that every device needs. Retention never deletes this history.
+ */
 export function keptByAccount(ledger: Ledger, now: number): KeepPolicy {
   const open = new Set(
     recentSessions(ledger)
@@ -55,7 +63,10 @@ export function keptByAccount(ledger: Ledger, now: number): KeepPolicy {
   };
 }
 
-/** That, and what this device has yet to resume or to erase a secret for. */
+/**
+ * Extends `keptByAccount` with the sessions and offers for which this device still stores a secret,
+ * to resume or to erase.
+ */
 export function keptByDevice(
   ledger: Ledger,
   now: number,
@@ -76,7 +87,10 @@ export function keptByDevice(
   };
 }
 
-/** After a crash, the holder finds the tokens to release through this session. */
+/**
+ * Returns true for a lock session whose lease may still run. After a crash, the holder reads the
+ * tokens to release from that session.
+ */
 function mayHoldLock(ledger: Ledger, { id, protocol }: SessionState, now: number): boolean {
   if (protocol !== takeLockProtocol.name) return false;
   const params = openingOf(ledger, id)?.params;

@@ -27,16 +27,15 @@ import { keptByAccount } from "./keep.ts";
 const HOUR = 3600;
 const DAY = 86_400;
 
-/** 0 keeps everything. */
-const choices = noteType(
+/** Notes in which each device publishes its retention, in epochs. 0 keeps everything. */
+const retentionNotes = noteType(
   "retention",
   "ChooseRetention",
   record<{ readonly epochs: number }>({ epochs: integer({ min: 0 }) }),
 );
 
 /**
- * The retention in epochs, or 0 to keep everything.
- *
+ * Validates the `retention` option and returns it in epochs, or 0 to keep everything.
  * @throws ProtocolError `InvalidInput`
  */
 export function retentionOf({
@@ -46,9 +45,9 @@ export function retentionOf({
   return retention === Infinity ? 0 : epochsOf("retention", retention, time, { min: DAY });
 }
 
-/** The retention that a device has published. */
-function choiceOf(ledger: Ledger, id: string): number {
-  const own = choices.read(ledger).filter(({ author }) => author === id);
+/** Returns the latest retention that a device has published, or 0 if it has published none. */
+function publishedRetention(ledger: Ledger, id: string): number {
+  const own = retentionNotes.read(ledger).filter(({ author }) => author === id);
   return own.toSorted((a, b) => b.nonce - a.nonce)[0]?.payload.epochs ?? 0;
 }
 
@@ -57,10 +56,10 @@ export function startRetention(context: AccountContext): void {
   if (!(ledger instanceof MemoryLedger)) return;
   const epochs = retentionOf(context);
   const expiry = new Expiry(context, ledger.history);
-  const choose = async (): Promise<unknown> => choices.write(context, { epochs });
+  const choose = async (): Promise<unknown> => retentionNotes.write(context, { epochs });
   const due = (): readonly DueWork[] => {
     if (!voterIds(context).includes(device.id)) return [];
-    if (choiceOf(ledger, device.id) !== epochs)
+    if (publishedRetention(ledger, device.id) !== epochs)
       return [{ subject: "choice", waitingFor: [], run: choose }];
     return epochs === 0 ? [] : expiry.due();
   };
@@ -69,12 +68,15 @@ export function startRetention(context: AccountContext): void {
     signal,
     ledger.subscribe(
       ({ type, session }) =>
-        (type === MANIFEST || session === choices.session) && reconciler.wake(),
+        (type === MANIFEST || session === retentionNotes.session) && reconciler.wake(),
     ),
   );
 }
 
-/** The work of a voting device that has chosen a retention. */
+/**
+ * Proposes and votes on manifests of expired events, on a voting device that has chosen a
+ * retention.
+ */
 class Expiry {
   readonly #context: AccountContext;
   readonly #history: History;
@@ -93,9 +95,12 @@ class Expiry {
     const ids = voterIds(this.#context);
     const waitingFor = members
       .map(({ id }) => id)
-      .filter((id) => formatOf(ledger, id) < 2 || (ids.includes(id) && choiceOf(ledger, id) === 0));
+      .filter(
+        (id) =>
+          formatOf(ledger, id) < 2 || (ids.includes(id) && publishedRetention(ledger, id) === 0),
+      );
     if (waitingFor.length > 0) return [{ subject: "choice", waitingFor }];
-    const before = time.epoch() - Math.max(...ids.map((id) => choiceOf(ledger, id)));
+    const before = time.epoch() - Math.max(...ids.map((id) => publishedRetention(ledger, id)));
     const open = this.#history
       .manifests()
       .filter(({ author, epoch }) => ids.includes(author) && Math.abs(time.epoch() - epoch) < DAY);
@@ -110,7 +115,7 @@ class Expiry {
     const online = onlineMembers(this.#context).filter((id) => ids.includes(id));
     if (online.length < quorum || online[0] !== device.id || time.epoch() < this.#nextProposal)
       return [];
-    // The margin lets a voter with a slower clock agree.
+    // Propose a cutoff an hour earlier, so that a voter with a slower clock can agree.
     return [{ subject: "history", waitingFor: [], run: async () => this.#propose(before - HOUR) }];
   }
 
@@ -130,7 +135,8 @@ class Expiry {
   #propose(before: number): void {
     const { ledger, time, reconciler } = this.#context;
     const events = expirable(this.#history, before, keptByAccount(ledger, time.epoch()));
-    // A backlog is worked off at once.
+    // A large batch suggests that more events have expired, so propose again in the next epoch
+    // instead of the next day.
     this.#nextProposal = time.epoch() + (events.length > MAX_LEAVES / 2 ? 1 : DAY);
     this.#cancelTimer();
     this.#cancelTimer = time.at(this.#nextProposal, () => reconciler.wake());

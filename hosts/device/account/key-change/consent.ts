@@ -1,4 +1,7 @@
-/** Asks this device's user about a plan once, and applies the answer to the sessions and votes that carry it out. */
+/**
+ * Asks this device's user once about a planned key change, and applies the answer to the sessions
+ * and votes that carry out the plan.
+ */
 import { accepted, rejected } from "../../../../dsl/index.ts";
 import type { Verdict } from "../../../../dsl/index.ts";
 import { groupKeyOf } from "../../../../protocols/index.ts";
@@ -31,23 +34,30 @@ export class Consent {
     context.reconciler.add({ kind: "consent", due: () => this.#dueAnswers() });
   }
 
-  /** Whether this device takes part in generating the key. */
+  /**
+   * Decides whether this device takes part in generating a key. If no plan covers the request, it
+   * asks the user.
+   */
   async toGenerate(request: Resharing, asking: Asking): Promise<Verdict> {
     const { policy, keys } = this.#context;
     const replaces = keys.named(request.keyset) !== undefined;
     return (
-      (await this.#caughtUp(request.proposer, asking, () => this.#planned(request, true))) ??
-      askPolicy(policy, "reshare", { ...request, replaces }, asking)
+      (await this.#lookUpAfterSync(request.proposer, asking, () =>
+        this.#verdictFromPlan(request, true),
+      )) ?? askPolicy(policy, "reshare", { ...request, replaces }, asking)
     );
   }
 
-  /** Whether this device deals its share. Without a plan, the user is asked now. */
+  /**
+   * Decides whether this device deals its share in a resharing. If no plan covers the request, it
+   * asks the user.
+   */
   async toDeal(request: Resharing, asking: Asking): Promise<Verdict> {
     const { policy, keys, ledger } = this.#context;
-    const planned = await this.#caughtUp(request.proposer, asking, async () =>
+    const planned = await this.#lookUpAfterSync(request.proposer, asking, async () =>
       isSameSharing(request, dueSharing(this.#context, request.keyset))
         ? accepted
-        : this.#planned(request, false),
+        : this.#verdictFromPlan(request, false),
     );
     if (planned !== undefined) return planned;
     const verdict = await askPolicy(policy, "reshare", { ...request, replaces: false }, asking);
@@ -62,7 +72,7 @@ export class Consent {
       : rejected(vote.reason ?? "LowerThreshold", "the user refuses a lower threshold");
   }
 
-  /** Whether this device votes for the proposal. */
+  /** Decides whether this device votes for a change of the constitution. */
   async toVote(proposal: Proposal, withdrawn: Asking): Promise<boolean | Verdict> {
     const { device, hooks } = this.#context;
     const vote = await this.#vote(proposal, withdrawn);
@@ -77,12 +87,12 @@ export class Consent {
     const signal = anySignal([closing, withdrawn.signal]);
     const known =
       proposal.added.length === 0
-        ? await this.#caughtUp(proposal.from, { signal }, () => this.#knownVote(proposal)).catch(
-            (error: unknown) => {
-              if (signal.aborted) return false;
-              throw error;
-            },
-          )
+        ? await this.#lookUpAfterSync(proposal.from, { signal }, () =>
+            this.#knownVote(proposal),
+          ).catch((error: unknown) => {
+            if (signal.aborted) return false;
+            throw error;
+          })
         : undefined;
     if (known !== undefined) return known;
     const isLate = (): boolean => ledger.state.constitution.height >= proposal.next.height;
@@ -93,10 +103,11 @@ export class Consent {
   }
 
   /**
-   * Looks an answer up. A session or a proposal can overtake its plan, for example on a device that has just joined. So
-   * if there is no answer and recent events of the proposer are missing, it waits up to a round trip and looks again.
+   * Calls `lookUp` for an answer that is already known. A session or proposal can arrive before its
+   * plan, for example on a device that has just joined. So if there is no answer and recent events
+   * of the proposer are missing, it waits up to a round trip and tries again.
    */
-  async #caughtUp<Known>(
+  async #lookUpAfterSync<Known>(
     proposer: string,
     { signal }: Asking,
     lookUp: () => Promise<Known | undefined>,
@@ -115,20 +126,24 @@ export class Consent {
     return lookUp();
   }
 
-  /** The vote that follows from a plan or from the account's state; `undefined` if the user has to decide. */
+  /**
+   * Returns the vote that follows from an answered plan or from the account's state, or `undefined`
+   * if the user must decide.
+   */
   async #knownVote({ from, keys: proposed, removed }: Proposal): Promise<boolean | undefined> {
     const { keys, policy, device } = this.#context;
     const [key, ...more] = proposed;
     if (more.length > 0) return undefined;
     const isKeyOnly = key !== undefined && removed.length === 0;
     if (isKeyOnly && (await keys.isExpected(key, from))) return true;
-    const request = key && (await this.#describe(key, from));
+    const request = key && (await this.#verifiedSharing(key, from));
     if (key !== undefined && request === undefined) return undefined;
     const isNew =
       key !== undefined && show(keys.named(key.keyset)?.groupKey) !== show(key.groupKey);
     if (isKeyOnly && !isNew && isSameSharing(request, dueSharing(this.#context, key.keyset)))
       return true;
-    // `policy.change` is shown the public key, which did not exist when the plan was answered.
+    // A new key goes to `policy.change`, which is shown the public key. That key did not exist when
+    // the plan was answered.
     if (isNew && policy?.keyChange === undefined && from !== device.id) return undefined;
     const plan = this.#openPlans(from).findLast(
       ({ params }) =>
@@ -136,11 +151,14 @@ export class Consent {
         (isKeyOnly || isSameSet(params.remove, idsOf(removed))) &&
         (request === undefined ? !generatesKey(params) : this.#covers(params, request, isNew)),
     );
-    return plan && ((await this.#answered(plan))?.votes ?? false);
+    return plan && ((await this.#awaitOwnAnswer(plan))?.votes ?? false);
   }
 
-  /** Who would hold the proposed key, if the proposal describes its package truthfully and has the lock's token. */
-  async #describe(key: GroupKey, proposer: string): Promise<Resharing | undefined> {
+  /**
+   * Returns the holders and threshold of a proposed key, or `undefined` unless the proposal matches
+   * the key's package and carries the lock's fencing token.
+   */
+  async #verifiedSharing(key: GroupKey, proposer: string): Promise<Resharing | undefined> {
     const { packages, shares, keys, ledger, device, reconciler, time } = this.#context;
     const own = (await shares.of(key.packageHash))?.publicPackage;
     const hasToken = (): boolean => {
@@ -148,7 +166,8 @@ export class Consent {
       if (keys.named(key.keyset) === undefined) return key.token === 0;
       return lock?.holder === proposer && lock.token === key.token;
     };
-    // The proposal can overtake the events that it rests on.
+    // The proposal can arrive before the lock grant and the key package that it refers to, so wait
+    // for them.
     if (
       this.#openPlans(proposer).length > 0 ||
       dueSharing(this.#context, key.keyset) !== undefined
@@ -164,12 +183,12 @@ export class Consent {
     return { ...sharingOf(shared), keyset: key.keyset, proposer };
   }
 
-  async #planned(request: Resharing, isNew: boolean): Promise<Verdict | undefined> {
+  async #verdictFromPlan(request: Resharing, isNew: boolean): Promise<Verdict | undefined> {
     const plan = this.#openPlans(request.proposer).findLast(({ params }) =>
       this.#covers(params, request, isNew),
     );
     if (plan === undefined) return undefined;
-    const answer = await this.#answered(plan);
+    const answer = await this.#awaitOwnAnswer(plan);
     return answer?.deals === true
       ? accepted
       : rejected(answer?.reason ?? "NoConsent", "the user has not consented");
@@ -196,7 +215,7 @@ export class Consent {
       .filter((plan) => ledger.state.member(plan.leader)?.kind === "device");
   }
 
-  async #answered(plan: Plan): Promise<Answer | undefined> {
+  async #awaitOwnAnswer(plan: Plan): Promise<Answer | undefined> {
     const { reconciler, plans, time } = this.#context;
     await reconciler.until(
       () => ownAnswer(this.#context, plan) !== undefined || !plans.isOpen(plan, time.epoch()),

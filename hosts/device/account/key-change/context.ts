@@ -1,4 +1,7 @@
-/** What the operations on keys share, beyond the account's context. */
+/**
+ * The context, timeouts and helpers that key changes share. A *plan* is a key change that a device
+ * has published on the ledger for the others' consent.
+ */
 import { protectedResharingProtocol } from "../../../../protocols/index.ts";
 import type { ProtectedParams } from "../../../../protocols/index.ts";
 import { protectedParams } from "../../../../protocols/resharing/context.ts";
@@ -14,11 +17,14 @@ import { RecoveryLog } from "../recovery-log.ts";
 import { SessionLog } from "../session-log.ts";
 import type { LoggedSession } from "../session-log.ts";
 
-/** Epochs to wait for a person: a week, where an epoch is a second. */
+/** Epochs to wait for a person to answer: one week with the default clock. */
 export const WEEK = 7 * 86_400;
-/** Epochs to wait for a device that is online. */
+/** Epochs to wait for an online device to reply. */
 export const ROUND_TRIP = 30;
-/** Epochs that a guardian listens for a veto after it starts, before it deals. */
+/**
+ * Epochs to wait for missed events after starting. A guardian listens this long for a veto before
+ * it deals.
+ */
 export const CATCH_UP = 5;
 
 export type Plan = LoggedSession<KeyPlan>;
@@ -55,7 +61,10 @@ export function keyContext(context: AccountContext): KeyContext {
   };
 }
 
-/** Whether the member answers plans and runs follow-up work. Format 1 devices do neither. */
+/**
+ * Returns true if the member supports format 2. Devices with format 1 neither answer plans nor run
+ * follow-up work.
+ */
 export function isUpgraded({ ledger }: AccountContext, id: string): boolean {
   return formatOf(ledger, id) >= 2;
 }
@@ -68,7 +77,10 @@ export function takesLock({ keys, operation }: KeyPlan): boolean {
   return keys.length > 0 && operation !== "make" && operation !== "entrust";
 }
 
-/** Gives the candidates ahead of this device time to do the work, so that one does it and none is indispensable. */
+/**
+ * Waits in proportion to this device's position in `candidates`, or until `isTaken` holds. The
+ * stagger lets one candidate do the work, and the next take over if it fails.
+ */
 export async function standBy(
   { reconciler, time, device }: AccountContext,
   candidates: readonly string[],
@@ -79,7 +91,10 @@ export async function standBy(
   });
 }
 
-/** The expiry of a plan's dealings to guardians, which also ties them to the plan. */
+/**
+ * Returns the expiry epoch of the sessions in which a plan deals shares to guardians. The value
+ * also identifies those sessions as the plan's.
+ */
 export function dealingExpiry({ params }: Plan): number {
   return params.deadline + WEEK;
 }

@@ -1,4 +1,7 @@
-/** Turns a caller's arguments into the keys of a plan. */
+/**
+ * Turns the arguments of calls such as `reshare` and `removeDevice` into the keys, holders and
+ * thresholds of a planned key change.
+ */
 import { ProtocolError } from "../../../../dsl/index.ts";
 import type { PlannedKey } from "../../../../protocols/key-change/context.ts";
 import type { NewSharing, Sharing } from "../options.ts";
@@ -11,7 +14,10 @@ export function plannedKey({ keys }: KeyContext, keyset: string, sharing: Sharin
   return { keyset, ...sharingOf(sharing), before: { groupKey, packageHash, threshold } };
 }
 
-/** Makes sure that the holders of this device's own keys are known, even right after an upgrade. */
+/**
+ * Records the public packages of this device's shares, so that each key's holders are known even
+ * right after an upgrade.
+ */
 export async function recordOwnPackages({
   ledger,
   keys,
@@ -26,8 +32,9 @@ export async function recordOwnPackages({
 }
 
 /**
- * Completes a sharing from the current one. Other devices stand in for holders that leave, as far as the threshold needs.
- * If the members are still too few, the threshold drops to their number, unless the caller has set one.
+ * Fills in the members and threshold that the caller left out, from the key's current sharing.
+ * Other devices replace holders that leave, as far as the threshold needs. If the members are still
+ * too few, the threshold drops to their number, unless the caller has set one.
  */
 export function nextSharing(context: KeyContext, keyset: string, wanted: NewSharing): Sharing {
   const { ledger, device } = context;
@@ -55,13 +62,13 @@ export function nextSharing(context: KeyContext, keyset: string, wanted: NewShar
 }
 
 /**
- * The keys to reshare when members leave. A key that this device does not hold is left to its holders' reconcilers.
- *
+ * Returns the keys to reshare when the members in `remove` leave. A key of which this device has no
+ * share is left to its holders, who reshare it automatically.
  * @param lowest the lowest threshold that the caller accepts when too few devices remain
  * @param except a key that the caller plans itself
  * @throws ProtocolError `InvalidInput` if a threshold would have to drop below `lowest`
  */
-export async function keysWithout(
+export async function keysToReshareWithout(
   context: KeyContext,
   remove: readonly string[],
   { lowest = 1, except }: { readonly lowest?: number | undefined; readonly except?: string },

@@ -1,6 +1,7 @@
 /**
- * Devices tell the account when they lack a share that it counts on, as after restoring a backup. No resharing follows
- * by itself: that would hand a fresh share to the thief of an old backup.
+ * A device reports on the ledger when it lacks a share that it should have, as after restoring a
+ * backup. No resharing follows automatically, since that would give a fresh share to the thief of
+ * an old backup.
  */
 import { equalBytes } from "../../../../runtime/crypto/hash.ts";
 import { noteType } from "../../../../runtime/ledger/notes.ts";
@@ -10,7 +11,7 @@ import type { DueWork } from "../reconcile.ts";
 
 interface ShareReport {
   readonly packageHash: Uint8Array;
-  /** False takes a report back, for example after a newer backup was restored. */
+  /** False retracts an earlier report, for example after a newer backup was restored. */
   readonly isMissing: boolean;
 }
 
@@ -20,7 +21,10 @@ const reports = noteType(
   record<ShareReport>({ packageHash: bytes(32), isMissing: boolean() }),
 );
 
-/** Whether the device's latest report says that it lacks its share of the key's current package. */
+/**
+ * Returns true if the device's latest report says that it lacks its share of the key's current
+ * package.
+ */
 export function lacksShare({ ledger, keys }: KeyContext, keyset: string, id: string): boolean {
   const { packageHash } = keys.require(keyset);
   const [latest] = reports

@@ -1,4 +1,7 @@
-/** Decides this device's answer to a plan: checks the plan, and asks the user unless the answer is implied. */
+/**
+ * Decides this device's answer to a planned key change. It checks the plan, and asks the user
+ * unless consent is implied.
+ */
 import type { Verdict } from "../../../../dsl/index.ts";
 import { present } from "../../../../dsl/support/defined-fields.ts";
 import type { Asking } from "../../../../protocols/index.ts";
@@ -33,7 +36,7 @@ export class PlanQuestion {
   async ask(plan: Plan, asking: Asking): Promise<Answer> {
     const { policy, device, keys } = this.#context;
     const { params, leader } = plan;
-    if (!this.#isTruthful(params))
+    if (!this.#matchesOperation(params))
       return { ...NO, isUnable: true, reason: "the plan does not match the account" };
     const dealt = params.keys.filter(
       (key) =>
@@ -59,8 +62,11 @@ export class PlanQuestion {
     return answer;
   }
 
-  /** Whether the plan's label, which the user is shown, fits what it does. */
-  #isTruthful({ operation, keys, remove }: KeyPlan): boolean {
+  /**
+   * Checks that the plan's `operation`, which the user is shown, matches the keys and members that
+   * the plan changes.
+   */
+  #matchesOperation({ operation, keys, remove }: KeyPlan): boolean {
     const { state } = this.#context.ledger;
     const kind = operation === "entrust" ? "guardian" : "device";
     return (
@@ -75,7 +81,10 @@ export class PlanQuestion {
     );
   }
 
-  /** For a policy without `keyChange`: `reshare` for each key that this device deals, then `change` if it applies. */
+  /**
+   * Asks a policy that has no `keyChange` function. Calls `reshare` for each key that this device
+   * deals, then `change` if the plan removes a member, lowers a threshold or omits this device.
+   */
   async #askSeparately(
     { params, leader: proposer }: Plan,
     dealt: readonly PlannedKey[],
@@ -104,8 +113,11 @@ export class PlanQuestion {
     return answerTo(await askPolicy(policy, "change", proposal, asking), answer);
   }
 
-  /** Whether the sharing only adds to the guardians' package, and nobody has chosen guardians for this key since. */
-  #completes(key: PlannedKey, current: GuardianPackage): boolean {
+  /**
+   * Returns true if the planned sharing only adds guardians to the current ones, and no explicit
+   * `entrust` has chosen this key's guardians.
+   */
+  #onlyAddsGuardians(key: PlannedKey, current: GuardianPackage): boolean {
     const { plans, ledger } = this.#context;
     const isChoice = ({ params }: Plan): boolean =>
       params.operation === "entrust" &&
@@ -120,7 +132,10 @@ export class PlanQuestion {
     );
   }
 
-  /** Whether the plan only refreshes guardians that hold the key, or that this user approved when it was generated. */
+  /**
+   * Returns true if the plan needs no question, because it only deals to guardians that already
+   * hold the key or that the user approved when the key was generated.
+   */
   #isImplied({ operation, automatic, keys }: KeyPlan): boolean {
     const { packages, plans, ledger, policy } = this.#context;
     if (operation !== "entrust" || !automatic) return false;
@@ -128,7 +143,7 @@ export class PlanQuestion {
       const current = packages.ofGuardians(key.keyset);
       const isHeld = current !== undefined && packages.isOfCurrentKey(current);
       if (isHeld && isSameSharing(key, withoutFormer(ledger, current))) return true;
-      if (isHeld && !this.#completes(key, current)) return false;
+      if (isHeld && !this.#onlyAddsGuardians(key, current)) return false;
       const approved = plans
         .all()
         .filter(
@@ -163,7 +178,10 @@ export class PlanQuestion {
   }
 }
 
-/** The proposal that would follow. Its package hashes are the current ones, since no share has moved yet. */
+/**
+ * Builds the proposal that would follow from a plan, to show to `policy.change`. It has the current
+ * package hashes, since no key has been reshared yet.
+ */
 export function previewOf(
   context: KeyContext,
   from: string,

@@ -1,4 +1,7 @@
-/** Takes one of this device's plans from consent to completion. No lock is held while people decide. */
+/**
+ * Runs a key change that this device has planned: publishes the plan, waits for consent, and
+ * executes it with retries. No lock is held while users decide.
+ */
 import { ProtocolError } from "../../../../dsl/index.ts";
 import { present } from "../../../../dsl/support/defined-fields.ts";
 import type { KeyChangeDevice, KeyPlan } from "../../../../protocols/key-change/context.ts";
@@ -15,7 +18,7 @@ import { ROUND_TRIP, WEEK, generatesKey, isUpgraded, takesLock } from "./context
 import type { KeyContext, Plan } from "./context.ts";
 import { answersTo, blockers, quorumsOf, refusersOf, remainingKeys } from "./quorums.ts";
 import { describePlan, planBlockers, readiness } from "./progress.ts";
-import type { Test } from "./quorums.ts";
+import type { DutyTest } from "./quorums.ts";
 import { ifDeviceIsLost } from "../advice.ts";
 
 export type Draft = Pick<KeyPlan, "operation" | "keys" | "remove">;
@@ -23,28 +26,37 @@ export type Draft = Pick<KeyPlan, "operation" | "keys" | "remove">;
 export interface Proposing extends Pick<KeyChangeOptions, "signal" | "pace"> {
   readonly devices?: readonly string[] | undefined;
   readonly automatic?: boolean;
-  /** A device that leaves is otherwise asked only if the online devices that stay are too few. */
+  /**
+   * Forces asking the device that is being removed. By default it is asked only if too few of the
+   * other devices are online.
+   */
   readonly asksLeaver?: boolean;
 }
 
-/** One attempt to carry a plan out. */
+/** The arguments of one attempt to execute a plan. */
 export interface Execution {
   readonly plan: Plan;
-  /** Whether a device has consented and is online. */
-  readonly isReady: Test;
+  /** Returns true for a device that has consented and is online. */
+  readonly isReady: DutyTest;
   readonly signal: AbortSignal;
 }
 
-/** An automatic dealing needs two visits of each guardian. `Entrusting` restarts one that makes no progress. */
+/**
+ * Epochs until an automatic plan expires. Dealing to guardians needs each of them online twice,
+ * which can take weeks. `Entrusting` restarts a dealing that makes no progress.
+ */
 const AUTOMATIC_WAIT = 12 * WEEK;
 const ATTEMPTS = 4;
-/** A peer that failed for one of these may succeed in the next attempt. */
+/** Failure reasons after which another attempt may succeed. */
 const TRANSIENT_REASONS = new Set<ProtocolError["reason"]>(["Timeout", "Expired", "StaleKey"]);
 
 export class PlanRunner {
   readonly #context: KeyContext;
   readonly #execute: (execution: Execution) => Promise<void>;
-  /** Sessions whose plan has turned out to need a leaving device that it did not ask. */
+  /**
+   * Ids of the plan sessions that were aborted because they need the consent of a device being
+   * removed, which they had not asked.
+   */
   readonly #needingLeaver = new Set<string>();
 
   constructor(context: KeyContext, execute: (execution: Execution) => Promise<void>) {
@@ -52,7 +64,10 @@ export class PlanRunner {
     this.#execute = execute;
   }
 
-  /** Returns false if the plan has to be made again with the leaving device. */
+  /**
+   * Runs a drafted plan. Returns false if it must be proposed again, this time also asking the
+   * device being removed.
+   */
   async tryPlan(draft: Draft | undefined, options: Proposing): Promise<boolean> {
     if (draft === undefined) return true;
     const params = this.#plan(draft, options);
@@ -75,7 +90,7 @@ export class PlanRunner {
     } catch (error) {
       if (this.#needingLeaver.delete(session.id)) return false;
       // A device that has removed itself cannot write the session's end record.
-      if (!this.#hasLeft(params)) throw skewBehind(error) ?? error;
+      if (!this.#hasLeft(params)) throw clockSkewCause(error) ?? error;
     }
     return true;
   }
@@ -116,7 +131,10 @@ export class PlanRunner {
     return { ...plan, asked };
   }
 
-  /** @param call absent for a plan that a restart has resumed */
+  /**
+   * Returns the actions of the proposer's role in the key change protocol.
+   * @param call the caller's options; absent for a plan that resumed after a restart
+   */
   steps(call?: Proposing): KeyChangeDevice {
     const planOf = (session: string): Plan => {
       const plan = this.#context.plans.get(session);
@@ -125,15 +143,18 @@ export class PlanRunner {
     };
     return {
       awaitConsent: async (session, signal) => {
-        if (call !== undefined) await this.#reach(planOf(session), signal, call);
-        await this.#ready(planOf(session), signal, call);
+        if (call !== undefined) await this.#requireReachable(planOf(session), signal, call);
+        await this.#awaitReady(planOf(session), signal, call);
       },
       apply: (session, signal) => this.#apply(planOf(session), signal, call),
     };
   }
 
-  /** Fails early if the question reaches too few devices: nobody is there to answer it. */
-  async #reach(plan: Plan, signal: AbortSignal, call: Proposing): Promise<void> {
+  /**
+   * Throws `Timeout` early if too few devices acknowledge the plan, instead of waiting a week for
+   * users who never saw it.
+   */
+  async #requireReachable(plan: Plan, signal: AbortSignal, call: Proposing): Promise<void> {
     const { reconciler, time } = this.#context;
     const silent = (): readonly string[] => {
       const answers = answersTo(this.#context, plan);
@@ -159,7 +180,7 @@ export class PlanRunner {
   }
 
   /** Waits until enough devices have consented and are online. */
-  async #ready(plan: Plan, signal: AbortSignal, call?: Proposing): Promise<void> {
+  async #awaitReady(plan: Plan, signal: AbortSignal, call?: Proposing): Promise<void> {
     const { reconciler, device } = this.#context;
     const waitingFor = (): readonly string[] =>
       planBlockers(this.#context, plan, readiness(this.#context, plan));
@@ -188,7 +209,7 @@ export class PlanRunner {
     if (usesLock) await this.#awaitFormats(signal);
     for (let attempt = 1; ; attempt++) {
       if (usesLock) await this.#awaitLock(signal);
-      await this.#ready(plan, signal, call);
+      await this.#awaitReady(plan, signal, call);
       if (this.#isDone(plan.params)) return;
       const { height } = state.constitution;
       const token = state.nextToken("resharing");
@@ -212,14 +233,20 @@ export class PlanRunner {
     }
   }
 
-  /** A device that has just joined is online a moment before its format is known, which the lock's terms depend on. */
+  /**
+   * Waits briefly until the format of each online member is known, since the lock's parameters
+   * depend on it. A device that has just joined is online a moment earlier.
+   */
   async #awaitFormats(signal: AbortSignal): Promise<void> {
     const context = this.#context;
     const areKnown = (): boolean => onlineMembers(context).every((id) => isUpgraded(context, id));
     await context.reconciler.until(areKnown, { deadline: context.time.epoch() + 2, signal });
   }
 
-  /** Waits for the key lock's holder, and for a resharing of this device that a restart has resumed. */
+  /**
+   * Waits until the `resharing` lock is free and this device has no open resharing, such as one
+   * resumed after a restart.
+   */
   async #awaitLock(signal: AbortSignal): Promise<void> {
     const { ledger, reconciler, time, device, lockedResharings } = this.#context;
     const isIdle = (): boolean =>
@@ -232,7 +259,10 @@ export class PlanRunner {
     });
   }
 
-  /** Ends the session if devices have gone offline or stay silent, and the leaving device could stand in for them. */
+  /**
+   * Aborts the plan, so that it is proposed again, if the devices that were asked are offline or
+   * silent and a device being removed could complete the quorums.
+   */
   #requireAsked(
     { id: session, params }: Plan,
     call: Proposing,
@@ -260,7 +290,10 @@ export class PlanRunner {
     });
   }
 
-  /** Whether this device has left as it planned. If another device removed it first, the others reshare its keys. */
+  /**
+   * Returns true if this device was removed as its own plan intended. If another device removed it
+   * first, the others reshare its keys.
+   */
   #hasLeft(plan: KeyPlan): boolean {
     const { ledger, device } = this.#context;
     const isGone = plan.remove.includes(device.id) && ledger.state.member(device.id) === undefined;
@@ -321,8 +354,11 @@ export class PlanRunner {
   }
 }
 
-/** The plan's session reports the error of its action with the reason `ActionFailed`. */
-function skewBehind(error: unknown): ProtocolError | undefined {
+/**
+ * Finds a `ClockSkew` error in the chain of causes. The plan's session wraps its action's errors as
+ * `ActionFailed`.
+ */
+function clockSkewCause(error: unknown): ProtocolError | undefined {
   if (!(error instanceof ProtocolError)) return undefined;
-  return error.reason === "ClockSkew" ? error : skewBehind(error.cause);
+  return error.reason === "ClockSkew" ? error : clockSkewCause(error.cause);
 }

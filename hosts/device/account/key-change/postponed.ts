@@ -1,4 +1,7 @@
-/** Guardians whose share of a new key was put off, so that their absence does not keep it from the others. */
+/**
+ * Records the guardians that were offline when a new key was dealt to the other guardians, so that
+ * they get their shares later.
+ */
 import { equalBytes } from "../../../../runtime/crypto/hash.ts";
 import { devicesEver } from "../../../../runtime/ledger/kept-notes.ts";
 import { noteType } from "../../../../runtime/ledger/notes.ts";
@@ -8,7 +11,10 @@ import type { KeyContext } from "./context.ts";
 
 interface Postponed {
   readonly groupKey: Uint8Array;
-  /** Empty once the user has chosen the key's guardians anew. That ends every postponement for the key. */
+  /**
+   * The postponed guardians. An empty list, written when the user chooses the key's guardians
+   * again, cancels every postponement for the key.
+   */
   readonly guardians: readonly string[];
 }
 
@@ -18,7 +24,7 @@ const notes = noteType(
   record<Postponed>({ groupKey: bytes({ max: 64 }), guardians: list(deviceId, { max: 64 }) }),
 );
 
-/** The guardians that are meant to hold the key, but may be missing from its current package. */
+/** Returns the guardians that should hold the key but may be missing from its current package. */
 export function postponedGuardians(context: KeyContext, keyset: string): readonly string[] {
   const shared = context.packages.ofGuardians(keyset);
   return shared === undefined ? [] : postponedFor(context, shared.groupKey);

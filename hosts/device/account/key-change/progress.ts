@@ -1,18 +1,27 @@
-/** What a plan still waits for. */
+/**
+ * Finds the devices that a planned key change is waiting for, and describes the plan in messages.
+ */
 import type { KeyPlan } from "../../../../protocols/key-change/context.ts";
 import { onlineMembers } from "../context.ts";
 import type { KeyContext, Plan } from "./context.ts";
 import { blockers, hasConsented, quorumsOf } from "./quorums.ts";
-import type { Test } from "./quorums.ts";
+import type { DutyTest } from "./quorums.ts";
 
-export function readiness(context: KeyContext, plan: Plan): Test {
+export function readiness(context: KeyContext, plan: Plan): DutyTest {
   const consented = hasConsented(context, plan);
   const online = onlineMembers(context);
   return (id, duty) => consented(id, duty) && (plan.params.pace > 1 || online.includes(id));
 }
 
-/** The devices that were asked and hold the plan up. */
-export function planBlockers(context: KeyContext, { params }: Plan, test: Test): readonly string[] {
+/**
+ * Returns the devices that fail `test` in the plan's unmet quorums. If some of them were asked for
+ * consent, it returns only those.
+ */
+export function planBlockers(
+  context: KeyContext,
+  { params }: Plan,
+  test: DutyTest,
+): readonly string[] {
   const all = blockers(quorumsOf(context, params), test);
   const asked = all.filter((id) => params.asked.includes(id));
   return asked.length > 0 ? asked : all;

@@ -1,4 +1,4 @@
-/** Queues this device's plans, and resumes them after a restart. */
+/** Queues the key changes that this device proposes, and resumes them after a restart. */
 import { keyChangeProtocol } from "../../../../protocols/key-change/index.ts";
 import { declineIfImpersonated, onlineMembers, respondTo } from "../context.ts";
 import type { DueWork } from "../reconcile.ts";
@@ -14,7 +14,7 @@ import { keyLockSkew } from "../locks/refusal.ts";
 export class Proposer {
   readonly #context: KeyContext;
   readonly #runner: PlanRunner;
-  /** Calls in progress, oldest first. */
+  /** One token for each call in progress, oldest first. */
   readonly #queue = new Set<object>();
 
   constructor(context: KeyContext, execute: (execution: Execution) => Promise<void>) {
@@ -26,7 +26,8 @@ export class Proposer {
   start(): void {
     const context = this.#context;
     const { agent, reconciler, plans, time } = context;
-    // The new key may exist already, and replacing it a second time would lose what was derived from it.
+    // A `replaceKey` that already had consent is not resumed. Its new key may exist, and replacing
+    // that again would lose the keys derived from it.
     const interrupted = plans
       .open(time.epoch())
       .filter(
@@ -39,13 +40,17 @@ export class Proposer {
       if (declineIfImpersonated(context, invitation, participants.proposer)) return;
       if (idsOf(interrupted).includes(id)) agent.decline(invitation, "a restart interrupted it");
       else agent.join(invitation, { inputs: this.#runner.steps() });
-      // A resumed plan writes no event, and may be due for a restart.
+      // Resuming a plan writes no event that would wake the reconciler, and a stalled plan may need
+      // restarting.
       reconciler.wake();
     });
     reconciler.add({ kind: "key-change", due: () => pending(context) });
   }
 
-  /** Runs calls in order, except that one that waits for people holds the next up only briefly. */
+  /**
+   * Runs `work` after the calls queued before it, but waits at most one round trip for each, since
+   * a call may wait days for a user.
+   */
   async inTurn(work: () => Promise<void>, signal?: AbortSignal): Promise<void> {
     const { reconciler, time } = this.#context;
     const ticket = {};
@@ -60,7 +65,11 @@ export class Proposer {
     }
   }
 
-  /** @param draft called when it is this call's turn; returns `undefined` if nothing is left to do */
+  /**
+   * Queues a key change and runs it.
+   * @param draft called when this call reaches the front of the queue; returns `undefined` if
+   * nothing is left to do
+   */
   propose(draft: () => Promise<Draft | undefined>, options: Proposing): Promise<void> {
     return this.inTurn(async () => {
       if (!(await this.#runner.tryPlan(await draft(), options)))

@@ -1,4 +1,7 @@
-/** Whose consent a plan needs, and who has given it. */
+/**
+ * Computes the quorums that a planned key change needs, and records and reads the devices' answers
+ * to it.
+ */
 import { present } from "../../../../dsl/support/defined-fields.ts";
 import type { KeyPlan, PlannedKey } from "../../../../protocols/key-change/context.ts";
 import { equalBytes } from "../../../../runtime/crypto/hash.ts";
@@ -10,18 +13,18 @@ import type { KeyContext, Plan } from "./context.ts";
 import { sourceOf } from "./targets.ts";
 
 export interface Answer {
-  /** The device contributes its shares. */
+  /** True if the device agrees to contribute its key shares. */
   readonly deals: boolean;
-  /** The device votes for the result. */
+  /** True if the device agrees to vote for the resulting constitution. */
   readonly votes: boolean;
   readonly reason?: string;
-  /** The refusal is not the user's decision. */
+  /** True if the device refuses because it cannot comply, and not because its user said no. */
   readonly isUnable?: boolean;
 }
 
 interface Reply {
   readonly plan: string;
-  /** Absent while the user is being asked. */
+  /** Absent in the first reply, which only acknowledges the plan while the user is being asked. */
   readonly answer?: Answer;
 }
 
@@ -45,7 +48,10 @@ export function reply(context: KeyContext, plan: Plan, answer?: Answer): void {
   replies.write(context, { plan: plan.id, ...present({ answer }) });
 }
 
-/** By device; `undefined` for a device whose user has not answered yet. */
+/**
+ * Returns the answers to a plan by device id. The value is `undefined` for a device that has
+ * acknowledged the plan but whose user has not answered.
+ */
 export function answersTo(
   { ledger }: KeyContext,
   plan: Plan,
@@ -65,9 +71,9 @@ export interface Quorum {
   readonly count: number;
 }
 
-export type Test = (device: string, duty: Duty) => boolean;
+export type DutyTest = (device: string, duty: Duty) => boolean;
 
-/** The keys that are not yet shared as planned. */
+/** Returns the plan's keys that are not yet shared as planned. */
 export function remainingKeys(
   { packages, keys }: KeyContext,
   plan: KeyPlan,
@@ -103,8 +109,8 @@ export function quorumsOf(context: KeyContext, plan: KeyPlan): readonly Quorum[]
   return quorums;
 }
 
-/** The devices that fail the test, in each quorum that is not reached without them. */
-export function blockers(quorums: readonly Quorum[], test: Test): readonly string[] {
+/** Returns the devices that fail `test`, from each quorum that too few passing devices reach. */
+export function blockers(quorums: readonly Quorum[], test: DutyTest): readonly string[] {
   const failing = quorums.flatMap(({ duty, devices, count }) => {
     const others = devices.filter((id) => !test(id, duty));
     return devices.length - others.length >= count ? [] : others;
@@ -112,8 +118,11 @@ export function blockers(quorums: readonly Quorum[], test: Test): readonly strin
   return [...new Set(failing)].toSorted();
 }
 
-/** A format 1 device counts as consenting: it asks its user later, in the session itself. */
-export function hasConsented(context: KeyContext, plan: Plan): Test {
+/**
+ * Returns a test for whether a device has consented to the plan. A format 1 device counts as
+ * consenting, because it asks its user later, in the session itself.
+ */
+export function hasConsented(context: KeyContext, plan: Plan): DutyTest {
   const answers = answersTo(context, plan);
   return (id, duty) => {
     if (!plan.params.asked.includes(id) || context.ledger.state.member(id) === undefined)
@@ -123,11 +132,11 @@ export function hasConsented(context: KeyContext, plan: Plan): Test {
   };
 }
 
-/** The devices whose refusal makes the plan impossible. */
+/** Returns the devices whose refusal makes the plan impossible. */
 export function refusersOf(context: KeyContext, plan: Plan): readonly string[] {
   const answers = answersTo(context, plan);
   const { asked } = plan.params;
-  const mayConsent: Test = (id, duty) =>
+  const mayConsent: DutyTest = (id, duty) =>
     asked.includes(id) && (duty === "receives" || answers.get(id)?.[duty] !== false);
   return blockers(quorumsOf(context, plan.params), mayConsent).filter((id) => asked.includes(id));
 }

@@ -1,10 +1,16 @@
-/** How each key should be shared, given the account's state. Every device derives the same, so nobody has to be asked. */
+/**
+ * Computes how each key is shared, and how it should be after a removal or recovery. Every device
+ * derives the same result from the ledger, so no user has to be asked.
+ */
 import type { Sharing } from "../options.ts";
 import { filledUp, idsOf, withoutFormer } from "../sharing.ts";
 import type { KeyContext } from "./context.ts";
 import { lacksShare } from "./missing-shares.ts";
 
-/** The devices' sharing of a key. If its package is unknown, any device of that time may hold a share. */
+/**
+ * Returns the devices that hold shares of a key, and its threshold. If the key's package is
+ * unknown, every device of that time counts as a holder.
+ */
 export function holdersOf(
   { keys, packages, recoveries, ledger }: KeyContext,
   keyset: string,
@@ -18,19 +24,25 @@ export function holdersOf(
   );
 }
 
-/** The holders that are still members and still have their share. */
+/**
+ * Returns the key's threshold and those holders that are still members and have not reported a
+ * missing share.
+ */
 export function ableHolders(context: KeyContext, keyset: string): Sharing {
   const { members, threshold } = withoutFormer(context.ledger, holdersOf(context, keyset));
   return { members: members.filter((id) => !lacksShare(context, keyset, id)), threshold };
 }
 
-/** Whether too few of the key's holders are left to use it. */
+/** Returns true if fewer of the key's holders are left than its threshold. */
 export function isStranded(context: KeyContext, keyset: string): boolean {
   const { members, threshold } = ableHolders(context, keyset);
   return members.length < threshold;
 }
 
-/** Whether the key was lost with its devices before it had reached the guardians, who hold the one that it replaced. */
+/**
+ * Returns true if a replacement key was lost with its devices before it reached the guardians, who
+ * hold only its predecessor.
+ */
 export function isLost(context: KeyContext, keyset: string): boolean {
   const { packages, recoveries } = context;
   const shared = packages.ofGuardians(keyset);
@@ -42,7 +54,10 @@ export function isLost(context: KeyContext, keyset: string): boolean {
   );
 }
 
-/** The devices that can deal the key. After a recovery, those are the new ones if the survivors are too few. */
+/**
+ * Returns the devices that can deal the key in a resharing. After a recovery that left too few
+ * holders, these are the new devices.
+ */
 export function sourceOf(context: KeyContext, keyset: string): Sharing | undefined {
   if (context.keys.named(keyset) === undefined) return undefined;
   const recovery = context.recoveries.awaitingKey(keyset);
@@ -51,7 +66,10 @@ export function sourceOf(context: KeyContext, keyset: string): Sharing | undefin
     : ableHolders(context, keyset);
 }
 
-/** The sharing that is due because holders have left or a recovery has added devices; otherwise `undefined`. */
+/**
+ * Returns the sharing that a key must move to because holders have left or a recovery has added
+ * devices, or `undefined` if it needs no resharing.
+ */
 export function dueSharing(context: KeyContext, keyset: string): Sharing | undefined {
   const { ledger, recoveries, packages, keys } = context;
   if (keys.named(keyset) === undefined || isLost(context, keyset)) return undefined;

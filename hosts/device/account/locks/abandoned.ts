@@ -1,6 +1,7 @@
 /**
- * Gives back the lock tokens that a device has asked for and has no use for. A voter that has voted for a token votes for
- * no other until it is given back: else one kill or cancellation would lock everybody out for a whole lease.
+ * Releases the lock tokens that this device requested and does not use. A voter that has granted a
+ * token grants no other until it is released, so a crash or cancellation would otherwise block all
+ * devices for a whole lease.
  */
 import { lockParams, takeLockProtocol } from "../../../../protocols/index.ts";
 import { RequestOperationLock, lockRequest } from "../../../../protocols/locking/events.ts";
@@ -17,16 +18,19 @@ import { recentSessions } from "../../../../runtime/ledger/live.ts";
 export class AbandonedLocks {
   readonly #keeper: AccountKeeper;
   readonly #device: string;
-  /** Ids of the sessions of which all tokens are given back. */
+  /** Ids of the lock sessions whose tokens have all been released. */
   readonly #settled = new Set<string>();
 
-  /** @param device its id */
+  /** @param device this device's id */
   constructor(keeper: AccountKeeper, device: string) {
     this.#keeper = keeper;
     this.#device = device;
   }
 
-  /** Gives back what is left from before the device started, and then what each of its sessions leaves. */
+  /**
+   * Releases the tokens left from before the device started, and from then on those that its
+   * sessions leave behind.
+   */
   watch(signal: AbortSignal, onError: (error: unknown) => void): void {
     try {
       this.#sweep(true);
@@ -36,7 +40,8 @@ export class AbandonedLocks {
     }
     const stop = this.#keeper.ledger.subscribe(({ author, step }) => {
       if (author !== this.#device || recordStep(step) === undefined) return;
-      // Not while the ledger tells of an event.
+      // Defer the sweep, which writes events, until the ledger has finished notifying its
+      // subscribers.
       Promise.resolve()
         .then(() => signal.aborted || this.#sweep(false))
         .catch(onError);
@@ -53,13 +58,17 @@ export class AbandonedLocks {
       if (!isOwn || this.#settled.has(id)) continue;
       const [opened] = ledger.events({ session: id, step: openedStep }).map(readRecord);
       if (opened?.kind !== "opened" || !fits(lockParams, opened.session.params)) continue;
-      const isWanted = this.#isWanted(state, callerOf(opened.origin), isStarting);
-      if (!isWanted || isOver(state)) this.#release(id, opened.session.params.operation, isWanted);
+      const isInUse = this.#isInUse(state, callerOf(opened.origin), isStarting);
+      if (!isInUse || isOver(state)) this.#release(id, opened.session.params.operation, isInUse);
     }
   }
 
-  /** An application's lock ends with its process. That of a calling session lasts as long as the device plays there. */
-  #isWanted({ status }: SessionState, caller: string | undefined, isStarting: boolean): boolean {
+  /**
+   * Returns true if the lock is still in use. A lock that the application took ends with its
+   * process. A lock that a parent session took lasts until that session has aborted and this
+   * device's roles in it have ended.
+   */
+  #isInUse({ status }: SessionState, caller: string | undefined, isStarting: boolean): boolean {
     if (status === "Aborted") return false;
     if (caller === undefined) return !isStarting;
     const own = { ledger: this.#keeper.ledger, device: this.#device };
@@ -72,8 +81,8 @@ export class AbandonedLocks {
     );
   }
 
-  /** Each try of the session has asked for a token. */
-  #release(session: string, operation: string, isWanted: boolean): void {
+  /** Releases a lock session's unused tokens. Each of its attempts requested one. */
+  #release(session: string, operation: string, isInUse: boolean): void {
     const { ledger } = this.#keeper;
     const tokens = ledger
       .events({ session, type: RequestOperationLock.name, authors: [this.#device] })
@@ -82,7 +91,7 @@ export class AbandonedLocks {
       const grant = grantAt(ledger, operation, token);
       if (grant?.holder !== this.#device) return true;
       // Another session of this device may have been granted the same token.
-      return grant.session === session && !(isWanted && token === tokens.at(-1));
+      return grant.session === session && !(isInUse && token === tokens.at(-1));
     });
     for (const token of unused) this.#keeper.release(operation, token);
     const holder = this.#device;

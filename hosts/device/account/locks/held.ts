@@ -1,4 +1,6 @@
-/** Watches the locks that this device holds, and fires the signal of one that is lost. */
+/**
+ * Watches the locks that this device holds, and fires a lock's abort signal when the lock is lost.
+ */
 import { ProtocolError } from "../../../../dsl/index.ts";
 import { latestGrant } from "../../../../protocols/locking/rules.ts";
 import type { AccountContext } from "../context.ts";

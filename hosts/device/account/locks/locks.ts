@@ -1,4 +1,4 @@
-/** Takes operation locks, and votes on them. */
+/** Implements `Home.lock`: takes named locks, and votes on other devices' requests for them. */
 import { ProtocolError } from "../../../../dsl/index.ts";
 import { byMajority, byQuorum } from "../../../../protocols/ballot/shown-vote.ts";
 import { takeLockProtocol } from "../../../../protocols/index.ts";
@@ -18,7 +18,10 @@ import { ifDeviceIsLost } from "../advice.ts";
 
 /** The default lease, in epochs. */
 const LEASE = 600;
-/** Voters wait three epochs for competing requests, and grant no lease that has ended by then. */
+/**
+ * The shortest lease, in epochs. Voters wait three epochs for competing requests, and grant no
+ * lease that has ended by then.
+ */
 const MIN_LEASE = 4;
 
 export function lockTerms(
@@ -74,7 +77,10 @@ export class Locks {
     });
   }
 
-  /** The voters in `devices`, by default all. Throws if they are too few. */
+  /**
+   * Returns the voters among `devices`, or all voters if it is undefined. Throws if there are fewer
+   * than `needed`.
+   */
   #votersIn(devices: readonly string[] | undefined, needed: number): readonly string[] {
     const all = voterIds(this.#context);
     const voters = all.filter((id) => devices?.includes(id) ?? true);

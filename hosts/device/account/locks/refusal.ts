@@ -1,4 +1,4 @@
-/** Finds out from the ledger why a lock was not granted. */
+/** Works out from the ledger why a lock was not granted, and builds the error that says so. */
 import { ProtocolError } from "../../../../dsl/index.ts";
 import { ShowGrant, lockParams, takeLockProtocol } from "../../../../protocols/index.ts";
 import type { LockParams } from "../../../../protocols/index.ts";
@@ -7,7 +7,7 @@ import type { Grant } from "../../../../protocols/locking/rules.ts";
 import type { Call } from "../calls.ts";
 import { voterIds } from "../calls.ts";
 import type { AccountContext } from "../context.ts";
-import { unanswered } from "../helpers.ts";
+import { noQuorumError } from "../helpers.ts";
 import { silentVoters } from "../voting.ts";
 import { RequestOperationLock, lockRequest } from "../../../../protocols/locking/events.ts";
 import { isOver } from "../../../../runtime/account/sessions.ts";
@@ -15,9 +15,15 @@ import { openedStep, readRecord } from "../../../../runtime/event/record.ts";
 import { recentSessions } from "../../../../runtime/ledger/live.ts";
 import { fits } from "../../../../runtime/schema.ts";
 
-/** Smaller differences between event times may be network delay. */
+/**
+ * The largest difference between two events' epochs that is attributed to network delay instead of
+ * clock skew.
+ */
 const NOTABLE_SKEW = 10;
-/** A running process follows the system clock forward, but not back. */
+/**
+ * The advice includes a restart because a running process follows the system clock forward, but not
+ * back.
+ */
 const CORRECT_CLOCKS = "Correct the clocks, and restart the application where the clock was ahead";
 
 export function lockRefusal(
@@ -49,8 +55,9 @@ export function lockRefusal(
   const skew = skewIn(context, { session, operation, holder: device.id });
   if (skew !== undefined) return call.aborted("ClockSkew", `was refused: ${skew}`, CORRECT_CLOCKS);
   if (refusing.length === 0 && absent.length > 0)
-    return unanswered(context, call, "Aborted", absent, quorum);
-  // A vote on a change erases the voter's key for the current constitution.
+    return noQuorumError(context, call, "Aborted", absent, quorum);
+  // A voter that has voted for the next constitution has erased its key for the current one, so it
+  // cannot grant locks until that change completes.
   const changing = ledger.events({
     session: ledger.account,
     type: "AdoptConstitution",
@@ -69,8 +76,8 @@ export function lockRefusal(
 }
 
 /**
- * The error for the latest finished request for the key changes' lock, if it failed because the clocks differ.
- *
+ * Returns a `ClockSkew` error if the latest finished request for the `resharing` lock failed
+ * because the clocks differ.
  * @param holder considers only the requests of this device
  */
 export function keyLockSkew(context: AccountContext, holder?: string): ProtocolError | undefined {
@@ -107,7 +114,10 @@ export function keyLockSkew(context: AccountContext, holder?: string): ProtocolE
   });
 }
 
-/** Describes the difference between the holder's clock and that of a voter which has refused it. */
+/**
+ * Describes the skew between the requester's clock and that of a voter that refused the lock, or
+ * returns `undefined` if there is no notable skew.
+ */
 function skewIn(
   { ledger, device }: AccountContext,
   { session, operation, holder }: Pick<Grant, "session" | "operation" | "holder">,

@@ -1,4 +1,7 @@
-/** The work after a recovery's constitution is adopted: fetching the other entrusted keys, and ending old tickets. */
+/**
+ * The follow-up work after a recovery's constitution is adopted: fetching the other keys from the
+ * guardians, and revoking old presence tickets.
+ */
 import { ProtocolError } from "../../../../dsl/index.ts";
 import { aboutKey, resharingProtocol } from "../../../../protocols/index.ts";
 import { publicPackageOf } from "../../../../protocols/shared-key.ts";
@@ -15,7 +18,7 @@ import type { DueWork, PendingWork } from "../reconcile.ts";
 import { authorsOf } from "../session-log.ts";
 import { idsOf } from "../sharing.ts";
 
-const KINDS: ReadonlySet<string> = new Set(["restore", "reshare", "session-epoch"]);
+const FOLLOW_UP_KINDS: ReadonlySet<string> = new Set(["restore", "reshare", "session-epoch"]);
 
 export class RecoveryCompletion {
   readonly #context: KeyContext;
@@ -30,19 +33,19 @@ export class RecoveryCompletion {
     context.reconciler.add({ kind: "session-epoch", due: () => this.#dueBump() });
   }
 
-  /** Waits until the recovery that this device has adopted leaves nothing to do. */
+  /** Waits until all follow-up work of the latest recovery is done. */
   async completed(signal?: AbortSignal): Promise<void> {
     const { members } = this.#context.recoveries.latest()?.newDevices ?? {};
     // A format 1 device leaves this work to its application.
     if (members?.every((id) => isUpgraded(this.#context, id)) !== true) return;
-    await this.#followedUp(signal);
+    await this.#awaitFollowUp(signal);
     await this.#rewrap.settle();
   }
 
-  async #followedUp(signal: AbortSignal | undefined): Promise<void> {
+  async #awaitFollowUp(signal: AbortSignal | undefined): Promise<void> {
     const { reconciler, time, ledger } = this.#context;
     const pending = async (): Promise<readonly PendingWork[]> =>
-      (await reconciler.pending()).filter(({ kind }) => KINDS.has(kind));
+      (await reconciler.pending()).filter(({ kind }) => FOLLOW_UP_KINDS.has(kind));
     const waitingFor = async (): Promise<readonly string[]> => [
       ...new Set((await pending()).flatMap((work) => work.waitingFor)),
     ];
@@ -108,14 +111,17 @@ export class RecoveryCompletion {
     return work;
   }
 
-  /** The new device proposes, so that each guardian has to come online only once. */
+  /**
+   * Reshares a key from the guardians to the new devices. The new device proposes, so that each
+   * guardian has to come online only once.
+   */
   async #fetchKey(
     shared: GuardianPackage,
     dealer: readonly string[],
     { members, threshold }: Sharing,
   ): Promise<void> {
     const { agent, device, time } = this.#context;
-    // A proposer that does not deal reads only the public package.
+    // The secret is left empty, since a proposer that does not deal reads only the public package.
     const key = {
       publicPackage: publicPackageOf(shared, shared.commitments),
       secret: new Uint8Array(),

@@ -1,4 +1,4 @@
-/** Counters whose values are each given to one device, once. */
+/** Implements `Home.count`: named counters that never issue the same value twice. */
 import type { Duration } from "../../../../dsl/model/duration.ts";
 import { ProtocolError } from "../../../../dsl/index.ts";
 import { present } from "../../../../dsl/support/defined-fields.ts";
@@ -11,7 +11,7 @@ import { Call, voterIds } from "../calls.ts";
 import type { CallOptions } from "../calls.ts";
 import { respondTo } from "../context.ts";
 import type { AccountContext } from "../context.ts";
-import { unanswered } from "../helpers.ts";
+import { noQuorumError } from "../helpers.ts";
 import { silentVoters, upgradedVoters } from "../voting.ts";
 
 /** Options of `Home.count`. */
@@ -25,13 +25,19 @@ export interface CountOptions extends CallOptions {
   readonly lifetime?: number | Duration;
 }
 
-/** Marks the counters of this operation. An application that starts `countProtocol` itself also answers it itself. */
+/**
+ * The prefix of the ids of counters that `Home.count` manages ("auracntr" in hex). Other
+ * `countProtocol` sessions are left for the application to answer.
+ */
 const PREFIX = "61757261636e7472";
 const MAX_LIFETIME = 2 ** 20;
 
 export class Counters {
   readonly #context: AccountContext;
-  /** The last call for each counter. Voters remember one request per device, so calls take turns. */
+  /**
+   * The latest call for each counter name. Calls run one at a time, because voters remember only
+   * one request per device.
+   */
   readonly #queues = new Map<string, Promise<unknown>>();
 
   constructor(context: AccountContext) {
@@ -90,9 +96,10 @@ export class Counters {
       if (!(error instanceof ProtocolError) || error.reason !== "AbortStep") throw error;
       const silent = silentVoters(context, session.id, ShowCount.name);
       if (voter.length - silent.length < quorum)
-        throw unanswered(this.#context, call, "Aborted", silent, quorum);
+        throw noQuorumError(this.#context, call, "Aborted", silent, quorum);
       const step = `Counter.${relationship}`;
-      // Version 0.2 knows no skips, and refuses a value that is far ahead.
+      // Voters on version 0.2 do not know that a counter can skip ahead, and refuse such a value.
+      // Advise an upgrade in that case.
       const others = voter.filter((id) => id !== device.id);
       const hasSkipped =
         others.length > 0 && floorOf(ledger, step) > ledger.state.counter(relationship).value;

@@ -1,4 +1,6 @@
-/** Deterministic key derivation. */
+/**
+ * Implements `Home.derive`: deterministic key derivation from the account's threshold key `dkd`.
+ */
 import { accepted } from "../../../../dsl/model/action.ts";
 import { present } from "../../../../dsl/support/defined-fields.ts";
 import { Deriver } from "../../../../protocols/index.ts";
@@ -60,7 +62,10 @@ export class Derivations {
     });
   }
 
-  /** Runs the session on a ledger that is then discarded, since a suspended device must not publish events. */
+  /**
+   * Derives from a 1-of-1 key on a throwaway ledger, since a read-only restored device must not
+   * publish events.
+   */
   async #deriveAlone(request: DkdRequest, signal: AbortSignal): Promise<DerivedKey> {
     const { device, ledger, time, keys } = this.#context;
     const agent = new DeviceAgent({

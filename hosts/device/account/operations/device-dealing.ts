@@ -1,4 +1,4 @@
-/** Proposes resharings among devices, with or without the removal of members. */
+/** Executes planned resharings among the account's devices, including those that remove members. */
 import { ProtocolError } from "../../../../dsl/errors/errors.ts";
 import { present } from "../../../../dsl/support/defined-fields.ts";
 import { aboutKey, protectedResharingProtocol } from "../../../../protocols/index.ts";
@@ -9,7 +9,7 @@ import { ROUND_TRIP, isUpgraded } from "../key-change/context.ts";
 import type { KeyContext } from "../key-change/context.ts";
 import type { Execution } from "../key-change/plan-runner.ts";
 import { remainingKeys } from "../key-change/quorums.ts";
-import type { Test } from "../key-change/quorums.ts";
+import type { DutyTest } from "../key-change/quorums.ts";
 import { isStranded } from "../key-change/targets.ts";
 import { lockTerms } from "../locks/locks.ts";
 import type { Sharing } from "../options.ts";
@@ -18,7 +18,7 @@ import type { Resharings } from "./reshare.ts";
 import { keyLockSkew } from "../locks/refusal.ts";
 
 interface RunOptions {
-  readonly isReady: Test;
+  readonly isReady: DutyTest;
   readonly remove?: readonly string[];
   readonly pace?: number;
   readonly signal?: AbortSignal;
@@ -33,12 +33,16 @@ export class DeviceDealing {
     this.#resharings = resharings;
   }
 
-  /** Members leave with the last key, so that they can still deal the others. */
+  /**
+   * Reshares each of the plan's keys. Members are removed together with the last key, so that they
+   * can still deal the earlier keys.
+   */
   async execute({ plan: { params }, isReady, signal }: Execution): Promise<void> {
     const { keeper, ledger, device } = this.#context;
     const remaining = remainingKeys(this.#context, params);
     for (const key of remaining) {
-      // A proposer that removed itself could not finish the session.
+      // A proposer that removed itself here could not finish the session, so its removal comes
+      // after the loop.
       const remove =
         key === remaining.at(-1) && !params.remove.includes(device.id) ? params.remove : [];
       await this.run(key.keyset, key, { isReady, remove, pace: params.pace, signal });
@@ -74,15 +78,17 @@ export class DeviceDealing {
   }
 
   /**
-   * A rival's plan is on the ledger before it asks for the lock. Without one, the voters need not wait for rivals. If
-   * the vote splits all the same, the usual tries follow.
+   * Returns the parameters for the `resharing` lock. A competing plan reaches the ledger before its
+   * lock request, so if there is none, the voters skip their wait for rivals. If the vote still
+   * splits, the usual retries follow.
    */
   #lockTerms(pace: number): ProtectedParams["lock"] {
     const { ledger, plans, lockedResharings, device, time } = this.#context;
     const terms = lockTerms(this.#context, Math.min(600 * pace, MOST_LEASE));
     const open = [plans, lockedResharings].flatMap((log) => [...log.open(time.epoch())]);
     const hasRival = open.some(({ leader }) => leader !== device.id);
-    // The release that reads `SessionComputed` records is also the first that accepts `uncontended`.
+    // A member that reads `SessionComputed` records also accepts `uncontended`, since both came in
+    // the same release.
     const allAccept = ledger.state.constitution.members.every(
       ({ id }) => isUpgraded(this.#context, id) && mayReadComputed(ledger, id),
     );
@@ -90,7 +96,10 @@ export class DeviceDealing {
   }
 }
 
-/** The share to deal from. Right after a recovery, it may still be on its way from the guardians. */
+/**
+ * Returns this device's share to deal from. Right after a recovery, it waits briefly for the share
+ * to arrive from the guardians.
+ */
 export async function sourceShare(context: KeyContext, keyset: string): Promise<KeyShare> {
   const { keys, recoveries, reconciler, time, packages, shares, device } = context;
   const recovery = recoveries.awaitingKey(keyset);

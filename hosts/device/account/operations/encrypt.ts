@@ -1,4 +1,7 @@
-/** Encryption for all devices of the account. A ciphertext is a header, a version, a key id and XChaCha20-Poly1305 output. */
+/**
+ * Implements `Home.encrypt` and `Home.decrypt` with the account's data keys. A ciphertext consists
+ * of the bytes `AURE`, a version, a key id and XChaCha20-Poly1305 output.
+ */
 import { isBytes } from "../../../../dsl/support/built-ins.ts";
 import { ProtocolError } from "../../../../dsl/index.ts";
 import {
@@ -28,7 +31,7 @@ export interface EncryptionOptions extends CallOptions {
 const MAGIC = utf8ToBytes("AURE");
 const VERSION = 2;
 const HEADER_BYTES = MAGIC.length + 1 + KEY_ID_BYTES;
-/** Epochs to wait for a key that may be on its way. */
+/** Epochs to wait for a data key that another device may still be sending. */
 const KEY_WAIT = 10;
 
 export class Encryption {
@@ -113,7 +116,8 @@ export class Encryption {
 }
 
 function contextOf(call: Call, options: EncryptionOptions): string {
-  // A context passed in place of the options would otherwise go unauthenticated.
+  // Reject a string passed in place of the options, which would otherwise be ignored and go
+  // unauthenticated.
   const context = typeof options === "object" ? (options.context ?? "") : undefined;
   if (typeof context === "string") return context;
   throw call.error(

@@ -1,4 +1,7 @@
-/** Plans the shares of guardians: on request, and whenever keys or guardians have changed. */
+/**
+ * Plans the dealing of key shares to guardians: on a call to `entrust`, and automatically when keys
+ * or guardians change.
+ */
 import { ProtocolError } from "../../../../dsl/index.ts";
 import type { PlannedKey } from "../../../../protocols/key-change/context.ts";
 import { equalBytes } from "../../../../runtime/crypto/hash.ts";
@@ -38,7 +41,10 @@ import { postpone, postponedGuardians } from "../key-change/postponed.ts";
 import { openedStep } from "../../../../runtime/event/record.ts";
 import { waitUntil } from "../../../../runtime/time/wait-until.ts";
 
-/** Epochs without progress after which its leader restarts an automatic dealing, and after which another device does. */
+/**
+ * Epochs without progress after which an automatic dealing is restarted by its leader, or (below)
+ * taken over by another device.
+ */
 const RESTART_AFTER = 2 * WEEK;
 const TAKE_OVER_AFTER = 3 * WEEK;
 
@@ -57,8 +63,8 @@ export class Entrusting {
   }
 
   /**
-   * The epoch since which the guardian has been needed for a dealing: it lacks a share that it is meant to have, or too
-   * few guardians have theirs.
+   * Returns the epoch since which a dealing has been waiting for this guardian, because it lacks a
+   * share that it should have or too few guardians have theirs.
    */
   neededSince(id: string): number | undefined {
     const { ledger, packages, plans, recoverySet, time } = this.#context;
@@ -95,7 +101,7 @@ export class Entrusting {
     };
   }
 
-  /** Gives a refresh whose participants are all online the time to finish. */
+  /** Waits up to a round trip for the automatic dealings whose participants are all online. */
   async settle(): Promise<void> {
     const { reconciler, time } = this.#context;
     const isSettled = (): boolean => this.#due().every(({ waitingFor }) => waitingFor.length > 0);
@@ -121,12 +127,16 @@ export class Entrusting {
       return this.draft([keyset], first);
     };
     await this.#proposer.propose(draft, { automatic: true }).catch((error: unknown) => {
-      // The removal of a receiver only changes the target.
+      // Ignore the failure if a receiving guardian was removed meanwhile. The next attempt deals to
+      // the remaining guardians.
       if (receivers.every((id) => guardiansOf(this.#context.ledger).includes(id))) throw error;
     });
   }
 
-  /** A dealing needs all its receivers. A key that no guardian has yet goes to those who answer, if they are enough. */
+  /**
+   * Chooses the guardians to deal to first, since a dealing needs all its receivers. A key that no
+   * guardian has yet goes only to the responsive guardians, if they reach the threshold.
+   */
   #firstReceivers(keyset: string, target: Sharing): Sharing {
     const { packages } = this.#context;
     const current = packages.ofGuardians(keyset);
@@ -160,7 +170,10 @@ export class Entrusting {
     return this.#context.ledger.events({ session: id, step: openedStep })[0]?.epoch ?? 0;
   }
 
-  /** The epoch from which this device stops waiting for the plan, unless its dealing makes progress. */
+  /**
+   * Returns the epoch at which an automatic plan counts as stalled, unless its dealing makes
+   * progress before then.
+   */
   #stalledAt(plan: Plan): number {
     const { ledger, device, packages } = this.#context;
     if (!plan.params.automatic) return Infinity;
@@ -177,7 +190,10 @@ export class Entrusting {
     return this.#context.time.epoch() >= this.#stalledAt(plan);
   }
 
-  /** A dealing can look stalled until the device has read the relay, and has taken its own next step. */
+  /**
+   * Waits until this device has read the relay's backlog and had time for its own next step. Before
+   * that, a dealing can look stalled when it is not.
+   */
   async #catchUp(): Promise<void> {
     const { backlog, reconciler, time, signal } = this.#context;
     if (backlog !== undefined)
@@ -185,7 +201,9 @@ export class Entrusting {
     await reconciler.until(() => false, { deadline: time.epoch() + CATCH_UP });
   }
 
-  /** The guardians' events in the step that the key's latest dealing has reached, oldest first. */
+  /**
+   * Returns the guardians' events in the furthest step of the key's latest dealing, oldest first.
+   */
   #lastAnswers(keyset: string, guardians: Sharing): readonly SignedEvent[] {
     const { ledger } = this.#context;
     const last = this.#lastDealing(keyset, guardians);
@@ -198,8 +216,10 @@ export class Entrusting {
   }
 
   /**
-   * Starts a dealing again without the guardians that hold it up, once enough have answered and one of those is back.
-   * Any sooner, guardians that all visit in turn would need a further visit. A stalled dealing starts again in any case.
+   * Returns the restarts that are due. A dealing restarts without its absent guardians once a
+   * threshold has answered and an earlier responder is online again. Restarting sooner would cost
+   * an extra visit to guardians that come online one after another. A stalled dealing always
+   * restarts.
    */
   #dueRestarts(): readonly DueWork[] {
     const { plans, agent, device, time } = this.#context;
@@ -267,7 +287,8 @@ export class Entrusting {
         !this.#isUnderWay(keyset) &&
         dealers.length === 0 &&
         dueSharing(this.#context, keyset) === undefined &&
-        // A format 1 guardian does not wait for the others.
+        // A format 1 guardian does not wait for offline guardians, so with such a guardian all must
+        // be online.
         (offline.length === 0 || target.members.every((id) => isUpgraded(this.#context, id))) &&
         leaders.includes(device.id);
       return {
@@ -289,7 +310,10 @@ export class Entrusting {
       );
   }
 
-  /** The guardians who should get fresh shares of the key, if any. The threshold never changes. */
+  /**
+   * Returns the guardians that should get fresh shares of the key, or `undefined` if no dealing is
+   * due. The threshold never changes.
+   */
   #target(keyset: string): Sharing | undefined {
     const { packages, ledger } = this.#context;
     const current = packages.ofGuardians(keyset);
@@ -314,7 +338,7 @@ export class Entrusting {
     );
   }
 
-  /** The guardians that the key was generated for. */
+  /** Returns the guardians named in the plan that generated the key. */
   #inherited(keyset: string): Sharing | undefined {
     return this.#context.plans
       .all()
@@ -324,7 +348,10 @@ export class Entrusting {
       .findLast((key) => key.keyset === keyset)?.guardians;
   }
 
-  /** The reconciler does not ask again after a no. */
+  /**
+   * Returns true if a user has refused the same automatic dealing, in which case it is not proposed
+   * again.
+   */
   #wasRefused(key: PlannedKey): boolean {
     return this.#context.plans
       .all()

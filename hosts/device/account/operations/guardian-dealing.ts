@@ -1,4 +1,4 @@
-/** Carries out a plan that gives guardians their shares. */
+/** Executes a planned key change that deals shares to guardians. */
 import { ProtocolError } from "../../../../dsl/index.ts";
 import { aboutKey, resharingProtocol } from "../../../../protocols/index.ts";
 import type { ResharingParams } from "../../../../protocols/index.ts";
@@ -28,7 +28,10 @@ export class GuardianDealing {
     this.#resharings = resharings;
   }
 
-  /** All keys go at once, so that each guardian has to come online as seldom as possible. */
+  /**
+   * Deals all of the plan's keys concurrently, so that each guardian has to come online as seldom
+   * as possible.
+   */
   async execute(execution: Execution): Promise<void> {
     const keys = remainingKeys(this.#context, execution.plan.params);
     const results = await Promise.allSettled(keys.map((key) => this.#deal(key, execution)));
@@ -79,7 +82,10 @@ export class GuardianDealing {
     });
   }
 
-  /** The session that a restart has resumed, or a new one. */
+  /**
+   * Returns the key's resharing session: the one that resumed after a restart, or else a newly
+   * started one.
+   */
   async #sessionFor(
     key: PlannedKey,
     { plan, isReady }: Execution,

@@ -1,11 +1,19 @@
-/** The calls that change keys. Each drafts a plan for the proposer. */
+/**
+ * Implements `makeKey`, `replaceKey`, `reshare`, `removeDevice` and `entrust`. Each drafts a plan,
+ * which `Proposer` then runs.
+ */
 import { ProtocolError } from "../../../../dsl/index.ts";
 import { amended } from "../../../../runtime/account/amendment.ts";
 import { devicesIn, isDeviceList } from "../calls.ts";
 import { generatesKey } from "../key-change/context.ts";
-import { keysWithout, nextSharing, plannedKey, recordOwnPackages } from "../key-change/drafts.ts";
+import {
+  keysToReshareWithout,
+  nextSharing,
+  plannedKey,
+  recordOwnPackages,
+} from "../key-change/drafts.ts";
 import type { Locks } from "../locks/locks.ts";
-import { afterChoosing, beforeForcing } from "../lowered-threshold.ts";
+import { recordChosenThreshold, recordForcedThreshold } from "../lowered-threshold.ts";
 import type {
   KeyChangeOptions,
   NewKey,
@@ -90,7 +98,10 @@ export class KeyChanges {
   }
 
   /**
-   * @param isChosen whether the caller has set the key's threshold, so that a lower one is not a forced drop
+   * Drafts and runs a key change, then waits briefly for the follow-up on guardians' shares and
+   * data keys.
+   * @param isChosen returns true if the caller has set the key's threshold, so that a lower one is
+   * not a forced drop
    * @param listed the `devices` option as a positional argument, which takes precedence
    */
   async #propose(
@@ -111,23 +122,25 @@ export class KeyChanges {
         drafted = await draft();
       }
       if (drafted === undefined) return undefined;
-      // Throws for a removal that the account could not adopt.
+      // Called only for validation: `amended` throws for a removal that the account could not
+      // adopt.
       amended(ledger.state.constitution, { remove: drafted.remove }, () => []);
       changed = ["make", "entrust"].includes(drafted.operation) ? [] : drafted.keys;
       for (const { keyset, threshold } of changed)
-        if (!isChosen(keyset)) beforeForcing(this.#context, keyset, threshold);
+        if (!isChosen(keyset)) recordForcedThreshold(this.#context, keyset, threshold);
       return {
         ...drafted,
         remove: drafted.remove.filter((id) => ledger.state.member(id) !== undefined),
       };
     }, options);
     if (ledger.state.member(device.id) === undefined) return;
-    for (const { keyset } of changed) if (isChosen(keyset)) afterChoosing(this.#context, keyset);
+    for (const { keyset } of changed)
+      if (isChosen(keyset)) recordChosenThreshold(this.#context, keyset);
     await this.entrusting.settle();
     await this.#rewrap.settle();
   }
 
-  /** Carries a plan out, once the proposer has consent. */
+  /** Executes a plan that has enough consent, with the class for its operation. */
   #execute(execution: Execution): Promise<void> {
     const { params } = execution.plan;
     if (generatesKey(params)) return this.#generation.execute(execution);
@@ -140,7 +153,7 @@ export class KeyChanges {
     const { remove = [], threshold: lowest } = wanted;
     await sourceShare(this.#context, keyset);
     const key = plannedKey(this.#context, keyset, nextSharing(this.#context, keyset, wanted));
-    const others = await keysWithout(this.#context, remove, { except: keyset, lowest });
+    const others = await keysToReshareWithout(this.#context, remove, { except: keyset, lowest });
     return { operation: "reshare", keys: [...others, key], remove };
   }
 
@@ -156,7 +169,7 @@ export class KeyChanges {
       });
     return {
       operation: "remove",
-      keys: await keysWithout(this.#context, [id], { lowest }),
+      keys: await keysToReshareWithout(this.#context, [id], { lowest }),
       remove: [id],
     };
   }

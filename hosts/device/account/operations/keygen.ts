@@ -1,4 +1,4 @@
-/** Distributed key generation: a new key, or one that replaces another. */
+/** Runs distributed key generation for `makeKey` and `replaceKey`. */
 import { ProtocolError } from "../../../../dsl/index.ts";
 import { present } from "../../../../dsl/support/defined-fields.ts";
 import { genesisProtocol, groupKeyOf, packageHash } from "../../../../protocols/index.ts";
@@ -13,7 +13,7 @@ import { respondTo } from "../context.ts";
 import type { Consent } from "../key-change/consent.ts";
 import type { Draft, Execution } from "../key-change/plan-runner.ts";
 import type { KeyContext } from "../key-change/context.ts";
-import { keysWithout, nextSharing, plannedKey } from "../key-change/drafts.ts";
+import { keysToReshareWithout, nextSharing, plannedKey } from "../key-change/drafts.ts";
 import { holdersOf } from "../key-change/targets.ts";
 import type { Locks } from "../locks/locks.ts";
 import type { NewKey, NewSharing, Sharing } from "../options.ts";
@@ -22,7 +22,7 @@ import { idsOf, isSameSharing, sharingOf, withoutFormer } from "../sharing.ts";
 import { recentSessions } from "../../../../runtime/ledger/live.ts";
 import { postponedGuardians } from "../key-change/postponed.ts";
 
-const MOST_KEYS = 16;
+const MAX_KEYS = 16;
 
 export class KeyGeneration {
   readonly #context: KeyContext;
@@ -64,8 +64,8 @@ export class KeyGeneration {
         `the account has a ${keyset} key already`,
         "Use that one, change its holders with reshare, or replace it with replaceKey",
       );
-    if (existing.length >= MOST_KEYS)
-      throw keys.refused(`an account has at most ${MOST_KEYS} keys`, "Use derive for further keys");
+    if (existing.length >= MAX_KEYS)
+      throw keys.refused(`an account has at most ${MAX_KEYS} keys`, "Use derive for further keys");
     if (!/^[a-z][a-z0-9-]{0,31}$/.test(keyset)) {
       const todo = "Use up to 32 lower-case letters, digits and hyphens, starting with a letter";
       throw new ProtocolError({
@@ -87,7 +87,7 @@ export class KeyGeneration {
     const { remove = [] } = wanted;
     const key = plannedKey(this.#context, keyset, nextSharing(this.#context, keyset, wanted));
     this.#requireSelf(key);
-    for (const other of await keysWithout(this.#context, remove, { except: keyset })) {
+    for (const other of await keysToReshareWithout(this.#context, remove, { except: keyset })) {
       const { members, threshold } = holdersOf(this.#context, other.keyset);
       if (members.filter((id) => !remove.includes(id)).length >= threshold) continue;
       throw this.#context.keys.refused(
@@ -130,7 +130,10 @@ export class KeyGeneration {
     }
   }
 
-  /** The key of a session that this plan started before a restart; they share their expiry. */
+  /**
+   * Returns the key from a generation that this plan started before a restart, if there is one. The
+   * session is recognised by having the plan's expiry.
+   */
   async #resumed(key: PlannedKey, { plan, signal }: Execution): Promise<PublicPackage | undefined> {
     const { ledger, reconciler, shares, device } = this.#context;
     if (plan.params.operation !== "make") return undefined;
@@ -180,7 +183,7 @@ export class KeyGeneration {
     return made.publicPackage;
   }
 
-  /** The guardians of the first of these keys that they hold. */
+  /** Returns the guardians and threshold of the first listed key that guardians hold. */
   #guardiansOf(keysets: readonly string[]): Sharing | undefined {
     const { packages, ledger } = this.#context;
     const [shared] = keysets.flatMap((keyset) => packages.held(keyset) ?? []);

@@ -1,4 +1,7 @@
-/** Pairwise secrets with other accounts, stored for all devices of this one. */
+/**
+ * Implements `Home.offerLink`, `link` and `links`: secrets shared with other accounts, stored
+ * encrypted for all devices of this account.
+ */
 import { isBytes } from "../../../../dsl/support/built-ins.ts";
 import type { Duration } from "../../../../dsl/model/duration.ts";
 import { ProtocolError, accepted } from "../../../../dsl/index.ts";
@@ -85,7 +88,7 @@ export class Links {
         params,
         participants: { coordinator },
       } = invitation.session;
-      // An application that starts `linkProtocol` itself also answers it itself.
+      // Sessions without `managed` were started by the application, which must also answer them.
       if (!("managed" in params)) return;
       if (coordinator === device.id) return agent.decline(invitation, "the caller is gone");
       if (!voterIds(context).includes(coordinator))
@@ -150,7 +153,7 @@ export class Links {
     return link;
   }
 
-  /** The latest link with each account. */
+  /** Returns the latest link with each other account. */
   async all(options: CallOptions = {}): Promise<readonly Link[]> {
     new Call(readOnly(this.#context), "reading links", options).requireVoter();
     const links = new Map<string, Link>();
@@ -173,7 +176,10 @@ export class Links {
     return [...links.values()];
   }
 
-  /** After a recovery, earlier records may be missing. A serial far beyond the others is a Byzantine device's. */
+  /**
+   * Returns the serial number for a new link record. Earlier records may be missing after a
+   * recovery, so gaps are allowed, but a huge gap must come from a Byzantine device and is ignored.
+   */
   #nextSerial(): number {
     const serials = this.#stored().map(({ payload }) => payload.serial);
     return serials.reduce(
@@ -182,7 +188,7 @@ export class Links {
     );
   }
 
-  /** Oldest first. */
+  /** Returns the trusted link records, oldest first. */
   #stored(): readonly Note<SecretRecords["StoredLink"]>[] {
     return this.#context.recoverySet
       .trusted(secretNotes.StoredLink)
@@ -198,7 +204,8 @@ export class Links {
     const key = await ownShare(this.#context, call, "link");
     const helpers = await helpersFor(this.#context, call, key, pace);
     const upgraded = (): string[] => helpers.filter((id) => formatOf(ledger, id) >= 2);
-    // The advertisement of a device that has just joined may still be on its way.
+    // Wait before failing, since a device that has just joined may not have advertised its format
+    // yet.
     if (!(await call.waitFor(() => upgraded().length >= key.publicPackage.threshold)))
       requireFormat(ledger, helpers, 2, "linking");
     const params = { ...aboutKey(key.publicPackage), managed: true };

@@ -7,7 +7,7 @@ import type { Proposer } from "../key-change/proposer.ts";
 import { blockers } from "../key-change/quorums.ts";
 import type { Quorum } from "../key-change/quorums.ts";
 import { dueSharing, isStranded, sourceOf } from "../key-change/targets.ts";
-import { beforeForcing } from "../lowered-threshold.ts";
+import { recordForcedThreshold } from "../lowered-threshold.ts";
 import type { DueWork } from "../reconcile.ts";
 import { idsOf } from "../sharing.ts";
 import type { DeviceDealing } from "./device-dealing.ts";
@@ -85,7 +85,7 @@ export class Removals {
       const target = dueSharing(this.#context, keyset);
       const online = onlineMembers(this.#context);
       if (target === undefined) return;
-      beforeForcing(this.#context, keyset, target.threshold);
+      recordForcedThreshold(this.#context, keyset, target.threshold);
       await this.#dealing.run(keyset, target, { isReady: (id) => online.includes(id) });
     });
   }

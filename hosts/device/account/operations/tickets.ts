@@ -9,7 +9,7 @@ import { epochsOf } from "../../../../runtime/time/durations.ts";
 import { Call, PEER_WAIT, voterIds } from "../calls.ts";
 import type { CallOptions } from "../calls.ts";
 import type { AccountContext } from "../context.ts";
-import { unanswered } from "../helpers.ts";
+import { noQuorumError } from "../helpers.ts";
 import { upgradedVoters } from "../voting.ts";
 
 /** Options of `Home.issueTicket`. */
@@ -114,7 +114,7 @@ export class Tickets {
     await voteToRevoke(context, to);
     const missing = (): readonly string[] => missingVotes(context, to);
     if (!(await call.waitFor(() => state.sessionEpoch >= to, PEER_WAIT, missing)))
-      throw unanswered(this.#context, call, "Timeout", missing(), needed);
+      throw noQuorumError(this.#context, call, "Timeout", missing(), needed);
   }
 }
 
