@@ -1,4 +1,7 @@
-/** The commands of `aura`, in the order of its help. Only the one that is called is loaded. */
+/**
+ * The commands of `aura`, in the order in which its help lists them. A command's module is loaded
+ * only when the command is called.
+ */
 import { generateCommand } from "../codegen/command.ts";
 import type { AddCommand } from "../codegen/command.ts";
 import { withFileProgress } from "./terminal/progress.ts";

@@ -1,4 +1,7 @@
-/** The command `aura attack`: what honest devices make of one that cheats, in every way that there is. */
+/**
+ * `aura attack`: runs the built-in attacks with one simulated Byzantine device, and reports how the
+ * honest devices react.
+ */
 import type { AddCommand } from "../../codegen/command.ts";
 import type { AttackOptions, AttackReport } from "../../runtime/simulator/index.ts";
 import { expectCurrent } from "../loading/stale-scripts.ts";
@@ -16,7 +19,7 @@ interface AttackFlags extends AttackOptions, TrialFlags {
   readonly json?: true;
 }
 
-/** Exits with 1 where an attack harms honest devices. */
+/** Adds `aura attack`, which exits with 1 if an attack harms honest devices. */
 export const addAttack: AddCommand = (program, host, exit) => {
   addTrialFlags(program.command("attack"))
     .argument("<protocol>", "a protocol's folder, a simulation fixture (trial), or builtin:NAME")
@@ -42,7 +45,10 @@ export const addAttack: AddCommand = (program, host, exit) => {
 
 const marks = { bad: "BAD", unclear: "judge", none: "" } as const;
 
-/** What harms comes first, then what a person must judge, then what went through, then what failed. */
+/**
+ * Returns a report's sort rank: harmful attacks first, then those that need human judgement, then
+ * harmless ones that went unnoticed, then those that were noticed or failed.
+ */
 function rankOf({ harm, noticed, failure }: AttackReport): number {
   if (harm !== "none") return harm === "bad" ? 0 : 1;
   return noticed.length === 0 && failure === undefined ? 2 : 3;
@@ -50,7 +56,7 @@ function rankOf({ harm, noticed, failure }: AttackReport): number {
 
 function linesOf(reports: readonly AttackReport[]): readonly string[] {
   const [only] = reports;
-  const head = ["", "attack", "noticed by", "blamed", "outcome"];
+  const header = ["", "attack", "noticed by", "blamed", "outcome"];
   const rows = reports.map(({ name, harm, noticed, blamed, outcome, failure }) => {
     const own = failure === undefined ? [] : [`itself: ${failure}`];
     const seen = [...noticed, ...own].join("; ");
@@ -58,7 +64,7 @@ function linesOf(reports: readonly AttackReport[]): readonly string[] {
   });
   const count = (harm: AttackReport["harm"]) => reports.filter((each) => each.harm === harm).length;
   return [
-    ...aligned([head, ...rows]),
+    ...aligned([header, ...rows]),
     "",
     reports.length === 1 && only !== undefined
       ? `${only.does}.`

@@ -1,4 +1,7 @@
-/** The command `aura check`: choreographies in TypeScript, and global protocols in Scribble. */
+/**
+ * `aura check`: checks TypeScript choreographies and Scribble global protocols against the AURA
+ * rules.
+ */
 import { existsSync } from "node:fs";
 import { relative, resolve } from "node:path";
 import { Option } from "commander";
@@ -45,42 +48,50 @@ export const addCheck: AddCommand = (program, host, exit) => {
     .option("--watch", "check again after each change, until you press Ctrl+C")
     .action((files: readonly string[], { format, json, watch }: CheckOptions) => {
       const reports = withFileProgress(host, (onFile) => checkFiles(files, host.cwd, onFile));
-      for (const line of printed(reports, json === true ? "json" : format)) host.out(line);
+      for (const line of formatReports(reports, json === true ? "json" : format)) host.out(line);
       warn(reports, host);
       if (watch === true) {
         const following = followSources(host.cwd, () => {
           const found = checkFiles(files, host.cwd);
-          for (const line of [looking, ...printed(found, format)]) host.out(line);
+          for (const line of [checkingLine, ...formatReports(found, format)]) host.out(line);
           warn(found, host);
-          host.out(watching);
+          host.out(watchingLine);
         });
-        // Only now: what is saved after this line must count as a change.
-        host.out(watching);
+        // Announce watching only after the watcher has started, so that no save after the
+        // announcement is missed.
+        host.out(watchingLine);
         return following;
       }
       if (reports.length === 0) throw noneFound("check");
       if (reports.some(({ problems }) => problems.length > 0)) exit(1);
-      if (reports.some(({ problems }) => problems.some(({ code }) => code === noText))) exit(2);
+      if (reports.some(({ problems }) => problems.some(({ code }) => code === unreadableCode)))
+        exit(2);
       return undefined;
     });
 };
 
-/** On stderr, so that the output of every format stays readable to programs. */
+/** Prints warnings on stderr, so that stdout stays machine-readable in every format. */
 function warn(reports: readonly FileReport[], host: CommandHost): void {
   for (const warning of new Set(reports.flatMap(({ warnings = [] }) => warnings)))
     host.error(`warning: ${warning}`);
 }
 
-/** The problem matcher of an editor knows by these lines where the problems of one look begin and end. */
-const looking = "Checking again";
-const watching = "Watching for changes";
+/**
+ * In watch mode, an editor's problem matcher uses these two lines to find the start and end of each
+ * check's output.
+ */
+const checkingLine = "Checking again";
+const watchingLine = "Watching for changes";
 
-/** What there is to say of one file. */
+/** The result of checking one file. */
 interface FileReport {
-  /** The file, as it was named. */
+  /** The file's path as the user gave it. */
   readonly file: string;
   readonly problems: readonly SourceProblem[];
-  /** The choreographies in it, where nothing is wrong, and how many epochs each can take. */
+  /**
+   * The file's choreographies, each with its maximum duration in epochs. Empty if the file has
+   * problems.
+   */
   readonly lengths: readonly Length[];
   readonly warnings?: readonly string[];
 }
@@ -88,14 +99,16 @@ interface FileReport {
 interface Length {
   readonly name: string;
   readonly endsWithin: string;
-  /** Its author counts in time units. */
+  /**
+   * True if the choreography states timeouts as durations such as "5m", so its length is also
+   * printed in time units.
+   */
   readonly hasDurations: boolean;
 }
 
 /**
- * Checks every file, whatever is wrong with the others.
- *
- * @param files files, and folders to search; without any, the folder `cwd`
+ * Checks each file independently: a problem in one does not stop the others from being checked.
+ * @param files files, and folders to search. If empty, `cwd` is searched
  */
 export function checkFiles(
   files: readonly string[],
@@ -104,23 +117,27 @@ export function checkFiles(
 ): readonly FileReport[] {
   const named = namesOf(files, cwd);
   const project = openProject();
-  // All at once, for every file that is added later makes the compiler begin anew.
+  // Add all files up front, because each file added later makes the compiler rebuild its program.
   for (const path of named.keys())
     if (extensionProblem(path) === undefined && typeof readText(path) === "string")
       project.addSourceFileAtPathIfExists(path);
-  // A file that was found and not named may be of the language without holding a choreography.
+  // A file found by searching a folder may use the DSL without declaring a choreography. That is an
+  // error only for a file named explicitly.
   const given = new Set(files.map((file) => resolve(cwd, file)));
   const taken = new Set<string>();
   return [...named].flatMap(([path, file], done) => {
     onFile?.(done, named.size);
     const nameOf = (each: string) => named.get(each) ?? relative(cwd, each);
     const { problems, ...rest } = reportOn(path, project, taken, nameOf);
-    if (!given.has(path) && problems.some(({ code }) => code === noneInside)) return [];
+    if (!given.has(path) && problems.some(({ code }) => code === noChoreographyCode)) return [];
     return [{ file, ...rest, problems: problems.map((problem) => withFiles(problem, nameOf)) }];
   });
 }
 
-/** The paths of `files`, and of the choreographies in those that are folders, as the caller names them. */
+/**
+ * Expands folders into the choreography files inside them, and maps each absolute path to the name
+ * to print for it.
+ */
 function namesOf(files: readonly string[], cwd: string): ReadonlyMap<string, string> {
   const named = new Map<string, string>();
   const add = (path: string, name: string) => named.set(path, named.get(path) ?? name);
@@ -132,7 +149,7 @@ function namesOf(files: readonly string[], cwd: string): ReadonlyMap<string, str
   if (files.length === 0) addFolder(cwd);
   for (const file of files) {
     const path = resolve(cwd, file);
-    // Anything else is read as a file, and its report says why that fails.
+    // A path that is not a folder is treated as a file. If it cannot be read, its report says why.
     if (existsSync(`${path}/`) && lookUp(file, cwd) === "folder") addFolder(path);
     else add(path, file);
   }
@@ -141,9 +158,9 @@ function namesOf(files: readonly string[], cwd: string): ReadonlyMap<string, str
   return named;
 }
 
-/** The rules that a file can be read, and that it holds a choreography. */
-const noText = "AURA1804";
-const noneInside = "AURA1805";
+/** The diagnostic codes for a file that cannot be read, and for one without a choreography. */
+const unreadableCode = "AURA1804";
+const noChoreographyCode = "AURA1805";
 
 function reportOn(
   path: string,
@@ -154,11 +171,11 @@ function reportOn(
   const places = [{ file: path, line: 1, column: 1 }] as const;
   const text = readText(path);
   const wrong = (problems: readonly SourceProblem[]) => ({ problems, lengths: [] });
-  if (typeof text !== "string") return wrong([{ code: noText, ...text, places }]);
-  // Scribble has no time.
+  if (typeof text !== "string") return wrong([{ code: unreadableCode, ...text, places }]);
+  // Scribble has no timeouts, so no durations are reported.
   if (isScribble(path)) return wrong(compileScribble(text, path).problems);
   const misnamed = extensionProblem(path);
-  if (misnamed !== undefined) return wrong([{ code: noText, ...misnamed, places }]);
+  if (misnamed !== undefined) return wrong([{ code: unreadableCode, ...misnamed, places }]);
   const { choreographies, locals, problems } = compile(project.addSourceFileAtPath(path), taken);
   if (problems.length > 0) return wrong(problems);
   if (choreographies.length > 0) {
@@ -172,11 +189,13 @@ function reportOn(
     return { problems, lengths, warnings: [...warningsIn(choreographies, nameOf), ...leaks] };
   }
   const { todo } = noChoreography(path);
-  return wrong([{ code: noneInside, what: "the file holds no choreography", todo, places }]);
+  return wrong([
+    { code: noChoreographyCode, what: "the file holds no choreography", todo, places },
+  ]);
 }
 
-/** The lines that say what was found: for people, for programs, or as the compiler prints its own. */
-function printed(
+/** Formats the reports as plain text, as JSON, or in the style of `tsc` diagnostics. */
+function formatReports(
   reports: readonly FileReport[],
   format: CheckOptions["format"],
 ): readonly string[] {
@@ -206,7 +225,7 @@ function lengthLine({ name, endsWithin, hasDurations }: Length): string {
   return `  ${name} ends within ${endsWithin} epoch${endsWithin === "1" ? "" : "s"}${time}.`;
 }
 
-/** As in `1d 2h 30s`. */
+/** Formats a number of seconds like `1d 2h 30s`. */
 function inUnits(seconds: number): string {
   const counts = {
     d: seconds / 86_400,
@@ -242,7 +261,8 @@ function asJson({ file, problems, lengths, warnings = [] }: FileReport) {
       const { code, role, step, places } = problem;
       return { code, message: messageOf(problem), role, step, places };
     }),
-    // Not among the diagnostics, each of which means that the file is refused.
+    // Warnings are kept apart from `diagnostics`, because any diagnostic means that the file is
+    // rejected.
     warnings: warnings.length > 0 ? warnings : undefined,
   };
 }

@@ -52,7 +52,8 @@ export const addDevice: AddCommand = (program, host) => {
         await createAccount(home, name, called.opts<DeviceFlags>().relay);
       }),
     );
-  // The shell splits a code that was wrapped across lines.
+  // The code is variadic, because the shell splits an invitation code that was wrapped across
+  // lines.
   command("join <name> <code...>", "join an account with an invitation code, and run the device")
     .option("--passphrase", PASSPHRASE)
     .action((name: string, code: readonly string[], _: unknown, called: Command) =>

@@ -1,4 +1,4 @@
-/** The command `aura draw`: choreographies as Mermaid diagrams. */
+/** `aura draw`: writes choreographies as Mermaid diagrams. */
 import { writeFileSync } from "node:fs";
 import { dirname, join, relative, resolve } from "node:path";
 import type { AddCommand } from "../../codegen/command.ts";
@@ -43,7 +43,10 @@ export const addDraw: AddCommand = (program, host, exit) => {
     });
 };
 
-/** Names and texts: all roles of each choreography in one diagram, and each role's states; or `only` its. */
+/**
+ * Returns the file name and text of each diagram: a sequence diagram per choreography and a state
+ * diagram per role. With `only`, returns just that role's state diagrams.
+ */
 function diagramsOf(
   { choreographies, locals }: Compilation,
   file: string,

@@ -1,4 +1,4 @@
-/** The command `aura explain`: what a rule of the language says, and why. */
+/** `aura explain`: prints an AURA rule, the reason for it and an example fix. */
 import { fileURLToPath } from "node:url";
 import type { AddCommand } from "../../codegen/command.ts";
 import { readSource } from "../../codegen/files/text-file.ts";
@@ -6,7 +6,7 @@ import { diagnostics, isDiagnosticCode } from "../../dsl/check/diagnostics.ts";
 import type { Diagnostic, DiagnosticCode } from "../../dsl/check/diagnostics.ts";
 import { ProtocolError } from "../../dsl/index.ts";
 
-/** Widest line of an explanation. */
+/** The column at which explanations are wrapped. */
 const width = 80;
 
 export const addExplain: AddCommand = (program, host) => {
@@ -26,21 +26,26 @@ function explained(code: string): readonly string[] {
     });
   }
   const { rule, title, explanation }: Diagnostic = diagnostics[name];
-  const remedy = remedyOf(name);
+  const remedy = exampleFixOf(name);
   const heading = remedy.some((line) => line.includes("…"))
     ? "Example fix (… stands for the other options):"
     : "Example fix:";
   return [`${name} (${rule}): ${title}`, "", ...wrapped(explanation), "", heading, "", ...remedy];
 }
 
-/** A program that breaks the rule, and the lines that mend it. */
-function remedyOf(name: DiagnosticCode): readonly string[] {
+/**
+ * Reads a rule's example fix from the docs: the diff that corrects a program which breaks the rule.
+ */
+function exampleFixOf(name: DiagnosticCode): readonly string[] {
   const root = import.meta.url.endsWith(".js") ? "../../.." : "../..";
   const remedy = new URL(`${root}/docs/reference/rules/${name}.diff`, import.meta.url);
   return readSource(fileURLToPath(remedy)).trimEnd().split("\n");
 }
 
-/** The code whose number is closest to the digits of `name`. */
+/**
+ * Returns the rule code that is numerically closest to the digits in `name`, to suggest after a
+ * typo.
+ */
 function nearestCode(name: string): string {
   const number = (code: string) => Number(code.replaceAll(/\D/g, "").slice(0, 9));
   const wanted = number(name);

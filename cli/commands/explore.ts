@@ -1,4 +1,7 @@
-/** The command `aura explore`: a page that shows a choreography, what each role sees of it, and a run. */
+/**
+ * `aura explore`: serves or writes a web page that shows a choreography, each role's part in it,
+ * and a run.
+ */
 import { statSync } from "node:fs";
 import { dirname, resolve } from "node:path";
 import { Option } from "commander";
@@ -50,7 +53,10 @@ async function write(protocol: string, flags: ExploreFlags, out: string, host: C
   host.out(`written: ${out}`);
 }
 
-/** @returns the exit code */
+/**
+ * Serves the explorer page until the user interrupts the command.
+ * @returns the exit code
+ */
 async function show(protocol: string, flags: ExploreFlags, host: CommandHost): Promise<0 | 2> {
   const { openInBrowser, pageFor, startExplorer } = await import("../explorer/server.ts");
   const { followLedger } = await import("../explorer/live.ts");
@@ -63,7 +69,8 @@ async function show(protocol: string, flags: ExploreFlags, host: CommandHost): P
   ];
   const server = await startExplorer(() => pageFor([protocol, ...runs]), port, systemEntropy);
   try {
-    // While watching, a mistake is shown on the page until it is mended.
+    // With `--watch`, a build error is shown on the page until it is fixed, instead of ending the
+    // command.
     const failure = flags.watch === true && run.length === 0 ? undefined : await server.failure();
     if (failure !== undefined) {
       host.error(failure);

@@ -1,4 +1,7 @@
-/** The command `aura freeze`. */
+/**
+ * `aura freeze`: copies a protocol's current version, so that a server can keep serving it after an
+ * upgrade.
+ */
 import type { AddCommand } from "../../codegen/command.ts";
 import { freeze } from "../../codegen/freeze/freeze.ts";
 

@@ -1,4 +1,4 @@
-/** The command `aura generate --watch`. */
+/** `aura generate --watch`: regenerates the role scripts whenever their sources change. */
 import type { CommandHost } from "../../codegen/command.ts";
 import { existing } from "../../codegen/generate.ts";
 import { untilInterrupted } from "../terminal/interrupt.ts";

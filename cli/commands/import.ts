@@ -1,4 +1,7 @@
-/** The command `aura import`: a Scribble protocol as a choreography for its author to fill in. */
+/**
+ * `aura import`: converts a Scribble protocol to a choreography skeleton for the author to
+ * complete.
+ */
 import type { AddCommand } from "../../codegen/command.ts";
 import { compileScribble } from "../../codegen/compile.ts";
 import { problemLines } from "../../codegen/problem.ts";
@@ -41,7 +44,10 @@ export const addImport: AddCommand = (program, host, exit) => {
     });
 };
 
-/** Each choreography is a file of its own, so that one is to be chosen. */
+/**
+ * Returns the only protocol found. The command writes one choreography, so with several the user
+ * must pass `--protocol`.
+ */
 function onlyOne(found: readonly ImportedChoreography[], file: string): ImportedChoreography {
   const [first, ...others] = found;
   if (first !== undefined && others.length === 0) return first;

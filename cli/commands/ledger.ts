@@ -1,4 +1,4 @@
-/** The command `aura ledger inspect`: a look at the ledger that a device keeps in a folder. */
+/** `aura ledger inspect`: prints the contents of a device's ledger folder without changing it. */
 import { resolve } from "node:path";
 import type { AddCommand } from "../../codegen/command.ts";
 import { counted, printable } from "../../runtime/event/show.ts";
@@ -9,7 +9,10 @@ import { nodeFiles } from "../../runtime/platform/node-files.ts";
 import { accessToLedger } from "../loading/ledger-keys.ts";
 import { addPassphraseFlag } from "../flags/passphrase.ts";
 
-/** `inspect` exits with 1 where there is damage or evidence against a device, with 2 where no ledger. */
+/**
+ * Adds `aura ledger inspect`. It exits with 1 if it finds damage or evidence against a device, and
+ * with 2 if the folder has no ledger.
+ */
 export const addLedger: AddCommand = (program, host, exit) => {
   addPassphraseFlag(program.command("ledger").command("inspect"), host)
     .description("list sessions, events, refused input, evidence against devices, and damage")

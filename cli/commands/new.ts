@@ -1,4 +1,4 @@
-/** The command `aura new`: a folder with a protocol, its test and a runner, to begin one's own from. */
+/** `aura new`: creates a starter folder with a protocol, its test and a program that runs it. */
 import { existsSync, writeFileSync } from "node:fs";
 import { basename, dirname, join, relative, resolve, sep } from "node:path";
 import type { AddCommand } from "../../codegen/command.ts";
@@ -40,7 +40,8 @@ export const addNew: AddCommand = (program, host) => {
       const source = ["test", "main", "trial"].includes(name) ? "choreography.ts" : `${name}.ts`;
       const starter = inline === true ? inlineStarter : contractStarter;
       const files = { [source]: starter.protocol, ...starter.files };
-      // A project without a tsconfig.json gets one that compiles to JavaScript.
+      // Default to `.js` imports: a project without a tsconfig.json is given one that compiles to
+      // JavaScript.
       const extension = moduleExtension(join(host.cwd, folder, source).replaceAll(sep, "/"), ".js");
       onDisk(folder, () => {
         for (const [file, text] of Object.entries(files)) {
@@ -54,7 +55,8 @@ export const addNew: AddCommand = (program, host) => {
           host.out(`written ${folder}/${file}`);
         }
       });
-      // Before generating: the configuration decides how scripts import each other.
+      // Set up the project before generating, because its tsconfig.json determines the import
+      // extensions in the scripts.
       const next = setUpProject(folder, manifest, host);
       const { outcomes } = generate({ files: [`${folder}/${source}`], cwd: host.cwd });
       for (const { path, status } of outcomes) host.out(`${status} ${path}`);
@@ -62,7 +64,10 @@ export const addNew: AddCommand = (program, host) => {
     });
 };
 
-/** The protocol's constant, which must differ from every other name in the templates. */
+/**
+ * Returns the identifier for the protocol's exported constant, avoiding reserved words and every
+ * name that the templates use.
+ */
 function constantOf(name: string): string {
   const constant = name.replaceAll(/-(.)/g, (_, letter: string) => letter.toUpperCase());
   const used = [...languageNames, ...schemaNames, ...commonJsNames, ...templateNames];

@@ -1,4 +1,6 @@
-/** The command `aura receipt`: writes down what devices said in a session, and checks what somebody wrote down. */
+/**
+ * `aura receipt`: exports a session's signed transcript from a ledger, or verifies such a receipt.
+ */
 import { resolve } from "node:path";
 import type { AddCommand, CommandHost } from "../../codegen/command.ts";
 import { requireText } from "../../codegen/files/text-file.ts";
@@ -26,7 +28,10 @@ interface ReceiptFlags {
   readonly page?: string;
 }
 
-/** Exits with 1 for a receipt that does not hold, or whose keys are not proved. */
+/**
+ * Adds `aura receipt`. With `--check`, it exits with 1 if the receipt is invalid or a signer's key
+ * is unverified.
+ */
 export const addReceipt: AddCommand = (program, host, exit) => {
   addPassphraseFlag(program.command("receipt"), host)
     .argument("[folder]", "the ledger folder: .aura/<name>/ledger")
@@ -66,7 +71,10 @@ function write(folder: string, begins: string, flags: ReceiptFlags, host: Comman
   save(file, `${JSON.stringify(receipt, undefined, 2)}\n`, flags, host);
 }
 
-/** A stream's segments, which are sessions of their own. */
+/**
+ * Returns the ids of the sessions that continue this session's stream. Each segment of a stream is
+ * a separate session.
+ */
 function segmentsOf(ledger: Ledger, session: string): readonly string[] {
   const openings = ledger.state
     .sessions()
@@ -121,7 +129,8 @@ function summary(receipt: Receipt): readonly string[] {
       return `at fault: ${device} ${what} (${source}; events ${shown.join(", ")})`;
     }),
   ];
-  // Whoever has opened the session chose the names of its protocol and its roles.
+  // Escape the text, because the session's initiator chose the protocol and role names and may be
+  // malicious.
   return lines.map(printable);
 }
 

@@ -34,7 +34,10 @@ const size = quantity(
   "500MB, 2GB",
 );
 const time = quantity({ s: 1, min: 60, h: 3600, d: 86_400 }, "90m, 12h, 30d");
-/** `m` is not among the units above, which ignore case: `6M`, meant as months, must not delete messages after minutes. */
+/**
+ * Parses a duration. The units of `time` ignore case and so omit `m`: otherwise `6M`, meant as
+ * months, would delete messages after six minutes.
+ */
 const duration = (text: string): number => {
   const seconds = secondsOf(text.trim());
   return time(seconds === undefined ? text : `${seconds}s`);
@@ -152,7 +155,7 @@ function tlsOf(
     try {
       return readFileSync(resolve(cwd, file));
     } catch (error) {
-      // The argument may be the key itself, as PEM or in base64.
+      // Do not echo the argument if it looks like the private key itself, as PEM or base64.
       if (/-----|\n|^(?:LS0t|M[A-I])[A-Za-z\d+/= ]{50,}$/.test(file))
         throw invalid(
           `${flag} does not name a file`,

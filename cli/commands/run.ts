@@ -1,4 +1,7 @@
-/** The command `aura run`: plays a role of a protocol, with other terminals on this machine as contacts. */
+/**
+ * `aura run`: plays a role of a protocol in this terminal. The other roles run in other terminals
+ * on this machine, each with a temporary account.
+ */
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -51,7 +54,7 @@ const policy: Policy = {
   sign: () => refusal,
 };
 
-/** Exits with 1 if the session fails. */
+/** Adds `aura run`, which exits with 1 if the session fails. */
 export const addRun: AddCommand = (program, host, exit) => {
   program
     .command("run")

@@ -1,4 +1,7 @@
-/** The command `aura sessions`: lists the sessions in a server's store, and opens one in the explorer. It only reads. */
+/**
+ * `aura sessions`: lists the sessions in a server's store, or opens one in the explorer. It never
+ * writes to the store.
+ */
 import { Option } from "commander";
 import type { AddCommand, CommandHost } from "../../codegen/command.ts";
 import { readStore } from "../../hosts/server/store/store-reader.ts";
@@ -20,7 +23,7 @@ interface SessionsFlags extends Filter, PageFlags {
   readonly keyFile?: string;
 }
 
-/** Exits with 1 if the list lacks sessions that cannot be read. */
+/** Adds `aura sessions`, which exits with 1 if some stored sessions cannot be read. */
 export const addSessions: AddCommand = (program, host, exit) => {
   program
     .command("sessions")

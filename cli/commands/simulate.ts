@@ -1,4 +1,7 @@
-/** The command `aura simulate`: runs a protocol in worlds that go wrong, and says where it breaks. */
+/**
+ * `aura simulate`: runs a protocol in many scenarios with injected faults, and reports the
+ * properties that are violated.
+ */
 import { extname, resolve } from "node:path";
 import { InvalidArgumentError, Option } from "commander";
 import type { AddCommand } from "../../codegen/command.ts";
@@ -62,12 +65,15 @@ export const addSimulate: AddCommand = (program, host, exit) => {
       const { trial, runOne } = batch;
       if (setup.file !== undefined && setup.replay === undefined)
         expectSteps(setup.file, trial, protocol);
-      // Only a random scenario may be replaced by a smaller one.
-      const isFree = setup.file === undefined && setup.replay === undefined;
+      // Only random scenarios are shrunk. A scenario file or replay code is reported as given.
+      const isRandom = setup.file === undefined && setup.replay === undefined;
       const { series, findings } = await withProgress(host.status, async (progress) => {
         const all = await runScenarios(batch, setup, options.jobs, progress);
         const unshrunk = all.broken.map((each) => ({ ...each, smallest: each.first }));
-        return { series: all, findings: isFree ? await shrunk(all, runOne, progress) : unshrunk };
+        return {
+          series: all,
+          findings: isRandom ? await shrinkFindings(all, runOne, progress) : unshrunk,
+        };
       });
       const place = setup.trial.path;
       const flags =
@@ -75,7 +81,8 @@ export const addSimulate: AddCommand = (program, host, exit) => {
       const again = (report: Report) =>
         `aura simulate ${protocol}${flags} --replay ${wordOf(report.scenario)}`;
       const source = choreographyFile(resolve(host.cwd, place));
-      // The explorer has no such flag, and would show another run.
+      // `aura explore` has no `--server` flag and would show a different run, so it is suggested
+      // only without that flag.
       const isShown = source !== undefined && options.server === undefined;
       const see = ({ scenario }: Report): readonly string[] =>
         isShown ? [`Explore: aura explore ${place}${flags} --replay ${wordOf(scenario)}`] : [];
@@ -83,8 +90,8 @@ export const addSimulate: AddCommand = (program, host, exit) => {
         options.json === true
           ? [asJson(series, findings, again)]
           : [
-              ...summary(protocol, series, isFree),
-              ...findings.flatMap((each) => told(each, see, again)),
+              ...summary(protocol, series, isRandom),
+              ...findings.flatMap((each) => findingLines(each, see, again)),
             ];
       for (const line of lines) host.out(line);
       const isBare = trial.begin === undefined;
@@ -118,7 +125,7 @@ interface Finding extends BrokenRuns {
   readonly smallest: Report;
 }
 
-async function shrunk(
+async function shrinkFindings(
   { broken }: Series,
   run: RunScenario,
   progress: ProgressLine,
@@ -136,7 +143,11 @@ async function shrunk(
   return findings;
 }
 
-/** @param isWide whether the runs differ so much that they might have taken each way */
+/**
+ * Formats the number of runs and the counts of how the roles ended.
+ * @param isWide true if the runs are random, which makes it meaningful to list endings that were
+ * never reached
+ */
 function summary(
   protocol: string,
   { runs, ends, hasty, notReached }: Series,
@@ -155,8 +166,10 @@ function summary(
   ];
 }
 
-/** What broke, how it comes about, and how to see it again. */
-function told(
+/**
+ * Formats a violated property with its reasons, its smallest trace and the commands that replay it.
+ */
+function findingLines(
   { property, runs, smallest }: Finding,
   see: (report: Report) => readonly string[],
   again: (report: Report) => string,

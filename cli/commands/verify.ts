@@ -1,4 +1,7 @@
-/** The command `aura verify`: every run of a choreography in small worlds. */
+/**
+ * `aura verify`: model-checks choreographies, exploring every run for small numbers of devices,
+ * crashes and iterations.
+ */
 import { relative } from "node:path";
 import { Option } from "commander";
 import type { AddCommand } from "../../codegen/command.ts";
@@ -11,7 +14,7 @@ import { verifierOf } from "../../runtime/verify/verify.ts";
 import type { Verification, VerifyOptions } from "../../runtime/verify/verify.ts";
 import { WorldSetting, badWorld } from "../../runtime/verify/world.ts";
 import type { Timeouts } from "../../runtime/verify/world.ts";
-import { wordOfTold } from "../explorer/counterexample.ts";
+import { encodeCounterexample } from "../explorer/counterexample.ts";
 import { between } from "../flags/parsers.ts";
 import { forceFlag, writeOutput } from "../output/write-file.ts";
 import { withProgress } from "../terminal/progress.ts";
@@ -34,10 +37,10 @@ interface VerifyCommandOptions {
   readonly json?: boolean;
 }
 
-type World = Omit<VerifyOptions, "faults">;
+type Model = Omit<VerifyOptions, "faults">;
 
-/** A choreography in one world. */
-interface CheckedWorld extends Verification {
+/** The result of checking one choreography in one model. */
+interface CheckedModel extends Verification {
   readonly protocol: string;
   readonly devices: Readonly<Record<string, number>>;
   readonly faults: number;
@@ -83,7 +86,7 @@ export const addVerify: AddCommand = (program, host, exit) => {
       );
       const [first] = protocols;
       if (first === undefined) throw noChoreography(file);
-      const worlds = (one: SymbolicProtocol) => worldsOf(one, symbolic, options);
+      const worlds = (one: SymbolicProtocol) => modelsOf(one, symbolic, options);
       if (options.promela !== undefined) {
         const target = options.promela;
         const text = worlds(first).map((world) =>
@@ -122,7 +125,10 @@ function timeoutsOption(): Option {
     .default("any");
 }
 
-/** With `--server`, the choreographies that have its roles. If none has, checking them says what is wrong. */
+/**
+ * Selects the choreographies that have the roles named by `--server`. If none has, returns them
+ * all, so that the checker reports the error.
+ */
 function servedAmong(
   protocols: readonly SymbolicProtocol[],
   { server = [] }: VerifyCommandOptions,
@@ -133,12 +139,15 @@ function servedAmong(
   return served.length > 0 ? served : protocols;
 }
 
-/** The worlds that were asked for; without families, the number of devices makes no difference. */
-function worldsOf(
+/**
+ * Returns one model per requested family size. A choreography without families needs only one
+ * model.
+ */
+function modelsOf(
   { families }: SymbolicProtocol,
   { meaning }: SymbolicScripts,
   options: VerifyCommandOptions,
-): readonly World[] {
+): readonly Model[] {
   const { devices, timeouts, turns, limit, server, param: params } = options;
   const counts = families.length === 0 ? devices.slice(0, 1) : devices;
   return counts.map((each) => ({
@@ -153,11 +162,11 @@ function worldsOf(
 }
 
 function checkAll(
-  models: readonly { readonly one: SymbolicProtocol; readonly world: World }[],
+  models: readonly { readonly one: SymbolicProtocol; readonly world: Model }[],
   crashes: readonly number[],
   progress: ProgressLine,
-): readonly CheckedWorld[] {
-  const results: CheckedWorld[] = [];
+): readonly CheckedModel[] {
+  const results: CheckedModel[] = [];
   const total = models.length * crashes.length;
   for (const { one, world } of models) {
     let states = 0;
@@ -177,18 +186,20 @@ function checkAll(
   return results;
 }
 
-function limitError(results: readonly CheckedWorld[], limit: number): string {
+function limitError(results: readonly CheckedModel[], limit: number): string {
   return results.every(({ isExhaustive, unfinished }) => isExhaustive || unfinished !== undefined)
     ? `Not verified: the check of compensation stopped at ${limit} states. The other properties hold. Raise --limit, or test undo with aura simulate.`
     : `Not verified: the search stopped at ${limit} states. Raise --limit, or lower --devices, --faults or --turns.`;
 }
 
-function jsonOf(results: readonly CheckedWorld[]): string {
+function jsonOf(results: readonly CheckedModel[]): string {
   return JSON.stringify(results, undefined, 2);
 }
 
-/** A row for each world, and below the first run that shows each thing that is wrong. */
-function tableOf(results: readonly CheckedWorld[], file: string): readonly string[] {
+/**
+ * Formats one table row per model, followed by the first counterexample to each violated property.
+ */
+function tableOf(results: readonly CheckedModel[], file: string): readonly string[] {
   const rows = results.map((result) => [
     result.protocol,
     Object.entries(result.devices)
@@ -199,7 +210,7 @@ function tableOf(results: readonly CheckedWorld[], file: string): readonly strin
     String(result.states),
     verdictOf(result),
   ]);
-  const head = ["protocol", "devices", "crashes", "timeouts", "states", "verdict"];
+  const header = ["protocol", "devices", "crashes", "timeouts", "states", "verdict"];
   const shown = new Set<string>();
   const examples = results.flatMap(({ protocol, devices, counterexamples }) =>
     counterexamples.flatMap(({ property, broken, trace, steps, diagram }) => {
@@ -207,11 +218,11 @@ function tableOf(results: readonly CheckedWorld[], file: string): readonly strin
       shown.add(`${protocol} ${property}`);
       const title = `${protocol}: counterexample to "${broken}":`;
       const lines = steps.map((step, at) => `  ${at + 1}. ${step}`);
-      const see = `Explore: aura explore ${file} --replay ${wordOfTold({ protocol, devices, broken, steps: trace })}`;
+      const see = `Explore: aura explore ${file} --replay ${encodeCounterexample({ protocol, devices, broken, steps: trace })}`;
       return ["", title, ...lines, see, "", diagram.trimEnd()];
     }),
   );
-  return [...aligned([head, ...rows]), ...examples];
+  return [...aligned([header, ...rows]), ...examples];
 }
 
 function verdictOf({
@@ -220,7 +231,7 @@ function verdictOf({
   states,
   counterexamples,
   unreached,
-}: CheckedWorld): string {
+}: CheckedModel): string {
   const broken = counterexamples.map((each) => `violated: ${each.broken}`);
   const never = unreached.map((each) => `unreachable: ${each}`);
   const partly = isExhaustive ? [] : [`not exhaustive: stopped after ${states} states`];

@@ -1,4 +1,4 @@
-/** What the commands of the interactive device share. */
+/** Types and helpers shared by the commands of the interactive `aura device` console. */
 import type { Home } from "../../hosts/device/index.ts";
 import type { Duration } from "../../dsl/model/duration.ts";
 import { secondsOf } from "../../dsl/model/duration.ts";
@@ -6,7 +6,10 @@ import { ProtocolError } from "../../dsl/errors/errors.ts";
 import type { Asking } from "../../protocols/index.ts";
 
 export interface AskOptions extends Asking {
-  /** Whether a device that closes without an answer asks again when it reopens. */
+  /**
+   * True if a device that closes before the user answers will ask the question again when it
+   * reopens.
+   */
   readonly isRepeated?: boolean;
 }
 
@@ -26,15 +29,18 @@ interface CommandInput {
   readonly words: readonly string[];
   /** Everything after the command's name, as typed. */
   readonly text: string;
-  /** Fired by `cancel`. */
+  /** Aborted when the user types `cancel`. */
   readonly signal: AbortSignal;
 }
 
 interface Command {
-  /** `<required> [optional]` */
+  /** The command's arguments, in the form `<required> [optional]`. */
   readonly usage: string;
   readonly summary: string;
-  /** The methods of `Home` that errors advise, if the command has another name. */
+  /**
+   * The `Home` methods that this command stands for. Library errors name those methods, so typing
+   * one prints this command's usage.
+   */
   readonly methods?: readonly string[];
   readonly run: (input: CommandInput) => Promise<void> | void;
 }
@@ -50,7 +56,7 @@ export function requireKey({ constitution }: Home, keyset: string): void {
   });
 }
 
-/** A duration as typed, such as `10m`. A number alone means seconds. */
+/** Parses a typed duration such as `10m`. A bare number means seconds. */
 export function durationIn(name: string, word: string): Duration {
   const seconds = secondsOf(word.replace(/^\d+$/, "$&s")) ?? 0;
   if (Number.isSafeInteger(seconds) && seconds > 0) return `${BigInt(seconds)}s`;
@@ -65,7 +71,10 @@ export function toText(bytes: Uint8Array): string {
   return Buffer.from(bytes).toString("base64url");
 }
 
-/** Ignores the label that the code was printed with, and the quotes and spaces that pasting adds. */
+/**
+ * Decodes a pasted base64url code, ignoring the label that it was printed with and any quotes or
+ * spaces.
+ */
 export function fromText(text: string): Uint8Array {
   return new Uint8Array(Buffer.from(text.replaceAll(/^.*:(?=.*\w)|[^\w-]/g, ""), "base64url"));
 }

@@ -21,7 +21,10 @@ export interface ConsoleOptions extends Omit<OpenHomeOptions, "policy" | "onErro
   readonly time: TimeSource;
   /** Approves every request without asking. */
   readonly agrees: boolean;
-  /** Epochs in which a recovery can be vetoed. It replaces the one saved in the folder. */
+  /**
+   * The number of epochs during which a recovery can be vetoed. Overrides the value saved in the
+   * device's folder.
+   */
   readonly cooldown?: number | undefined;
 }
 
@@ -122,7 +125,7 @@ export class DeviceConsole {
     return opened;
   }
 
-  /** Returns at `quit`. */
+  /** Reads and executes commands until the user types `quit`. */
   async run(keyboard: Keyboard): Promise<void> {
     const report = (error: unknown): void => this.#host.error(messageOf(error));
     for (let line = await keyboard.line(); line !== undefined; line = await keyboard.line()) {
@@ -134,7 +137,8 @@ export class DeviceConsole {
       else if (name !== "")
         this.#execute(name, words, line.trimStart().slice(name.length + 1)).catch(report);
     }
-    // Without a terminal, the device keeps running.
+    // Stdin has ended, as it does without a terminal. Keep the device running until it is
+    // interrupted.
     await new Promise(() => undefined);
   }
 
@@ -147,7 +151,10 @@ export class DeviceConsole {
     await home.close();
   }
 
-  /** For wording a message, which must not fail on a closed or damaged device. */
+  /**
+   * Returns the account's status for use in a message. Falls back to the last snapshot if the
+   * device is closed or damaged.
+   */
   #status(): Promise<HomeStatus> {
     const { home } = this.#context;
     return home.status().catch(home.snapshot);
@@ -158,7 +165,10 @@ export class DeviceConsole {
     print(declinedLine(home.id, request, await this.#status()));
   }
 
-  /** Replaces the library's advice where it does not fit, and rethrows every other error. */
+  /**
+   * Prints a console-specific message for an error caused by closing or removing the device, where
+   * the library's advice would mislead. Rethrows other errors.
+   */
   async #explain(command: string, error: unknown): Promise<void> {
     const { home, warn } = this.#context;
     if (!(error instanceof ProtocolError) || error.code === "InvalidInput") throw error;
@@ -252,7 +262,10 @@ function fitsUsage(words: readonly string[], usage: string): boolean {
   });
 }
 
-/** Other devices choose some of the text, which must not control the terminal. */
+/**
+ * Escapes control and format characters, so that text from other devices cannot control the
+ * terminal.
+ */
 function escaped(text: string): string {
   return text.replaceAll(/[\p{Cc}\p{Cf}]/gu, (one) => `\\u{${one.codePointAt(0)?.toString(16)}}`);
 }

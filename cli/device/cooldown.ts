@@ -1,4 +1,7 @@
-/** Remembers `--cooldown` in a file of the device's folder, which `Home.open` and earlier releases ignore. */
+/**
+ * Saves the `--cooldown` flag in a file in the device's folder. `Home.open` and earlier releases
+ * ignore that file.
+ */
 import { ProtocolError } from "../../dsl/errors/errors.ts";
 import { stored } from "../../hosts/device/disk/storage.ts";
 import { platformOf } from "../../hosts/device/home/platform.ts";
@@ -6,19 +9,25 @@ import type { HomeFolder } from "../../hosts/device/index.ts";
 import { hasFile, writeWhole } from "../../runtime/platform/files.ts";
 import type { Files } from "../../runtime/platform/files.ts";
 
-/** In seconds. A real account needs days, so that a device that is not lost has time to veto. */
+/**
+ * The default recovery cooldown, in seconds. A real account needs days, so that a device that is
+ * not lost has time to veto.
+ */
 export const DEFAULT_COOLDOWN = 60;
 
 const FILE = "cli-cooldown";
 
-/** @throws ProtocolError `Storage` if the saved value is damaged */
+/**
+ * Returns the saved cooldown in seconds, or `undefined` if none is saved.
+ * @throws ProtocolError `Storage` if the saved value is damaged
+ */
 export async function savedCooldown(home: HomeFolder): Promise<number | undefined> {
   const path = `${home.folder}/${FILE}`;
   const bytes = await withFiles(home, `${path} cannot be read`, (files) =>
     hasFile(files, home.folder, FILE) ? files.read(path) : undefined,
   );
   if (bytes === undefined) return undefined;
-  // The unit shows that no digits were cut off.
+  // The trailing `s` proves that the file was not truncated in the middle of the number.
   const seconds = /^([1-9]\d{0,7})s\s*$/.exec(new TextDecoder().decode(bytes))?.[1];
   if (seconds !== undefined) return Number(seconds);
   throw new ProtocolError({
@@ -28,7 +37,10 @@ export async function savedCooldown(home: HomeFolder): Promise<number | undefine
   });
 }
 
-/** Call it while the device is open, so that no other process writes. */
+/**
+ * Saves the cooldown. Call this only while the device is open, so that no other process writes to
+ * its folder.
+ */
 export function saveCooldown(home: HomeFolder, seconds: number): Promise<void> {
   return withFiles(home, `the cooldown cannot be saved in ${home.folder}`, (files) =>
     writeWhole(files, home.folder, FILE, new TextEncoder().encode(`${seconds}s\n`)),

@@ -15,7 +15,7 @@ export function memberCommands({ home, print }: CommandContext): Commands {
       run: async ({ words, signal }) => {
         const lifetime = words.find((word) => /^-?\d/.test(word)) ?? LIFETIME;
         const kind = words.find((word) => word !== lifetime) ?? "device";
-        // A typo must not give a friend a vote.
+        // Refuse unknown words: a misspelt "guardian" must not invite a friend as a voting device.
         if (kind !== "device" && kind !== "guardian")
           return print("Type invite [guardian] [lifetime]");
         const invitation = await home.invite(kind, {

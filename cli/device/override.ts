@@ -1,4 +1,7 @@
-/** Commands for the manual override. A roster travels in a file, because it is too long for a terminal's input line. */
+/**
+ * Commands for the manual override, which removes devices without a quorum. The roster is passed in
+ * a file, because it is too long for a terminal's input line.
+ */
 import { readFileSync, writeFileSync } from "node:fs";
 import { resolve } from "node:path";
 import { errorMessage } from "../../dsl/support/built-ins.ts";

@@ -1,4 +1,4 @@
-/** The questions that `aura device` asks its user. */
+/** The `Policy` of `aura device`, which asks the user to approve each request. */
 import type { KeyChange, Policy } from "../../hosts/device/index.ts";
 import { accepted, rejected } from "../../dsl/index.ts";
 import type { Asking, RecoveryRequest } from "../../protocols/index.ts";
@@ -11,7 +11,10 @@ import { anyOf } from "./status.ts";
 
 interface PolicyOptions {
   readonly ask: Ask;
-  /** The device's id, once it is open. A command typed here needs no approval here. */
+  /**
+   * Returns this device's id, once it is open. Requests that this device started itself need no
+   * approval.
+   */
   readonly own: () => string;
   readonly cooldown: number;
   readonly onDeclined: (request: RecoveryRequest) => void;

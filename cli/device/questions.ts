@@ -1,4 +1,7 @@
-/** What a device asks its holder: one question at a time, so that an answer is to the one on the screen. */
+/**
+ * A queue of yes/no questions for the device's user. Only one is shown at a time, so that an answer
+ * always refers to the question on screen.
+ */
 import type { TimeSource } from "../../runtime/index.ts";
 import type { AskOptions } from "./command.ts";
 
@@ -8,8 +11,11 @@ interface Question {
   readonly answer: (isYes: boolean) => void;
 }
 
-/** In epochs: so long after a question was withdrawn, a yes may still be meant for it. */
-const TYPING = 5;
+/**
+ * For this many epochs after a question is withdrawn, a "yes" may have been meant for it, and is
+ * not applied to the next question.
+ */
+const TYPING_GRACE = 5;
 
 export class Questions {
   readonly #say: (line: string) => void;
@@ -23,7 +29,10 @@ export class Questions {
     this.#time = time;
   }
 
-  /** The answer to a question that is withdrawn is no. */
+  /**
+   * Queues a question and resolves with the answer, or with `false` if the signal withdraws the
+   * question.
+   */
   async ask(text: string, { signal, isRepeated = false }: AskOptions): Promise<boolean> {
     if (signal.aborted) return false;
     return new Promise((answer) => {
@@ -42,7 +51,10 @@ export class Questions {
     this.#show();
   }
 
-  /** Call it before the device closes and withdraws its questions. It answers none, because a no can be a veto. */
+  /**
+   * Tells the user about unanswered questions. Call this before closing the device, which withdraws
+   * them. It answers none, because a "no" can be a veto.
+   */
   close(): void {
     this.#isClosing = true;
     if (this.#open[0]?.isRepeated === false) this.#say("That question was left unanswered.");
@@ -56,7 +68,7 @@ export class Questions {
     this.#open.splice(at, 1);
     question.answer(false);
     if (at > 0 || this.#isClosing) return;
-    this.#doubtfulUntil = this.#time.epoch() + TYPING;
+    this.#doubtfulUntil = this.#time.epoch() + TYPING_GRACE;
     this.#say("That question no longer needs an answer.");
     this.#show();
   }

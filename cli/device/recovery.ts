@@ -1,11 +1,11 @@
-/** What the interactive device says about a recovery. */
+/** The messages that the interactive device prints about an account recovery. */
 import type { HomeStatus } from "../../hosts/device/index.ts";
 import type { RecoveryRequest } from "../../protocols/index.ts";
 import { durationText } from "../output/duration.ts";
 
 const UNITS: Readonly<Record<string, string>> = { d: "day", h: "hour", m: "minute", s: "second" };
 
-/** Such as `1 day 12 hours`. */
+/** Formats a number of seconds like `1 day 12 hours`. */
 export function durationInWords(seconds: number): string {
   return durationText(seconds).replaceAll(
     /(\d+)([dhms])/g,
@@ -27,7 +27,7 @@ export function recoveryQuestion({
     : `${gives}. ${wait}. Do the new device and all guardians show ${code}?`;
 }
 
-/** The effect of a no, which depends on this device's role. */
+/** Describes the effect of declining a recovery, which depends on this device's part in it. */
 export function declinedLine(
   own: string,
   { sponsor, add, code }: RecoveryRequest,
@@ -47,7 +47,10 @@ export function declinedLine(
   return `You have declined only this guardian's part: the others may still complete the recovery. For ${own} to take part, ${sponsor} must type recover again.`;
 }
 
-/** A removed device never adopts the recovery, so its own ledger still lists it as a member. */
+/**
+ * Returns a notice if a recovery has removed this device. The status must be searched for that,
+ * because a removed device never adopts the recovery and its own ledger still lists it as a member.
+ */
 export function removedLine(own: string, { recoveries }: HomeStatus): string | undefined {
   const recovery = recoveries.find(
     ({ state, remove }) => state === "committed" && remove.includes(own),

@@ -40,7 +40,7 @@ export function lossLine({ lost, survivors, confirmed }: HomeStatus["losses"][nu
     : `${lost} is reported lost. Both ${both} must confirm it.`;
 }
 
-/** An epoch of `aura device` is a second. */
+/** Rewrites "N epochs" in a message as a duration. In `aura device`, an epoch is one second. */
 function withoutEpochs(text: string): string {
   return text.replaceAll(/\b(\d+) epochs\b/g, (_, count: string) => durationInWords(Number(count)));
 }

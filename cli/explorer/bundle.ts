@@ -1,25 +1,29 @@
-/** The simulator and a protocol as one script, which a page can run by itself. */
+/**
+ * Bundles the simulator and a protocol into one script, which the explorer page runs in a web
+ * worker.
+ */
 import { fileURLToPath } from "node:url";
 import type { Plugin } from "esbuild";
 import { readSource } from "../../codegen/files/text-file.ts";
 import { errorMessage } from "../../dsl/support/built-ins.ts";
 import { ProtocolError } from "../../dsl/index.ts";
 
-/** The folder of the package, with its slash. */
-const home = fileURLToPath(new URL("../../../", import.meta.url));
+/** The package's root folder, with a trailing slash. */
+const packageRoot = fileURLToPath(new URL("../../../", import.meta.url));
 
 /**
- * @param modules with the trial of the protocol, or its scripts
- * @param actions the modules of `--actions`
- * @param params those of `--params`
- * @throws ProtocolError `InvalidInput` where they need what a browser does not have
+ * Returns the source of the bundled worker script.
+ * @param modules the modules that export the protocol's trial or scripts
+ * @param actions the modules given with `--actions`
+ * @param params the value of `--params`
+ * @throws ProtocolError `InvalidInput` if the modules cannot be bundled for a browser
  */
 export async function bundled(
   modules: readonly string[],
   actions: readonly string[],
   params: unknown,
 ): Promise<string> {
-  // Only here: whoever imports the package gets none of it.
+  // Import esbuild lazily, so that it is loaded only when a page is built.
   const { build } = await import("esbuild");
   const all = [...modules, ...actions];
   const names = all.map((_, at) => `module${at}`);
@@ -32,7 +36,7 @@ export async function bundled(
   ];
   try {
     const { outputFiles } = await build({
-      stdin: { contents: lines.join("\n"), resolveDir: home },
+      stdin: { contents: lines.join("\n"), resolveDir: packageRoot },
       bundle: true,
       minify: true,
       write: false,
@@ -52,7 +56,10 @@ export async function bundled(
   }
 }
 
-/** The language and the runtime are always those of the command: of two copies, neither knew the errors of the other. */
+/**
+ * An esbuild plugin that resolves the DSL and the runtime to the CLI's own copy. With two copies in
+ * the bundle, neither would recognize the other's error classes.
+ */
 const oneRuntime: Plugin = {
   name: "one runtime",
   setup: (build) => {
@@ -60,21 +67,22 @@ const oneRuntime: Plugin = {
       contents: readSource(path),
       loader: "ts",
     }));
-    // Of the root export, a protocol uses only the language.
+    // A protocol uses only the DSL from the package's root export, so bundle nothing else.
     build.onResolve({ filter: /^aura-choreography$/ }, ({ kind }) =>
       build.resolve("aura-choreography/dsl", { kind }),
     );
     build.onResolve({ filter: /^aura-choreography\// }, ({ path, kind, pluginData }) =>
-      pluginData === home
+      pluginData === packageRoot
         ? undefined
-        : build.resolve(path, { kind, resolveDir: home, pluginData: home }),
+        : build.resolve(path, { kind, resolveDir: packageRoot, pluginData: packageRoot }),
     );
     build.onResolve({ filter: /^\./ }, async ({ path, kind, resolveDir, pluginData }) => {
-      if (pluginData === home) return undefined;
-      const found = await build.resolve(path, { kind, resolveDir, pluginData: home });
-      if (!found.path.startsWith(home)) return found;
-      const [, own] = /^((?:dsl|runtime)\/.*)\.ts$/.exec(found.path.slice(home.length)) ?? [];
-      return own === undefined ? found : { ...found, path: `${home}dist/${own}.js` };
+      if (pluginData === packageRoot) return undefined;
+      const found = await build.resolve(path, { kind, resolveDir, pluginData: packageRoot });
+      if (!found.path.startsWith(packageRoot)) return found;
+      const [, own] =
+        /^((?:dsl|runtime)\/.*)\.ts$/.exec(found.path.slice(packageRoot.length)) ?? [];
+      return own === undefined ? found : { ...found, path: `${packageRoot}dist/${own}.js` };
     });
   },
 };

@@ -1,10 +1,13 @@
-/** The steps inside a call, as steps of the choreography that is shown. */
+/**
+ * Converts the steps of a called choreography, so that the explorer can show them inside the
+ * caller.
+ */
 import type { ShownCall, ShownStep } from "./model.ts";
 
 /**
- * Names the callee's steps like `Stay.Dispute`, and gives them the caller's roles.
- *
- * @param roles role of the callee → role of the caller
+ * Prefixes the callee's step labels with the call's, as in `Stay.Dispute`, and replaces the
+ * callee's roles with the caller's.
+ * @param roles maps each role of the callee to the caller's role that plays it
  */
 export function shownCall(
   call: string,

@@ -1,4 +1,7 @@
-/** Who plays what in a run, also inside the choreographies that run inside. */
+/**
+ * Translates a run's notices into the explorer's lanes and wording, mapping the roles of nested
+ * calls back to the top-level roles.
+ */
 import { errorMessage } from "../../dsl/support/built-ins.ts";
 import type { ProtocolError } from "../../dsl/errors/errors.ts";
 import { allNodes } from "../../dsl/projection/script.ts";
@@ -12,40 +15,51 @@ import { durationText } from "../output/duration.ts";
 import type { Lane, Moment } from "./model.ts";
 import { withDurations } from "./reworded.ts";
 
-/** A role of the choreography that is shown; `call` is the path of the call that it plays in, such as `Stay.Appeal`. */
+/**
+ * A role of the top-level choreography. Inside a nested call, `call` is the call's path, such as
+ * `Stay.Appeal`.
+ */
 export interface PlayedRole {
   readonly role: string;
   readonly call?: string;
 }
 
-/** The name under which a step of the role's script is shown. */
+/**
+ * Returns a step's display name: its label, prefixed with the call path if the step is in a nested
+ * call.
+ */
 export function nameIn({ call }: PlayedRole, label: string): string {
   return call === undefined ? label : `${call}.${label}`;
 }
 
-type Said = Pick<Moment, "kind" | "text"> & { readonly more?: string };
+type Description = Pick<Moment, "kind" | "text"> & { readonly more?: string };
 
 export class Cast {
-  /** By role and protocol, and by role and the path of a call. */
+  /**
+   * The top-level role behind each script, keyed by "ROLE of PROTOCOL" and by "ROLE in CALL PATH".
+   */
   readonly #parts = new Map<string, PlayedRole>();
-  /** The path of each call, by its session. */
+  /** The call path of each nested session, by session id. */
   readonly #calls = new Map<string, string>();
-  /** Names of what is written, and of choices, which are told by what is written. */
-  readonly #said = new Set<string>();
+  /** The names of the steps that send a message, including choices, which are announced by one. */
+  readonly #messageSteps = new Set<string>();
   readonly #computed = new Set<string>();
-  /** Names of the steps with `failover`. */
-  readonly #voted = new Set<string>();
-  /** The role that writes a step, by its name. */
+  /** The names of the steps that have `failover`. */
+  readonly #failoverSteps = new Set<string>();
+  /** The sending role of each step, by step name. */
   readonly #writers = new Map<string, string>();
   readonly #server: string | undefined;
 
-  /** @param server the device that acts as a server */
+  /** @param server the id of the device that acts as the server, if any */
   constructor(scripts: ScriptsByRole, server?: string) {
     this.#server = server;
     for (const [role, script] of Object.entries(scripts)) this.#add(script, { role });
   }
 
-  /** One choreography can be called at several steps, by other roles at each. */
+  /**
+   * Records a nested session's call path. The protocol name is not enough, because one choreography
+   * can be called at several steps with different roles.
+   */
   enter(session: string, path: string): void {
     this.#calls.set(session, path);
   }
@@ -59,33 +73,42 @@ export class Cast {
     return this.#parts.get(path === undefined ? `${role} of ${protocol}` : `${role} in ${path}`);
   }
 
-  /** A server goes by its roles. */
+  /**
+   * Returns the lane for a device's role. A lane on the server is named after its role instead of
+   * the device.
+   */
   laneOf(device: string, role: string): Lane {
     const isOnServer = device === this.#server && role !== "";
     return isOnServer ? { device, role, name: role, isOnServer } : { device, role };
   }
 
-  /** The names of the devices that a role hears or waits for. */
+  /** Returns the display names of the senders that a role receives from or waits for. */
   sendersIn({ step, from }: Extract<Notice, { kind: "waiting" | "received" }>): string[] {
     const role = this.#writers.get(step) ?? "the server";
     return from.map((device) => (device === this.#server ? role : device));
   }
 
-  /** What a role waits for; empty if it is for its peers to confirm. */
+  /**
+   * Names the message that a role waits for. Returns "" if the role waits for its peers'
+   * confirmations.
+   */
   awaitedIn({ step, have, need }: Extract<Notice, { kind: "waiting" }>): string {
-    // Of a step with `failover`, a role needs one event: any more are votes.
-    if (this.#voted.has(step) && need > 1)
+    // A step with `failover` needs only one event, so a wait for more than one is a wait for votes.
+    if (this.#failoverSteps.has(step) && need > 1)
       return `${need - have > 1 ? "votes" : "vote"} on ${step}`;
     if (this.isRace(step)) return `the winner of ${step}`;
-    return this.#said.has(step) ? step : "";
+    return this.#messageSteps.has(step) ? step : "";
   }
 
   isRace(step: string): boolean {
     return blocksOf(step).length > 1;
   }
 
-  /** What a device reports about its compensation; nothing for any other error. */
-  reportOf(error: ProtocolError): Said | undefined {
+  /**
+   * Describes an error about compensation, such as a failed `undo`. Returns `undefined` for other
+   * errors.
+   */
+  reportOf(error: ProtocolError): Description | undefined {
     const { reason, where, cause } = error;
     const steps = new Set(doubtOf(error)?.steps.map(({ step }) => step));
     if (steps.size > 0)
@@ -101,8 +124,11 @@ export class Cast {
     return { kind: "fault", text: `fails to undo ${where.step}`, more };
   }
 
-  /** What a device does, as one goes on after its name; nothing for what is part of something else. */
-  wordsOf(notice: Exclude<Notice, { kind: "waiting" }>): Said | undefined {
+  /**
+   * Describes a notice as a phrase that follows the device's name. Returns `undefined` for a
+   * computation that is only part of another step.
+   */
+  wordsOf(notice: Exclude<Notice, { kind: "waiting" }>): Description | undefined {
     const { step } = notice;
     const call = this.partOf(notice)?.call;
     switch (notice.kind) {
@@ -150,9 +176,9 @@ export class Cast {
       const name = nameIn(part, node.label ?? "");
       if (node.instruction === "Compute") this.#computed.add(name);
       if (isRaceNode(node) && node.first === script.role) this.#writers.set(name, part.role);
-      if ("failover" in node) this.#voted.add(name);
+      if ("failover" in node) this.#failoverSteps.add(name);
       if (node.instruction === "WriteToLedger" || node.instruction === "Branch") {
-        this.#said.add(name);
+        this.#messageSteps.add(name);
         if (node.instruction === "WriteToLedger" || node.decide !== undefined)
           this.#writers.set(name, part.role);
       }

@@ -1,4 +1,4 @@
-/** A choreography as the explorer shows it. */
+/** Converts a compiled choreography to the data that the explorer page displays. */
 import type { Compilation } from "../../codegen/compile.ts";
 import type { SourceProblem } from "../../codegen/problem.ts";
 import type { SourceChoreography } from "../../codegen/read/choreography.ts";
@@ -29,7 +29,10 @@ import { sentenceOf, timeSpan, untilText } from "./words.ts";
 
 type Step = GlobalStep<SourceCode>;
 
-/** @param about what its author says of it */
+/**
+ * Builds the explorer's view of a choreography, without any runs.
+ * @param about the author's description of the choreography
+ */
 export function explored(
   choreography: SourceChoreography,
   { locals, problems }: Pick<Compilation, "locals" | "problems">,
@@ -52,18 +55,18 @@ export function explored(
   };
 }
 
-/** What a role does at the steps of each label. */
-type Doing = ReadonlyMap<string, readonly string[]>;
+/** Descriptions of one role's actions, by step label. */
+type RoleActions = ReadonlyMap<string, readonly string[]>;
 
 class ChoreographyReader {
-  /** Problems that stand at a step. */
+  /** The problems that have been attached to a step. The rest are shown above the list of steps. */
   readonly placed = new Set<SourceProblem>();
   readonly #choreography: SourceChoreography;
   readonly #problems: readonly SourceProblem[];
   readonly #known: KnownWhere<SourceCode>;
-  readonly #doing: ReadonlyMap<string, Doing>;
+  readonly #doing: ReadonlyMap<string, RoleActions>;
   #count = 0;
-  /** From when its times count. */
+  /** The words for the point from which finish times are measured. */
   #start = "the start";
 
   constructor(
@@ -74,7 +77,7 @@ class ChoreographyReader {
     this.#choreography = choreography;
     this.#problems = problems;
     this.#known = knowledgeIn(choreography.global);
-    this.#doing = new Map(locals.map((local) => [local.role, doingOf(local)]));
+    this.#doing = new Map(locals.map((local) => [local.role, roleActionsOf(local)]));
   }
 
   steps(steps: readonly Step[]): readonly ShownStep[] {
@@ -150,24 +153,30 @@ class ChoreographyReader {
     const isTimed = isEventStep(step) || step.verb === "wait";
     return [
       ...detail("Event on the ledger", isEventStep(step) ? eventName(step.event) : undefined),
-      ...detail("Action", passing(step)),
+      ...detail("Action", passedActionText(step)),
       ...detail("If the session fails", "undo" in step ? "the step is undone" : undefined),
       ...detail(
         "Commit point",
         "commits" in step ? "this step and those that it follows are final" : undefined,
       ),
       ...detail("Known to", fact?.audience.join(", ")),
-      ...detail("Agreement", fact && sameness(fact.view)),
+      ...detail("Agreement", fact && agreementText(fact.view)),
       ...detail("Validated by", isEventStep(step) ? ruleOf(step) : undefined),
-      ...detail("Times out", isEventStep(step) ? patience(step, isRaced) : callPatience(step)),
+      ...detail(
+        "Times out",
+        isEventStep(step) ? timeoutText(step, isRaced) : callTimeoutText(step),
+      ),
       ...detail(
         "Latest finish",
-        isTimed ? latest(lengthUntil(global, step), this.#start) : undefined,
+        isTimed ? latestFinishText(lengthUntil(global, step), this.#start) : undefined,
       ),
     ];
   }
 
-  /** What is wrong here, or with what is inside and no step of its own. */
+  /**
+   * Returns the problems located at this step, or at one of its branches or blocks, and marks them
+   * as placed.
+   */
   #findings(step: Step): readonly Finding[] {
     const found = this.#problems.filter(({ places: [first, ...others] }) => {
       const isFree = others.length === 0 && this.#isAt(first, partsOf(step));
@@ -177,7 +186,7 @@ class ChoreographyReader {
     return found.map(findingOf);
   }
 
-  /** What makes this branch one of two that a role cannot tell apart. */
+  /** If a role cannot tell this branch from another, describes what the role does in this one. */
   #wrongIn(part: Branch<SourceCode>): readonly string[] {
     return this.#problems.flatMap(({ role, locals = {}, places: [, ...others] }) => {
       if (!others.some((place) => this.#isAt(place, [part]))) return [];
@@ -192,7 +201,7 @@ class ChoreographyReader {
   }
 }
 
-/** A callee's type does not say that the generator has read its code from the source. */
+/** Checks that a callee's steps carry source code, which their static type does not guarantee. */
 function isFromSource(steps: readonly GlobalStep<unknown>[]): steps is readonly Step[] {
   return allSteps(steps)
     .filter(isEventStep)
@@ -217,14 +226,16 @@ const kinds = Object.freeze({
   abort: "gives up",
 } satisfies Record<Step["verb"], ShownStep["kind"]>);
 
-/** The code whose comment says what the step is for. */
+/**
+ * Returns the step's payload, action or decision function, whose doc comment describes the step.
+ */
 function purposeOf(step: Step): SourceCode | undefined {
   if (isEventStep(step)) return step.payload;
   if (step.verb === "local") return step.action;
   return step.verb === "choice" ? step.decide : undefined;
 }
 
-function passing(step: Step): string | undefined {
+function passedActionText(step: Step): string | undefined {
   if (purposeOf(step)?.isPassed !== true) return undefined;
   return `${isEventStep(step) ? step.by : ownerOf(step)} passes it at run time`;
 }
@@ -246,7 +257,7 @@ function ruleOf({ accept }: EventStep): string | undefined {
   return said === "" ? accept.text.replaceAll(/\s+/g, " ") : said;
 }
 
-function patience(step: EventStep, isRaced: boolean): string {
+function timeoutText(step: EventStep, isRaced: boolean): string {
   if (step.interrupts === true) return "only when the other blocks of its race have timed out";
   const after =
     step.until === undefined
@@ -258,20 +269,20 @@ function patience(step: EventStep, isRaced: boolean): string {
     : `${after}; ${isRaced ? "its block loses the race" : "the session aborts"}`;
 }
 
-/** Only a call with `each` has a deadline of its own. */
-function callPatience(step: Step): string | undefined {
+/** Describes a call's timeout. Only a call with `each` has a deadline of its own. */
+function callTimeoutText(step: Step): string | undefined {
   if (step.verb !== "call" || step.within === undefined) return undefined;
   const then = step.onTimeout === undefined ? "aborts" : "continues with the results so far";
   return `after ${timeSpan(step.within)}; the session ${then}`;
 }
 
-function latest(sum: string | undefined, start: string): string | undefined {
+function latestFinishText(sum: string | undefined, start: string): string | undefined {
   if (sum === undefined) return undefined;
   if (hasDate(sum)) return "depends on a date";
   return isUnbounded(sum) ? "no limit, because of a stream" : `${timeSpan(sum)} after ${start}`;
 }
 
-function sameness(isView: boolean): string {
+function agreementText(isView: boolean): string {
   return isView
     ? "View: may differ between devices"
     : "Agreed: the same on every device that has it";
@@ -285,12 +296,13 @@ function isSame(one: SourceLocation | undefined, other: SourceLocation): boolean
   return one?.file === other.file && one.line === other.line && one.column === other.column;
 }
 
-function doingOf({ choreography: { global }, body }: ProjectedRole): Doing {
+function roleActionsOf({ choreography: { global }, body }: ProjectedRole): RoleActions {
   const steps = stepsByLabel(global.steps);
   const doing = new Map<string, readonly string[]>();
   const read = (nodes: ProjectedBody<SourceCode>): void => {
     for (const node of nodes) {
-      // An `again` has the label of its loop, whose text says that it repeats.
+      // Skip `Again`: it shares its loop's label, and the loop's description already says that it
+      // repeats.
       if (node.instruction !== "Return" && node.instruction !== "Again") {
         const text = describeNode(node, steps)
           .replace(/^.*?: |\.$/g, "")

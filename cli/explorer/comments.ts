@@ -1,4 +1,4 @@
-/** What the author of a choreography says of its parts, in the comments of the code. */
+/** Extracts the author's doc comments from a choreography's source, for the explorer to display. */
 import { posix } from "node:path";
 import { Node } from "ts-morph";
 import type { SourceFile } from "ts-morph";
@@ -6,7 +6,10 @@ import { meaningOf } from "../../codegen/read/reach.ts";
 import { expressionOf, identifiersIn } from "../../codegen/read/source.ts";
 import type { SourceCode } from "../../codegen/read/source.ts";
 
-/** The first sentence of the comment at the function or event that `code` names; empty where there is none. */
+/**
+ * Returns the first sentence of the doc comment on the function or event that `code` refers to, or
+ * "" if it has none.
+ */
 export function commentOn(code: SourceCode | undefined): string {
   const expression = code && expressionOf(code);
   if (expression === undefined) return "";
@@ -22,8 +25,8 @@ export function commentOn(code: SourceCode | undefined): string {
   return firstSentence(documented.getJsDocs().at(-1)?.getDescription() ?? "");
 }
 
-/** The comment at the head of a file. */
-export function commentAtHead(file: SourceFile): string {
+/** Returns a file's leading block comment as plain text, or "" if it has none. */
+export function leadingComment(file: SourceFile): string {
   const [first] = file.getStatementsWithComments();
   const text = first?.getLeadingCommentRanges()[0]?.getText() ?? first?.getText() ?? "";
   if (!text.startsWith("/*")) return "";

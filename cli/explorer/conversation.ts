@@ -1,4 +1,7 @@
-/** The arrows between signed events. */
+/**
+ * Computes the moments and arrows of the explorer's sequence diagram from a session's signed
+ * events.
+ */
 import type { ReceiptEvent } from "../../runtime/index.ts";
 import { callOf } from "../output/receipt-calls.ts";
 import { nameOf } from "./model.ts";
@@ -9,11 +12,14 @@ import type { SignedScene } from "./signed-moment.ts";
 interface Conversation {
   readonly moments: readonly Moment[];
   readonly arrows: readonly Arrow[];
-  /** The number of each event's moment. */
+  /** For each event, the index of its moment in `moments`. */
   readonly places: readonly number[];
 }
 
-/** An arrow leads to an event from those that its author had seen last. */
+/**
+ * Builds the diagram of a session between devices. Each event gets an arrow from each of its causal
+ * parents by another author.
+ */
 export function betweenDevices(events: readonly ReceiptEvent[], scene: SignedScene): Conversation {
   const arrows = events.flatMap(({ author, after }, to) =>
     after
@@ -25,8 +31,10 @@ export function betweenDevices(events: readonly ReceiptEvent[], scene: SignedSce
 }
 
 /**
- * A server's roles share one chain of events, which does not show who told whom. So an arrow leads from a message to
- * each of its receivers: at once within the server, and otherwise to the receiver's first event that follows from it.
+ * Builds the diagram of a served session. A server's roles share one chain of events, so causal
+ * parents do not show who sent to whom.
+ * Instead, each message gets an arrow to each receiver: immediately within the server, and
+ * otherwise to the receiver's first event that causally follows the message.
  */
 export function betweenRoles(events: readonly ReceiptEvent[], scene: SignedScene): Conversation {
   const moments: Moment[] = [];
@@ -66,7 +74,8 @@ function receiversOf(
 ): number[] {
   const { lanes, steps } = scene;
   const roles = steps.find(({ label }) => label === slot?.label)?.to ?? [];
-  // A session of a call with `each` has only one member of the family.
+  // A session of a call with `each` involves only one member of the family, so only the call's
+  // participants can be receivers.
   const call = callOf(scene, event);
   const players = call && Object.values(call.participants).flat();
   return lanes.flatMap(({ device, role }, at) =>
@@ -79,7 +88,10 @@ function receiversOf(
   );
 }
 
-/** Vector clocks: for each event, the number of each author's last event in its past. */
+/**
+ * Computes a vector clock for each event: the number of each author's latest event in its causal
+ * past.
+ */
 function pastsOf(events: readonly ReceiptEvent[]): readonly ReadonlyMap<string, number>[] {
   const pasts: Map<string, number>[] = [];
   for (const { author, after } of events) {

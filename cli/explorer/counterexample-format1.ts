@@ -1,4 +1,7 @@
-/** Replay codes printed by version 0.1.0, whose steps are English sentences. That wording is frozen. */
+/**
+ * Parses the steps in replay codes printed by version 0.1.0, which are English sentences. The
+ * wording matched here must not change.
+ */
 import type { TraceStep } from "../../runtime/verify/trace.ts";
 
 export function stepOfFormat1(sentence: string): TraceStep {

@@ -1,4 +1,7 @@
-/** A counterexample of `aura verify`: its replay code, and the run that the explorer shows for it. */
+/**
+ * Encodes a counterexample of `aura verify` as a replay code, and converts it to a run for the
+ * explorer.
+ */
 import { deflateRawSync, inflateRawSync } from "node:zlib";
 import * as v from "valibot";
 import { ProtocolError } from "../../dsl/index.ts";
@@ -20,32 +23,40 @@ const stepShape: v.GenericSchema<unknown, TraceStep> = v.union([
   v.pipe(v.string(), v.transform(stepOfFormat1)),
 ]);
 
-const toldShape = v.strictObject({
+const counterexampleShape = v.strictObject({
   protocol: v.string(),
-  /** How many play each family. */
+  /** The number of devices in each role family. */
   devices: v.record(v.string(), v.pipe(v.number(), v.maxValue(100))),
   broken: v.string(),
   steps: v.pipe(v.array(stepShape), v.readonly()),
 });
 
-/** What does not hold, and the steps that show it. */
-export type Told = v.InferOutput<typeof toldShape>;
+/** A violated property, and the trace that violates it. */
+export type EncodedCounterexample = v.InferOutput<typeof counterexampleShape>;
 
-const mark = "told.";
+const codePrefix = "told.";
 
-export function wordOfTold(told: Told): string {
-  return mark + deflateRawSync(JSON.stringify(v.parse(toldShape, told))).toString("base64url");
+export function encodeCounterexample(counterexample: EncodedCounterexample): string {
+  return (
+    codePrefix +
+    deflateRawSync(JSON.stringify(v.parse(counterexampleShape, counterexample))).toString(
+      "base64url",
+    )
+  );
 }
 
-export function isToldWord(word: string): boolean {
-  return word.startsWith(mark);
+export function isCounterexampleCode(word: string): boolean {
+  return word.startsWith(codePrefix);
 }
 
-/** @throws ProtocolError `InvalidInput` for a word that {@link wordOfTold} did not make */
-export function toldOfWord(word: string): Told {
+/**
+ * Decodes a counterexample from its replay code.
+ * @throws ProtocolError `InvalidInput` if {@link encodeCounterexample} did not produce the code
+ */
+export function decodeCounterexample(word: string): EncodedCounterexample {
   try {
-    const bytes = Buffer.from(word.slice(mark.length), "base64url");
-    return v.parse(toldShape, JSON.parse(inflateRawSync(bytes).toString()));
+    const bytes = Buffer.from(word.slice(codePrefix.length), "base64url");
+    return v.parse(counterexampleShape, JSON.parse(inflateRawSync(bytes).toString()));
   } catch (cause) {
     throw new ProtocolError({
       code: "InvalidInput",
@@ -65,16 +76,19 @@ const momentKinds: Readonly<Record<TraceStep["kind"], Moment["kind"]>> = {
   returns: "returned",
 };
 
-/** The model checker names a step inside a call like `Stay/Dispute`, with an iteration or a member before the slash. */
+/**
+ * Converts the model checker's names for steps in calls (`Stay/Dispute`, possibly with an iteration
+ * or member before the slash) to the explorer's (`Stay.Dispute`).
+ */
 function withCallPaths(text: string): string {
   return text.replaceAll(/(?<=[A-Z]\w*)(?:[.#][^/]*)?\//g, ".");
 }
 
-export function runOfTold(
-  { devices, broken, steps }: Told,
+export function runOfCounterexample(
+  { devices, broken, steps }: EncodedCounterexample,
   shown: Pick<Explored, "roles" | "steps">,
 ): ShownRun {
-  // Also those that do nothing: they may be the ones that wait for ever.
+  // Give every device a lane, even one without steps: it may be the device that waits forever.
   const lanes = shown.roles.flatMap(({ name: role, isFamily }): Lane[] =>
     isFamily
       ? Array.from({ length: devices[role] ?? 0 }, (_, at) => ({
@@ -83,7 +97,7 @@ export function runOfTold(
         }))
       : [{ device: role, role }],
   );
-  /** The moments in which a device did the same, turn by turn. */
+  /** The indexes of the moments for each device, kind and label, one per iteration. */
   const done = new Map<string, readonly number[]>();
   const arrows: Arrow[] = [];
   const moments = steps.map(({ device, kind, label, from: authors, text, winner }, at): Moment => {

@@ -1,12 +1,13 @@
-/** The file that holds the choreography of a protocol. */
+/** Locates the source file of a protocol's choreography. */
 import { dirname } from "node:path";
 import { findChoreographies, searchChoreographies } from "../../codegen/generate.ts";
 import { instanceNames } from "../../codegen/project/instance-search.ts";
 import { lookUp, readSource } from "../../codegen/files/text-file.ts";
 
 /**
- * @param place a folder, a file with a choreography, or one with a trial, which stands for what is beside it
- * @returns nothing where there is none
+ * Returns the path of the choreography's file, or `undefined` if there is none.
+ * @param place a folder, a choreography file, or a trial file, in which case its folder is searched
+ * @returns the first match, if a folder has several
  */
 export function choreographyFile(place: string): string | undefined {
   const found = lookUp(place, ".");

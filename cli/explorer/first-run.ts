@@ -1,4 +1,7 @@
-/** The run that the explorer shows if none is named. Its devices are named after their roles. */
+/**
+ * Simulates the default run, which the explorer shows if the user names none. Its devices are named
+ * after their roles.
+ */
 import { ProtocolError } from "../../dsl/errors/errors.ts";
 import { familiesIn } from "../../runtime/simulator/trial.ts";
 import type { Trial } from "../../runtime/simulator/trial.ts";
@@ -7,29 +10,33 @@ import type { Lane, PlayedWorld, ShownRun } from "./model.ts";
 import { calmWorld, play } from "./play.ts";
 
 /**
- * Only a run shows who plays what. It is repeated under the new ids, so that payloads and errors have them too.
- *
- * @param isContract whether the roles pass their actions
+ * Simulates the trial twice: once to learn which device plays which role, and again with devices
+ * renamed after their roles, so that payloads and errors use those names too.
+ * @param isContract true if the roles pass their actions at run time
  */
 export async function firstRun(trial: Trial, isContract: boolean): Promise<ShownRun> {
   const { server, parties = isContract || server !== undefined } = trial;
   const world = worldFor(trial);
   const { devices } = world.scenario;
   const run = await play(trial, world);
-  // The devices of an account take several roles each.
+  // Keep the default names for an account's devices that play several roles each.
   if (!parties && devices.some((device) => rolesOf(device, run.lanes).length > 1)) return run;
   try {
     const ids = idsByRole(devices, run.lanes, server);
     const named = await play(trial, withDevices(run.world ?? world, ids));
     return outcomeOf(named) === outcomeOf(run) ? named : run;
   } catch (error) {
-    // A trial or its params may name devices.
+    // A trial or its params may refer to the default device ids, in which case the renamed run
+    // fails.
     if (error instanceof ProtocolError) return run;
     throw error;
   }
 }
 
-/** Three devices, or as many as the roles need. A trial's server has an id of `aura simulate`. */
+/**
+ * Returns a fault-free scenario with three devices, or more if the roles need them. If the trial's
+ * server has one of the device ids of `aura simulate`, the scenario uses those ids.
+ */
 function worldFor({ scripts, server }: Trial): PlayedWorld {
   const families = familiesIn(scripts).size;
   const count = Math.max(3, Object.keys(scripts).length - families + Math.min(families, 1));
@@ -47,7 +54,10 @@ function rolesOf(device: string, lanes: readonly Lane[]): readonly string[] {
   return lanes.flatMap((lane) => (lane.device === device ? lane.role : []));
 }
 
-/** An id has at most 32 lowercase letters, digits and hyphens. */
+/**
+ * Derives a unique device id from each device's roles. An id has at most 32 lowercase letters,
+ * digits and hyphens.
+ */
 function idsByRole(devices: readonly string[], lanes: readonly Lane[], server?: string): string[] {
   const stems = devices.map((device) => {
     if (device === server) return server;

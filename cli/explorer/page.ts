@@ -18,12 +18,16 @@ import { bundled } from "./bundle.ts";
 import { choreographyFile } from "./file.ts";
 import { firstRun } from "./first-run.ts";
 import { explored } from "./choreography.ts";
-import { commentAtHead } from "./comments.ts";
+import { leadingComment } from "./comments.ts";
 import { flatSteps } from "./model.ts";
 import type { Explored, ShownRun } from "./model.ts";
 import { play } from "./play.ts";
 import { protocolOfRun, signedRunIn } from "./receipt-in.ts";
-import { isToldWord, runOfTold, toldOfWord } from "./counterexample.ts";
+import {
+  isCounterexampleCode,
+  runOfCounterexample,
+  decodeCounterexample,
+} from "./counterexample.ts";
 
 /** Which runs are shown; a calm one where none is named. */
 export interface WantedRuns extends TrialFlags {
@@ -45,12 +49,12 @@ export async function explorerPage(
   cwd: string,
 ): Promise<ExplorerPage> {
   const { replay = [], run = [], actions = [] } = wanted;
-  const told = replay.filter(isToldWord).map(toldOfWord);
+  const told = replay.filter(isCounterexampleCode).map(decodeCounterexample);
   const [receipt] = run.flatMap((from) => protocolOfRun(resolve(cwd, from)) ?? []);
   let shown = choreographyIn(protocol, cwd, told[0]?.protocol ?? receipt);
   const signed = run.map((from) => signedRunIn(resolve(cwd, from), shown));
-  const scenarios = replay.filter((word) => !isToldWord(word)).map(scenarioOfWord);
-  const given = [...signed, ...told.map((each) => runOfTold(each, shown))];
+  const scenarios = replay.filter((word) => !isCounterexampleCode(word)).map(scenarioOfWord);
+  const given = [...signed, ...told.map((each) => runOfCounterexample(each, shown))];
   const worlds = scenarios.map((scenario) => ({ scenario, branches: {}, isMadeUp: false }));
   const doubts: string[] = [];
   const played: ShownRun[] = [];
@@ -98,7 +102,7 @@ export function choreographyIn(
   const { choreographies } = compiled;
   const choreography =
     choreographies.find(({ global }) => global.name === name) ?? choreographies[0];
-  if (choreography !== undefined) return explored(choreography, compiled, commentAtHead(source));
+  if (choreography !== undefined) return explored(choreography, compiled, leadingComment(source));
   const [problem] = compiled.problems;
   throw problem === undefined ? noChoreography(protocol) : errorOf(problem);
 }

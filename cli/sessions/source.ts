@@ -9,7 +9,7 @@ import { ownModules } from "../../codegen/read/reach.ts";
 import { lookUp, readSource } from "../../codegen/files/text-file.ts";
 import { printable } from "../../runtime/event/show.ts";
 import { explored } from "../explorer/choreography.ts";
-import { commentAtHead } from "../explorer/comments.ts";
+import { leadingComment } from "../explorer/comments.ts";
 import type { Explored } from "../explorer/model.ts";
 import { invalid } from "./access.ts";
 
@@ -34,7 +34,7 @@ export function sourceOf(
     const compiled = compile(source);
     problem ??= compiled.problems[0];
     for (const each of compiled.choreographies) {
-      const shown = explored(each, compiled, commentAtHead(source));
+      const shown = explored(each, compiled, leadingComment(source));
       if (digestOf(each).digest === digest) return { ...shown, doubts: [] };
       if (shown.name === name) other ??= { ...shown, doubts: [OTHER_VERSION] };
     }

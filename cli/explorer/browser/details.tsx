@@ -1,4 +1,4 @@
-/** All that is to say of one step. */
+/** The explorer's panel with the details of one step. */
 import type { JSX } from "preact";
 import type { ShownStep } from "../model.ts";
 

@@ -1,4 +1,7 @@
-/** The whole page: the protocol on one side, a run of it on the other, both at the same moment. */
+/**
+ * The explorer's root component. It shows the protocol beside a run of it, both at the selected
+ * moment.
+ */
 import { useMemo, useState } from "preact/hooks";
 import type { JSX } from "preact";
 import { flatSteps } from "../model.ts";
@@ -6,7 +9,7 @@ import type { Explored } from "../model.ts";
 import { useLive, useMoment, useSimulator } from "./hooks.tsx";
 import { Protocol } from "./protocol.tsx";
 import { Runs } from "./run.tsx";
-import { Whereabouts } from "./status.ts";
+import { StatusIndex } from "./status.ts";
 import { WhatIf } from "./what-if.tsx";
 
 export function Explorer({ shown }: { readonly shown: Explored }): JSX.Element {
@@ -18,7 +21,7 @@ export function Explorer({ shown }: { readonly shown: Explored }): JSX.Element {
   const runs = [...(isCompared && first && first !== run ? [first] : []), ...(run ? [run] : [])];
   const last = Math.max(...runs.map(({ moments }) => moments.length), 1) - 1;
   const { now, go } = useMoment(last, live.isLive || first?.status !== undefined);
-  const standing = useMemo(() => run && new Whereabouts(run), [run]);
+  const standing = useMemo(() => run && new StatusIndex(run), [run]);
   const moment = run?.moments[Math.min(now, run.moments.length - 1)];
   const choices = useMemo(
     () => flatSteps(shown.steps).filter(({ kind }) => kind === "choice"),

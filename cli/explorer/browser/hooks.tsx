@@ -1,10 +1,10 @@
-/** What changes while the page is open: the moment that is shown, simulated runs, and live ones. */
+/** Hooks for the explorer page's state: the selected moment, simulated runs and live runs. */
 import { useLayoutEffect, useMemo, useState } from "preact/hooks";
 import type { PlayedWorld, ShownRun } from "../model.ts";
 import { Simulator } from "./simulator.ts";
 
 declare global {
-  /** From the server of `aura explore`. */
+  /** The events that the page receives from the `aura explore` server. */
   interface WindowEventMap {
     "aura:runs": CustomEvent<Readonly<Record<number, ShownRun>>>;
     "aura:reload": Event;
@@ -22,7 +22,7 @@ function useEvent<Name extends keyof WindowEventMap>(
   });
 }
 
-/** The runs of the page, those of devices as they are now. */
+/** Returns the page's runs, updated whenever the server pushes a new version of a live run. */
 export function useLive(given: readonly ShownRun[]) {
   const [runs, show] = useState(given);
   const [isLive, setLive] = useState(false);
@@ -34,7 +34,10 @@ export function useLive(given: readonly ShownRun[]) {
   return { runs, isLive };
 }
 
-/** The moment that is shown; `#12` in the address begins at the twelfth. Whoever is at the end of a run stays at its end. */
+/**
+ * Tracks the selected moment and moves it with the keyboard. `#12` in the URL selects the twelfth.
+ * A selection at the end of a run follows the end as the run grows.
+ */
 export function useMoment(last: number, opensAtEnd: boolean) {
   const [wanted, want] = useState(() =>
     /^#[1-9]\d*$/.test(location.hash) ? Number(location.hash.slice(1)) - 1 : undefined,
@@ -51,13 +54,16 @@ export function useMoment(last: number, opensAtEnd: boolean) {
       event.target instanceof Element && event.target.matches("select, input:not([type=checkbox])");
     if (by === undefined || isTaken || event.ctrlKey || event.altKey || event.metaKey) return;
     event.preventDefault();
-    // Keys can come faster than the page is drawn.
+    // Use the updater form, because key presses can arrive faster than the page renders.
     want((at = 0) => kept(Math.min(at, last) + by));
   });
   return { now, go: (at: number) => want(kept(at)) };
 }
 
-/** The last "what if": its world at once, and its run when that is there. */
+/**
+ * Tracks the latest "what if" simulation. `world` changes as soon as the user edits the scenario,
+ * and `run` when the worker has finished.
+ */
 export function useSimulator() {
   const [world, ask] = useState<PlayedWorld>();
   const [run, show] = useState<ShownRun>();

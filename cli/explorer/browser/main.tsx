@@ -1,10 +1,10 @@
-/** The page of `aura explore`. */
+/** The browser entry point of the `aura explore` page. */
 import { render } from "preact";
 import type { Explored } from "../model.ts";
 import { Explorer } from "./explorer.tsx";
 
 declare global {
-  /** The command writes it into the page. */
+  /** The page's data, which `aura explore` embeds in the HTML. */
   var explored: Explored;
 }
 

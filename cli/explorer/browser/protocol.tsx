@@ -1,11 +1,14 @@
-/** The choreography, step by step, and where each device stands in it. */
+/**
+ * The explorer's protocol pane: lists the choreography's steps, and marks the step that each device
+ * has reached.
+ */
 import { useLayoutEffect, useRef, useState } from "preact/hooks";
 import type { JSX } from "preact";
 import type { Explored, Finding, Lane, Moment, ShownRole, ShownStep } from "../model.ts";
 import { flatSteps, stepAt, withCalledSteps } from "../model.ts";
 import { Details } from "./details.tsx";
 import type { Status } from "./status.ts";
-import { Telling } from "./telling.tsx";
+import { StepDiagram } from "./step-diagram.tsx";
 
 interface ProtocolProps {
   readonly shown: Explored;
@@ -14,8 +17,8 @@ interface ProtocolProps {
   readonly now: Moment | undefined;
 }
 
-/** What all steps are shown with. */
-interface Scene {
+/** The state and callbacks that every rendered step shares. */
+interface StepContext {
   readonly roles: readonly ShownRole[];
   readonly role: string | undefined;
   readonly here: ReadonlyMap<string, readonly Token[]>;
@@ -41,7 +44,8 @@ export function Protocol({ shown, lanes, status, now }: ProtocolProps): JSX.Elem
   const current = now && stepAt(all, now.step);
   const list = useRef<HTMLElement>(null);
   useLayoutEffect(() => {
-    // Only the list may scroll: on a phone, the page would take the slider from under the finger.
+    // Scroll only if the list has its own scrollbar. On a phone, scrolling the page would move the
+    // slider away from the user's finger.
     const frame = list.current?.querySelector("ol");
     if (frame && frame.scrollHeight > frame.clientHeight)
       frame.querySelector("[aria-current]")?.scrollIntoView({ block: "nearest" });
@@ -64,7 +68,7 @@ export function Protocol({ shown, lanes, status, now }: ProtocolProps): JSX.Elem
         ))}
       </div>
       {shown.findings.map((finding) => (
-        <Wrong finding={finding} />
+        <FindingMessage finding={finding} />
       ))}
       <StepList steps={steps} scene={scene} />
       <Details step={pointed ?? chosen ?? current ?? steps[0]} />
@@ -90,7 +94,7 @@ function RoleButton({ name, isOn, colour, onClick }: RoleButtonProps): JSX.Eleme
 
 interface StepsProps {
   readonly steps: readonly ShownStep[];
-  readonly scene: Scene;
+  readonly scene: StepContext;
 }
 
 function StepList({ steps, scene }: StepsProps): JSX.Element {
@@ -103,7 +107,13 @@ function StepList({ steps, scene }: StepsProps): JSX.Element {
   );
 }
 
-function Step({ step, scene }: { readonly step: ShownStep; readonly scene: Scene }): JSX.Element {
+function Step({
+  step,
+  scene,
+}: {
+  readonly step: ShownStep;
+  readonly scene: StepContext;
+}): JSX.Element {
   const { role, roles, here, now, chosen, choose, point } = scene;
   const isFaded = role !== undefined && !isPartOf(step, role);
   const looks = [
@@ -127,13 +137,13 @@ function Step({ step, scene }: { readonly step: ShownStep; readonly scene: Scene
         onPointerEnter={() => point(step)}
         onPointerLeave={() => point(undefined)}
       >
-        <Telling step={step} roles={roles} />
+        <StepDiagram step={step} roles={roles} />
         <span class="what">
           <b>{step.label}</b> {sentence(says)}
           {isFaded && <small>No part for {role}.</small>}
           {step.about !== "" && <small>{step.about}</small>}
           {step.findings.map((finding) => (
-            <Wrong finding={finding} />
+            <FindingMessage finding={finding} />
           ))}
         </span>
         <span class="tokens" aria-hidden="true">
@@ -166,7 +176,11 @@ function Step({ step, scene }: { readonly step: ShownStep; readonly scene: Scene
   );
 }
 
-function Wrong({ finding: { code, what, todo } }: { readonly finding: Finding }): JSX.Element {
+function FindingMessage({
+  finding: { code, what, todo },
+}: {
+  readonly finding: Finding;
+}): JSX.Element {
   return (
     <em>
       {sentence(what)} {todo}. ({code})
@@ -178,7 +192,7 @@ function sentence(text: string): string {
   return `${text.charAt(0).toUpperCase()}${text.slice(1)}.`;
 }
 
-/** Whether the role does something here, or in what is inside. */
+/** Returns true if the role acts in this step or in a step nested inside it. */
 function isPartOf(step: ShownStep, role: string): boolean {
   const isNamed = Object.keys(step.does).length === 0 && [...step.from, ...step.to].includes(role);
   return (

@@ -1,12 +1,15 @@
-/** Runs, moment by moment: who does what, who waits, and for whom. */
+/**
+ * The explorer's run pane: a time slider, and what each participant does or waits for at the
+ * selected moment.
+ */
 import { useMemo } from "preact/hooks";
 import type { ComponentChildren, JSX } from "preact";
 import { nameOf, timeText } from "../model.ts";
 import type { Lane, ShownRun, ShownRole } from "../model.ts";
 import {
-  Whereabouts,
+  StatusIndex,
   momentInWords,
-  momentOfParting,
+  firstDifference,
   outcomeInWords,
   whyItWaits,
 } from "./status.ts";
@@ -14,13 +17,13 @@ import type { Status } from "./status.ts";
 import { Legend, Timeline } from "./timeline.tsx";
 
 interface RunsProps {
-  /** One, or two side by side; the slider tells of the last. */
+  /** One run, or two to compare side by side. */
   readonly runs: readonly ShownRun[];
   readonly now: number;
   readonly last: number;
   readonly go: (moment: number) => void;
   readonly roles: readonly ShownRole[];
-  /** That it is live, or that another run is on its way; else empty. */
+  /** A status label, such as "Live" or "Simulating …". Empty if there is nothing to report. */
   readonly state: string;
   readonly children: ComponentChildren;
 }
@@ -80,7 +83,7 @@ function Difference({
   runs: [one, other],
   go,
 }: Pick<RunsProps, "runs" | "go">): JSX.Element | null {
-  const at = useMemo(() => one && other && momentOfParting(one, other), [one, other]);
+  const at = useMemo(() => one && other && firstDifference(one, other), [one, other]);
   if (one === undefined || other === undefined) return null;
   if (at === undefined) return <p>They are the same.</p>;
   const before = momentInWords(one, at);
@@ -112,7 +115,7 @@ function Link({
   );
 }
 
-/** What happens now, with all that is known of it. */
+/** Describes the selected moment, with its time, details and links to any evidence. */
 function Caption({ run, now, go }: Omit<PaneProps, "roles">): JSX.Element {
   const { epoch, more, slot, evidence = [] } = run.moments[now] ?? {};
   return (
@@ -133,7 +136,7 @@ function Caption({ run, now, go }: Omit<PaneProps, "roles">): JSX.Element {
   );
 }
 
-/** What run it is, and what came of it. */
+/** Shows a run's title, status, outcome and violated properties. */
 function Summary({ run, go }: Pick<PaneProps, "run" | "go">): JSX.Element {
   const [outcome, blame] = useMemo(
     () =>
@@ -176,7 +179,7 @@ interface PaneProps {
 }
 
 function Pane({ run, now: wanted, go, roles }: PaneProps): JSX.Element {
-  const standing = useMemo(() => new Whereabouts(run), [run]);
+  const standing = useMemo(() => new StatusIndex(run), [run]);
   const now = Math.min(wanted, run.moments.length - 1);
   const status = standing.at(now);
   const colours = run.lanes.map(({ role }) => roles.findIndex(({ name }) => name === role) % 6);

@@ -1,8 +1,11 @@
-/** The simulator beside the page: a worker, so that the page stays quick while it runs. */
+/** Runs the simulator in a web worker, so that the explorer page stays responsive. */
 import type { SimulatorAnswer, PlayedWorld } from "../model.ts";
 
 declare global {
-  /** The script of the worker, which the command writes into the page where the protocol can run. */
+  /**
+   * The worker's source code. `aura explore` embeds it in the page if the protocol can run in a
+   * browser.
+   */
   var simulator: string | undefined;
 }
 
@@ -14,7 +17,7 @@ export class Simulator {
     this.#script = URL.createObjectURL(new Blob([code], { type: "text/javascript" }));
   }
 
-  /** Stops the run before it, which may be a long one. */
+  /** Simulates a scenario in a new worker, terminating any simulation that is still running. */
   play(world: PlayedWorld, answer: (played: SimulatorAnswer) => void): void {
     this.#worker?.terminate();
     this.#worker = new Worker(this.#script);

@@ -1,19 +1,23 @@
-/** Where everybody stands at a moment of a run, and why. */
+/** Computes and describes the status of each participant at a given moment of a run. */
 import { durationText } from "../../output/duration.ts";
 import { nameOf } from "../model.ts";
 import type { Moment, ShownRun, ShownWait } from "../model.ts";
 
 export interface Status {
-  /** The last that the lane did; missing where it has done nothing yet. */
+  /** The lane's most recent moment. Absent if the lane has done nothing yet. */
   readonly last?: Moment;
-  /** What it waits for now. */
+  /** The wait that the lane is in at this moment, if any. */
   readonly wait?: ShownWait;
 }
 
-/** Finds who stands where without going through the whole run. */
-export class Whereabouts {
+/**
+ * An index that finds each lane's status at any moment by binary search, without scanning the run.
+ */
+export class StatusIndex {
   readonly #run: ShownRun;
-  /** Of each lane, the numbers of its moments, and its waits, both in their order. */
+  /**
+   * The indexes of each lane's moments, in order. `#waits` holds each lane's waits in the same way.
+   */
   readonly #moments: readonly (readonly number[])[];
   readonly #waits: readonly (readonly ShownWait[])[];
 
@@ -27,7 +31,7 @@ export class Whereabouts {
     this.#waits = waits;
   }
 
-  /** The status of each lane once moment `now` has happened. */
+  /** Returns the status of each lane just after moment `now`. */
   at(now: number): readonly Status[] {
     return this.#run.lanes.map((_, lane) => {
       const at = lastUntil(this.#moments[lane] ?? [], now, (each) => each);
@@ -39,7 +43,7 @@ export class Whereabouts {
   }
 }
 
-/** The last of a sorted list that is not after `now`. */
+/** Returns the last item of a sorted list whose number is at most `now`. */
 function lastUntil<T>(
   list: readonly T[],
   now: number,
@@ -56,7 +60,9 @@ function lastUntil<T>(
   return list[low - 1];
 }
 
-/** Why a device waits, as one goes on after its name. */
+/**
+ * Describes a wait as a phrase that follows the device's name, such as "waits for Bid from alice".
+ */
 export function whyItWaits({ step, missing, have, need, until, isPrompt }: ShownWait): string {
   const deadline = until === undefined ? "" : `, until ${durationText(until)} after the start`;
   if (isPrompt === true) return `is asked for ${step}${deadline}`;
@@ -69,13 +75,13 @@ export function whyItWaits({ step, missing, have, need, until, isPrompt }: Shown
   return until === undefined ? `lacks ${what}` : `waits for ${what}${deadline}`;
 }
 
-/** Who does what in a moment. */
+/** Describes a moment as a sentence, such as "buyer sends Order". */
 export function momentInWords({ moments, lanes }: ShownRun, at: number): string {
   const moment = moments[at];
   return moment === undefined ? "nothing happens" : `${nameOf(lanes[moment.lane])} ${moment.text}`;
 }
 
-/** How far the devices have come at the end of a run. */
+/** Describes which devices have finished, aborted or not finished by the end of a run. */
 export function outcomeInWords({ moments, lanes }: ShownRun): string {
   const ends = new Map(
     moments
@@ -103,8 +109,11 @@ function listed(names: readonly string[], last: string): string {
   return others.length === 0 ? end : `${others.toReversed().join(", ")} ${last} ${end}`;
 }
 
-/** The first moment in which two runs do something else; where there is none, the first with another epoch or content. */
-export function momentOfParting(one: ShownRun, other: ShownRun): number | undefined {
+/**
+ * Returns the index of the first moment at which two runs take different actions. If all actions
+ * match, returns the first moment that differs in time or content.
+ */
+export function firstDifference(one: ShownRun, other: ShownRun): number | undefined {
   const deed = (run: ShownRun, at: number) =>
     `${run.lanes[run.moments[at]?.lane ?? -1]?.role} ${momentInWords(run, at)}`;
   const detail = ({ moments }: ShownRun, at: number) =>

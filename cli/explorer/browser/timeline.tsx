@@ -1,4 +1,7 @@
-/** Lines of time, one a lane, from top to bottom. Only what can be seen is drawn. */
+/**
+ * The sequence diagram of a run, with one vertical line per lane and one row per moment. Only the
+ * visible rows are rendered.
+ */
 import { useLayoutEffect, useRef, useState } from "preact/hooks";
 import type { JSX } from "preact";
 import { timeText } from "../model.ts";
@@ -6,8 +9,8 @@ import type { Moment, ShownRun } from "../model.ts";
 import { whyItWaits } from "./status.ts";
 
 const row = 26;
-/** Rows drawn above and below what is seen. */
-const spare = 6;
+/** The number of extra rows rendered above and below the visible ones. */
+const overscan = 6;
 
 interface TimelineProps {
   readonly run: ShownRun;
@@ -79,7 +82,7 @@ export function Timeline({ run, now, go, colours }: TimelineProps): JSX.Element 
   );
 }
 
-/** The time of a moment, unless the one before has the same. */
+/** Returns a moment's time label, or `undefined` if the previous moment has the same time. */
 function newTime(run: ShownRun, at: number): string | undefined {
   const epoch = run.moments[at]?.epoch;
   return epoch === undefined || epoch === run.moments[at - 1]?.epoch
@@ -114,7 +117,7 @@ function Row({ moment: { kind, text }, time, x, width }: RowProps): JSX.Element 
   );
 }
 
-/** A line with a head, which stops short of the mark that it points at. */
+/** Returns the SVG path of an arrow that stops just short of its target mark. */
 function arrowPath(x1: number, y1: number, x2: number, y2: number): string {
   const angle = Math.atan2(y2 - y1, x2 - x1);
   const back = (by: number, turn = 0): string =>
@@ -148,7 +151,10 @@ export function Legend(): JSX.Element {
   );
 }
 
-/** Full for what is said, hollow for what a device hears or does for itself; a cross where something is wrong. */
+/**
+ * Draws a moment's marker: a filled circle for a send, a hollow one for a receive or local action,
+ * a tick for completion and a cross for a failure.
+ */
 function Mark({
   kind,
   x,
@@ -164,7 +170,7 @@ function Mark({
   return <circle cx={x} cy={y} r={kind === "wrote" ? 6 : 4} />;
 }
 
-/** Which rows are seen. The moment `now` is always among them. */
+/** Tracks the range of rows to render, and scrolls to keep moment `now` in view. */
 function useWindow(frame: { readonly current: HTMLDivElement | null }, now: number, run: ShownRun) {
   const [{ top, height, width }, measure] = useState({ top: 0, height: 600, width: 600 });
   useLayoutEffect(() => {
@@ -177,17 +183,18 @@ function useWindow(frame: { readonly current: HTMLDivElement | null }, now: numb
     element.addEventListener("scroll", look, { passive: true });
     return () => observer.disconnect();
   }, []);
-  // Of two runs side by side, the same moment is at the same height.
+  // Scroll to a fixed offset, so that two runs side by side show the same moment at the same
+  // height.
   useLayoutEffect(() => {
     const element = frame.current;
     if (element === null) return;
     element.scrollTop = now * row - element.clientHeight * 0.4;
     measure((before) => ({ ...before, top: element.scrollTop }));
-    // Where not all lanes fit, the one that acts is in the middle.
+    // If the lanes overflow horizontally, centre the lane that acts.
     const middle = ((run.moments[now]?.lane ?? 0) + 0.5) / run.lanes.length;
     const outer = element.parentElement;
     if (outer !== null) outer.scrollLeft = middle * outer.scrollWidth - outer.clientWidth / 2;
   }, [now, height, run]);
-  const first = Math.max(Math.floor(top / row) - spare, 0);
-  return { first, last: Math.ceil((top + height) / row) + spare, width };
+  const first = Math.max(Math.floor(top / row) - overscan, 0);
+  return { first, last: Math.ceil((top + height) / row) + overscan, width };
 }

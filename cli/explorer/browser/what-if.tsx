@@ -1,10 +1,16 @@
-/** What if it were otherwise? Each change runs the protocol again. */
+/**
+ * The explorer's "What if" controls for latency, choices and faults. Each change simulates the
+ * protocol again.
+ */
 import type { JSX } from "preact";
 import type { DeviceFault } from "aura-choreography/simulator";
 import { durationText } from "../../output/duration.ts";
 import type { Moment, ShownRun, ShownStep, PlayedWorld } from "../model.ts";
 
-/** In seconds. It is above the usual deadlines of a few minutes. */
+/**
+ * The largest latency that can be entered, in seconds. It exceeds typical deadlines of a few
+ * minutes.
+ */
 const MAX_LATENCY = 600;
 
 interface WhatIfProps {
@@ -84,7 +90,7 @@ export function WhatIf({ world, run, moment, choices, change }: WhatIfProps): JS
   );
 }
 
-/** What could go wrong with a device in this moment. */
+/** Returns the faults that the user can inject into a device at this moment. */
 function faultsAt(moment: Moment | undefined, devices: readonly string[]): readonly DeviceFault[] {
   const crash = { kind: "crash", devices, at: moment?.epoch ?? 0 } as const;
   if (moment?.slot === undefined) return [crash];

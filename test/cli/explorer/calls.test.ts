@@ -6,7 +6,7 @@ import { stepAt, withCalledSteps } from "../../../cli/explorer/model.ts";
 import type { ShownRun } from "../../../cli/explorer/model.ts";
 import { calmWorld, play } from "../../../cli/explorer/play.ts";
 import { runOfReceipt } from "../../../cli/explorer/signed-run.ts";
-import { runOfTold } from "../../../cli/explorer/counterexample.ts";
+import { runOfCounterexample } from "../../../cli/explorer/counterexample.ts";
 import { compile, openProject } from "../../../codegen/compile.ts";
 import { lodging } from "../../contracts/lodging/generated/lodging.protocol.ts";
 import { servedLodging } from "../../runtime/receipt/lodging.ts";
@@ -80,6 +80,9 @@ it.each([
   const steps = [
     { device: "host", kind: "writes", label, from: [], text: `writes ${label}` },
   ] as const;
-  const run = runOfTold({ protocol: "lodging", devices: { cleaner: 1 }, broken: "", steps }, shown);
+  const run = runOfCounterexample(
+    { protocol: "lodging", devices: { cleaner: 1 }, broken: "", steps },
+    shown,
+  );
   expect(run.moments).toMatchObject([{ step, text: `writes ${step}` }]);
 });

@@ -2,7 +2,7 @@
 import { join } from "node:path";
 import { expect, it } from "vitest";
 import { explored } from "../../../cli/explorer/choreography.ts";
-import { commentAtHead } from "../../../cli/explorer/comments.ts";
+import { leadingComment } from "../../../cli/explorer/comments.ts";
 import type { ShownStep } from "../../../cli/explorer/model.ts";
 import { compile, openProject } from "../../../codegen/compile.ts";
 import { ownModules } from "../../../codegen/read/reach.ts";
@@ -15,7 +15,7 @@ function shown(path: string, edit: (text: string) => string = (text) => text) {
   source.replaceWithText(edit(source.getFullText()));
   ownModules(source);
   const compiled = compile(source);
-  return explored(found(compiled.choreographies[0]), compiled, commentAtHead(source));
+  return explored(found(compiled.choreographies[0]), compiled, leadingComment(source));
 }
 
 const detail = (step: ShownStep | undefined, name: string) =>

@@ -5,7 +5,11 @@ import { calmWorld, play } from "../../../cli/explorer/play.ts";
 import { Cast } from "../../../cli/explorer/cast.ts";
 import { Recorder } from "../../../cli/explorer/recorder.ts";
 import { runOfReceipt } from "../../../cli/explorer/signed-run.ts";
-import { runOfTold, toldOfWord, wordOfTold } from "../../../cli/explorer/counterexample.ts";
+import {
+  runOfCounterexample,
+  decodeCounterexample,
+  encodeCounterexample,
+} from "../../../cli/explorer/counterexample.ts";
 import type { TraceStep } from "../../../runtime/verify/trace.ts";
 import type { ShownRun, ShownStep } from "../../../cli/explorer/model.ts";
 import { ticks } from "../../fixtures/protocols/feed/generated/ticks.protocol.ts";
@@ -187,13 +191,13 @@ function poll(...steps: TraceStep[]): ShownRun {
     { name: "host", isFamily: false },
     { name: "voter", isFamily: true },
   ];
-  const word = wordOfTold({
+  const word = encodeCounterexample({
     protocol: "poll",
     devices: { voter: 2 },
     broken: "every device ends",
     steps,
   });
-  return runOfTold(toldOfWord(word), {
+  return runOfCounterexample(decodeCounterexample(word), {
     roles,
     steps: [{ ...host("Poll"), kind: "loop", parts: [body] }],
   });
@@ -212,7 +216,7 @@ it("shows a counterexample, which travels as one word", () => {
   ]);
   expect(run.arrows).toEqual([{ from: 0, to: 1 }]);
   expect(run.moments[2]).toMatchObject({ kind: "fault", lane: 1, text: "any wording" });
-  expect(() => toldOfWord("told.abc")).toThrow("the replay code is invalid");
+  expect(() => decodeCounterexample("told.abc")).toThrow("the replay code is invalid");
 });
 
 it("infers who lacks what along the branches and turns that were taken", () => {
@@ -239,7 +243,7 @@ it("ends an inferred wait by the step's quorum", () => {
       step("Note", "voter", ["host"]),
     ];
     const told = { protocol: "poll", devices: { voter: 3 }, broken: "", steps: acts };
-    return lacking(runOfTold(told, { roles, steps }));
+    return lacking(runOfCounterexample(told, { roles, steps }));
   };
   const [votes, leaves] = [act("voter 1", "writes", "Vote"), act("voter 2", "aborts")];
   expect(after({ need: 2 }, votes, leaves)).toEqual(["host: Vote of voter 2,voter 3"]);
@@ -272,7 +276,7 @@ it("reads a replay code of version 0.1.0", () => {
   ];
   const told = { protocol: "poll", devices: { voter: 2 }, broken: "every device ends", steps };
   const word = `told.${deflateRawSync(JSON.stringify(told)).toString("base64url")}`;
-  expect(toldOfWord(word).steps).toMatchObject([
+  expect(decodeCounterexample(word).steps).toMatchObject([
     { device: "voter 1", kind: "writes", label: "Vote" },
     { device: "host", kind: "reads", label: "Vote", from: ["voter 1", "voter 2"] },
     { device: "host", kind: "crashes" },

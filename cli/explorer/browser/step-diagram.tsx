@@ -1,25 +1,28 @@
-/** A small picture of a step: a line for each role, and who tells whom. */
+/**
+ * A small SVG diagram of a step, with a dot for each role and a line from the sender to the
+ * receivers.
+ */
 import type { JSX } from "preact";
 import type { ShownRole, ShownStep } from "../model.ts";
 
-const wide = 22;
+const columnWidth = 22;
 
-interface TellingProps {
+interface StepDiagramProps {
   readonly step: ShownStep;
   readonly roles: readonly ShownRole[];
 }
 
-export function Telling({ step: { kind, from, to }, roles }: TellingProps): JSX.Element {
+export function StepDiagram({ step: { kind, from, to }, roles }: StepDiagramProps): JSX.Element {
   const x = (role: string): number =>
-    roles.findIndex(({ name }) => name === role) * wide + wide / 2;
-  const isTold = kind === "tells" || kind === "gives up";
-  const ends = isTold ? [...from, ...to].map(x) : [];
+    roles.findIndex(({ name }) => name === role) * columnWidth + columnWidth / 2;
+  const isMessage = kind === "tells" || kind === "gives up";
+  const ends = isMessage ? [...from, ...to].map(x) : [];
   return (
-    <svg class="telling" width={roles.length * wide} height="24" aria-hidden="true">
+    <svg class="telling" width={roles.length * columnWidth} height="24" aria-hidden="true">
       {ends.length > 0 && <line x1={Math.min(...ends)} x2={Math.max(...ends)} y1="12" y2="12" />}
       {roles.map(({ name, isFamily }, at) => {
         const isFrom = from.includes(name);
-        const isTo = isTold && to.includes(name);
+        const isTo = isMessage && to.includes(name);
         const look = isFrom ? "from" : isTo ? "to" : "idle";
         return (
           <g class={`${look} role-${at % 6}`}>
