@@ -1,6 +1,6 @@
 /** A Scribble choice of which some branches begin alike, as it should be written. */
 import type { SourceLocation } from "../../dsl/errors/errors.ts";
-import { withCommonBeginnings } from "../../dsl/session/beginnings.ts";
+import { leftFactored } from "../../dsl/session/beginnings.ts";
 import type { Block, ChoiceAt, Interaction, ScribbleModule, Signature } from "./syntax.ts";
 
 /** The choice with a branch at `place`, with what its branches have in common written once. */
@@ -15,7 +15,7 @@ export function choiceWithBeginnings(
     .find(({ branches }) => branches.some(isThere));
   if (choice === undefined) return undefined;
   const branches = choice.branches.map(({ interactions }) => interactions.map(textOf));
-  return withCommonBeginnings(branches, {
+  return leftFactored(branches, {
     sequence: (items) => items.join(" "),
     choice: (parts) => choiceText(choice, parts),
   });

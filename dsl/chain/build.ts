@@ -1,4 +1,7 @@
-/** The chain at run time: plain data that grows by a step a call, checked when it ends. */
+/**
+ * The run-time side of the builder that `choreography()` returns. Each verb appends one step to a
+ * frozen global type, and `returns` validates the result. `chain.ts` has the static types.
+ */
 import { checkGlobal } from "../check/check.ts";
 import {
   boundedStream,
@@ -19,13 +22,13 @@ import type { Roles } from "../model/role.ts";
 
 type OpenType = Omit<GlobalType<unknown>, "result">;
 
-/** The options of every verb, seen without their types. */
+/** The options of any verb, untyped. */
 type StepOptions = Readonly<Record<string, unknown>>;
 
-/** A part of a chain, seen without its types: it takes its own chain and gives it back. */
+/** A callback that builds a branch, a block or a loop body by adding steps to an empty chain. */
 type UntypedPart = (chain: UntypedChain) => UntypedChain;
 
-/** The verbs, seen without their types. */
+/** The methods of `Chain`, without its compile-time checks. */
 interface UntypedChain {
   broadcast(label: string, options: StepOptions): UntypedChain;
   send(label: string, options: StepOptions): UntypedChain;
@@ -47,7 +50,10 @@ interface UntypedChain {
   release(label: string, options: UntypedCall): UntypedChain;
   abort(label: string, options: StepOptions): UntypedChain;
   returns(label: string): GlobalType<unknown>;
-  /** The steps so far: what a part gives back. */
+  /**
+   * The steps added so far. The parent chain reads them from the chain that a part's callback
+   * returns.
+   */
   readonly steps: readonly GlobalStep<unknown>[];
 }
 
@@ -59,7 +65,9 @@ interface UntypedCall extends StepOptions {
   readonly choreography: GlobalType<unknown>;
 }
 
-/** A chain of `name` without steps; `Chain` says which calls its author may make. */
+/**
+ * Returns an empty chain for the choreography `name`. `within` is the header's default deadline.
+ */
 export function buildChain(
   name: string,
   roles: Roles,
@@ -75,13 +83,13 @@ export function buildChain(
 function extend(open: OpenType, within: unknown): UntypedChain {
   const add = (step: StepOptions): UntypedChain => {
     const frozen: unknown = Object.freeze(step);
-    // The boundary of the steps: what a verb was given is what its node holds.
+    // An unchecked cast: the verb's options are stored as the fields of the step's node.
     const steps = Object.freeze([...open.steps, frozen as GlobalStep<unknown>]);
     return extend({ ...open, steps }, within);
   };
   const checked = (verb: string, label: string, options: StepOptions): StepOptions => {
     const fault = optionFault(verb, Object.keys(options)) ?? codeFault(verb, options);
-    if (fault === undefined) return { ...completed(verb, label, options, within), verb, label };
+    if (fault === undefined) return { ...withDefaults(verb, label, options, within), verb, label };
     const { what, todo } = fault;
     const where = { protocol: open.name, step: label };
     throw new ProtocolError({ code: "InvalidDeclaration", what, todo, where });
@@ -108,7 +116,7 @@ function extend(open: OpenType, within: unknown): UntypedChain {
     choice: (label: string, options: UntypedChoice) =>
       add({ ...checked("choice", label, options), branches: parts(options.branches) }),
     rec: (label: string, options: StepOptions, body: UntypedPart) => {
-      // What the next turn reads is a type, of which nothing is left in a running program.
+      // `last` only declares a type, so the node does not keep it.
       const { last: _, until, ...step } = checked("rec", label, options);
       const bound = until === "cancelled" ? { atMost: UNTIL_CANCELLED } : {};
       return add({ ...step, ...bound, steps: part(label, body).steps });
@@ -131,10 +139,16 @@ function extend(open: OpenType, within: unknown): UntypedChain {
 const eventVerbs: ReadonlySet<string> = new Set(["broadcast", "send", "collect", "distribute"]);
 
 /**
- * A step's options with what a contract leaves out. Its events only have a name here: the generator declares them, and
- * only generated scripts run.
+ * Fills in defaults for the options that a step omits, such as the functions that a contract's
+ * roles pass in `actions`. An implied event gets only a name here: the generator declares it in
+ * full, and only generated scripts run.
  */
-function completed(verb: string, label: string, given: StepOptions, within: unknown): StepOptions {
+function withDefaults(
+  verb: string,
+  label: string,
+  given: StepOptions,
+  within: unknown,
+): StepOptions {
   const { schema, result: _, retry: _retry, ...options } = given;
   if (verb === "local") return { action: passedAction, ...options };
   if (verb === "choice") return { decide: passedAction, ...options };
@@ -146,13 +160,16 @@ function completed(verb: string, label: string, given: StepOptions, within: unkn
   return { event: { name: label }, payload: isEmpty ? () => ({}) : passedAction, ...timed };
 }
 
-function withDeadline(options: StepOptions, ofHead: unknown): StepOptions {
+function withDeadline(options: StepOptions, headerWithin: unknown): StepOptions {
   if ("until" in options || "interrupts" in options) return { ...options, within: 0 };
-  if (ofHead === undefined || options["within"] !== undefined) return options;
-  return { ...options, within: ofHead, isHeadWithin: true };
+  if (headerWithin === undefined || options["within"] !== undefined) return options;
+  return { ...options, within: headerWithin, isHeadWithin: true };
 }
 
-/** What is wrong with a step that leaves out a function that no role can pass, or a type that its function needs. */
+/**
+ * Returns the error for a step that omits a function which no role can pass in `actions`, or omits
+ * the type declaration that its function needs.
+ */
 function codeFault(verb: string, options: StepOptions) {
   const has = (name: string): boolean => name in options;
   if (has("payload") && !has("event") && !has("schema")) return lacking(verb, "payload");
@@ -165,19 +182,25 @@ function codeFault(verb: string, options: StepOptions) {
   return isShared && !has("decide") ? sharedWithout("decide") : undefined;
 }
 
-/** What is the runtime's of a step that pins. */
+/** Returns the built-in event and payload function of a broadcast with `pins`. */
 function pinOf({ pins }: StepOptions): StepOptions {
   return typeof pins === "string" ? { event: Pinned, payload: hashesOf(pins) } : {};
 }
 
-/** What a choreography without a result returns; labels start with a capital letter. */
+/**
+ * The argument of `returns` for a choreography without a result. It cannot collide with a label,
+ * since labels are capitalized.
+ */
 const nothing = "nothing";
 
 function calleeOf({ name, roles, result, steps }: GlobalType<unknown>): Callee {
   return Object.freeze({ name, roles, steps, ...(result === undefined ? {} : { result }) });
 }
 
-/** Scripts generated before these rules existed import their choreography, so it must still load. */
+/**
+ * Rules that only the generator enforces. Scripts generated before these rules existed import their
+ * choreography, so it must still load.
+ */
 const generatorOnly: ReadonlySet<string> = new Set(["AURA1514", "AURA1515"]);
 
 function finish(global: GlobalType<unknown>): GlobalType<unknown> {
@@ -212,8 +235,8 @@ const communication = [
 
 const single = [...communication, "only"];
 
-/** What the author leaves out of a step that pins. */
-const ofPin = ["event", "payload"];
+/** The options that a step with `pins` must omit, because the runtime supplies them. */
+const suppliedByPin = ["event", "payload"];
 
 const nested = ["choreography", "roles", "params"];
 
@@ -235,12 +258,15 @@ const optionNames: Readonly<Record<Verb, readonly string[]>> = Object.freeze({
   abort: ["by", "reason", "within"],
 });
 
-/** What is wrong with the options that `verb` was given; `undefined` where it knows them all. */
+/**
+ * Returns the error for an unknown option of `verb` or for options that conflict, or `undefined` if
+ * `given` is valid.
+ */
 export function optionFault(
   verb: string,
   given: readonly string[],
 ): { readonly what: string; readonly todo: string; readonly option: string } | undefined {
-  if (given.includes("pins") && ofPin.some((name) => given.includes(name))) {
+  if (given.includes("pins") && suppliedByPin.some((name) => given.includes(name))) {
     return { ...pinWithEvent, option: "pins" };
   }
   if (given.includes("schema") && (given.includes("event") || given.includes("pins"))) {

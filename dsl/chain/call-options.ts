@@ -1,10 +1,14 @@
-/** Type level: the options `each` and `inputs` of a call. */
+/** Types of the options `each` and `inputs` of a `call` step. */
 import type { Awaitable, View } from "../model/action.ts";
 import type { WithMember } from "../model/call-marks.ts";
 import type { AnyFacts, HeadType } from "../model/global-type.ts";
 import type { SessionRest } from "../session/expect-type.ts";
 
-/** `Players` are the caller's roles that take part. `Fault` is why the callee allows no `each`, or `never`. */
+/**
+ * The options of a call that starts one session per family member. `Players` are the caller's roles
+ * that take part. `Fault` is an error message if the callee does not allow `each`, and otherwise
+ * `never`.
+ */
 export interface EachOptions<H extends HeadType, Rest extends SessionRest, Players, Each, Fault> {
   /**
    * A family in `roles`. Each of its members gets a session of its own, and all of those run concurrently. `params`
@@ -21,8 +25,8 @@ export interface EachOptions<H extends HeadType, Rest extends SessionRest, Playe
   /** With `each`: how many of the sessions must complete. The others are then aborted. */
   readonly atLeast?: OnlyWithEach<Each, H["amount"] | "all">;
   /**
-   * With `each`: how long to wait for them. The head's `within`, which is for one step, does not apply. It includes
-   * the time for `inputs`.
+   * With `each`: how long to wait for the members' sessions, including the time for `inputs`. The
+   * header's `within`, which is meant for a single step, does not apply.
    */
   readonly within?: OnlyWithEach<Each, H["span"]["within" & keyof H["span"]]>;
   /** With `each`: `"absent"` continues with fewer sessions instead of aborting. The step needs `?` in the session type. */
@@ -39,7 +43,8 @@ export type MemberResults<Result> = View<
 >;
 
 /**
- * `Given` is the option as it is written. `Fed` are its keys, which the compiler knows before it has typed the functions.
+ * The `inputs` option of a call. `Given` is inferred as the whole option. `Fed` is inferred as its
+ * keys, which the compiler knows before it has typed the functions.
  */
 export interface InputsOption<
   H extends HeadType,
@@ -63,5 +68,8 @@ export interface InputsOption<
   } & { readonly [R in Fed]: unknown } & Inferred<Given>;
 }
 
-/** `unknown`, in a form from which the compiler infers `T`. So `T` does not appear in its messages. */
+/**
+ * Always evaluates to `unknown`, but lets the compiler infer `T`. This keeps `T` out of error
+ * messages.
+ */
 type Inferred<T> = [T] extends [never] ? T : unknown;

@@ -1,4 +1,7 @@
-/** The verbs of a chain that run another choreography: a call, and taking and giving back a lock. */
+/**
+ * Signatures of the verbs that run a nested choreography: `call`, `acquire` and `release`. See
+ * `chain.ts` for the type parameters and for how errors are reported.
+ */
 import type {
   AnyFacts,
   CallStep,
@@ -32,15 +35,14 @@ import type {
   Releasers,
 } from "./locks.ts";
 
-/** The options that every verb here needs. */
+/** The options that `call`, `acquire` and `release` all require. */
 type CalleeOption = "choreography" | "roles" | "params";
 
 type CallOption = "onAbort" | "inputs" | "each" | "atLeast" | "within" | "onTimeout";
 
-/** Any finished choreography. */
 type AnyChoreography = Choreography<HeadType, unknown, unknown, unknown, string>;
 
-/** What a choreography that is called gives back; `undefined` where it returns nothing. */
+/** The result type of the choreography `G`, or `undefined` if it returns nothing. */
 type ResultOf<G> =
   G extends ChoreographyType<infer _H, infer Facts extends AnyFacts, unknown, unknown, infer R>
     ? R extends Nothing
@@ -48,11 +50,17 @@ type ResultOf<G> =
       : Facts[Everyone][R & keyof Facts[Everyone]]
     : never;
 
-/** The label under which its result is known, if it has one. */
+/**
+ * The label `L` under which later steps read the result of calling `G`, or `never` if `G` has no
+ * result.
+ */
 type LabelOfCall<G, L extends string> =
   G extends ChoreographyType<HeadType, unknown, unknown, unknown, Nothing> ? never : L;
 
-/** What the players of a call agree on, who need not be all. */
+/**
+ * The context of a call's `params` function: the agreed values known to every role in the role
+ * mapping `M`.
+ */
 type PlayersContext<
   H extends HeadType,
   Facts extends AnyFacts,
@@ -65,32 +73,43 @@ type PlayersContext<
   [H["roles"]] extends [M[keyof M]] ? Everyone : M[keyof M] & string
 >;
 
-type HeadOf<G> =
+type HeaderOf<G> =
   G extends ChoreographyType<infer H, infer _F, unknown, unknown, string> ? H : never;
 
-type ParamsOf<G> = HeadOf<G>["input"];
+type ParamsOf<G> = HeaderOf<G>["input"];
 
 /**
- * Which role here plays each role of a callee: of the right kind, and each once; or what to do. Where
- * what is called is no choreography, that is the one message.
+ * Validates the mapping `M` from the roles of the callee `G` to the caller's roles. Every callee
+ * role needs its own caller role of a suitable kind. Evaluates to `M` if it is valid, and otherwise
+ * to error messages. If `G` is not a choreography, `M` is accepted so that only that error is
+ * shown.
  */
-type Players<G, H extends HeadType, M, InSession, Each = never> = string extends HeadOf<G>["roles"]
+type Players<
+  G,
+  H extends HeadType,
+  M,
+  InSession,
+  Each = never,
+> = string extends HeaderOf<G>["roles"]
   ? M
-  : [Exclude<HeadOf<G>["roles"], keyof M>] extends [never]
+  : [Exclude<HeaderOf<G>["roles"], keyof M>] extends [never]
     ? [PlayerFault<G, H, M, keyof M, Each>] extends [never]
       ? unknown extends InSession
         ? M
         : PlayersInSession<M, InSession>
       : { readonly [K in keyof M]: FaultOr<PlayerFault<G, H, M, K, Each>, M[K]> }
-    : `nobody plays '${Exclude<HeadOf<G>["roles"], keyof M>}' of ${HeadOf<G>["name"]}: add it to roles`;
+    : `nobody plays '${Exclude<HeaderOf<G>["roles"], keyof M>}' of ${HeaderOf<G>["name"]}: add it to roles`;
 
-/** The roles as the session says who plays them. */
+/**
+ * The role mapping `M`, constrained by the mapping `InSession` that the session type's long form
+ * gives, as in `Audit{chair: clerk}`.
+ */
 type PlayersInSession<M, InSession> = [Exclude<keyof InSession, keyof M>] extends [never]
   ? { readonly [K in keyof M]: K extends keyof InSession ? InSession[K] : M[K] }
   : `the session says who plays '${Exclude<keyof InSession, keyof M> & string}', which is not a role of the callee`;
 
 /** The role that plays the callee's `holder`, or else its only single-device role. */
-type HolderOf<G, M> = M[HolderRole<HeadOf<G>["ones"]> & keyof M] & string;
+type HolderOf<G, M> = M[HolderRole<HeaderOf<G>["ones"]> & keyof M] & string;
 
 type HolderRole<Role, All = Role> = Role extends "holder"
   ? Role
@@ -98,7 +117,10 @@ type HolderRole<Role, All = Role> = Role extends "holder"
     ? Role
     : never;
 
-/** After a mistake in `roles` the holder is any role: the release must not report that mistake again. */
+/**
+ * `Role` if it is a single name, or `never` if it is a union. After an error in `roles` the holder
+ * is inferred as any role, and the release must not report that error again.
+ */
 type Single<Role, All = Role> = Role extends unknown
   ? [All] extends [Role]
     ? Role
@@ -107,23 +129,26 @@ type Single<Role, All = Role> = Role extends unknown
 
 type FaultOr<Fault, T> = [Fault] extends [never] ? T : Fault;
 
-type PlayerFault<G, H extends HeadType, M, K extends keyof M, Each> = K extends HeadOf<G>["roles"]
+type PlayerFault<G, H extends HeadType, M, K extends keyof M, Each> = K extends HeaderOf<G>["roles"]
   ? M[K] extends H["roles"]
     ? M[K] extends M[Exclude<keyof M, K>]
-      ? `'${M[K]}' plays two roles of ${HeadOf<G>["name"]}: pass it for one`
-      : K extends HeadOf<G>["families"]
+      ? `'${M[K]}' plays two roles of ${HeaderOf<G>["name"]}: pass it for one`
+      : K extends HeaderOf<G>["families"]
         ? never
         : M[K] extends H["ones"] | Each
           ? never
           : `'${M[K]}' is a family, and one device plays '${K}': pass a role of one device, or add each to a call`
     : `'${M[K] & string}' is not a role of ${H["name"]}: pass one of its roles`
-  : `${HeadOf<G>["name"]} has no role '${K & string}': take it out`;
+  : `${HeaderOf<G>["name"]} has no role '${K & string}': take it out`;
 
-/** What a choreography that is called declares. */
+/** The `Declared` type parameter of the choreography `G`, which includes the locks that it uses. */
 type DeclaredOf<G> =
   G extends ChoreographyType<HeadType, unknown, unknown, infer Declared, string> ? Declared : never;
 
-/** What a callee finds on each device, and this choreography does not declare; `never` where nothing. */
+/**
+ * An error message if the callee's `device` type (`There`) needs a field that the caller's (`Here`)
+ * lacks, and otherwise `never`.
+ */
 type DeviceFault<Here, There, Name extends string> = Here extends There
   ? never
   : `${Name} needs '${Undeclared<Here, There> & string}' on each device: declare it in device, or give a call inputs`;
@@ -141,10 +166,13 @@ type Undeclared<Here, There> = {
 /** Why `G` cannot be called with `onAbort` or `each`; `never` if it can. */
 type CommitFault<G> =
   "commits" extends CommitMark<G>
-    ? `the session can continue without this call, so '${HeadOf<G>["name"]}' cannot commit: move commits to a message after the call`
+    ? `the session can continue without this call, so '${HeaderOf<G>["name"]}' cannot commit: move commits to a message after the call`
     : never;
 
-/** The label of a call, where what is called finds its locks free and its devices fit; otherwise what to do. */
+/**
+ * The type of a call's label argument: the expected label, or an error message if the callee `G`
+ * has a lock conflict with the caller or needs private inputs that the caller lacks.
+ */
 type CallLabel<
   H extends HeadType,
   Expected extends string,
@@ -154,13 +182,13 @@ type CallLabel<
   L,
   WithoutInputs = string,
 > =
-  | CalledLocksFault<Open, Declared, DeclaredOf<G>, HeadOf<G>["name"]>
+  | CalledLocksFault<Open, Declared, DeclaredOf<G>, HeaderOf<G>["name"]>
   | ([WithoutInputs] extends [never]
       ? never
       : DeviceFault<
           Brought<H["own"]>,
-          Brought<HeadOf<G>["own"]>,
-          HeadOf<G>["name"]
+          Brought<HeaderOf<G>["own"]>,
+          HeaderOf<G>["name"]
         >) extends infer Fault
   ? [Fault] extends [never]
     ? ExpectedLabel<Expected, L>
@@ -218,7 +246,7 @@ export interface CallVerb<
           : "a call with each already continues without a session that fails: leave onAbort out"
       > &
       EachOptions<H, Rest, M[keyof M], Each, CommitFault<G>> &
-      InputsOption<H, Facts, M[keyof M], Brought<HeadOf<G>["own"]>, Each, Fed, Inputs>,
+      InputsOption<H, Facts, M[keyof M], Brought<HeaderOf<G>["own"]>, Each, Fed, Inputs>,
   ): L extends Rest[[Each] extends [never] ? "called" : "star"]
     ? Chain<
         H,
@@ -230,7 +258,12 @@ export interface CallVerb<
         Views | ([Each] extends [never] ? Rest["missing"] : L),
         StepAfter<
           Steps,
-          CallStep<L, HeadOf<G>, M, Rest["option"] | CallMarks<Each, Fed, Inputs> | CommitMark<G>>,
+          CallStep<
+            L,
+            HeaderOf<G>,
+            M,
+            Rest["option"] | CallMarks<Each, Fed, Inputs> | CommitMark<G>
+          >,
           IfContract<G>
         >,
         Declared &
@@ -281,7 +314,7 @@ export interface AcquireVerb<
         Rest["next"],
         Facts & Fact<Audience<H, M[keyof M]>, LabelOfCall<G, L>, ResultOf<G>>,
         Views,
-        StepAfter<Steps, CallStep<L, HeadOf<G>, M, CommitMark<G>>, IfContract<G>>,
+        StepAfter<Steps, CallStep<L, HeaderOf<G>, M, CommitMark<G>>, IfContract<G>>,
         Declared & Known<L, ResultOf<G>> & LocksCalled<Open, DeclaredOf<G>> & LockUse<Open, Lock>,
         Open | HeldLock<Lock> | LockHolder<Lock, Single<HolderOf<G, M> & H["ones"]>>
       >
@@ -328,7 +361,7 @@ export interface ReleaseVerb<
         Rest["next"],
         Facts & Fact<Audience<H, M[keyof M]>, LabelOfCall<G, L>, ResultOf<G>>,
         Views,
-        StepAfter<Steps, CallStep<L, HeadOf<G>, M, CommitMark<G>>, IfContract<G>>,
+        StepAfter<Steps, CallStep<L, HeaderOf<G>, M, CommitMark<G>>, IfContract<G>>,
         Declared & Known<L, ResultOf<G>> & LocksCalled<Open, DeclaredOf<G>> & LockUse<never, Lock>,
         Exclude<Open, HeldLock<Lock> | LockHolder<Lock, string>>
       >

@@ -1,9 +1,19 @@
 /**
- * The chain of steps of a choreography: the session type at its head decides which step may come
- * next. Each verb's type carries what is left of the session type (`Rest`), what each role knows
- * (`Facts`), which of that is only a view (`Views`), the steps so far by name (`Steps`), under each
- * step's label its event or the type of its value (`Declared`), and what is to be closed before the
- * end (`Open`): locks that are held, and choices that need what follows them.
+ * The static type of the builder that `choreography()` returns. `Chain` is a typestate: each verb
+ * accepts only the step that the session type expects next, and returns a `Chain` with updated type
+ * parameters.
+ *
+ * - `H`: the header (roles, params, private inputs).
+ * - `Rest`: the remainder of the session type.
+ * - `Facts`: for each role, the values that it knows, by label.
+ * - `Views`: the labels whose values may differ between devices.
+ * - `Steps`: the steps so far, as a type-level list.
+ * - `Declared`: for each label, its event or the type of its value.
+ * - `Open`: obligations that remain, namely held locks and choices whose check depends on later
+ *   steps.
+ *
+ * To report a mistake, a verb changes the type of an argument to a string literal that holds the
+ * error message, which the compiler then prints.
  */
 import type { Addressee, Collected, View } from "../model/action.ts";
 import type { EventType, PayloadOf } from "../model/event.ts";
@@ -64,7 +74,7 @@ import type {
   DateOptions,
   DistributeOptions,
   EventOptions,
-  GatherOptions,
+  CollectScriptOptions,
   LocalOptions,
   HasAt,
   LabelIfLacking,
@@ -73,7 +83,7 @@ import type {
   OptionsOf,
   ScriptOptions,
   SendOptions,
-  ToldOptions,
+  BroadcastScriptOptions,
   WaitOptions,
   WithOptions,
 } from "./options.ts";
@@ -83,16 +93,16 @@ import type { ChainState } from "./parts.ts";
 import type { Duration } from "../model/duration.ts";
 
 /**
- * The label `L`, where it is the expected one; otherwise that, or what to do. Nothing is a label and
- * `null`: of that part, the compiler infers what was written. `L` is not bound to strings, for it
- * would look through all that a string has.
+ * The type of a verb's label argument: `Expected`, which is a label or an error message. `L & null`
+ * matches no string, and only lets the compiler infer the written label as `L`. `L` has no `string`
+ * constraint, because the compiler would then search all members of `String`.
  */
 export type ExpectedLabel<Expected extends string, L> = Expected | (L & null);
 
-// The parameters are `in out` because no chain is assignable to another, which the compiler would otherwise work out
-// by comparing all verbs.
-// The options that a message needs depend on the expected step, so a wrong label is reported before a missing option.
-// The compiler does not look behind `infer Fault` while it infers a call's types, so correct steps do not pay for it.
+// The parameters are marked invariant (`in out`), which the compiler would otherwise work out by
+// comparing all verbs. The options that a message needs depend on the expected step, so a wrong
+// label is reported before a missing option. The compiler does not evaluate the type behind
+// `infer Fault` while it infers a call's types, so correct steps do not pay for the error messages.
 /** A choreography under construction. Each verb adds the next step of the session type. */
 export interface Chain<
   in out H extends HeadType,
@@ -142,7 +152,7 @@ export interface Chain<
           Rest["next"],
           Facts & MemberFact<H["all"], L, E, Rest["absence"], Given>,
           Views | MemberViews<Rest["missing"], Given>,
-          StepAfter<Steps, BroadcastStep<L, By, ToldOptions<Given>>, Given>,
+          StepAfter<Steps, BroadcastStep<L, By, BroadcastScriptOptions<Given>>, Given>,
           Declared & Known<L, E>,
           Open
         >
@@ -151,7 +161,7 @@ export interface Chain<
           Rest["next"],
           Facts & EventFact<H["all"], L, E, Rest["absence"]>,
           Views | Rest["missing"],
-          StepAfter<Steps, BroadcastStep<L, By, ToldOptions<Given>>, Given>,
+          StepAfter<Steps, BroadcastStep<L, By, BroadcastScriptOptions<Given>>, Given>,
           Declared & Known<L, E>,
           Open
         >
@@ -255,7 +265,7 @@ export interface Chain<
         Rest["next"],
         Facts & CollectFact<H["all"], L, E, IncompleteLabel<Rest, Count>>,
         Views | IncompleteLabel<Rest, Count>,
-        StepAfter<Steps, CollectStep<L, By, Count, GatherOptions<Given>>, Given>,
+        StepAfter<Steps, CollectStep<L, By, Count, CollectScriptOptions<Given>>, Given>,
         Declared & Known<L, E & OfEachMember>,
         Open
       >

@@ -1,6 +1,6 @@
 /**
- * How a choreography is opened: its head says the roles, the session type and the parameters, and the
- * session type decides which step its chain may take next; see `Chain`.
+ * `choreography()`, the entry point of the language. It validates the header (roles, session type,
+ * parameters) and returns a `Chain` to which the author adds steps.
  */
 import type { AmountFunction, NumberParam } from "../model/amount.ts";
 import type { Duration } from "../model/duration.ts";
@@ -21,8 +21,11 @@ import type { Chain } from "./chain.ts";
 import type { Halted } from "./halted.ts";
 import type { OptionsOf } from "./options.ts";
 
-/** The chain of a choreography that has no steps yet; a session with a fault expects nothing. */
-type OpenChain<
+/**
+ * The type of a chain without steps, computed from the header. It is `Halted` if the session type
+ * or the roles are invalid.
+ */
+type EmptyChain<
   Name extends string,
   R,
   S extends string,
@@ -36,16 +39,18 @@ type OpenChain<
     ? Chain<
         Head<
           Name,
-          // Template literals make unions of names alone. As they come from `R`, they refer to it: the
-          // compiler would walk it at each step, and could print an alias instead of the roles.
+          // The template literals reduce each union to plain names. Otherwise the unions would
+          // refer to `R`, which the compiler would walk at each step and could print as an alias
+          // instead of the roles.
           `${{ [K in RoleName<R>]: R[K] extends One ? K : never }[RoleName<R>]}`,
           `${{ [K in RoleName<R>]: R[K] extends Many ? K : never }[RoleName<R>]}`,
           Params,
           Device,
           Abort,
           Input,
-          // An unknown option may be a misspelt `within`.
-          [Given] extends [HeadOption] ? "within" & Given : "within"
+          // An unknown option may be a misspelt `within`, so assume a default deadline rather than
+          // report an error on every step.
+          [Given] extends [HeaderOption] ? "within" & Given : "within"
         >,
         ParseSession<S>,
         Readonly<Record<RoleName<R> | Everyone, unknown>>,
@@ -77,12 +82,12 @@ export function choreography<
 >(
   name: Name,
   options: ChoreographyOptions<R, S, Params, Device, Abort, Input> &
-    OptionsOf<"choreography", HeadOption, Given>,
-): OpenChain<Name, R, S, Params, Device, Abort, Input, Given> {
+    OptionsOf<"choreography", HeaderOption, Given>,
+): EmptyChain<Name, R, S, Params, Device, Abort, Input, Given> {
   const { roles, session, abort, within } = options;
-  // The boundary between the language's types and its data: `Chain` says what each call may be.
+  // The builder is untyped at run time. The cast applies the static checks of `Chain`.
   const chain: unknown = buildChain(name, roles as Roles, session, abort, within);
-  return chain as OpenChain<Name, R, S, Params, Device, Abort, Input, Given>;
+  return chain as EmptyChain<Name, R, S, Params, Device, Abort, Input, Given>;
 }
 
 /**
@@ -93,14 +98,17 @@ export function type<T>(): TypeWitness<T> {
   return Object.freeze({});
 }
 
-/** Inferred like roles, so that one error names the mistake. */
+/**
+ * Common wrong forms of `roles`. The constraint admits them so that `RolesFault` can report one
+ * specific error.
+ */
 type Misdeclared = readonly unknown[] | Readonly<Record<string, unknown>>;
 
 type RolesFault<R> = R extends Roles
   ? NamesFault<R>
   : "write roles as { buyer: one, seller: many }, and import one and many";
 
-/** What is wrong with the roles' names, as a sentence; `never` where nothing is. */
+/** An error message if there are no roles or a role's name is invalid, and otherwise `never`. */
 type NamesFault<R extends Roles> = [keyof R] extends [never]
   ? "the choreography has no roles"
   : {
@@ -119,7 +127,7 @@ type ParticipantsOf<R> = {
 
 type SchemaSuchAs<_Example, Params, Input> = TypeWitness<Params> | PayloadSchema<Params, Input>;
 
-type HeadOption = "roles" | "session" | "params" | "within" | "device" | "rerun" | "abort";
+type HeaderOption = "roles" | "session" | "params" | "within" | "device" | "rerun" | "abort";
 
 interface ChoreographyOptions<
   R,

@@ -1,4 +1,7 @@
-/** Type level: finds commit points, for the rules that `check/commits.ts` and `check/races.ts` apply by value. */
+/**
+ * Finds commit points (messages with `commits: true`) in a type-level list of steps.
+ * `check/commits.ts` and `check/races.ts` apply the same rules to values.
+ */
 import type {
   ChoreographyType,
   HeadType,
@@ -7,7 +10,7 @@ import type {
   StepsPart,
 } from "../model/global-type.ts";
 
-/** Marks a call to `G` if that has a commit point, at any depth. */
+/** `"commits"` if the choreography `G` has a commit point at any depth, and otherwise `never`. */
 export type CommitMark<G> =
   G extends ChoreographyType<HeadType, unknown, infer Steps, unknown, string>
     ? [CommitLabels<Steps>] extends [never]
@@ -15,7 +18,9 @@ export type CommitMark<G> =
       : "commits"
     : never;
 
-/** The labels of the messages that commit, and of the marked calls. */
+/**
+ * The labels in `Steps` of messages with `commits`, and of calls whose callee has a commit point.
+ */
 export type CommitLabels<Steps, Found extends string = never> =
   Steps extends Snoc<infer Init, infer Step>
     ? CommitLabels<

@@ -1,4 +1,7 @@
-/** What a step makes known, to whom, and how far the devices agree on it. */
+/**
+ * Types that compute the values which a step adds to each role's context ("facts"), and whether
+ * each value is `Agreed` or only a `View`.
+ */
 import type { Agreed, Collected, View } from "../model/action.ts";
 import type { AnyEvent, EventType, NoPayload, PayloadOf, PayloadSchema } from "../model/event.ts";
 import type { AnyFacts, DeclaredAround, Fact, HeadType, OfPin } from "../model/global-type.ts";
@@ -10,24 +13,33 @@ import type { MessageVerb, OptionNames, OwnContext } from "./options.ts";
 /** The roles that compute a `local` step placed at `At`. */
 export type PlacedAt<H extends HeadType, At extends string> = At extends Everyone ? H["all"] : At;
 
-/** Those of `Told`; and everyone, where all roles are told. */
+/** The roles `Told`, plus the key `everyone` if `Told` covers all roles. */
 export type Audience<H extends HeadType, Told extends string> = [H["roles"]] extends [Told]
   ? H["all"]
   : Told;
 
-/** The label of a value that each member of a family computes for itself; all else is one value. */
+/**
+ * `L` if `At` is a family, and otherwise `never`. Each member computes its own value of a `local`
+ * step, so that value is a view.
+ */
 export type OwnValueLabel<H extends HeadType, At extends string, L> = At extends H["families"]
   ? L
   : never;
 
 export type AgreedOrView<T, IsView> = [IsView] extends [never] ? Agreed<T> : View<T>;
 
-/** What an event makes known. The payload's type is worked out where it is used, not at each step. */
+/**
+ * The fact that the roles `To` know the payload of event `E` under label `L`. The payload's type is
+ * evaluated lazily, where an action uses it.
+ */
 export type EventFact<To extends string, L extends string, E extends AnyEvent, Absence> = {
   readonly [R in To]: { readonly [K in L]: AwaitedValue<PayloadOf<E>, Absence> };
 };
 
-/** What the broadcast of one member makes known. With `failover`, devices agree on its absence too. */
+/**
+ * The fact added by a broadcast from one family member (`only`). With `failover`, devices also
+ * agree on whether the event is absent.
+ */
 export type MemberFact<
   To extends string,
   L extends string,
@@ -38,33 +50,52 @@ export type MemberFact<
   ? Fact<To, L, Agreed<PayloadOf<E>> | Absence>
   : EventFact<To, L, E, Absence>;
 
-/** The views that such a broadcast adds. `Missing` is its label, if it is optional. */
+/**
+ * The labels that a broadcast with `only` adds to `Views`. `Missing` is the step's label if the
+ * step is optional, and otherwise `never`.
+ */
 export type MemberViews<Missing extends string, Given> = "failover" extends Given
   ? never
   : Missing extends unknown
     ? Missing | LacksFailover
     : never;
 
-/** Among the views, it marks that `failover` would make one of them agreed. No label looks like it. */
+/**
+ * A marker in `Views` that selects the error message which suggests `failover`. It cannot collide
+ * with a label.
+ */
 type LacksFailover = "~failover";
 
-/** The value of a `send` at the members of a family that get no event. */
+/**
+ * `undefined` if a `send` to a family skips some members (with `toOnly`, or the sender itself), and
+ * otherwise `never`.
+ */
 export type Unaddressed<By, To, Given> = "toOnly" extends Given
   ? undefined
   : By extends To
     ? undefined
     : never;
 
-/** A single device that sends to one member knows what it sent. To a whole family it sends many values. */
+/**
+ * The fact that the sender of a `send` with `toOnly` knows its own payload, unless the sender is a
+ * family. A send to a whole family has many payloads, so it adds no fact.
+ */
 export type SenderFact<H extends HeadType, By, L extends string, T, Given> = "toOnly" extends Given
   ? Fact<Exclude<By & string, H["families"]>, L, T>
   : unknown;
 
-/** The event of a step that pins `Of`, as it is known: the contributions, and not their hashes. */
+/**
+ * The event of a step that pins the collect `Of`. Its payload is typed as the contributions, which
+ * actions read, although only their hashes are sent.
+ */
 export interface PinnedEvent<Name extends string, Facts extends AnyFacts, Of>
   extends EventType<Name, PinnedValue<Facts[Everyone], Of>>, OfPin<Of> {}
 
-/** The event of a step that declares none, with the schema `S`. An unknown option may be a misspelt `schema`. */
+/**
+ * The event implied by a step without `event`: named after the step, with the payload of schema
+ * `S`, or empty. If the step has an unknown option, which may be a misspelt `schema`, the payload
+ * is `unknown`.
+ */
 export type SchemaEvent<
   Rest extends SessionRest,
   S extends PayloadSchema<unknown>,
@@ -89,12 +120,16 @@ export type CollectFact<To extends string, L extends string, E extends AnyEvent,
   readonly [R in To]: { readonly [K in L]: AgreedOrView<Collected<PayloadOf<E>>, IsView> };
 };
 
-/** A value that may be missing is no more than a view: another device may have waited longer. */
+/**
+ * `Agreed<T>` for a required message, and `View<T> | undefined` for an optional one, since one
+ * device may time out while another receives it.
+ */
 type AwaitedValue<T, Absence> = [Absence] extends [never] ? Agreed<T> : View<T> | Absence;
 
 /**
- * What all agree on, and nothing that is only a view; or what all of `Who` agree on: of a union, the
- * compiler knows what its members have in common.
+ * The context of a function whose result must be the same on every device: the common fields and
+ * the values known to all of `Who`, without views. Indexing `Facts` by a union of roles leaves only
+ * the labels that they share.
  */
 export type AgreedContext<
   H extends HeadType,
@@ -109,8 +144,8 @@ export type AgreedContext<
     >;
 
 /**
- * `T`, which holds no view. The compiler shows the sentence to whoever looks for one there, and as the
- * sentence is long enough, nothing of `T`.
+ * A copy of `T` that carries an error message. The compiler prints `_Sentence` when code reads a
+ * missing property, and its length truncates `T` out of the message.
  */
 export type NoView<_Sentence extends string, T> = { readonly [K in keyof T]: T[K] };
 
@@ -123,7 +158,10 @@ type FailoverSentence =
 type ViewRemedy =
   "which can differ between devices: let one role compute the value and broadcast it";
 
-/** What the action of a `local` step is given. */
+/**
+ * The context of a `local` step's action. At `everyone` it holds only agreed values, plus the
+ * collect named in `combines`.
+ */
 export type LocalContext<
   H extends HeadType,
   Facts extends AnyFacts,
@@ -137,12 +175,18 @@ export type LocalContext<
     : AgreedContext<H, Facts, Exclude<Views, Combines>>
   : OwnContext<H, Facts, At>;
 
-/** Is what a collect gathered only a part of what there is? */
+/**
+ * The label of a `collect` if devices may receive different sets (it is M-of-N or optional), and
+ * otherwise `never`.
+ */
 export type IncompleteLabel<Rest extends SessionRest, Count> = Count extends "all"
   ? Rest["missing"]
   : Rest["label"];
 
-/** Labels of steps that have an event, those around this part included. */
+/**
+ * The labels that `check` accepts as `of`: earlier steps with an event, including those outside the
+ * current branch or loop.
+ */
 export type EventLabel<Declared> =
   | ({
       readonly [K in keyof Declared]: Declared[K] extends AnyEvent
@@ -158,7 +202,10 @@ export type EventLabel<Declared> =
   ? Labels
   : never;
 
-/** What a look gives: what there is so far. */
+/**
+ * The value of a `check` of the step `Of`: the contributions so far for a collect, and otherwise
+ * the payload or `undefined`.
+ */
 export type CheckedValue<Declared, Of extends string> = Of extends keyof Declared
   ? Declared[Of] extends infer E extends AnyEvent
     ? "~gathered" extends keyof E
@@ -170,8 +217,9 @@ export type CheckedValue<Declared, Of extends string> = Of extends keyof Declare
     : never;
 
 /**
- * The label of a step at `everyone`, which must compute a value; where that is nothing, what to do. A value of a type that
- * is not known, or of none, has its own message or needs none.
+ * The label argument of a `local` at `everyone`: `Expected`, or an error message if the action's
+ * result `T` is `void`. A `T` of `unknown` or `never` is accepted, because it is reported elsewhere
+ * or is not an error.
  */
 export type LabelOfValue<Expected extends string, L, T> =
   | (L & null)
@@ -181,14 +229,18 @@ export type LabelOfValue<Expected extends string, L, T> =
         : "nothing"
       : string];
 
-/** For a type parameter the key falls back to `string`, so that a generic fragment can compute a value of that type. */
+/**
+ * The lookup table of `LabelOfValue`. For a type parameter the key falls back to `string`, so that
+ * a generic fragment can compute a value of that type.
+ */
 type ValueLabels<Expected extends string> = Readonly<Record<string, Expected>> & {
   readonly nothing: `'${Expected}' computes nothing: return a value, or move a side effect from everyone to a role`;
 };
 
 /**
- * The label `L`, where it can be the result; otherwise what to do. In tuples, so that the compiler
- * does not try every label that is known.
+ * The argument of `returns`: `L` if the session type has ended and `L` is an agreed value that
+ * everyone has on every path, and otherwise an error message. The tuples stop the compiler from
+ * distributing over all known labels.
  */
 export type LabelOfResult<
   Rest extends SessionRest,
@@ -210,7 +262,7 @@ export type LabelOfResult<
         : `'${L}' is not known to everyone: return the label of a step that everyone knows`
   : `the session still expects the step '${Rest["label"]}'`;
 
-/** What a choreography without a result returns. */
+/** The argument of `returns` for a choreography without a result. */
 export type Nothing = "nothing";
 
 /** Labels that role `Role` knows. */
@@ -219,7 +271,10 @@ export type KnownTo<Facts extends AnyFacts, Role extends string> = keyof Facts[R
 /** Any string, in a form that keeps an editor's completion of the labels beside it. */
 export type AnyLabel = string & Record<never, never>;
 
-/** What an editor offers between two quotes: what all know and agree on. */
+/**
+ * The completions that an editor offers in `returns("")`: the agreed labels that everyone knows,
+ * and `"nothing"`.
+ */
 export type Offered<Facts extends AnyFacts, Views extends string> =
   | Exclude<KnownTo<Facts, Everyone>, Views>
   | Nothing;

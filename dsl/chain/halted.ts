@@ -1,7 +1,7 @@
-/** A chain after a mistake. */
+/** Error recovery for the chain's types, so that one mistake produces one compiler error. */
 import type { Choreography, HeadType, Nil } from "../model/global-type.ts";
 
-/** Any step, after one that was refused. */
+/** Permissive options for the steps that follow a type error. */
 interface HaltedOptions {
   readonly [option: string]: unknown;
   readonly payload?: (context: never) => unknown;
@@ -16,7 +16,10 @@ interface HaltedParts {
   readonly [label: string]: (chain: Halted) => unknown;
 }
 
-/** A chain after a step out of order, which was refused on its line: it takes any step. */
+/**
+ * The chain that a verb returns after a type error. It accepts any step, so later lines report no
+ * further errors.
+ */
 export interface Halted {
   readonly "~halted": true;
   broadcast(label: string, options: HaltedOptions): Halted;

@@ -1,45 +1,56 @@
 /**
- * Type level: operation locks. What a chain holds stands among what is to be closed (`Open`); what it
- * uses, and in which order, among what it declares (`Declared`), where its callers find it. Most
- * chains have no lock, which is seen at once.
+ * Compile-time checks of `acquire` and `release`. Held locks are tracked as strings in the chain's
+ * `Open` union. The locks used and their order are tracked as keys of `Declared`, where callers can
+ * see them. Most chains have no locks, so the checks test for that first.
  */
 import type { DeclaredAround, HeadType, Snoc } from "../model/global-type.ts";
 import type { DeferredChoice } from "../projection/merge-type.ts";
 import type { ConflictOf } from "../projection/project-type.ts";
 import type { ItemsPart } from "../session/tree-type.ts";
 
-/** A lock that is held, among what is still open. */
+/** The entry in `Open` for a lock that is held. */
 export type HeldLock<Lock extends string> = `lock ${Lock}`;
 
-/** Who holds a lock, among what is still open. */
+/** The entry in `Open` that records which role holds a lock. */
 export type LockHolder<Lock extends string, Role extends string> = `holder ${Role} of ${Lock}`;
 
 type HeldIn<Open> = Extract<Open, HeldLock<string>>;
 
 type LockNames<Open> = Open extends HeldLock<infer Lock> ? `'${Lock}'` : never;
 
-/** A lock that the recursion `Label` begins each turn with, among what is open in it. */
-type HeldAtTurn<Label extends string, Lock extends string> = `rec ${Label} with lock ${Lock}`;
+/**
+ * The entry in `Open` for a lock that is held at the start of each iteration of the loop `Label`.
+ */
+type HeldAtLoopStart<Label extends string, Lock extends string> = `rec ${Label} with lock ${Lock}`;
 
-/** What is open in the body of the recursion `Label`. */
+/**
+ * `Open` at the start of the body of the loop `Label`. It records the locks held on entry, which
+ * `again` compares with.
+ */
 export type OpenInTurn<Open, Label extends string> =
   | Open
-  | (Open extends HeldLock<infer Lock> ? HeldAtTurn<Label, Lock> : never);
+  | (Open extends HeldLock<infer Lock> ? HeldAtLoopStart<Label, Lock> : never);
 
-/** What is open after it. */
-export type OpenAfterTurns<Open, Label extends string> = Exclude<Open, HeldAtTurn<Label, string>>;
+/** `Open` after the loop `Label`, without the entries that `OpenInIteration` added. */
+export type OpenAfterTurns<Open, Label extends string> = Exclude<
+  Open,
+  HeldAtLoopStart<Label, string>
+>;
 
-/** What is open after an end that nothing follows. */
+/** `Open` without its lock entries, for a branch that ends in `again` or `abort`. */
 export type OpenAfterEnd<Open> = Exclude<Open, HeldLock<string> | LockHolder<string, string>>;
 
-/** The label `L`, where no lock is held; otherwise what to do. */
+/** The label argument of `abort`: `Expected`, or an error message if a lock is still held. */
 export type LabelOfAbort<Expected extends string, Open extends string, L> = [HeldIn<Open>] extends [
   never,
 ]
   ? Expected | (L & null)
   : `the session aborts while the lock ${LockNames<Open>} is held: release it before`;
 
-/** The label `L`, where the locks that a turn began with are held; otherwise what to do. */
+/**
+ * The label argument of `again`: `Expected`, or an error message if the locks held differ from
+ * those at the start of the iteration.
+ */
 export type LabelOfAgain<Expected extends string, Open extends string, L> = [Open] extends [never]
   ? Expected | (L & null)
   : [Exclude<HeldIn<Open>, HeldAtStart<Open, Expected>>] extends [never]
@@ -49,9 +60,12 @@ export type LabelOfAgain<Expected extends string, Open extends string, L> = [Ope
     : `the session goes again while the lock ${LockNames<Exclude<HeldIn<Open>, HeldAtStart<Open, Expected>>>} is held: release it before`;
 
 type HeldAtStart<Open, Label extends string> =
-  Open extends HeldAtTurn<Label, infer Lock> ? HeldLock<Lock> : never;
+  Open extends HeldAtLoopStart<Label, infer Lock> ? HeldLock<Lock> : never;
 
-/** All branches that go on, `Ends`, hold the same locks: what is open at the end of each, by label. */
+/**
+ * An error message unless all branches that continue past a choice hold the same locks. `Ends` maps
+ * each branch's label to its final `Open`.
+ */
 export type BranchLocksFault<Ends> = [HeldIn<Ends[keyof Ends]>] extends [never]
   ? never
   : {
@@ -62,21 +76,27 @@ type LackFault<Lacking, L extends string> = [Lacking] extends [never]
   ? never
   : `the lock ${LockNames<Lacking>} is not held after '${L}', and after another branch it is: release it in every branch, or in none and after the choice`;
 
-/** What is open after blocks side by side: what one of them gave back is not. */
+/**
+ * `Open` after parallel blocks: the union of the blocks' final `Open` (`Ends`), without the locks
+ * that any block released.
+ */
 export type OpenAfterBlocks<Open, Ends> = Exclude<
   Ends[keyof Ends],
   { readonly [L in keyof Ends]: Exclude<Open, Ends[L]> }[keyof Ends]
 >;
 
-/** A lock that is used, among what is declared. */
+/** The key in `Declared` which records that the choreography uses a lock. */
 export type UsedLock<Lock extends string> = `~lock ${Lock}`;
 
-/** `Upper` is taken while `Lower` is held. */
+/** The key in `Declared` which records that `Upper` is acquired while `Lower` is held. */
 type LockOrder<Lower extends string, Upper extends string> = `~locks ${Lower} < ${Upper}`;
 
 type LockFacts = UsedLock<string> | LockOrder<string, string>;
 
-/** What is declared by using `Lock` while `Open` are held. */
+/**
+ * The keys that using `Lock` adds to `Declared`: the use itself, and its order after each lock held
+ * in `Open`.
+ */
 export type LockUse<Open, Lock extends string> = {
   readonly [K in UsedLock<Lock> | Above<Open, Lock>]: true;
 };
@@ -88,7 +108,10 @@ type Above<Open, Lock extends string> =
       : LockOrder<Lower, Lock>
     : never;
 
-/** What is declared by calling a choreography that declares `Called`. */
+/**
+ * The keys that a call adds to `Declared`: the lock keys of the callee's `Declared` (`Called`), and
+ * their order after each lock held in `Open`.
+ */
 export type LocksCalled<Open, Called> = {
   readonly [K in CalledFacts<Open, Extract<keyof Called, LockFacts>>]: true;
 };
@@ -97,7 +120,10 @@ type CalledFacts<Open, Used> =
   | Used
   | (Used extends UsedLock<infer Lock> ? Above<Open, Lock> : never);
 
-/** What is wrong with calling that, as a sentence; `never` where nothing is. */
+/**
+ * An error message if the callee acquires a lock that the caller holds, or reverses a lock order,
+ * and otherwise `never`.
+ */
 export type CalledLocksFault<Open, Declared, Called, Name extends string> = [
   Extract<keyof Called, LockFacts>,
 ] extends [never]
@@ -109,7 +135,10 @@ export type CalledLocksFault<Open, Declared, Called, Name extends string> = [
 type HeldTwice<Open, Used> =
   Open extends HeldLock<infer Lock> ? (UsedLock<Lock> extends Used ? Open : never) : never;
 
-/** The lock's name, where it is free; otherwise what to do. */
+/**
+ * The `lock` option of `acquire`: `Lock`, or an error message if it is already held or would
+ * reverse a lock order.
+ */
 export type LockToAcquire<Open extends string, Declared, Lock extends string> =
   HeldLock<Lock> extends Open
     ? `the lock '${Lock}' is held already: release it first`
@@ -119,11 +148,14 @@ export type LockToAcquire<Open extends string, Declared, Lock extends string> =
         ? Lock
         : OrderFault<Declared, Above<Open, Lock>>;
 
-/** The lock's name, where it is held; otherwise what to do. */
+/** The `lock` option of `release`: `Lock`, or an error message if it is not held. */
 export type LockToRelease<Open extends string, Lock extends string> =
   HeldLock<Lock> extends Open ? Lock : `the lock '${Lock}' is not held here: acquire it first`;
 
-/** The players `M` of a release, where `Releaser` holds the lock; otherwise what to do. */
+/**
+ * The `roles` option of `release`: `M`, or an error message if `Releaser` is not the role that
+ * holds the lock.
+ */
 export type Releasers<Open, Lock extends string, Releaser extends string, M> = [
   HolderFault<Open, Lock, Releaser>,
 ] extends [never]
@@ -137,7 +169,10 @@ type HolderFault<Open, Lock extends string, Releaser extends string> =
       : `'${Holder}' holds the lock '${Lock}', and '${Releaser}' releases it: pass the same holder to the acquire and the release`
     : never;
 
-/** Two sessions that take two locks in two orders can wait for each other. */
+/**
+ * An error message if `Declared` has the reverse of one of `Orders`. Two sessions that acquire two
+ * locks in opposite orders can deadlock.
+ */
 type OrderFault<Declared, Orders> =
   Orders extends LockOrder<infer Lower, infer Upper>
     ? LockOrder<Upper, Lower> extends DeclaredKeys<Declared>
@@ -149,7 +184,10 @@ type DeclaredKeys<Declared> =
   | keyof Declared
   | (Declared extends DeclaredAround<infer Around> ? DeclaredKeys<Around> : never);
 
-/** Blocks side by side use no lock together. `Used` are those of the blocks before. */
+/**
+ * An error message if two parallel blocks use the same lock. `Used` accumulates the locks of the
+ * blocks already visited.
+ */
 export type BlockLocksFault<Parts, Declared, Label, Used> =
   Parts extends Snoc<infer Init, ItemsPart<infer L, unknown>>
     ? Extract<keyof Declared[L & keyof Declared], UsedLock<string>> extends infer Own
@@ -161,7 +199,10 @@ export type BlockLocksFault<Parts, Declared, Label, Used> =
 
 type UsedNames<Used> = Used extends UsedLock<infer Lock> ? `'${Lock}'` : never;
 
-/** The label of the result, where nothing is left open; otherwise what to do. */
+/**
+ * The argument of `returns`: `L`, or an error message if a lock is still held or a deferred choice
+ * cannot be projected.
+ */
 export type LastLabel<Steps, H extends HeadType, Open extends string, L> = [Open] extends [never]
   ? L
   : LockNames<Open> extends infer Lock extends string
@@ -174,7 +215,10 @@ export type LastLabel<Steps, H extends HeadType, Open extends string, L> = [Open
       : `the lock ${Lock} is still held: release it before the end`
     : never;
 
-/** The choice that the sentence `Conflict` is about, by the branch that it names. */
+/**
+ * The quoted label of the deferred choice that contains the branch named in the error message
+ * `Conflict`.
+ */
 type ChoiceOf<Open, Conflict> = Conflict extends `${string}in the branch '${infer Branch}'${string}`
   ? Open extends DeferredChoice<infer Choice>
     ? ` | ${Choice} | ` extends `${string} | ${Branch} | ${string}`

@@ -1,4 +1,7 @@
-/** The options of the verbs. */
+/**
+ * The option types of the chain's verbs. Comments on the properties are the hover text that users
+ * see.
+ */
 import type { Accept, Awaitable, Collected, View, ViewMark } from "../model/action.ts";
 import type { DeadlineFaultOr, Lacking } from "../check/needed.ts";
 import type { AnyEvent, InputOf, PayloadOf } from "../model/event.ts";
@@ -12,13 +15,14 @@ import type { Halted } from "./halted.ts";
 import type { Interrupts } from "./race.ts";
 
 /**
- * What an action of role `R` is given. Named, as what follows: the compiler instantiates a type
- * without a name again in every pass over a call, part by part.
+ * The context of an action of role `R`: the standard fields and the values that `R` knows. This
+ * type and the next are aliases because the compiler instantiates an anonymous type again in every
+ * pass over a call.
  */
 export type OwnContext<H extends HeadType, Facts extends AnyFacts, R extends string> = H["own"] &
   Facts[R];
 
-/** The same, and something beside. */
+/** `OwnContext` with extra fields (`Beside`), such as the receiver's id. */
 type PayloadContext<
   H extends HeadType,
   Facts extends AnyFacts,
@@ -27,10 +31,10 @@ type PayloadContext<
 > = H["own"] & Facts[R] & Beside;
 
 /**
- * What the verbs that put an event on the ledger have in common. The state of the chain is handed on
- * as it is (`H`, `Rest`, `Facts`): the compiler works out a property where the author wrote one, and
- * a type argument in every pass over a call. `To` are those who wait, and `Beside` is what the
- * payload is told beside what is known.
+ * The options that `send` and `distribute` share. `To` is the receiving role, and `Beside` holds
+ * extra fields for the context of `payload`. The chain's state (`H`, `Rest`, `Facts`) is passed
+ * unchanged for speed: the compiler evaluates a property only if the author wrote it, but a type
+ * argument in every pass over a call.
  */
 export interface EventOptions<
   H extends HeadType,
@@ -63,9 +67,15 @@ export interface EventOptions<
   readonly once?: true;
   /** Calls the function again if it throws. */
   readonly retry?: Retry;
-  /** Compensates the action if the session fails, with its answer under the step's label. It implies `once`. */
+  /**
+   * Compensates the action if the session fails. Its context has the action's answer under the
+   * step's label. It implies `once`.
+   */
   readonly undo?: Undo<Rest["label"], InputOf<E>, H["own"] & Facts[By] & Beside>;
-  /** Once this message is sent, its step and the steps that causally precede it are final: never undone, and no orphans. */
+  /**
+   * Makes this message a commit point. Once it is sent, its step and the steps that causally
+   * precede it are final: they are never undone or reported as orphans.
+   */
   readonly commits?: Commits<By, H["families"], Rest["late"]>;
   /**
    * `"absent"` continues at the deadline instead of aborting. The value is then `undefined`, or for `distribute` the
@@ -115,11 +125,17 @@ export interface BroadcastOptions<
   readonly once?: true;
   /** Calls the function again if it throws. */
   readonly retry?: string extends Pins ? Retry : "a pin has no action to retry: leave retry out";
-  /** Compensates the action if the session fails, with its answer under the step's label. It implies `once`. */
+  /**
+   * Compensates the action if the session fails. Its context has the action's answer under the
+   * step's label. It implies `once`.
+   */
   readonly undo?: string extends Pins
     ? Undo<Rest["label"], InputOf<E>, OwnContext<H, Facts, By>>
     : "a pin has no action to undo: leave undo out";
-  /** Once this message is sent, its step and the steps that causally precede it are final: never undone, and no orphans. */
+  /**
+   * Makes this message a commit point. Once it is sent, its step and the steps that causally
+   * precede it are final: they are never undone or reported as orphans.
+   */
   readonly commits?: Commits<By, H["families"], Rest["late"]>;
   /**
    * The label of an earlier M-of-N `collect`. The sender's view of it is broadcast, so that everyone counts the same
@@ -164,7 +180,10 @@ type Commits<By, Families, Late> = [By] extends [Families]
     ? "an optional message cannot commit: move commits to a later message without '?'"
     : true;
 
-/** What everyone computes from, who writes a step. */
+/**
+ * The context of `only` and `toOnly`. It holds only agreed values, so every device selects the same
+ * member.
+ */
 type NamingContext<H extends HeadType, Facts extends AnyFacts> = H["common"] &
   AgreedOf<Facts[Everyone]>;
 
@@ -172,14 +191,17 @@ type Until<H extends HeadType, Facts extends AnyFacts, Given> = (
   context: Omit<H["common"], "session" | "idempotencyKey" | "cast"> & AgreedOf<Facts[Everyone]>,
 ) => DeadlineFaultOr<"until", Given, Date>;
 
-/** The facts of which no device may hold another version. */
+/** `Facts` without the values that are views. */
 type AgreedOf<Facts> = {
   readonly [
     L in keyof Facts as [Extract<Facts[L], ViewMark>] extends [never] ? L : never
   ]: Facts[L];
 };
 
-/** The role `To`, where `By` can send to it; otherwise what to do. An editor does not offer a pattern as a completion. */
+/**
+ * The `to` option of `send`: `To` if `By` can send to it, and otherwise the valid roles or an error
+ * message. The first message is a pattern type so that editors do not offer it as a completion.
+ */
 type Receiver<
   Roles extends string,
   Families,
@@ -193,7 +215,10 @@ type Receiver<
       : To
     : Exclude<Roles, By>;
 
-/** The label `Pins`, where it is that of a quorum that everyone knows; otherwise what to do. */
+/**
+ * The `pins` option: `Pins` if it names an M-of-N collect that everyone knows, and otherwise an
+ * error message.
+ */
 type PinnableLabel<Shared, E, Pins> =
   E extends OfPin<unknown>
     ? Shared extends Readonly<Record<Pins & string, View<Collected<unknown>>>>
@@ -201,7 +226,7 @@ type PinnableLabel<Shared, E, Pins> =
       : `'${Pins & string}' is not an M-of-N collect that everyone knows here: name one that comes before the pin`
     : "the event of a pin is the runtime's: leave event and payload out";
 
-/** Of `send`, beside. */
+/** The options that `send` has in addition to `EventOptions`. */
 export interface SendOptions<
   H extends HeadType,
   Rest extends SessionRest,
@@ -225,7 +250,6 @@ export interface SendOptions<
   readonly sealed?: true;
 }
 
-/** Of `collect`. */
 export interface CollectOptions<
   H extends HeadType,
   Rest extends SessionRest,
@@ -250,7 +274,10 @@ export interface CollectOptions<
   readonly once?: true;
   /** Calls the function again if it throws. */
   readonly retry?: Retry;
-  /** Compensates the action if the session fails, with its answer under the step's label. It implies `once`. */
+  /**
+   * Compensates the action if the session fails. Its context has the action's answer under the
+   * step's label. It implies `once`.
+   */
   readonly undo?: Undo<Rest["label"], InputOf<E>, OwnContext<H, Facts, By>>;
   /** Only a role of one device can send a commit point. */
   readonly commits?: FamilyCommits;
@@ -281,7 +308,7 @@ export interface CollectOptions<
   readonly accept?: Accept<PayloadOf<E>, OwnContext<H, Facts, Everyone>>;
 }
 
-/** Of `distribute`, beside. */
+/** The options that `distribute` has in addition to `EventOptions`. */
 export interface DistributeOptions<To, Count> {
   /**
    * The number of distinct authors to wait for: a number, `"all"`, the name of a numeric parameter, or a function of
@@ -294,7 +321,7 @@ export interface DistributeOptions<To, Count> {
   readonly sealed?: true;
 }
 
-/** The options of every step with an event, by name. */
+/** The names of the options that every message verb accepts. */
 type EventOption =
   | "by"
   | "event"
@@ -311,19 +338,23 @@ type EventOption =
   | "retry";
 
 /**
- * The options that are written, `Given`, by name: so a step's type knows whether it has a check. Each has a value,
- * though it could be left out: the compiler then looks into it, and tells the very place of a mistake.
+ * Infers the names of the written options as `Given`, so that a step's type knows, for example,
+ * whether it has `accept`. Each property is required and typed `{}`, which makes the compiler
+ * report a mistake at the exact option.
  */
 export type WithOptions<Given extends string> = {
   readonly [Name in Given]: {};
 };
 
-/** Refuses the options `Names`, even if they are spread in from another object. */
+/** Rejects the options `Names`, even if they are spread in from another object. */
 export type UnknownOptions<Verb extends MessageVerb, Names extends string> = {
   readonly [Name in Names]: UnknownOption<Verb, OptionNames[Verb], Name>;
 };
 
-/** Required apart from the other options: the compiler infers nothing from an object that lacks one and has an unknown one. */
+/**
+ * Requires `by` separately from the other options. The compiler infers nothing from an object that
+ * both lacks a required property and has an unknown one.
+ */
 export interface HasBy {
   readonly by: {};
 }
@@ -347,14 +378,21 @@ export interface OptionNames {
   readonly abort: "by" | "reason" | "within";
 }
 
-/** The label of a step that lacks an option. An unknown option may be that one, and has its own error. */
+/**
+ * The label argument of a step that lacks a required option: an error message that says so. If the
+ * step has an unknown option, probably the misspelt one, `Label` is accepted and only that option
+ * is reported.
+ */
 export type LabelIfLacking<Verb extends Exclude<keyof OptionNames, MessageVerb>, Given, Label> = [
   Given,
 ] extends [OptionNames[Verb]]
   ? Lacking<Verb>
   : Label;
 
-/** The same of a verb with few options, each of which is judged by itself: `Known` are those it knows. */
+/**
+ * Infers the written option names as `Given` and rejects those outside `Known`. It does the work of
+ * `WithOptions` and `UnknownOptions` for verbs with few options.
+ */
 export type OptionsOf<Verb extends string, Known extends string, Given extends string> = {
   readonly [Name in Given]: Name extends Known
     ? Name extends "epochs" | "atMost" | "until" | "action" | "decide" | "abort"
@@ -363,20 +401,24 @@ export type OptionsOf<Verb extends string, Known extends string, Given extends s
     : UnknownOption<Verb, Known, Name>;
 };
 
-/** Those of the options that a local script must repeat. */
+/** The written options of a `send` or `distribute` that must also appear in the role's script. */
 export type ScriptOptions<Given> = Given & ("accept" | "onTimeout" | "sealed" | "only" | "toOnly");
 
-/** The same of what is told to all. */
-export type GatherOptions<Given> = Given & ("accept" | "onTimeout");
+/** The written options of a `collect` that must also appear in the role's script. */
+export type CollectScriptOptions<Given> = Given & ("accept" | "onTimeout");
 
-export type ToldOptions<Given> = Given & ("accept" | "onTimeout" | "only" | "pins" | "failover");
+export type BroadcastScriptOptions<Given> = Given &
+  ("accept" | "onTimeout" | "only" | "pins" | "failover");
 
 type OnlyAtEveryone = "combines is for what everyone computes: leave it out, or write at: everyone";
 
 type NoSharedUndo =
   "what everyone computes has no side effect to undo: move the action to the role that owns the side effect";
 
-/** An `undo` before its action fixes the answer's type as `unknown`. For a type parameter the key falls back to `string`. */
+/**
+ * The key into `OrderHints`. Writing `undo` before `action` makes the compiler infer the answer as
+ * `unknown`, which selects the hint. For a type parameter the key falls back to `string`.
+ */
 type OrderOf<Result> = unknown extends Result ? "before" : string;
 
 interface OrderHints {
@@ -384,7 +426,10 @@ interface OrderHints {
   readonly before: UnknownAnswer<"write undo after action, so that the compiler knows the type of the action's answer">;
 }
 
-/** The compiler prints the sentence wherever the answer is used. Any value has this member, so a cast still works. */
+/**
+ * Replaces `unknown` as the type of an answer, so that the compiler prints `_Sentence` wherever the
+ * answer is used. Every value has `toString`, so a cast still works.
+ */
 interface UnknownAnswer<_Sentence extends string> {
   toString(): string;
 }
@@ -406,7 +451,10 @@ export interface LocalOptions<At, Combines, Unblinds, Result, Context, Label = n
   readonly once?: true;
   /** Calls the function again if it throws. */
   readonly retry?: Retry;
-  /** Compensates the action if the session fails, with its answer under the step's label. It implies `once`. */
+  /**
+   * Compensates the action if the session fails. Its context has the action's answer under the
+   * step's label. It implies `once`.
+   */
   readonly undo?: (At extends Everyone ? NoSharedUndo : unknown) &
     Undo<Label, Result & OrderHints[OrderOf<Result>], Context>;
   /**
@@ -437,7 +485,7 @@ export interface WaitOptions<At, Span, By, Count> {
 
 type CountOfNobody = "atLeast counts vetoes, and nobody has one. Name their family in vetoedBy";
 
-/** Of `wait`, beside. */
+/** The `until` option of `wait`. */
 export interface DateOptions<H extends HeadType, Facts extends AnyFacts, Given> {
   /**
    * In place of `epochs`: computes the date at which the sleep ends, from the params and agreed values. If that has
@@ -476,7 +524,10 @@ export interface ChoiceOptions<
   readonly branches: Branches & RefusedBranches<By, Labels>;
 }
 
-/** After a wrong `by`, which is then inferred as every decider, the branches get a chain that takes any step. */
+/**
+ * Suppresses follow-on errors in the branches when `by` is invalid. `By` is then inferred as every
+ * possible decider, and each branch gets a `Halted` chain.
+ */
 type RefusedBranches<By, Labels extends string> = Everyone extends By
   ? [By] extends [Everyone]
     ? unknown
@@ -524,5 +575,5 @@ export interface AbortOptions<By> {
   readonly reason: string;
 }
 
-/** Where a role decides. */
+/** The values that `by` of a choice accepts: a single-device role, or `everyone`. */
 export type Decider<Ones extends string> = Ones | Everyone;

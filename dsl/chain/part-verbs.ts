@@ -1,4 +1,8 @@
-/** The verbs of a chain with parts of their own: each part is a function of its own chain. */
+/**
+ * Signatures of `choice`, `rec` and `parallel`. Their "parts" (branches, loop bodies and blocks)
+ * are callbacks that each build a chain of their own. `B` is inferred as the chains that the
+ * callbacks return, and `parts.ts` joins them.
+ */
 import type { LastTurnContext, TurnContext } from "../model/action.ts";
 import type {
   AnyFacts,
@@ -22,7 +26,7 @@ import type { Everyone } from "../model/role.ts";
 import type { PartRest, SessionRest } from "../session/expect-type.ts";
 import type { Chain } from "./chain.ts";
 import type { AgreedContext } from "./facts.ts";
-import type { IsLeft } from "../session/exits-type.ts";
+import type { HasExit } from "../session/exits-type.ts";
 import type { ItemsPart } from "../session/tree-type.ts";
 import type { Halted } from "./halted.ts";
 import type {
@@ -73,7 +77,10 @@ type PartChain<
   Open extends string,
 > = Chain<H, Rest, Facts, Views, Nil, DeclaredAround<Declared>, Open>;
 
-/** The parts of a choice or of blocks side by side, each a function of its own chain. */
+/**
+ * The callbacks of a choice or a parallel, by first label. Each receives a chain that expects its
+ * part of the session type.
+ */
 type Parts<
   H extends HeadType,
   Facts extends AnyFacts,
@@ -90,13 +97,16 @@ type Parts<
     : (chain: Halted) => `the session has no branch '${K & string}' here`;
 };
 
-/** For the editor, which offers the names. */
+/** Lists the parts' labels as optional keys, so that editors offer them as completions. */
 type PartNames<P> = { readonly [K in PartLabels<P>]?: unknown };
 
-/** The names that are written, which the compiler infers even of parts that it refuses. */
+/** Infers the written keys as `Names`, which works even if the callbacks have type errors. */
 type Named<Names extends string> = { readonly [K in Names]: unknown };
 
-/** The body of a recursion, whose first step may be that of a branch around it. */
+/**
+ * The session type of a loop's body. If the loop opens a branch, the body's first step must be by
+ * that branch's decider.
+ */
 type BodyRest<Rest extends SessionRest> = PartRest<
   Rest["parts"],
   FirstOf<Rest["parts"]>,
@@ -106,12 +116,15 @@ type BodyRest<Rest extends SessionRest> = PartRest<
 type FirstOf<P> = PartLabels<P>;
 
 /**
- * The compiler looks at a label before it knows the parts, and then they are `unknown`; and where a
- * part was refused, that is the one message.
+ * Includes `true` if the parts `B` should not be checked: the compiler has not inferred them yet
+ * (it checks the label first), or one already has an error.
  */
-type IsUnjudged<B> = unknown extends B ? true : AnyHalted<B, Refused>;
+type SkipsCheck<B> = unknown extends B ? true : AnyHalted<B, Refused>;
 
-/** The label of a choice, where its branches are right; otherwise what is wrong with them. */
+/**
+ * The label argument of `choice`: `L` if it is the expected label and the branches are valid, and
+ * otherwise the expected label or an error message.
+ */
 type ChoiceLabel<
   H extends HeadType,
   Rest extends SessionRest,
@@ -119,7 +132,7 @@ type ChoiceLabel<
   B,
   L,
 > = L extends Rest["choice"]
-  ? true extends IsUnjudged<B>
+  ? true extends SkipsCheck<B>
     ? L
     : BranchesFault<H, Rest, Rest["parts"], By, B> extends infer Fault
       ? [Fault] extends [never]
@@ -134,7 +147,7 @@ type ParallelLabel<
   L,
   First extends string,
 > = L extends Rest["parallel"]
-  ? true extends IsUnjudged<B>
+  ? true extends SkipsCheck<B>
     ? L
     : BlocksFault<Rest["parts"], B, L> extends infer Fault
       ? [Fault] extends [never]
@@ -144,7 +157,7 @@ type ParallelLabel<
   : Rest["parallel"];
 
 type RecLabel<Rest extends SessionRest, B, L extends string, Last> = L extends Rest["rec"]
-  ? true extends IsUnjudged<{ readonly body: B }>
+  ? true extends SkipsCheck<{ readonly body: B }>
     ? L
     : BodyFault<B, L> | LastFault<DeclaredIn<B>, L, Last> extends infer Fault
       ? [Fault] extends [never]
@@ -153,18 +166,24 @@ type RecLabel<Rest extends SessionRest, B, L extends string, Last> = L extends R
       : never
   : Rest["rec"];
 
-/** A recursion with a bound needs an exit. */
+/** `Label`, or an error message if a loop with `atMost` has no exit. */
 type BoundedLabel<Rest extends SessionRest, Label> =
   Rest["parts"] extends Snoc<unknown, ItemsPart<string, infer Items>>
-    ? IsLeft<Items, Rest["rec"]> extends true
+    ? HasExit<Items, Rest["rec"]> extends true
       ? Label
       : `the session never leaves the recursion '${Rest["rec"]}': write until: 'cancelled' in place of atMost, or add a branch that does not repeat`
     : Label;
 
-/** What the actions in a recursion are given beside; `Last` is unknown where it keeps nothing. */
-type GivenInTurn<Last> = unknown extends Last ? TurnContext : LastTurnContext<Last>;
+/**
+ * The extra context of actions in a loop: `turn`, and `last` if the loop declares it (`Last` is
+ * `unknown` otherwise).
+ */
+type LoopContext<Last> = unknown extends Last ? TurnContext : LastTurnContext<Last>;
 
-/** After a step with parts: where one of them was refused, the rest is not judged. */
+/**
+ * The return type of a verb with parts: `NextChain`, or a chain that suppresses further errors if
+ * the label or a part is invalid.
+ */
 type AfterParts<Expected extends string, L, B, Names, NextChain> = L extends Expected
   ? unknown extends B
     ? [Names] extends [never]
@@ -175,10 +194,13 @@ type AfterParts<Expected extends string, L, B, Names, NextChain> = L extends Exp
       : NextChain
   : Halted;
 
-/** A part that was refused has its message. */
+/** The chain types of a part whose error has already been reported. */
 type Refused = Halted | NoPartsWritten;
 
-/** After `branches: {}`, of which the compiler infers nothing: it takes no step. */
+/**
+ * The return type after `branches: {}`, from which the compiler infers nothing. It has no verbs, so
+ * the next step fails.
+ */
 interface NoPartsWritten {
   readonly "~parts": "write the branches or blocks that the session names";
 }
@@ -209,9 +231,9 @@ export interface ChoiceVerb<
     const Names extends string = never,
   >(
     label: "by" | "branches" extends Given
-      ? [By, "decide" & Given, IsUnjudged<B>] extends [Everyone, never, false]
+      ? [By, "decide" & Given, SkipsCheck<B>] extends [Everyone, never, false]
         ? SharedWithout<"decide">
-        : ["only", By, IsUnjudged<B>] extends [Given, Decider<H["ones"]>, false]
+        : ["only", By, SkipsCheck<B>] extends [Given, Decider<H["ones"]>, false]
           ? "only selects a member of a family: name a family in by, or leave only out"
           : ChoiceLabel<H, Rest, By, B, L>
       : LabelIfLacking<"choice", Given, Rest["label"]>,
@@ -295,7 +317,7 @@ export interface RecVerb<
     options: OptionsOf<"rec", OptionNames["rec"], Given> & RecOptions<Most, Last>,
     body: (
       chain: PartChain<
-        HeadInTurn<H, GivenInTurn<Last>>,
+        HeadInTurn<H, LoopContext<Last>>,
         BodyRest<Rest>,
         Facts,
         Views,
@@ -314,7 +336,7 @@ export interface RecVerb<
       Facts & FactsIn<B>,
       Views | ViewsIn<B>,
       Snoc<Steps, RecStep<L, Most, StepsIn<B>>>,
-      Declared & DeclaredIn<B> & FactsInside<FactsIn<B>, L> & TurnInside<GivenInTurn<Last>, L>,
+      Declared & DeclaredIn<B> & FactsInside<FactsIn<B>, L> & TurnInside<LoopContext<Last>, L>,
       OpenAfterTurns<OpenIn<B>, Rest["rec"]>
     >
   >;

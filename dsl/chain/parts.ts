@@ -1,6 +1,7 @@
 /**
- * Type level: branches, blocks and bodies, each a chain of its own, put together again: what they
- * made known, what they declare, and what is wrong with them.
+ * Types that join the chains of branches, blocks and loop bodies back into their parent: the facts,
+ * steps and declarations that they add, and their errors. `Parts` is the list of parts that the
+ * session type expects, and `B` maps each part's label to the chain that its callback returned.
  */
 import type { Collected } from "../model/action.ts";
 import type { AnyEvent, PayloadOf } from "../model/event.ts";
@@ -23,17 +24,17 @@ import type { ItemsPart } from "../session/tree-type.ts";
 import type { BlockLocksFault, BranchLocksFault, OpenAfterBlocks, OpenAfterEnd } from "./locks.ts";
 
 /**
- * Where the chain `C` stands: looked up, and not inferred, for the compiler walks what it infers
- * each time that it hands it on.
+ * The type parameters of the chain `C`. They are read by index, not with `infer`, because the
+ * compiler walks an inferred type again each time that it is passed on.
  */
 type StateOf<C> = C extends AnyChain ? NonNullable<C["~chain"]> : never;
 
-/** Any chain; what a part must give back. */
+/** Matches any chain. A part's callback must return one. */
 interface AnyChain {
   readonly "~chain"?: AnyChainState;
 }
 
-/** Type level: where a chain stands; `Chain` carries it. */
+/** The type parameters of a `Chain`, as a record that its phantom `~chain` property exposes. */
 export interface ChainState<Rest, Facts, Views, Steps, Declared, Open> {
   readonly rest: Rest;
   readonly facts: Facts;
@@ -52,7 +53,7 @@ interface AnyChainState {
   readonly open: unknown;
 }
 
-/** Where the chain of a part came to. */
+/** The `Facts` at the end of the chain `C`. The next four types read its other parameters. */
 export type FactsIn<C> = StateOf<C>["facts"];
 
 export type ViewsIn<C> = StateOf<C>["views"] & string;
@@ -63,20 +64,23 @@ export type DeclaredIn<C> = StateOf<C>["declared"];
 
 export type OpenIn<C> = StateOf<C>["open"] & string;
 
-/** The names of the parts that the session expects. */
+/** The union of the first labels of the parts that the session type expects. */
 export type PartLabels<Parts> =
   Parts extends Snoc<infer Init, ItemsPart<infer L, unknown>> ? L | PartLabels<Init> : never;
 
 /**
- * What is known after a choice: of a branch that was not taken, nothing. Where only one branch goes
- * on, that is the one that was taken.
+ * The facts after a choice. Values defined in a branch become optional, unless every continuing
+ * branch defines them or only one branch continues.
  */
 export type ChoiceFacts<Parts, B> =
-  IsSingle<GoingOn<Parts, B>> extends true
-    ? FactsIn<B[GoingOn<Parts, B> & keyof B]>
-    : JoinedFacts<OptionalFacts<Parts, B>, B[GoingOn<Parts, B> & keyof B]>;
+  IsSingle<ContinuingBranches<Parts, B>> extends true
+    ? FactsIn<B[ContinuingBranches<Parts, B> & keyof B]>
+    : JoinedFacts<OptionalFacts<Parts, B>, B[ContinuingBranches<Parts, B> & keyof B]>;
 
-/** A label that a role knows at all of `Ends` is not optional: `keyof` a union gives the shared keys. */
+/**
+ * Makes a label in `Maybe` required again if a role knows it at the end of every chain in `Ends`.
+ * `keyof` a union gives the shared keys.
+ */
 type JoinedFacts<Maybe, Ends> = keyof DeclaredIn<Ends> extends `~${string}`
   ? Maybe
   : SharedFacts<Maybe, FactsIn<Ends>, keyof DeclaredIn<Ends>>;
@@ -94,13 +98,16 @@ type IsSingle<K, All = K> = [K] extends [never]
       : false
     : never;
 
-/** The branches that do not end in a jump or in an abort. */
-type GoingOn<Parts, B> =
+/**
+ * The labels of the branches that continue past the choice, because they do not end in `again` or
+ * `abort`.
+ */
+type ContinuingBranches<Parts, B> =
   Parts extends Snoc<infer Init, ItemsPart<infer L, unknown>>
-    ? (EndsInJump<StepsIn<B[L & keyof B]>> extends true ? never : L) | GoingOn<Init, B>
+    ? (EndsInJump<StepsIn<B[L & keyof B]>> extends true ? never : L) | ContinuingBranches<Init, B>
     : never;
 
-/** The facts of each branch that goes on, as an intersection of what is optional. */
+/** The intersection of the facts of all continuing branches, with every value optional. */
 type OptionalFacts<Parts, B> =
   Parts extends Snoc<infer Init, ItemsPart<infer L, unknown>>
     ? OptionalFacts<Init, B> &
@@ -109,7 +116,10 @@ type OptionalFacts<Parts, B> =
           : Optional<FactsIn<B[L & keyof B]>>)
     : unknown;
 
-/** Does the part end in a jump or in an abort? What follows the choice then follows another. */
+/**
+ * `true` if every path through `Steps` ends in `again` or `abort`, so that no later step is
+ * reached.
+ */
 type EndsInJump<Steps> =
   Steps extends Snoc<infer _Init, infer Last>
     ? Last extends SimpleStep
@@ -137,13 +147,13 @@ type AllEndInJump<Parts> =
 
 type Optional<Facts> = { readonly [R in keyof Facts]: Partial<Facts[R]> };
 
-/** What is known after blocks side by side: all of it. */
+/** The facts after parallel blocks: the intersection of the facts of all blocks. */
 export type ParallelFacts<Parts, B> =
   Parts extends Snoc<infer Init, ItemsPart<infer L, unknown>>
     ? FactsIn<B[L & keyof B]> & ParallelFacts<Init, B>
     : unknown;
 
-/** The steps of all parts, in the order of the session. */
+/** The list of each part's label and steps, in the order of the session type. */
 export type PartSteps<Parts, B> =
   Parts extends Snoc<infer Init, ItemsPart<infer L, unknown>>
     ? PartSteps<Init, B> extends infer Before
@@ -160,14 +170,18 @@ export type PartDeclared<Parts, B, Step extends string = never> =
         PartDeclared<Init, B, Step>
     : unknown;
 
-/** Is one of the parts a chain that was refused? Then that is the one message, and `true` is among this. */
+/**
+ * Includes `true` if any chain in `B` is `Halted` or not inferred. Callers then skip their checks,
+ * so that only the first error is shown.
+ */
 export type AnyHalted<B, Halted> = {
   readonly [K in keyof B]: unknown extends B[K] ? true : B[K] extends Halted ? true : false;
 }[keyof B];
 
 /**
- * What is wrong with the branches of a choice, as a sentence; `never` where nothing is. One question
- * an alias: in a conditional within a conditional the compiler asks the outer ones again.
+ * The first error message for the branches of a choice, or `never`. It checks completeness, locks,
+ * shared labels and projection, in that order. Each check has its own alias, because the compiler
+ * evaluates the outer conditions of nested conditional types repeatedly.
  */
 export type BranchesFault<
   H extends HeadType,
@@ -175,9 +189,9 @@ export type BranchesFault<
   Parts,
   By extends string,
   B,
-> = FaultOfEnded<EndFault<Parts, B, "branch">, H, Rest, Parts, By, B>;
+> = FaultAfterEndCheck<EndFault<Parts, B, "branch">, H, Rest, Parts, By, B>;
 
-type FaultOfEnded<
+type FaultAfterEndCheck<
   Unended,
   H extends HeadType,
   Rest extends SessionRest,
@@ -185,10 +199,10 @@ type FaultOfEnded<
   By extends string,
   B,
 > = [Unended] extends [never]
-  ? FaultOfLocked<LocksFault<Parts, B>, H, Rest, Parts, By, B>
+  ? FaultAfterLockCheck<LocksFault<Parts, B>, H, Rest, Parts, By, B>
   : Unended;
 
-type FaultOfLocked<
+type FaultAfterLockCheck<
   Locked,
   H extends HeadType,
   Rest extends SessionRest,
@@ -203,7 +217,10 @@ type FaultOfLocked<
     : never
   : Locked;
 
-/** Each part is there and comes to the end that the session says. */
+/**
+ * An error message if a part is missing or stops before the end of its session type, and otherwise
+ * `never`.
+ */
 type EndFault<Parts, B, Kind extends string> =
   Parts extends Snoc<infer Init, ItemsPart<infer L, unknown>>
     ? PartEndFault<EndFault<Init, B, Kind>, L, B, Kind>
@@ -215,7 +232,10 @@ type PartEndFault<Earlier, L extends string, B, Kind extends string> = [Earlier]
     : `there is no ${Kind} '${L}': add it`
   : Earlier;
 
-/** Is the chain of a part at its end? */
+/**
+ * An error message if the chain state `S` still expects a step, or if the callback did not return
+ * its chain.
+ */
 type UnendedFault<S extends AnyChainState, Name extends string> = [S] extends [never]
   ? `${Name} does not give back its chain of steps: write (b) => b.send(…)`
   : S["rest"] extends PartEnded
@@ -226,10 +246,13 @@ type UnendedFault<S extends AnyChainState, Name extends string> = [S] extends [n
         : `${Name} still expects the step '${S["rest"]["label"]}'`
       : never;
 
-/** The fault of a recursion's body. */
+/** An error message if a loop's body stops before the end of its session type. */
 export type BodyFault<C, Name extends string> = UnendedFault<StateOf<C>, `'rec ${Name}'`>;
 
-/** The fault of what a recursion's next turn reads, where the body does not make it known. */
+/**
+ * An error message if a loop's `last` names a label that the body does not define, or gives it
+ * another type.
+ */
 export type LastFault<Declared, Name extends string, Last> = {
   readonly [K in keyof Last & string]: K extends keyof Declared
     ? [ValueOf<Declared[K]>] extends [Last[K]]
@@ -238,32 +261,41 @@ export type LastFault<Declared, Name extends string, Last> = {
     : `last names '${K}', which no step of 'rec ${Name}' makes known`;
 }[keyof Last & string];
 
-/** What a step makes known, by what is declared under its label. */
+/**
+ * The type of a step's value, from its entry `T` in `Declared`: an event's payload, a collect's
+ * contributions, or `T` itself.
+ */
 type ValueOf<T> = T extends AnyEvent
   ? "~gathered" extends keyof T
     ? Collected<PayloadOf<T>>
     : PayloadOf<T>
   : T;
 
-/** What is open at the end of each branch that goes on. */
-type OpenEnds<Parts, B> = { readonly [L in GoingOn<Parts, B> & keyof B]: OpenIn<B[L]> };
+/** Maps each continuing branch to the `Open` at its end. */
+type OpenEnds<Parts, B> = { readonly [L in ContinuingBranches<Parts, B> & keyof B]: OpenIn<B[L]> };
 
-/** What is open after a choice: what the branches that go on leave open, and what is to be judged. */
+/**
+ * `Open` after a choice: the locks held by the continuing branches, and the deferred choices of all
+ * branches.
+ */
 export type OpenAfterChoice<Parts, B> = [OpenIn<B[keyof B]>] extends [never]
   ? never
-  : OpenAfterEnd<OpenIn<B[keyof B]>> | OpenIn<B[GoingOn<Parts, B> & keyof B]>;
+  : OpenAfterEnd<OpenIn<B[keyof B]>> | OpenIn<B[ContinuingBranches<Parts, B> & keyof B]>;
 
-/** Most choices hold no lock anywhere, which is seen at once. */
+/** `BranchLocksFault`, with a fast path for the usual case in which no branch has anything open. */
 type LocksFault<Parts, B> = [OpenIn<B[keyof B]>] extends [never]
   ? never
   : BranchLocksFault<OpenEnds<Parts, B>>;
 
-/** What is open after blocks side by side, where `Open` was before. */
+/** `Open` after the parallel blocks `B`, given its value before them. */
 export type OpenAfterParallel<Open, B> = [OpenIn<B[keyof B]>] extends [never]
   ? never
   : OpenAfterBlocks<Open, { readonly [L in keyof B]: OpenIn<B[L]> }>;
 
-/** What is wrong with blocks side by side, as a sentence; `never` where nothing is. */
+/**
+ * An error message if a parallel block is missing or incomplete, or if two blocks use the same
+ * lock, and otherwise `never`.
+ */
 export type BlocksFault<Parts, B, L> =
   EndFault<Parts, B, "block"> extends infer Unended
     ? [Unended] extends [never]
@@ -271,7 +303,7 @@ export type BlocksFault<Parts, B, L> =
       : Unended
     : never;
 
-/** A label that occurs in two branches is the same event in both. */
+/** An error message if two branches use the same label for different events or value types. */
 type SharedFault<Parts, B, Declared, Seen extends string> =
   Parts extends Snoc<infer Init, ItemsPart<infer L, unknown>>
     ? DifferentLabel<

@@ -1,4 +1,7 @@
-/** Type level: the rules of races, which `check/races.ts` applies by value. */
+/**
+ * Compile-time checks of races, written `first ( A || B )`. `check/races.ts` applies the same rules
+ * to values.
+ */
 import type { DeadlineFaultOr } from "../check/needed.ts";
 import type { Nil, SimpleStep, Snoc } from "../model/global-type.ts";
 import type { ActsIn } from "../projection/project-type.ts";
@@ -12,7 +15,10 @@ export interface RaceOptions<First> {
   readonly first: First;
 }
 
-/** The label of parallel blocks, or what is wrong with them as a race. */
+/**
+ * The label argument of `parallel`: `L`, or an error message if the blocks `B` and the arbiter
+ * `First` break a rule of races.
+ */
 export type RaceLabel<
   Rest extends SessionRest,
   B,
@@ -29,17 +35,23 @@ export type RaceLabel<
     ? L
     : `'${L}' is not a race in the session: write 'first' before its '('`;
 
-/** Marks the labels of a race that is over, whose events no later `check` may read. */
+/**
+ * Adds a `~raced` key for each label declared in a race, so that a later `check` of that step is
+ * rejected.
+ */
 export type RacedLabels<Declared> = {
   readonly [L in keyof Declared & string as `~raced ${L}`]: true;
 };
 
-/** Marks the step that a race's block begins with. */
+/**
+ * Marks a session type whose next step opens a block of a race, the only place where `interrupts`
+ * is allowed.
+ */
 export interface BlockStart {
   readonly isBlockStart: true;
 }
 
-/** The value of the option `interrupts`, or why the step cannot have it. */
+/** The type of the option `interrupts`: `true`, or an error message if the step cannot have it. */
 export type Interrupts<Rest, Given> = Rest extends BlockStart
   ? DeadlineFaultOr<"interrupts", Given, true>
   : "only the first message of a race's block can interrupt: leave interrupts out";
@@ -50,7 +62,10 @@ type InterruptFault<B, L extends string, First extends string> = false extends {
   ? { readonly [K in keyof B]: BlockFault<Openings<StepsIn<B[K]>>, First> }[keyof B]
   : `every block of '${L}' interrupts, so nothing keeps the race open: leave interrupts out of one`;
 
-/** The list that ends in the first step, or at a choice one for each branch. */
+/**
+ * The one-element list that holds a block's first step. If the block opens with a choice, the union
+ * of these lists for its branches.
+ */
 type Openings<Steps> =
   Steps extends Snoc<infer Init, infer Step>
     ? Init extends Nil
@@ -88,7 +103,10 @@ type UnseenInterrupt<Step, First extends string> = string extends First
 
 type FaultOr<Fault, Else> = [Fault] extends [never] ? Else : Fault;
 
-/** `First` is `string` if the option names no single-device role, and so has its own message. */
+/**
+ * An error message if the arbiter `First` does not see the last step of some block. An invalid
+ * `first` makes `First` `string`, and is reported elsewhere.
+ */
 type Unseen<B, First extends string> = string extends First
   ? never
   : { readonly [K in keyof B & string]: UnseenStep<LastSteps<StepsIn<B[K]>>, First, K> }[keyof B &

@@ -1,4 +1,7 @@
-/** What an author's actions are given, what they answer, and how far the devices agree on a value. */
+/**
+ * The context that actions receive, the verdicts that `accept` functions return, and the brands
+ * `Agreed` and `View`.
+ */
 import type { Participants } from "./role.ts";
 
 /** Draws `length` random bytes. */
@@ -98,8 +101,8 @@ export interface LockGrant {
 
 declare const agreement: unique symbol;
 
-// Interfaces, and not type literals: the compiler walks a literal again at every step of a chain
-// to see whether it holds a type parameter, and knows at once of an interface that it does not.
+// The brands are interfaces for speed. At every step of a chain the compiler walks a type literal
+// to look for type parameters, but skips an interface.
 export interface AgreedMark {
   readonly [agreement]: "agreed";
 }
@@ -108,7 +111,10 @@ export interface ViewMark {
   readonly [agreement]: "view";
 }
 
-/** No value: it carries no mark, and marked it would be `never`, which fits everywhere. */
+/**
+ * Types that stay unbranded. Intersecting them with a brand gives `never`, which is assignable to
+ * everything.
+ */
 type NoValue = null | undefined | void;
 
 /** A value that is the same on all devices of the session that hold it. */
@@ -165,16 +171,19 @@ export function rejected(reason: string, detail: string): Rejection {
   return Object.freeze({ accepted: false, reason, detail });
 }
 
-/** Decides whether an event counts; one that is rejected puts the blame on its author. */
+/**
+ * A receiver's check of an event, which decides whether the event counts. Rejecting an event blames
+ * its author.
+ */
 export type Accept<Payload, Context> = (
   payload: Payload,
   context: Context & Judged<Context>,
 ) => AcceptedOrRejected;
 
-/** Named for the error of a check that returns a boolean. */
+/** The alias's name appears in the compiler's error when an `accept` function returns a boolean. */
 type AcceptedOrRejected = Verdict | Promise<Verdict>;
 
-/** Any `accept`, whatever it is given. */
+/** An `accept` function with any payload and context. */
 export type AnyAccept = (payload: never, context: never) => Awaitable<Verdict>;
 
 /** Identifies the sender of the event that an `accept` function checks. */

@@ -1,7 +1,13 @@
-/** Type level: the option `actions`, by which a contract's roles pass their functions. */
+/**
+ * Types of the option `actions`, through which roles supply the functions that a contract leaves
+ * out.
+ */
 import type { ProtocolFromGeneratedFolder } from "./hints.ts";
 
-/** Type level: marks the scripts of a contract, so that a trial, which has only those, knows its actions. */
+/**
+ * A phantom property on a contract's scripts. A trial has only the scripts, and reads the type of
+ * their `actions` from it.
+ */
 export interface OfContract<Actions> {
   readonly "~actions"?: Actions;
 }
@@ -19,7 +25,10 @@ export type PassedTo<P> = P extends { readonly "~types"?: { readonly actions?: i
   ? Actions
   : unknown;
 
-/** The option `actions` for all roles that pass any. */
+/**
+ * The option `actions` for a caller that runs all roles. It is optional if no role needs any
+ * actions.
+ */
 export type Passing<Actions> = unknown extends Actions
   ? unknown
   : object extends Actions
@@ -31,7 +40,10 @@ interface WithActions<Actions> {
   readonly actions: Actions;
 }
 
-/** The option `actions` for some roles. It is required unless a role needs none. */
+/**
+ * The option `actions` for a caller that runs only some roles. It is optional if at least one role
+ * needs no actions.
+ */
 export type PassingSome<Actions> = unknown extends Actions
   ? unknown
   : true extends {
@@ -40,7 +52,7 @@ export type PassingSome<Actions> = unknown extends Actions
     ? Partial<WithActions<Partial<Actions>>>
     : WithActions<Partial<Actions>>;
 
-/** The actions of the roles `Role` alone. */
+/** `Actions`, restricted to the roles `Role`. */
 export type OfRoles<Actions, Role> = unknown extends Actions
   ? unknown
   : Pick<Actions, Role & keyof Actions>;

@@ -1,7 +1,13 @@
-/** Spans and counts: how long a wait is, how many make a quorum, how many turns there can be. */
+/**
+ * Amounts: the timeouts, quorum sizes and loop bounds of a choreography. An amount is a number, the
+ * name of a numeric parameter, or a function of the parameters.
+ */
 import type { Participants } from "./role.ts";
 
-/** What an amount can depend on: the same on every device, and known before the first event. */
+/**
+ * The argument of an amount function. It is the same on every device, and does not depend on any
+ * event.
+ */
 export interface AmountContext<Params, Who = Participants> {
   /** The session's public parameters. */
   readonly params: Params;
@@ -22,10 +28,13 @@ export type NumberParam<Params> = {
 }[keyof Params] &
   string;
 
-/** An amount of any choreography. */
+/** An amount with any parameter type: a number, a parameter's name or a function. */
 export type AnyAmount = number | string | ((context: never) => number);
 
-/** How much later than a receiver an author can reach a step, computed from amounts. A negative delay is none. */
+/**
+ * An expression over amounts (`Leaf`) for how much later than a receiver the author can reach a
+ * step. A negative value counts as 0.
+ */
 export type Delay<Leaf> =
   | Leaf
   | number
@@ -36,18 +45,21 @@ export type Delay<Leaf> =
   | { readonly largest: Leaf; readonly turns: Delay<Leaf> }
   | DateDelay<Leaf>;
 
-/** The author can reach the step this long after a date, whenever the receiver began to wait. It is never part of a sum. */
+/**
+ * A delay relative to a date: the author can reach the step `plus` after `date`, regardless of when
+ * the receiver began to wait. It is never part of a sum.
+ */
 export interface DateDelay<Leaf> {
   /** A name in the script's `dates`. */
   readonly date: string;
-  /** The date is that of an earlier iteration of this loop. */
+  /** The label of a loop, set if the date belongs to an earlier iteration of that loop. */
   readonly earlier?: string;
   readonly plus: Delay<Leaf>;
 }
 
 /**
- * Whether an author can have written `amount` for a whole number from `least`: what the name of a
- * parameter or a function gives is known when a session starts.
+ * Checks that `amount` can denote an integer of at least `least`. Parameter names and functions
+ * pass, because their values are known only when a session starts.
  */
 export function canBeAmount(amount: unknown, least: number): boolean {
   if (typeof amount === "number") return Number.isSafeInteger(amount) && amount >= least;

@@ -1,6 +1,9 @@
-/** Type level: what the type of a call step keeps of its options `each` and `inputs`. */
+/** Encodes a call's options `each` and `inputs` as string literals in the step's type. */
 
-/** `Given` is the option `inputs`, whose keys are `Fed`. */
+/**
+ * The markers of a call, such as `"each signer" | "inputs app"`. `Given` is the option `inputs`,
+ * and `Fed` its keys. A role whose entry is `"passed"` gets the marker `passed ROLE`.
+ */
 export type CallMarks<Each extends string, Fed extends string, Given> =
   | `each ${Each}`
   | (Fed extends keyof Given
@@ -14,7 +17,7 @@ export type EachIn<Marks> = Marks extends `each ${infer Family}` ? Family : neve
 /** The roles that pass their `inputs` in `actions`. */
 export type PassingInputs<Marks> = Marks extends `passed ${infer Role}` ? Role : never;
 
-/** What `params` and `inputs` also get in a call with `each`. */
+/** The extra context of `params` and `inputs` in a call with `each`. */
 export type WithMember<Each> = [Each] extends [never]
   ? unknown
   : {

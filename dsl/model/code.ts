@@ -1,4 +1,7 @@
-/** What can be known of an author's event, span or function, as a live value or as source text. */
+/**
+ * Helpers that inspect and compare the user code in a step (events, amounts, functions). The code
+ * is a live value at run time and source text in the generator.
+ */
 import { secondsOf } from "./duration.ts";
 
 /** The source text of `code`, where it has one. */
@@ -8,16 +11,19 @@ function textOf(code: unknown): string | undefined {
   return typeof code.text === "string" ? code.text : undefined;
 }
 
-/** The name of an event: its own, or the name that the source has for it. */
+/** Returns an event's declared name, or else the identifier that refers to it in the source. */
 export function eventName(event: unknown): string | undefined {
   if (typeof event === "object" && event !== null && "name" in event) {
     return typeof event.name === "string" ? event.name : undefined;
   }
-  // `events.Ask` is the event `Ask` of a module.
+  // Drop the namespace: `events.Ask` becomes `Ask`.
   return textOf(event)?.replace(/^.*\./s, "");
 }
 
-/** Whether two pieces of code are one event. */
+/**
+ * Returns whether `a` and `b` denote the same event: the same name and, for implied events, the
+ * same schema.
+ */
 export function sameEvent(a: unknown, b: unknown): boolean {
   const name = eventName(a);
   return (
@@ -26,32 +32,41 @@ export function sameEvent(a: unknown, b: unknown): boolean {
   );
 }
 
-/** The schema of an event that its step implies: two branches can give one label two schemas. */
+/**
+ * Returns the normalized source of the `schema` of an implied event. Two branches can give the same
+ * label different schemas.
+ */
 function impliedSchema(event: unknown): string | undefined {
   if (typeof event !== "object" || event === null || !("implied" in event)) return undefined;
   return textOf(event.implied)?.replaceAll(/,?\s*([)\]}])|\s+/g, "$1");
 }
 
-/** The number that is written, if it is one. A duration counts in epochs of one second. */
+/**
+ * Returns the value of a numeric or duration literal, or `undefined` for other code. A duration is
+ * converted to epochs of one second.
+ */
 export function numberOf(code: unknown): number | undefined {
   if (typeof code === "number") return code;
   const text = textOf(code)?.replaceAll("_", "") ?? "";
   return /^-?[\d.]+(?:e\d+)?$/i.test(text) ? Number(text) : secondsOf(code);
 }
 
-/** An amount for a reader: the number, the parameter's name, or the function's source on one line. */
+/**
+ * Formats an amount for display: the number, the parameter's name, or the function's source on one
+ * line.
+ */
 export function amountText(amount: unknown): string {
   if (typeof amount === "number") return String(amount);
   return (textOf(amount) ?? "a function").replaceAll(/\s+/g, " ");
 }
 
-/** Whether two pieces of an author's code are one: the same value, or source of the same text. */
+/** Returns whether two pieces of user code are the same value or have the same source text. */
 export function sameCode(a: unknown, b: unknown): boolean {
   const text = textOf(a);
   return a === b || (text !== undefined && text === textOf(b));
 }
 
-/** Equal for the pieces of code that are the same. */
+/** Returns a map key that is equal for two pieces of code if `sameCode` holds for them. */
 export function codeKey(code: unknown): unknown {
   return textOf(code) ?? code;
 }

@@ -1,4 +1,4 @@
-/** What stands in a contract's steps for the code that it leaves out. */
+/** Placeholders for the code that a contract leaves out. */
 import { ProtocolError } from "../errors/errors.ts";
 
 /** Used by generated scripts: marks a step whose function the role passes at run time, in `actions`. */
@@ -13,11 +13,14 @@ export const passedAction: (context: unknown) => never = /* @__PURE__ */ Object.
   { isPassed: true },
 );
 
-/** By a field, so that it also holds for the marker of another copy of this package, and for its source text. */
+/**
+ * Returns whether `code` is the `passedAction` placeholder. It tests a field, not identity, so that
+ * it also recognizes the generator's source form and other copies of this package.
+ */
 export function isPassed(code: unknown): boolean {
   const isObject = typeof code === "function" || (typeof code === "object" && code !== null);
   return isObject && "isPassed" in code;
 }
 
-/** The name of the event that a device writes on abort, unless the head declares one. */
+/** The name of the event that a device writes on abort, unless the header declares another. */
 export const standardAbort = "Abort";

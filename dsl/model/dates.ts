@@ -1,4 +1,7 @@
-/** The dates of a choreography: the `until` of its waits and messages. Every script lists all of them, by name. */
+/**
+ * Collects the absolute deadlines of a choreography: the `until` functions of its waits and
+ * messages. Every role's script lists all of them, by name.
+ */
 import type { AnyAmount } from "./amount.ts";
 import { codeKey } from "./code.ts";
 import { allSteps, partsOf } from "./global.ts";
@@ -8,9 +11,9 @@ import { agreedBy, knowledgeIn } from "./knowledge.ts";
 /** The `until` of a step. Any role may need it, to know how long it must wait for a later step. */
 export interface StepDate<Until = (context: never) => unknown, Most = AnyAmount> {
   readonly until: Until;
-  /** The labels of the values that it is given. */
+  /** The labels of the agreed values that `until` receives. */
   readonly agreed: readonly string[];
-  /** The loops around the step, the outermost first, and the bound of the innermost. */
+  /** The labels of the enclosing loops, outermost first. `atMost` is the bound of the innermost. */
   readonly loops?: readonly string[];
   readonly atMost?: Most;
 }
@@ -21,7 +24,10 @@ export function isDated<Code>(step: GlobalStep<Code>): step is DatedStep<Code> {
   return "until" in step;
 }
 
-/** The step's label, and a number if a step of that label has another date in an earlier branch. */
+/**
+ * Returns the key of a step's date in a script's `dates`: the step's label, plus a number if an
+ * earlier branch has the same label with a different `until`.
+ */
 export function dateName<Code>(step: DatedStep<Code>, steps: Steps<Code>): string {
   const functions = allSteps(steps)
     .filter((each) => each.label === step.label)
@@ -31,7 +37,10 @@ export function dateName<Code>(step: DatedStep<Code>, steps: Steps<Code>): strin
   return index < 1 ? step.label : `${step.label} ${index + 1}`;
 }
 
-/** A loaded choreography must merge the same branches as its source does. */
+/**
+ * Returns a key for comparing `until` functions. It uses their text, so that a loaded choreography
+ * merges the same branches as its source does.
+ */
 function textOf({ until }: DatedStep<unknown>): unknown {
   return typeof until === "function" ? String(until) : codeKey(until);
 }

@@ -1,4 +1,7 @@
-/** Ledger events: every communication of a choreography is one of these, signed by its author. */
+/**
+ * Message types. Every message of a choreography is a ledger event, signed by its author and
+ * validated by a schema.
+ */
 
 import { ProtocolError } from "../errors/errors.ts";
 import type { Blame } from "../errors/errors.ts";
@@ -14,7 +17,10 @@ export interface PayloadSchema<out Payload, out Input = unknown> {
   readonly "~standard": StandardSchema<Payload, string, Input>;
 }
 
-/** What a validator of the standard offers. One interface, so that schemas compare by its arguments. */
+/**
+ * The `~standard` property of a Standard Schema validator. It is a named interface so that the
+ * compiler compares schemas by their type arguments.
+ */
 export interface StandardSchema<out Payload, out Vendor extends string, out Input = unknown> {
   readonly version: 1;
   readonly vendor: Vendor;
@@ -22,20 +28,20 @@ export interface StandardSchema<out Payload, out Vendor extends string, out Inpu
   readonly types?: { readonly input: Input; readonly output: Payload } | undefined;
 }
 
-/** What a Standard Schema validator answers: the value, or the issues found in it. */
+/** The result of a Standard Schema validation: the value, or the issues found in it. */
 export type SchemaResult<Payload> =
   | { readonly value: Payload; readonly issues?: undefined }
   | { readonly issues: readonly SchemaIssue[] };
 
-/** One issue: what is wrong, and where in the value. */
+/** A validation issue, with the path to the invalid part of the value. */
 export interface SchemaIssue {
   readonly message: string;
   readonly path?: readonly (PropertyKey | { readonly key: PropertyKey })[] | undefined;
 }
 
 /**
- * Whose word an event is: that of the device which writes it; or of the account's group too, which has signed it
- * before it counts.
+ * The signatures that an event needs: only its author's (`"device"`), or also a threshold signature
+ * by the account's devices (`"threshold"`).
  */
 export type Authorization = "device" | "threshold";
 
@@ -46,7 +52,7 @@ export interface EventType<Name extends string, Payload, Input = unknown> {
   readonly authorization: Authorization;
 }
 
-/** Type level: an event that the group signs. */
+/** A phantom marker on events with `"threshold"` authorization. */
 export interface ByGroup {
   readonly "~by": "group";
 }
@@ -59,16 +65,16 @@ interface Marks {
 /** Any event type. */
 export type AnyEvent = EventType<string, unknown>;
 
-/** What an abort says: why, and who is to blame with which events as evidence. */
+/** The payload of an abort event: the reason, and the blamed devices with their evidence. */
 export interface AbortPayload {
   readonly reason: string;
   readonly blamed: readonly Blame[];
 }
 
-/** The event that a device writes when it gives a session up. */
+/** The event that a device writes when it aborts a session. */
 export type AbortEvent = EventType<string, AbortPayload>;
 
-/** The payload of an event that says nothing but its name. */
+/** The payload of an empty message. */
 export interface NoPayload {
   readonly [field: string]: never;
 }
@@ -81,7 +87,7 @@ export type PayloadOf<E extends AnyEvent> =
 export type InputOf<E> =
   E extends EventType<string, infer Payload, infer Input> ? SenderType<Input, Payload> : never;
 
-/** By these an account changes: no choreography writes them. */
+/** The names of the events that change an account's state. Choreographies cannot declare them. */
 export const accountEvents: ReadonlySet<string> = new Set([
   ...["ProposeConstitution", "SupportConstitution", "AdoptConstitution"],
   ...["CommitSnapshot", "BumpSessionEpoch", "CachePresenceTicket"],

@@ -1,6 +1,6 @@
 /**
- * Type level: the global type of a choreography, as its chain builds it: the head, what each role
- * knows, the steps, and what each label stands for.
+ * The type-level form of a global type, which `Chain` builds up: the header, the facts that each
+ * role knows, and the list of steps. `global.ts` has the same structure as values.
  */
 import type { ActionContext, CommonContext } from "./action.ts";
 import type { AmountFunction, AnyAmount, NumberParam } from "./amount.ts";
@@ -11,34 +11,44 @@ import type { SenderType } from "./sendable.ts";
 import type { Duration } from "./duration.ts";
 import type { ADurationSuchAs, NotGenerated } from "./hints.ts";
 
-/** Names a type where a value is asked for; see `type`. */
+/** A value that only carries the type `T`. `type<T>()` returns one. */
 export interface TypeWitness<T> {
   readonly witness?: (value: T) => T;
 }
 
-/** A snoc list: its last element is at hand, so that appending costs the same at any length. */
+/**
+ * A type-level list that grows at its end, so that appending takes constant time: `[A, B]` is
+ * `Snoc<Snoc<Nil, A>, B>`.
+ */
 export interface Snoc<Init, Last> {
   readonly init: Init;
   readonly last: Last;
 }
 
 /**
- * A list of steps with what the types of passed actions need of its last one: the options that it was given, or its
- * callee. That is kept beside the step, because projection compares the steps of branches.
+ * A `Snoc` of steps with extra data on the last step (its option names, or its callee), from which
+ * the types of `actions` are computed. The data is outside the step because projection compares the
+ * steps of branches.
  */
 export interface StepAfter<Init, Last, Beside> extends Snoc<Init, Last> {
   readonly beside: Beside;
 }
 
-/** The empty list; not an object, so that the compiler sees at once that no other list is one. */
+/**
+ * The empty type-level list. It is a string so that the compiler can tell it from a `Snoc` without
+ * a structural comparison.
+ */
 export type Nil = "nil";
 
-/** Facts, by the role that knows them; under `everyone` stands what all know. */
+/**
+ * Maps each role to the values that it knows. The key `everyone` has the values that all roles
+ * know.
+ */
 export type AnyFacts = { readonly [role: string]: unknown };
 
 /**
- * Type level: the head of a choreography. It holds names and types of the author's, worked out once:
- * every step of the chain reads them.
+ * The type-level header of a choreography. Its members are computed once, because every step of the
+ * chain reads them.
  */
 export interface HeadType {
   readonly name: string;
@@ -53,21 +63,33 @@ export interface HeadType {
   readonly params: unknown;
   /** The params as a caller gives them, before their schema has parsed them. */
   readonly input: unknown;
-  /** Who can write one event, by the options that say so: with `only`, one of a family. */
+  /**
+   * Maps each option name to the roles that can send a step with that option. A family can send
+   * only with `only`.
+   */
   readonly writers: Writers<string, string>;
-  /** What a span or a count can be. */
+  /** The type of a timeout or a count in this choreography. */
   readonly amount: AnyAmount;
-  /** The option of every step that others wait for. */
+  /** The `within` option, which every message step accepts. */
   readonly span: unknown;
-  /** What the options of a step meet of its needs. */
+  /**
+   * Maps each option name to the required options that it satisfies. For example, `until` satisfies
+   * `within`.
+   */
   readonly supplies: Supplied<string>;
-  /** What every action is given beside facts; `common` is what is the same on every device. */
+  /**
+   * The standard context of a role's action, without step values. `common` is the part that is the
+   * same on every device.
+   */
   readonly own: unknown;
   readonly common: unknown;
   readonly abort: AbortEvent;
 }
 
-/** Advice among the roles that `by` takes. As a pattern, it is not offered as a completion. */
+/**
+ * A hint that the compiler prints among the valid values of `by`. It is a pattern type so that
+ * editors do not offer it as a completion.
+ */
 type NeedsOnly<Families> = [Families] extends [never]
   ? never
   : `a family needs the option only${string}`;
@@ -96,11 +118,15 @@ interface Writers<Ones, Families> {
 }
 
 /**
- * The needs that each option of a step meets. Every step has `by`, so that stands for the head's `Defaults` too.
- * Each written option is a need that it meets itself, except `payload`, which needs a type.
+ * Maps each option to the requirements that it satisfies. Every step has `by`, so that entry also
+ * supplies the header's `Defaults`. Writing an option also makes it a requirement, which it
+ * satisfies itself, except that `payload` needs `event`, `schema` or `pins`.
  */
 interface Supplied<Defaults extends string> {
-  /** It may be the missing one, misspelt, and it has its own error. */
+  /**
+   * An unknown option satisfies every requirement, since it may be the missing one misspelt and is
+   * reported separately.
+   */
   readonly [unknownOption: string]: string;
   readonly by: "by" | Defaults;
   readonly to: "to";
@@ -142,16 +168,18 @@ export interface Head<
   readonly params: Params;
   readonly input: SenderType<Input, Params>;
   readonly writers: Writers<Ones, Families>;
-  // Without a name of its own, so that the compiler tells the names of the parameters.
+  // Written inline, not as an alias, so that errors list the names of the parameters.
   readonly amount:
     | number
     | NumberParam<Params>
     | AmountFunction<Params, Participants<Ones, Families>>;
-  // A literal: of an interface, the compiler would look up the member again at each step.
+  // A type literal for speed: with an interface, the compiler would resolve the member again at
+  // each step.
   readonly span: {
     /**
-     * How long receivers wait after reaching this step: a duration such as `"30s"`, or a number of epochs. The name of
-     * a numeric parameter or a function of the parameters also gives epochs. Defaults to the head's `within`.
+     * How long receivers wait after reaching this step: a duration such as `"30s"`, or a number of
+     * epochs. The name of a numeric parameter or a function of the parameters also gives epochs.
+     * Defaults to the header's `within`.
      */
     readonly within?:
       | ADurationSuchAs
@@ -166,7 +194,10 @@ export interface Head<
   readonly abort: Abort;
 }
 
-/** The head inside a recursion, whose actions are given `Turn` beside. */
+/**
+ * The header as seen inside a loop: the contexts of actions also have `Turn` (the fields `turn` and
+ * `last`).
+ */
 export interface HeadInTurn<H extends HeadType, Turn> extends HeadType {
   readonly name: H["name"];
   readonly ones: H["ones"];
@@ -184,7 +215,7 @@ export interface HeadInTurn<H extends HeadType, Turn> extends HeadType {
   readonly abort: H["abort"];
 }
 
-/** Type level: a finished choreography. */
+/** The phantom property that holds the final type parameters of a finished choreography's chain. */
 export interface ChoreographyType<
   H extends HeadType,
   Facts,
@@ -201,10 +232,11 @@ export interface ChoreographyType<
   };
 }
 
-/** A finished choreography: its global type as data, its session type in `ChoreographyType`. */
+/** A finished choreography: its global type as data, and as types in `ChoreographyType`. */
 export interface Choreography<H extends HeadType, Facts, Steps, Declared, Result extends string>
   extends GlobalType<unknown>, ChoreographyType<H, Facts, Steps, Declared, Result> {
-  // Never there: what the compiler says to whoever starts a choreography in place of its protocol.
+  // These properties never exist. They make the compiler print a hint if a choreography is passed
+  // where its generated protocol is expected.
   readonly scripts?: NoProtocol<NotGenerated>;
   readonly digest?: NoProtocol<NotGenerated>;
 }
@@ -217,31 +249,39 @@ interface NoProtocol<Todo extends string> {
 export type Known<L extends string, T> = { readonly [K in L]: T };
 
 /**
- * A fact: the roles of `Audience` know `T` under the label `L`. The facts of a choreography are
- * the intersection of these, and `Facts[R]` is everything that role `R` knows: adding a fact costs
- * the same at the hundredth step as at the first.
+ * Records that the roles `Audience` know a `T` under the label `L`: `Fact<"a", "Ask", T>` is
+ * `{ a: { Ask: T } }`. A chain's `Facts` is the intersection of these, so adding a fact takes
+ * constant time and `Facts[R]` is everything that role `R` knows.
  */
 export type Fact<Audience extends string, L extends string, T> = {
   readonly [R in Audience]: Known<L, T>;
 };
 
 /**
- * Facts of parts, as they are known inside: a script's actions are given them without the doubt
- * whether their branch was taken.
+ * Stores the facts of a branch, block or loop body as seen from inside it, where its values are not
+ * optional. The actions in a script are typed with them.
  */
 export interface FactsInside<Facts, Part extends string = never> {
   readonly "~inner": Facts;
-  /** The same by part, for passed actions: a loop by its label, a branch or a block by its step's label and its own. */
+  /**
+   * The same facts keyed by part, for typing passed actions. The key is a loop's label, or
+   * `"STEP: PART"` for a branch or a block.
+   */
   readonly "~facts": Known<Part, Facts>;
 }
 
-/** What the actions of recursions are given of the turn before. */
+/**
+ * Stores the extra context (`turn`, `last`) of a loop's actions, also keyed by the loop's label.
+ */
 export interface TurnInside<Turn, Loop extends string = never> {
   readonly "~turn": Turn;
   readonly "~turns": Known<Loop, Turn>;
 }
 
-/** What is declared around a part: its steps may look for those events. */
+/**
+ * Links a part's `Declared` to that of the enclosing chain, so that `check` can refer to events
+ * outside the part.
+ */
 export interface DeclaredAround<Declared> {
   readonly "~outer": Declared;
 }
@@ -251,12 +291,15 @@ export interface OfEachMember {
   readonly "~gathered"?: true;
 }
 
-/** Marks the event of a step that pins `Of`; no value has it. */
+/** A phantom marker on the event of a step that pins the collect `Of`. */
 export interface OfPin<Of> {
   readonly "~pins"?: Of;
 }
 
-/** A step without steps of its own: `by` is who takes it. */
+/**
+ * Matches any type-level step that has no nested steps and is not a jump. `by` is the role that
+ * performs it.
+ */
 export interface SimpleStep {
   readonly verb:
     | "broadcast"
@@ -340,7 +383,7 @@ export interface CheckStep<L extends string, At extends string, Of extends strin
   readonly of: Of;
 }
 
-/** Steps with steps of their own, and those that nothing follows. */
+/** Marks a step that has nested steps, or that jumps (`again`, `abort`). */
 interface CompositeStep {
   readonly composite: true;
 }
@@ -386,7 +429,7 @@ export interface ParallelStep<L extends string, Blocks> extends CompositeStep {
   readonly blocks: Blocks;
 }
 
-/** Blocks of which the role `First` records the first to end. */
+/** A race: parallel blocks whose arbiter `First` records which block ends first. */
 export interface RaceStep<L extends string, Blocks, First extends string> extends ParallelStep<
   L,
   Blocks
@@ -394,13 +437,13 @@ export interface RaceStep<L extends string, Blocks, First extends string> extend
   readonly first: First;
 }
 
-/** A call, or a taking or giving back of a lock, which is one too. `Callee` is the other's head. */
+/** A `call`, `acquire` or `release` step. `Callee` is the header of the nested choreography. */
 export interface CallStep<L extends string, Callee, Players, Given> {
   readonly verb: "call";
   readonly label: L;
   readonly by: unknown;
   readonly callee: Callee;
-  /** Role of the callee → role here. */
+  /** Maps each role of the callee to the caller's role that plays it. */
   readonly roles: Players;
   readonly given: Given;
 }

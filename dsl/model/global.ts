@@ -1,33 +1,37 @@
 /**
- * The global type: a protocol seen from above, as plain data. `Code` is what stands for the
- * author's functions and events: live values in a running program, source text in the compiler.
+ * The global type as plain data: the syntax tree of a whole protocol, in the sense of multiparty
+ * session types (Honda, Yoshida and Carbone, POPL 2008). `Code` represents the author's functions
+ * and events, which are live values at run time and source text in the generator.
  *
- * Every function over these nodes treats its cases in one order: broadcast, send, collect,
+ * Every function over these nodes lists its cases in the same order: broadcast, send, collect,
  * distribute, local, wait, check, choice, rec, again, parallel, call, acquire, release, abort.
  */
 import { everyone } from "./role.ts";
 
-/** A span or a count: a number, the name of a numeric parameter, or a function. */
+/** A timeout or a count: a number, the name of a numeric parameter, or a function. */
 export type AmountCode<Code> = number | string | Code;
 
-/** What every step that puts an event on the ledger has. */
+/** The fields of every step that writes an event to the ledger. */
 interface Communication<Code> {
   readonly label: string;
   readonly by: string;
   readonly event: Code;
-  /** 0 with `until` or `interrupts`. */
+  /** The receivers' timeout. It is 0 if the step has `until` or `interrupts`. */
   readonly within: AmountCode<Code>;
-  /** `within` is the head's, and counts from when the author can act. */
+  /** Set if `within` is the header's default, which counts from when the author can act. */
   readonly isHeadWithin?: true;
   /** Computes the date of the deadline. */
   readonly until?: Code;
-  /** The message begins a block of a race, and is open for as long as another block is. */
+  /**
+   * Set if the message opens a block of a race and has no deadline of its own. It can arrive while
+   * another block is running.
+   */
   readonly interrupts?: true;
-  /** Whether a wait that reaches its deadline goes on without the event. */
+  /** With `"absent"`, receivers continue without the event at the deadline instead of aborting. */
   readonly onTimeout?: "absent";
   readonly accept?: Code;
   readonly payload: Code;
-  /** Not called again after a restart. */
+  /** Set if the action is not called again after a restart. */
   readonly once?: true;
   /** Compensates the step if the session fails. It implies `once`. */
   readonly undo?: Code;
@@ -36,39 +40,42 @@ interface Communication<Code> {
   readonly commits?: true;
 }
 
-/** What one device writes: that of a role, or one of a family. */
+/** A message with one sender: a single-device role, or one member of a family. */
 interface Single<Code> extends Communication<Code> {
-  /** Names the member who writes, where `by` is a family: everyone computes it alike. */
+  /** Selects the member that sends, if `by` is a family. Every device computes the same member. */
   readonly only?: Code;
 }
 
-/** One role tells everyone. */
+/** One role sends an event to everyone. */
 export interface Broadcast<Code> extends Single<Code> {
   readonly verb: "broadcast";
-  /** Label of the collect of which it names the events that count. */
+  /** The label of the collect that this broadcast pins, by listing the events that count. */
   readonly pins?: string;
   /** A majority of the family `by` decides, for everyone, whether the optional event counts. */
   readonly failover?: true;
 }
 
-/** One role tells one other, or each member of a family something of its own. */
+/** One role sends an event to another role, or a separate event to each member of a family. */
 export interface Send<Code> extends Single<Code> {
   readonly verb: "send";
   readonly to: string;
   /** Selects the one member of the family `to` that receives. */
   readonly toOnly?: Code;
-  /** Whether only the receiver can read the payload. */
+  /** Set if the payload is encrypted to the receiver. */
   readonly sealed?: true;
 }
 
-/** Each member of a family tells everyone; a wait takes `atLeast` distinct authors. */
+/**
+ * Each member of a family sends an event to everyone. Receivers wait for `atLeast` distinct
+ * authors.
+ */
 export interface Collect<Code> extends Communication<Code> {
   readonly verb: "collect";
-  /** Or `"all"`. */
+  /** The number of distinct authors to wait for, or `"all"`. */
   readonly atLeast: AmountCode<Code>;
 }
 
-/** Each member of a family tells each member of a family something of its own. */
+/** Each member of a family sends a separate event to each device of the role `to`. */
 export interface Distribute<Code> extends Communication<Code> {
   readonly verb: "distribute";
   readonly to: string;
@@ -82,12 +89,17 @@ export interface Local<Code> {
   readonly label: string;
   /** A role's name, or `"everyone"`. */
   readonly at: string;
-  /** The collect that the computation combines so that every quorum gives the same value. */
+  /**
+   * The label of a collect that the action combines in such a way that every quorum gives the same
+   * value.
+   */
   readonly combines?: string;
-  /** The combination takes off what a device has for itself, as a blinding, which cancels out. */
+  /**
+   * Set if the action also removes a device's private blinding, which cancels out of the result.
+   */
   readonly unblinds?: true;
   readonly action: Code;
-  /** Not called again after a restart. */
+  /** Set if the action is not called again after a restart. */
   readonly once?: true;
   /** Compensates the step if the session fails. It implies `once`. */
   readonly undo?: Code;
@@ -100,16 +112,18 @@ export interface Wait<Code> {
   readonly label: string;
   /** A role's name, or `"everyone"`. */
   readonly at: string;
-  /** 0 with `until`. */
+  /** The duration of the sleep. It is 0 if the step has `until`. */
   readonly epochs: AmountCode<Code>;
   /** Computes the date at which the sleep ends. */
   readonly until?: Code;
-  /** The family of which `atLeast` members end the session by leaving it meanwhile. */
+  /**
+   * A family that can veto: the session aborts if `atLeast` of its members cancel during the sleep.
+   */
   readonly vetoedBy?: string;
   readonly atLeast?: AmountCode<Code>;
 }
 
-/** A look, without waiting, whether the event of an earlier step is there. */
+/** A non-blocking test of whether the event of an earlier step has arrived. */
 export interface Check {
   readonly verb: "check";
   readonly label: string;
@@ -124,7 +138,7 @@ export interface Branch<Code> {
   readonly steps: readonly GlobalStep<Code>[];
 }
 
-/** One role decides how it goes on, or everyone does from what all agree on. */
+/** A branching step. One role decides, or every device computes the decision from agreed values. */
 export interface Choice<Code> {
   readonly verb: "choice";
   /** First labels of the branches: `"Accept | Reject"`. */
@@ -138,24 +152,24 @@ export interface Choice<Code> {
   readonly branches: readonly Branch<Code>[];
 }
 
-/** Steps that can be taken again, a bounded number of times. */
+/** A loop with a bounded number of iterations. */
 export interface Rec<Code> {
   readonly verb: "rec";
   readonly label: string;
-  /** Most turns. */
+  /** The maximum number of iterations. */
   readonly atMost: AmountCode<Code>;
-  /** Labels of the steps of which the next turn reads what they made known. */
+  /** The labels whose values the next iteration reads as `last`. */
   readonly last?: readonly string[];
   readonly steps: readonly GlobalStep<Code>[];
 }
 
-/** Back to the start of the recursion of this label. */
+/** A jump to the next iteration of the loop `label`. */
 export interface Again {
   readonly verb: "again";
   readonly label: string;
 }
 
-/** Blocks that do not wait for each other. */
+/** Blocks that run concurrently. */
 export interface Parallel<Code> {
   readonly verb: "parallel";
   /** First labels of the blocks: `"Ship || Bill"`. */
@@ -163,18 +177,18 @@ export interface Parallel<Code> {
   readonly blocks: readonly Branch<Code>[];
   /** The arbiter of a race: the role that records which block has ended first. */
   readonly first?: string;
-  /** In a race, the head's `within`: the time that the arbiter has for its record. */
+  /** In a race, the time that the arbiter has to record the winner. It is the header's `within`. */
   readonly margin?: AmountCode<Code>;
 }
 
-/** Blocks of which only the first to end counts. */
+/** Parallel blocks of which only the first to end counts. */
 export interface Race<Code> extends Parallel<Code> {
   readonly first: string;
 }
 
 /**
- * What must be known of a nested choreography to check its call: its steps too, for the time that
- * they take and the locks that they use.
+ * The parts of a nested choreography that are needed to check a call to it. Its steps determine its
+ * duration and the locks that it uses.
  */
 export type Callee = Pick<GlobalType<unknown>, "name" | "roles" | "result" | "steps">;
 
@@ -182,19 +196,25 @@ interface Nested<Code> {
   readonly label: string;
   readonly choreography: Code;
   readonly callee: Callee;
-  /** Role of the callee → role here that plays it. */
+  /** Maps each role of the callee to the caller's role that plays it. */
   readonly roles: Readonly<Record<string, string>>;
   readonly params: Code;
 }
 
-/** A nested choreography. */
+/** A step that runs a nested choreography in its own session. */
 export interface Call<Code> extends Nested<Code> {
   readonly verb: "call";
-  /** Whether an abort of the callee is an absent value, and not an abort here. */
+  /**
+   * With `"absent"`, an abort of the callee gives the value `undefined` instead of aborting the
+   * caller.
+   */
   readonly onAbort?: "absent";
-  /** By role here, what computes its `device` in the callee. */
+  /** For each of the caller's roles, the function that computes its `device` in the callee. */
   readonly inputs?: Readonly<Record<string, Code>>;
-  /** The family whose members each get a session of their own. The other players wait for `atLeast` of those. */
+  /**
+   * The family whose members each get a session of their own. The call's other roles wait for
+   * `atLeast` of those sessions.
+   */
   readonly each?: string;
   readonly atLeast?: AmountCode<Code>;
   readonly within?: AmountCode<Code>;
@@ -209,7 +229,7 @@ export function collectorsOf({
   return Object.values(roles).filter((role) => role !== each);
 }
 
-/** The author's functions, events and amounts in a step. */
+/** Returns the values of all of a step's options, including the functions in a call's `inputs`. */
 export function optionsIn(step: GlobalStep<unknown>): readonly unknown[] {
   const inputs = step.verb === "call" ? Object.values(step.inputs ?? {}) : [];
   return [...Object.values<unknown>({ ...step }), ...inputs];
@@ -221,18 +241,18 @@ export interface Acquire<Code> extends Nested<Code> {
   readonly lock: string;
 }
 
-/** A nested choreography that gives an operation lock back. */
+/** A nested choreography that releases an operation lock. */
 export interface Release<Code> extends Nested<Code> {
   readonly verb: "release";
   readonly lock: string;
 }
 
-/** One role gives the session up. */
+/** One role aborts the session. */
 export interface Abort<Code> {
   readonly verb: "abort";
   readonly label: "abort";
   readonly by: string;
-  /** A sentence without its full stop; it is on the ledger, so it holds no secret. */
+  /** A sentence without a full stop. It is written to the ledger, so it must hold no secret. */
   readonly reason: string;
   readonly within: AmountCode<Code>;
   readonly isHeadWithin?: true;
@@ -259,10 +279,13 @@ export interface GlobalType<Code> {
   readonly name: string;
   readonly roles: Readonly<Record<string, "one" | "many">>;
   readonly session: string;
-  /** The event that a device writes when it gives the session up. */
+  /** The event that a device writes when it aborts the session. */
   readonly abort: Code;
   readonly steps: readonly GlobalStep<Code>[];
-  /** Label of the session's result; a session without one has done its work by its end. */
+  /**
+   * The label of the step whose value is the session's result. Absent if the session returns
+   * nothing.
+   */
   readonly result?: string;
 }
 
@@ -282,7 +305,7 @@ export function partsOf<Code>(step: GlobalStep<Code>): readonly Branch<Code>[] {
   }
 }
 
-/** `steps` as a branch or a block: it is named by the first label that its notation shows. */
+/** Wraps `steps` as a branch or a block, named by the first label in its session notation. */
 export function branchOf<Code>(steps: Steps<Code>): Branch<Code> {
   return { label: firstLabel(steps), steps };
 }
@@ -292,7 +315,7 @@ function firstLabel<Code>([first]: Steps<Code>): string {
   return first === undefined ? "" : (partsOf(first)[0]?.label ?? first.label);
 }
 
-/** All steps, each before those inside it. */
+/** Returns all steps, including nested ones, in pre-order. */
 export function allSteps<Code>(steps: Steps<Code>): readonly GlobalStep<Code>[] {
   return steps.flatMap((step) => [
     step,
@@ -300,14 +323,17 @@ export function allSteps<Code>(steps: Steps<Code>): readonly GlobalStep<Code>[] 
   ]);
 }
 
-/** The choreographies that `steps` call, and those that these call. */
+/** Returns the choreographies that `steps` call, directly or indirectly. */
 export function calleesIn(steps: Steps<unknown>): readonly Callee[] {
   return allSteps(steps).flatMap((step) =>
     "callee" in step ? [step.callee, ...calleesIn(step.callee.steps)] : [],
   );
 }
 
-/** The role that a step is of: who writes, computes, sleeps, looks or decides; `everyone` too. */
+/**
+ * Returns the role that performs `step`, which may be `everyone`. Loops, jumps, parallels and calls
+ * have none.
+ */
 export function ownerOf<Code>(step: GlobalStep<Code>): string | undefined {
   switch (step.verb) {
     case "broadcast":
@@ -352,7 +378,7 @@ export function receiversOf<Code>(
   }
 }
 
-/** Whether some way through `step` comes to its end. */
+/** Returns whether some path through `step` reaches its end, instead of jumping or aborting. */
 export function goesOn<Code>(step: GlobalStep<Code>): boolean {
   switch (step.verb) {
     case "again":
@@ -371,7 +397,10 @@ export function goesOn<Code>(step: GlobalStep<Code>): boolean {
   }
 }
 
-/** Whether a step may be missing: its wait or its callee's abort ends with no value. */
+/**
+ * Returns whether a step is optional: a timeout, or an abort of its callee, lets the session
+ * continue without its value.
+ */
 export function canBeMissing<Code>(step: GlobalStep<Code>): boolean {
   switch (step.verb) {
     case "broadcast":
@@ -386,15 +415,18 @@ export function canBeMissing<Code>(step: GlobalStep<Code>): boolean {
   }
 }
 
-/** The roles that `at` stands for. */
+/** Expands `at` to a list of roles: all of `roles` for `everyone`, and otherwise `at` alone. */
 export function rolesAt(at: string, roles: readonly string[]): readonly string[] {
   return at === everyone ? roles : [at];
 }
 
-/** What roles a choreography, or one that it calls, declares. */
+/** The name and the declared roles of a choreography or a callee. */
 export type RolesOf = Pick<GlobalType<unknown>, "name" | "roles">;
 
-/** The kind of a declared role; names that objects have are no roles. */
+/**
+ * Returns the kind of a declared role, or `undefined`. Inherited property names such as `toString`
+ * are not roles.
+ */
 export function roleKind(role: string, { roles }: RolesOf): "one" | "many" | undefined {
   return Object.hasOwn(roles, role) ? roles[role] : undefined;
 }

@@ -1,15 +1,21 @@
-/** Type level: types whose names and arguments are advice, because the compiler prints them in its errors. */
+/**
+ * Types that improve compiler errors. Their names and type arguments are advice to the user,
+ * because the compiler prints them.
+ */
 import type { StandardSchema } from "./event.ts";
 
 export type NotGenerated = "this is the choreography: import its protocol from generated/";
 
-/** A protocol, and not its choreography. */
+/**
+ * Matches a generated protocol but not a choreography. Its name tells the user where to import
+ * from.
+ */
 export interface ProtocolFromGeneratedFolder {
   readonly name: string;
   readonly digest: string;
 }
 
-/** Any `PayloadSchema`. */
+/** Matches any `PayloadSchema`. `_Example` appears in the compiler's error. */
 interface SchemaSuchAs<_Example> {
   readonly "~standard": StandardSchema<unknown, string>;
 }
@@ -17,17 +23,25 @@ interface SchemaSuchAs<_Example> {
 /** The constraint of a step's `schema`. The lookup keeps this alias's name out of errors. */
 export type AnySchema = [SchemaSuchAs<"z.object({ … })">][0];
 
-/** A `TypeWitness`, for which users try a schema. */
+/**
+ * A `TypeWitness` whose error shows the expected form (`_Form`) to users who pass a schema instead.
+ */
 export interface WrittenAs<_Form, T> {
   readonly witness?: (value: T) => T;
 }
 
-/** No value has this type. It stands among the types of a deadline, to show how a duration is written. Its name sorts first. */
+/**
+ * An uninhabited member of a deadline's union type, which shows in errors how to write a duration.
+ * Its name is chosen to sort first.
+ */
 export interface ADurationSuchAs<_Examples = "30s, 5m, 2h or 3d"> {
   readonly "~hint": never;
 }
 
-/** The error for the option `Name`, where the verb has only the options `Known`. */
+/**
+ * The error message for an unknown option `Name` of `Verb`. It suggests the synonym among the valid
+ * options `Known`, if there is one.
+ */
 export type UnknownOption<
   Verb extends string,
   Known,
@@ -40,7 +54,10 @@ type Instead<Name> = [Name] extends [never]
   ? ""
   : `: write ${Name extends "result" ? "result: type<T>()" : Name & string}`;
 
-/** For a name that users try, the options that it can mean. No verb has two of them. */
+/**
+ * Maps option names that users commonly guess to the real options. No verb has two options from the
+ * same entry.
+ */
 interface Synonyms {
   readonly from: "by";
   readonly sender: "by";

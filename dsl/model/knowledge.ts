@@ -1,6 +1,7 @@
 /**
- * What is known where: by whom, whether it is the same on all devices, and whether it is there on
- * every path. What only some branches make known may be missing after the choice.
+ * A data-flow analysis over a global type. For each step it computes the values that are available,
+ * the roles that know each value, whether devices agree on it, and whether it is defined on every
+ * path.
  */
 import {
   allSteps,
@@ -14,29 +15,29 @@ import {
 } from "./global.ts";
 import type { EventStep, GlobalStep, GlobalType, Steps } from "./global.ts";
 
-/** One value that is known. */
+/** The analysis result for the value of one label. */
 interface KnownFact {
   readonly audience: readonly string[];
   /** Devices may hold different values. */
   readonly view: boolean;
-  /** Learned in a branch of an earlier choice. */
+  /** The value was defined in a branch of an earlier choice. */
   readonly inBranch: boolean;
-  /** Some branch does not make it known. */
+  /** Some branch does not define the value. */
   readonly optional: boolean;
-  /** What the members of a family wrote. */
+  /** The value is a list of contributions from a family's members. */
   readonly collected: boolean;
 }
 
-/** What is known, by label. */
+/** The values available at one point in a choreography, by label. */
 export type KnownFacts = ReadonlyMap<string, KnownFact>;
 
 export interface KnownWhere<Code> {
-  /** What the steps before each step made known. */
+  /** The values available before each step. */
   readonly before: ReadonlyMap<GlobalStep<Code>, KnownFacts>;
-  /** What is known once each step is done. */
+  /** The values available after each step. */
   readonly after: ReadonlyMap<GlobalStep<Code>, KnownFacts>;
   readonly atEnd: KnownFacts;
-  /** For each look: labels of the events that can be on the ledger by then. */
+  /** For each `check` step, the labels of the events that can be on the ledger when it runs. */
   readonly written: ReadonlyMap<GlobalStep<Code>, ReadonlySet<string>>;
 }
 
@@ -48,14 +49,14 @@ export function knowledgeIn<Code>(
   return { before: walk.before, after: walk.after, atEnd, written: walk.written };
 }
 
-/** Labels of what all of `roles` know. */
+/** Returns the labels of the values that all of `roles` know. */
 export function knownTo(roles: readonly string[], known: KnownFacts): readonly string[] {
   return [...known].flatMap(([label, { audience }]) =>
     roles.every((role) => audience.includes(role)) ? [label] : [],
   );
 }
 
-/** Labels of what all of `roles` know, and hold alike. */
+/** Returns the labels of the values that all of `roles` know and that are not views. */
 export function agreedBy(roles: readonly string[], known: KnownFacts): readonly string[] {
   return knownTo(roles, known).filter((label) => known.get(label)?.view === false);
 }
@@ -73,8 +74,10 @@ class KnowledgeWalk<Code> {
   }
 
   /**
-   * @param known what the steps before made known
-   * @param written labels of the events that can be on the ledger before the first of `steps`
+   * Analyses `steps` in order, and returns the values available after them.
+   * @param known the values available before the first step
+   * @param written the labels of the events that can be on the ledger so far; the events of `steps`
+   * are added to it
    */
   sequence(steps: Steps<Code>, known: KnownFacts, written: Set<string>): KnownFacts {
     let facts = known;
@@ -97,12 +100,13 @@ class KnowledgeWalk<Code> {
       case "choice":
         return this.#afterChoice(step, facts, written);
       case "rec":
-        // What a later step of the body wrote is there in the next turn.
+        // From the second iteration on, events of later steps in the body are already on the
+        // ledger.
         addEvents(step.steps, written);
         return this.sequence(step.steps, facts, written);
       case "parallel": {
         if (step.first !== undefined) return this.#afterChoice(step, facts, written);
-        // The blocks run side by side, so each may find what the others write.
+        // The blocks run concurrently, so each may see the others' events.
         for (const block of step.blocks) addEvents(block.steps, written);
         const each = step.blocks.map((block) => this.sequence(block.steps, facts, written));
         return new Map(each.flatMap((block) => [...block]));
@@ -115,18 +119,19 @@ class KnowledgeWalk<Code> {
   #afterChoice(step: GlobalStep<Code>, facts: KnownFacts, written: Set<string>): KnownFacts {
     const before = new Set(written);
     const after = new Map(facts);
-    const goingOn = partsOf(step).filter(({ steps }) => steps.every(goesOn));
+    const continuing = partsOf(step).filter(({ steps }) => steps.every(goesOn));
     const ends: KnownFacts[] = [];
     for (const branch of partsOf(step)) {
       const own = new Set(before);
       const known = this.sequence(branch.steps, facts, own);
       for (const label of own) written.add(label);
-      // What follows the choice follows a branch that goes on: that one, where there is no other.
-      if (!goingOn.includes(branch)) continue;
+      // Only branches that continue contribute values. If there is just one, its values are certain
+      // to exist.
+      if (!continuing.includes(branch)) continue;
       ends.push(known);
       for (const [label, fact] of known) {
-        if (goingOn.length === 1) after.set(label, fact);
-        else if (!facts.has(label)) after.set(label, inEither(after.get(label), fact));
+        if (continuing.length === 1) after.set(label, fact);
+        else if (!facts.has(label)) after.set(label, joinFacts(after.get(label), fact));
       }
     }
     for (const [label, fact] of after) {
@@ -145,7 +150,7 @@ class KnowledgeWalk<Code> {
     const plain = { view, inBranch: false, optional: false, collected: false };
     switch (step.verb) {
       case "local":
-        // What each of a family computes for itself is its own; all else is one value.
+        // Each member of a family computes its own value, so that is a view.
         return {
           ...plain,
           audience: rolesAt(step.at, this.#roles),
@@ -180,9 +185,10 @@ class KnowledgeWalk<Code> {
         return { audience, view, collected: true };
       }
       case "send":
-        // Each member of a family is told something of its own.
+        // Each member of a family receives a different event.
         if (this.#kinds[step.to] === "many") return { audience, view: true };
-        // Of a family, one member sent it, and the others know nothing of it.
+        // With `only`, one member sent the event, so the sending family as a whole does not know
+        // it.
         return { audience: step.only === undefined ? [step.by, step.to] : [step.to] };
       case "distribute":
         return { audience, view: true };
@@ -190,8 +196,8 @@ class KnowledgeWalk<Code> {
   }
 }
 
-/** What is known of a label after branches that may each have made it known. */
-function inEither(earlier: KnownFact | undefined, fact: KnownFact): KnownFact {
+/** Joins the analysis results that two branches have for the same label. */
+function joinFacts(earlier: KnownFact | undefined, fact: KnownFact): KnownFact {
   if (earlier === undefined) return { ...fact, inBranch: true };
   return {
     audience: earlier.audience.filter((role) => fact.audience.includes(role)),

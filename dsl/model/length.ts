@@ -1,6 +1,7 @@
 /**
- * How long a choreography can take at most, in epochs from when all have begun it: each wait goes on
- * to its deadline. What depends on parameters stays a formula, with their names in it.
+ * Computes the worst-case duration of a choreography in epochs, counted from when all roles have
+ * started and assuming that every wait lasts until its deadline. Amounts that depend on parameters
+ * stay symbolic, as in `5 + 3 × rounds`.
  */
 import { amountText, numberOf, sameCode } from "./code.ts";
 import type {
@@ -16,46 +17,59 @@ import { allSteps, isEventStep, partsOf } from "./global.ts";
 import { isInterrupting } from "./races.ts";
 import { UNTIL_CANCELLED } from "./stream.ts";
 
-/** A sum: how often each product of names is in it; `""` is the number alone. */
+/**
+ * A polynomial over named amounts. It maps each product of names to its coefficient, and `""` to
+ * the constant term.
+ */
 type Sum = ReadonlyMap<string, number>;
 
-/** The ways through some steps, each with its greatest length, from when they begin. */
-interface Ways {
-  /** To their end; `undefined` where none comes there. */
+/** The worst-case durations of the paths through some steps, grouped by how the path exits. */
+interface PathLengths {
+  /** The longest path that reaches the end of the steps, or `undefined` if none does. */
   readonly on: Sum | undefined;
-  /** Back to the start of a recursion around them, by its label. */
+  /** The longest path that jumps back to each enclosing loop, by the loop's label. */
   readonly back: ReadonlyMap<string, Sum>;
-  /** To the end of the session. */
+  /** The longest path on which the session ends within these steps, as by an abort. */
   readonly over: Sum;
 }
 
 const UNTIL = "time until";
 const none: Sum = new Map();
-const nowhere: Ways = Object.freeze({ on: undefined, back: new Map(), over: none });
+const noPaths: PathLengths = Object.freeze({ on: undefined, back: new Map(), over: none });
 
-/** The most epochs that `global` takes: `35`, or `5 + 3 × rounds`. */
+/**
+ * Returns the worst-case duration of `global` in epochs, as a formula: `35`, or `5 + 3 × rounds`.
+ */
 export function lengthOf(global: Pick<GlobalType<unknown>, "roles" | "steps">): string {
-  const { on = none, over } = waysThrough(global.steps, isCompared(global.roles));
+  const { on = none, over } = lengthsThrough(global.steps, needsConfirmation(global.roles));
   return sumText(larger(on, over));
 }
 
-/** The most epochs until `step` is done, its own wait among them; `undefined` where `global` has no such step. */
+/**
+ * Returns the worst-case epochs until `step` completes, including its own wait, or `undefined` if
+ * `global` has no such step.
+ */
 export function lengthUntil(
   global: Pick<GlobalType<unknown>, "roles" | "steps">,
   step: GlobalStep<unknown>,
 ): string | undefined {
-  const way = wayTo(step, global.steps);
-  return way && sumText(waysThrough(way, isCompared(global.roles)).on ?? none);
+  const path = pathTo(step, global.steps);
+  return path && sumText(lengthsThrough(path, needsConfirmation(global.roles)).on ?? none);
 }
 
-/** Whether a length counts the iterations of a stream, so that it is no bound. */
+/**
+ * Returns whether the formula `length` includes the iterations of an `until: "cancelled"` loop, and
+ * so is not a real bound.
+ */
 export function isUnbounded(length: string): boolean {
   return length.split(" ").some((term) => Number(term) >= UNTIL_CANCELLED - 1);
 }
 
-/** Whether the steps can take longer than this span, for some values of the params. */
+/**
+ * Returns whether `steps` can take longer than the timeout `span`, for some values of the params.
+ */
 export function canOutlast(steps: Steps<unknown>, span: AmountCode<unknown>): boolean {
-  const { on = none, over } = waysThrough(steps, false);
+  const { on = none, over } = lengthsThrough(steps, false);
   const sameAs = (step: GlobalStep<unknown>): boolean =>
     "within" in step && sameCode(step.within, span);
   const label = allSteps(steps).find(sameAs)?.label;
@@ -67,21 +81,30 @@ export function hasDate(length: string): boolean {
   return length.includes(UNTIL);
 }
 
-/** The steps that a run takes which comes to `target`: of a recursion, all turns before that one, too. */
-function wayTo(target: GlobalStep<unknown>, steps: Steps<unknown>): Steps<unknown> | undefined {
+/**
+ * Returns the steps on the path to `target`. If `target` is in a loop, the path includes all
+ * earlier iterations.
+ */
+function pathTo(target: GlobalStep<unknown>, steps: Steps<unknown>): Steps<unknown> | undefined {
   for (const [at, step] of steps.entries()) {
     if (step === target) return steps.slice(0, at + 1);
     for (const part of partsOf(step)) {
-      const inside = wayTo(target, part.steps);
+      const inside = pathTo(target, part.steps);
       if (inside === undefined) continue;
-      return [...steps.slice(0, at), ...(step.verb === "rec" ? [lastTurn(step, inside)] : inside)];
+      return [
+        ...steps.slice(0, at),
+        ...(step.verb === "rec" ? [withPartialIteration(step, inside)] : inside),
+      ];
     }
   }
   return undefined;
 }
 
-/** Turns that go back, and the one of which only `inside` is taken. */
-function lastTurn(rec: Rec<unknown>, inside: Steps<unknown>): Rec<unknown> {
+/**
+ * Rewrites the loop `rec` so that it runs full iterations and can exit only through the partial
+ * iteration `inside`.
+ */
+function withPartialIteration(rec: Rec<unknown>, inside: Steps<unknown>): Rec<unknown> {
   const { label } = rec;
   const left = { verb: "abort", label: "abort", by: "", reason: "", within: 0 } as const;
   const branches = [[...rec.steps, left], inside].map((steps) => ({ label, steps }));
@@ -90,59 +113,67 @@ function lastTurn(rec: Rec<unknown>, inside: Steps<unknown>): Rec<unknown> {
 
 function sumText(sum: Sum): string {
   const [[, number] = ["", 0], ...named] = [...sum].toSorted(([a], [b]) => (a < b ? -1 : 1));
-  const terms = named.map(([name, often]) => (often === 1 ? name : `${often} × ${name}`));
+  const terms = named.map(([name, coefficient]) =>
+    coefficient === 1 ? name : `${coefficient} × ${name}`,
+  );
   return [...(number === 0 && terms.length > 0 ? [] : [String(number)]), ...terms].join(" + ");
 }
 
-/** Whether devices say at the end what they counted: two of them have nobody to compare with. */
-function isCompared(roles: GlobalType<unknown>["roles"]): boolean {
+/**
+ * Returns whether devices confirm to each other which events they counted before the session ends.
+ * With only two devices, a receiver has nobody to compare with.
+ */
+function needsConfirmation(roles: GlobalType<unknown>["roles"]): boolean {
   return Object.keys(roles).length > 2 || Object.values(roles).includes("many");
 }
 
-function waysThrough(steps: Steps<unknown>, compared: boolean, since: Sum = none): Ways {
+function lengthsThrough(steps: Steps<unknown>, compared: boolean, since: Sum = none): PathLengths {
   let on: Sum | undefined = since;
-  let ends = nowhere;
+  let ends = noPaths;
   for (const step of steps) {
     if (on === undefined) break;
     const start: Sum = on;
-    const ways = waysOf(step, compared);
-    const back = new Map([...ways.back].map(([label, way]) => [label, plus(start, way)]));
-    ends = either(ends, { on: undefined, back, over: plus(start, ways.over) });
-    on = ways.on && plus(start, ways.on);
+    const lengths = lengthsOfStep(step, compared);
+    const back = new Map([...lengths.back].map(([label, path]) => [label, plus(start, path)]));
+    ends = either(ends, { on: undefined, back, over: plus(start, lengths.over) });
+    on = lengths.on && plus(start, lengths.on);
   }
   return { ...ends, on };
 }
 
-function waysOf(step: GlobalStep<unknown>, compared: boolean): Ways {
-  if (isEventStep(step)) return waitsFor(step, compared);
+function lengthsOfStep(step: GlobalStep<unknown>, compared: boolean): PathLengths {
+  if (isEventStep(step)) return lengthsOfMessage(step, compared);
   switch (step.verb) {
     case "wait":
-      return { ...nowhere, on: dateOf(step) ?? amountOf(step.epochs, `epochs of '${step.label}'`) };
+      return { ...noPaths, on: dateOf(step) ?? amountOf(step.epochs, `epochs of '${step.label}'`) };
     case "abort":
-      return { ...nowhere, over: amountOf(step.within, "within of abort") };
+      return { ...noPaths, over: amountOf(step.within, "within of abort") };
     case "again":
-      return { ...nowhere, back: new Map([[step.label, none]]) };
+      return { ...noPaths, back: new Map([[step.label, none]]) };
     case "choice":
     case "parallel":
-      return inParts(partsOf(step), compared);
+      return lengthsOfParts(partsOf(step), compared);
     case "rec":
-      return turnsOf(step, compared);
+      return lengthsOfLoop(step, compared);
     case "call":
     case "acquire":
     case "release":
-      return called(step, compared);
+      return lengthsOfCall(step, compared);
     default:
-      return { ...nowhere, on: none };
+      return { ...noPaths, on: none };
   }
 }
 
-/** An interrupt can come at the last moment of the other blocks. */
-function inParts(parts: readonly Branch<unknown>[], compared: boolean): Ways {
-  const through = (interrupts: boolean, since: Sum): Ways =>
+/**
+ * Returns the worst case over branches or blocks. An interrupting block can start as late as the
+ * end of the other blocks.
+ */
+function lengthsOfParts(parts: readonly Branch<unknown>[], compared: boolean): PathLengths {
+  const through = (interrupts: boolean, since: Sum): PathLengths =>
     parts
       .filter((part) => isInterrupting(part) === interrupts)
-      .map(({ steps }) => waysThrough(steps, compared, since))
-      .reduce(either, nowhere);
+      .map(({ steps }) => lengthsThrough(steps, compared, since))
+      .reduce(either, noPaths);
   const others = through(false, none);
   return either(others, through(true, larger(others.on ?? none, others.over)));
 }
@@ -151,22 +182,28 @@ function dateOf(step: GlobalStep<unknown>): Sum | undefined {
   return "until" in step ? new Map([[`${UNTIL} '${step.label}'`, 1]]) : undefined;
 }
 
-/** The others may be heard of what they counted until `within` after it. */
-function waitsFor(step: EventStep<unknown>, compared: boolean): Ways {
+/**
+ * Returns the durations of a message step. If devices confirm the event to each other, the
+ * confirmations can take another `within`.
+ */
+function lengthsOfMessage(step: EventStep<unknown>, compared: boolean): PathLengths {
   const within = dateOf(step) ?? amountOf(step.within, `within of '${step.label}'`);
   if ("failover" in step) {
-    // The vote can take twice as long again, and its outcome is confirmed like any agreed event.
+    // The failover vote can add twice `within`, and its outcome is confirmed like any agreed event.
     const voted = times(within, new Map([["", 3]]));
-    return { ...nowhere, on: voted, over: plus(voted, within) };
+    return { ...noPaths, on: voted, over: plus(voted, within) };
   }
   const isShared = step.verb === "broadcast" || (step.verb === "collect" && step.atLeast === "all");
   const isOpen = compared && isShared && step.onTimeout === undefined;
-  return { ...nowhere, on: within, over: isOpen ? plus(within, within) : within };
+  return { ...noPaths, on: within, over: isOpen ? plus(within, within) : within };
 }
 
-/** All turns but the last go back. */
-function turnsOf(step: Rec<unknown>, compared: boolean): Ways {
-  const { on, back, over } = waysThrough(step.steps, compared);
+/**
+ * Returns the durations of a loop, in which every iteration but the last takes the longest path to
+ * `again`.
+ */
+function lengthsOfLoop(step: Rec<unknown>, compared: boolean): PathLengths {
+  const { on, back, over } = lengthsThrough(step.steps, compared);
   const again = back.get(step.label);
   const outer = new Map([...back].filter(([label]) => label !== step.label));
   if (again === undefined) return { on, back, over };
@@ -177,27 +214,30 @@ function turnsOf(step: Rec<unknown>, compared: boolean): Ways {
       : times(again, new Map([["", Math.max(most - 1, 0)]]));
   return {
     on: on && plus(before, on),
-    back: new Map([...outer].map(([label, way]) => [label, plus(before, way)])),
+    back: new Map([...outer].map(([label, path]) => [label, plus(before, path)])),
     over: plus(before, over),
   };
 }
 
-/** What is called has parameters of its own: they are named by it. */
-function called(
+/**
+ * Returns the durations of a call. The callee has its own parameters, so their names get the suffix
+ * `of CALLEE`.
+ */
+function lengthsOfCall(
   step: Extract<GlobalStep<unknown>, { verb: "call" | "acquire" | "release" }>,
   compared: boolean,
-): Ways {
+): PathLengths {
   const { name, steps } = step.callee;
-  const { on, over } = waysThrough(steps, compared);
+  const { on, over } = lengthsThrough(steps, compared);
   const ofCallee = (sum: Sum): Sum =>
     new Map([...sum].map(([key, count]) => [key === "" ? key : `${key} of ${name}`, count]));
   if (step.verb === "call" && step.within !== undefined) {
     const longest = larger(amountOf(step.within, `within of '${step.label}'`), ofCallee(over));
-    return { ...nowhere, on: longest, over: longest };
+    return { ...noPaths, on: longest, over: longest };
   }
   const canBeAbsent = step.verb === "call" && step.onAbort !== undefined;
   const after = canBeAbsent ? larger(on ?? none, over) : on;
-  return { ...nowhere, on: after && ofCallee(after), over: ofCallee(over) };
+  return { ...noPaths, on: after && ofCallee(after), over: ofCallee(over) };
 }
 
 function amountOf(amount: AmountCode<unknown>, what: string): Sum {
@@ -207,14 +247,14 @@ function amountOf(amount: AmountCode<unknown>, what: string): Sum {
   return new Map([[/^[\w$]+$/.test(text) ? text : what, 1]]);
 }
 
-function either(a: Ways, b: Ways): Ways {
+function either(a: PathLengths, b: PathLengths): PathLengths {
   const on = a.on && b.on ? larger(a.on, b.on) : (a.on ?? b.on);
   const back = new Map(a.back);
-  for (const [label, way] of b.back) back.set(label, larger(way, back.get(label) ?? none));
+  for (const [label, path] of b.back) back.set(label, larger(path, back.get(label) ?? none));
   return { on, back, over: larger(a.over, b.over) };
 }
 
-/** At least as much as either. */
+/** Returns an upper bound of both polynomials: the maximum of each coefficient. */
 function larger(a: Sum, b: Sum): Sum {
   return joined(a, b, Math.max);
 }
@@ -234,9 +274,9 @@ function times(a: Sum, b: Sum): Sum {
       plus(
         sum,
         new Map(
-          [...b].map(([other, often]) => [
+          [...b].map(([other, coefficient]) => [
             [other, name].filter((each) => each !== "").join(" × "),
-            count * often,
+            count * coefficient,
           ]),
         ),
       ),

@@ -1,10 +1,13 @@
-/** Pins: one role says which contributions to a collect count, and from then on they are the same for everyone. */
+/**
+ * The built-in event of a pin: a broadcast in which one role fixes which contributions to a collect
+ * count, so that all devices use the same set.
+ */
 import type { Collected } from "./action.ts";
 import { event } from "./event.ts";
 import type { PayloadSchema } from "./event.ts";
 
-/** An account has no more devices. */
-const most = 64;
+/** The maximum number of devices in an account, and so of hashes in a pin. */
+const maxHashes = 64;
 
 const isHash = (value: unknown): boolean =>
   typeof value === "string" && /^[0-9a-f]{64}$/.test(value);
@@ -14,16 +17,19 @@ const hashes: PayloadSchema<readonly string[]> = {
     version: 1,
     vendor: "aura-choreography",
     validate: (value) =>
-      Array.isArray(value) && value.length <= most && value.every(isHash)
+      Array.isArray(value) && value.length <= maxHashes && value.every(isHash)
         ? { value }
-        : { issues: [{ message: `not at most ${most} hashes` }] },
+        : { issues: [{ message: `not at most ${maxHashes} hashes` }] },
   },
 };
 
 /** The event of a `broadcast` with `pins`: the hex hashes of the events that count. Generated scripts import it. */
 export const Pinned = event("Pinned", hashes, "device");
 
-/** The payload of a step that pins what its role has collected under `label`. */
+/**
+ * Returns the payload function of a pin, which lists the hashes of the contributions that the
+ * sender collected under `label`.
+ */
 export function hashesOf(label: string) {
   return (known: Readonly<Record<string, Collected<unknown> | undefined>>): readonly string[] =>
     known[label]?.map(({ hash }) => hash) ?? [];

@@ -1,6 +1,6 @@
 /**
- * The context types that programs name. Tests written for format 1 build them by hand, so the fields added since are
- * optional here. The runtime always gives them.
+ * The exported versions of the context types. Tests written for format 1 build contexts by hand, so
+ * the newer fields are optional here. The runtime always provides them.
  */
 import type * as given from "./action.ts";
 import type { Participants } from "./role.ts";

@@ -6,7 +6,10 @@ export function isRace<Code>(step: GlobalStep<Code>): step is Race<Code> {
   return step.verb === "parallel" && step.first !== undefined;
 }
 
-/** The block's first step, or at a choice the first of each branch. */
+/**
+ * Returns the block's first step, or the first step of each branch if the block opens with a
+ * choice.
+ */
 export function openingSteps<Code>({ steps: [first] }: Branch<Code>): readonly GlobalStep<Code>[] {
   if (first === undefined) return [];
   return first.verb === "choice" ? first.branches.flatMap(openingSteps) : [first];
@@ -21,7 +24,11 @@ export function isInterrupting(block: Branch<unknown>): boolean {
   return interruptsOf(block).length > 0;
 }
 
-/** @param inside the loops whose `again` is not a step of the role */
+/**
+ * Returns whether `role` acts or waits in any of `steps`.
+ * @param inside the loops that lie within the steps being examined; an `again` to any other loop
+ * involves every role
+ */
 export function takesPart<Code>(
   steps: readonly GlobalStep<Code>[],
   role: string,
@@ -63,7 +70,9 @@ export function takesPart<Code>(
   });
 }
 
-/** The roles that wait for a race's record, or write it. */
+/**
+ * Returns the roles that take part in a race, and so write or wait for the record of its winner.
+ */
 export function rolesIn<Code>(race: Race<Code>, roles: readonly string[]): readonly string[] {
   return roles.filter((role) => takesPart([race], role, []));
 }

@@ -4,7 +4,7 @@ import type { Duration } from "./duration.ts";
 
 /** Calls an action again if it throws, with the same `idempotencyKey`, until its step or its session is over. */
 export interface Retry {
-  /** The most calls, including the first. */
+  /** The maximum number of calls, including the first. */
   readonly attempts: number;
   /** The pause after the first failure, which doubles after each further one. A number below 100 counts epochs. Default: `"1s"`. */
   readonly delay?: Duration | number;
@@ -15,7 +15,10 @@ export interface Retry {
 }
 
 const isCount = (value: unknown): boolean => Number.isSafeInteger(value) && Number(value) >= 1;
-/** A larger number was probably meant as milliseconds, and would outlast the step's deadline. */
+/**
+ * The largest delay that can be written as a bare number. A larger one was probably meant as
+ * milliseconds, and would outlast the step's deadline.
+ */
 const MAX_EPOCHS = 99;
 const isSpan = (value: unknown): boolean =>
   typeof value === "number" ? isCount(value) && value <= MAX_EPOCHS : isCount(secondsOf(value));
@@ -28,7 +31,10 @@ const FIELDS: Readonly<Record<string, readonly [(value: unknown) => boolean, str
   isFinal: [(value) => typeof value === "function", "a function of the error"],
 };
 
-/** What is wrong with a `retry` that was not type-checked, or whose numbers are out of range. */
+/**
+ * Validates a `retry` option at run time. Returns the error for a wrong shape or an out-of-range
+ * number, or `undefined`.
+ */
 export function retryFault(
   retry: unknown,
 ): { readonly what: string; readonly todo: string } | undefined {

@@ -25,7 +25,10 @@ export type Roles = Readonly<Record<string, One | Many>>;
 /** Names of all roles in `R`. */
 export type RoleName<R extends Roles> = keyof R & string;
 
-/** Who plays what in a session: a device id for a `one` role, all device ids for a family. */
+/**
+ * The devices that play each role in a session: one device id for a `one` role, and a list of ids
+ * for a family.
+ */
 export type Participants<Ones extends string = string, Families extends string = string> = {
   readonly [K in Ones | Families]:
     | (K extends Ones ? string : never)

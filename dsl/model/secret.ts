@@ -1,4 +1,7 @@
-/** Type level: secrets, and the test that keeps them out of places that others can read. */
+/**
+ * The `Secret` type, and the compile-time checks that keep secrets out of params, results and
+ * unsealed messages.
+ */
 
 declare const secrecy: unique symbol;
 
@@ -42,7 +45,7 @@ export type HasSecret<T, Depth extends string = ""> = T extends Leaf
 /** The items of an array, Map or Set, or the fields of an object. */
 type PartOf<T> = T extends { forEach(visit: (item: infer Item) => void): void } ? Item : T[keyof T];
 
-/** What a sender may give for `T`: each secret as a box or as its plain value. */
+/** The type that a sender may supply for `T`: each `Secret<X>` in it can also be a plain `X`. */
 export type WithPlainSecrets<T> =
   true extends HasSecret<T>
     ? T extends Secret<infer Content>
@@ -51,18 +54,25 @@ export type WithPlainSecrets<T> =
     : T;
 
 /**
- * A key of the tables below; the compiler caches it for each `T`. For a type parameter it falls back to the union of both
- * keys, which is `string`, so generic code compiles and the generator checks its uses.
+ * `"secret"` if `T` can hold a secret, and otherwise `string`. It is the key into the lookup tables
+ * below, and the compiler caches it for each `T`. For a type parameter it widens to `string`, so
+ * generic code compiles and the generator checks its uses.
  */
 export type Secrecy<T> = true extends HasSecret<T> ? "secret" : string;
 
-/** Indexed by {@link Secrecy}: no requirement, or the compiler's message. */
+/**
+ * A lookup table keyed by {@link Secrecy}: an error message for a secret payload, and no constraint
+ * otherwise.
+ */
 export interface Unsealed {
   readonly [clear: string]: unknown;
   readonly secret: "this payload holds a secret: use send or distribute with sealed: true";
 }
 
-/** Indexed by a step's options: the events that it can carry. */
+/**
+ * A lookup table keyed by a step's option names. It requires an event without secrets unless the
+ * step has `sealed`.
+ */
 export type Carried = Record<string, ClearEvent> & { readonly sealed: unknown };
 
 export interface InParams {
@@ -84,13 +94,13 @@ export interface SecretEvent {
   readonly "~secret"?: Unsealed["secret"];
 }
 
-/** An event without that mark. */
+/** Matches any event that is not marked as a `SecretEvent`. */
 export interface ClearEvent {
   readonly kind?: unknown;
   readonly "~secret"?: never;
 }
 
-/** The label `L`, unless its value holds a secret. */
+/** The argument of `returns`: `L`, or an error message if its value holds a secret. */
 export type ResultLabel<L extends string, Value> = (Record<string, L> & {
   readonly secret: `'${L}' holds a secret, and results are stored: use it in a local step, and return another`;
 })[Secrecy<Value>];

@@ -1,4 +1,7 @@
-/** Type level: the value that a sender gives to a schema, and whether it has a wire encoding. */
+/**
+ * Computes the type that a sender must give to a schema, and checks at compile time that it has a
+ * wire encoding.
+ */
 import type { HasSecret, WithPlainSecrets } from "./secret.ts";
 
 /**
@@ -15,13 +18,19 @@ export type SenderType<Input, Output> = unknown extends Input
       ? string
       : "refused"];
 
-/** For a type parameter the key falls back to `string`, so that a generic fragment can send a value of that type. */
+/**
+ * The lookup table of `SenderType`. For a type parameter the key falls back to `string`, so that a
+ * generic fragment can send a value of that type.
+ */
 type Given<Sendable, Input, Output> = Readonly<Record<string, Sendable>> & {
   readonly secret: WithPlainSecrets<Output>;
   readonly refused: Refusal<Input>;
 };
 
-/** A received value can be forwarded, even if its schema has made it read-only. */
+/**
+ * The schema's `Input`, widened to its `Output` if that differs only by `readonly`, so that a
+ * received value can be forwarded.
+ */
 type Accepted<Input, Output> = [Output] extends [Input]
   ? Input
   : [Output] extends [DeepReadonly<Input>]

@@ -1,4 +1,4 @@
-/** Streams: recursions that are declared with `until: "cancelled"`. */
+/** Streams: unbounded loops, declared with `until: "cancelled"`. */
 
 /** A stream's `atMost`. No ledger can number that many iterations, and deadlines that are computed from it stay finite. */
 export const UNTIL_CANCELLED = 2 ** 32;

@@ -1,18 +1,20 @@
-/** Choices of which some branches begin alike: what is common, written once, before a choice of the rest. */
+/**
+ * Left-factors a choice whose branches start with the same steps, so that an error can suggest the
+ * fix: `{ A . B | A . C }` becomes `A . { B | C }`.
+ */
 
-/** How the parts of a text are put together. */
+/** Formats sequences and choices in some notation. */
 export interface TextForm {
   readonly sequence: (items: readonly string[]) => string;
   readonly choice: (branches: readonly string[]) => string;
 }
 
 /**
- * The choice with each common beginning before a choice of its own.
- *
- * @param branches the items of each, in order
- * @returns `undefined` where one branch ends while another goes on
+ * Returns the text of a choice with the common prefixes of its branches factored out.
+ * @param branches the items of each branch, in order
+ * @returns `undefined` if one branch is a proper prefix of another
  */
-export function withCommonBeginnings(
+export function leftFactored(
   branches: readonly (readonly string[])[],
   text: TextForm,
 ): string | undefined {
@@ -25,7 +27,7 @@ export function withCommonBeginnings(
   for (const [first, rests] of groups) {
     const isOver = rests.every((rest) => rest.length === 0);
     const [only = [], ...others] = rests;
-    const after = others.length === 0 ? only : [withCommonBeginnings(rests, text)];
+    const after = others.length === 0 ? only : [leftFactored(rests, text)];
     const items = isOver ? [] : after.flatMap((item) => item ?? []);
     if (!isOver && items.length < after.length) return undefined;
     parts.push(text.sequence([first, ...items]));
@@ -38,8 +40,8 @@ const notation: TextForm = {
   choice: (branches) => `{ ${branches.join(" | ")} }`,
 };
 
-/** The same of a choice in the notation: `text` is what stands between its braces. */
-export function notationWithBeginnings(text: string): string | undefined {
+/** Left-factors a choice written in the session notation. `text` is the text between its braces. */
+export function leftFactoredNotation(text: string): string | undefined {
   const branches: string[][] = [[""]];
   let depth = 0;
   for (const char of text.replaceAll(/\s+/g, " ")) {
@@ -51,5 +53,5 @@ export function notationWithBeginnings(text: string): string | undefined {
     else items.push(`${items.pop() ?? ""}${char}`);
   }
   const trimmed = branches.map((items) => items.map((item) => item.trim()));
-  return withCommonBeginnings(trimmed, notation);
+  return leftFactored(trimmed, notation);
 }

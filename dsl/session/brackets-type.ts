@@ -1,11 +1,17 @@
-/** Type level: the brackets of a session notation that are open, and how each part of them is closed. */
+/**
+ * The bracket handling of the type-level session parser in `parse-type.ts`: its stack frames, and
+ * the transitions at `|`, `||`, `}` and `)`.
+ */
 import type { Nil, Snoc } from "../model/global-type.ts";
-import type { AllGoOn, SomeGoOn } from "./exits-type.ts";
+import type { AllContinue, SomeContinue } from "./exits-type.ts";
 import type { Wrong } from "./faults.ts";
 import type { AfterItem, ParseItem } from "./parse-type.ts";
 import type { CompositeItem, Form, ItemsPart, StepItem } from "./tree-type.ts";
 
-/** The bracket that is open: what it is of, its finished parts, and what stands around it. */
+/**
+ * A frame of the parser's stack, for an unclosed choice, parallel or loop. `up` is the enclosing
+ * frame.
+ */
 export interface OpenBracket<
   out Kind extends "choice" | "parallel" | "rec",
   out Called extends string,
@@ -18,18 +24,18 @@ export interface OpenBracket<
 > {
   readonly kind: Kind;
   readonly name: Called;
-  /** Parts that are closed. */
+  /** The branches or blocks parsed so far. */
   readonly done: Done;
-  /** Labels on the path to this bracket, and those of all its parts. */
+  /** The labels seen before the bracket. `after` accumulates those seen in its finished parts. */
   readonly before: Before;
   readonly after: After;
-  /** The items before the bracket, and the recursions around it. */
+  /** The items parsed before the bracket. `bound` holds the enclosing loops. */
   readonly items: Items;
   readonly bound: Bound;
   readonly up: Up;
 }
 
-/** No bracket is open. */
+/** The bottom of the parser's stack, where no bracket is open. */
 export interface NoBracket {
   readonly kind: "top";
   readonly up: NoBracket;
@@ -46,18 +52,27 @@ type AnyOpenBracket<Kind extends "choice" | "parallel" | "rec"> = OpenBracket<
   unknown
 >;
 
-/** A step was taken: going back is allowed. */
+/**
+ * Marks the loops in `Bound` as guarded (`"! X"` becomes `"X"`): a step has occurred in them, so a
+ * jump back is allowed.
+ */
 export type Guarded<Bound extends string> = Bound extends `! ${infer X}` ? X : Bound;
 
-/** Within a block: going back to a recursion around is not. */
+/**
+ * Marks the loops in `Bound` as blocked (`"X"` becomes `"|| X"`), because a parallel block cannot
+ * jump to a loop outside it.
+ */
 export type Blocked<Bound extends string> = Bound extends `|| ${string}`
   ? Bound
   : `|| ${Guarded<Bound>}`;
 
-/** What ends a part. */
+/** The tokens that end a branch, a block or a loop body. */
 export type PartEnd = "|" | "||" | "}" | ")";
 
-/** Its last part by the first label: that of its first step, however deep. */
+/**
+ * Handles the token `W` that ends a part: names the part after its first step, then starts the next
+ * part or closes the bracket.
+ */
 export type AtPartEnd<W extends string, R extends string, Items, Seen extends string, F> =
   FirstLabel<Items> extends infer L extends string
     ? EndPart<W, R, ItemsPart<L, Items>, Seen, F>
@@ -114,7 +129,7 @@ type NextBlock<R extends string, Last, Seen extends string, F> =
 type EndBrace<R extends string, Last, Seen extends string, F> =
   F extends OpenBracket<"rec", infer N, Nil, string, string, infer Up, infer B, infer U>
     ? AfterComposite<
-        SomeGoOn<Snoc<Nil, Last>>,
+        SomeContinue<Snoc<Nil, Last>>,
         N,
         R,
         Snoc<Up, CompositeItem<N, "rec", Snoc<Nil, Last>>>,
@@ -140,14 +155,17 @@ type EndParallel<R extends string, Last, Seen extends string, F> =
     ? CloseParallel<N extends "first" ? "race" : "parallel", Snoc<Done, Last>, R, Up, Seen, B, U>
     : Wrong<"unopened", ")">;
 
-/** At least two branches, named apart. */
+/**
+ * Closes a choice, after checking that it has at least two branches and that their first labels
+ * differ.
+ */
 type CloseChoice<Done, R extends string, Up, Seen extends string, Bound extends string, U> =
   Done extends Snoc<Nil, ItemsPart<infer L, unknown>>
     ? Wrong<"oneBranch", L>
     : [BranchFault<Done, never>] extends [never]
       ? JoinLabels<Done, " | "> extends infer L extends string
         ? AfterComposite<
-            SomeGoOn<Done>,
+            SomeContinue<Done>,
             L,
             R,
             Snoc<Up, CompositeItem<L, "choice", Done>>,
@@ -158,7 +176,10 @@ type CloseChoice<Done, R extends string, Up, Seen extends string, Bound extends 
         : never
       : BranchFault<Done, never>;
 
-/** At least two blocks; all their labels are on one way, and so told apart. */
+/**
+ * Closes a parallel, after checking that it has at least two blocks. The blocks share one `Seen`,
+ * so their labels are already distinct.
+ */
 type CloseParallel<
   Kind extends Form,
   Done,
@@ -172,7 +193,7 @@ type CloseParallel<
     ? Wrong<"oneBlock", L>
     : JoinLabels<Done, " || "> extends infer L extends string
       ? AfterComposite<
-          Kind extends "race" ? SomeGoOn<Done> : AllGoOn<Done>,
+          Kind extends "race" ? SomeContinue<Done> : AllContinue<Done>,
           L,
           R,
           Snoc<Up, CompositeItem<L, Kind, Done>>,
@@ -182,7 +203,10 @@ type CloseParallel<
         >
       : never;
 
-/** Something can follow only where some way leads to the end of what is before. */
+/**
+ * Continues after a closing bracket. If no path through the bracket reaches its end (`On` is
+ * false), a further step is an error.
+ */
 type AfterComposite<
   On extends boolean,
   L extends string,
@@ -199,41 +223,49 @@ type AfterComposite<
       : Wrong<"dead", L>
     : Finish<Items, U>;
 
-/** At the end of the notation every bracket is closed. */
+/** Handles the end of the input: `Items`, or an error if a bracket is still open. */
 export type Finish<Items, F> =
   F extends AnyOpenBracket<infer Kind>
     ? Wrong<"unclosed", Kind extends "parallel" ? "(" : "{">
     : Items;
 
-/** What is wrong with the branches of a choice; `never` where nothing is. */
+/**
+ * An error if two branches start with the same label or one starts with a jump, and otherwise
+ * `never`.
+ */
 type BranchFault<Done, Later extends string> =
   Done extends Snoc<infer Init, ItemsPart<infer L, infer Items>>
     ? L extends Later
       ? Wrong<"sameFirst", L>
-      : StartsBack<Items> extends true
+      : StartsWithJump<Items> extends true
         ? Wrong<"startsAgain", L>
         : BranchFault<Init, Later | L>
     : never;
 
-/** Does the part begin by going back? */
-type StartsBack<Items> =
+/** `true` if the first step of `Items` is a jump back to a loop. */
+type StartsWithJump<Items> =
   FirstItem<Items> extends infer Head
     ? Head extends StepItem<string, "again", string, string>
       ? true
       : Head extends CompositeItem<string, Form, infer P>
         ? FirstItem<P> extends ItemsPart<string, infer Inner>
-          ? StartsBack<Inner>
+          ? StartsWithJump<Inner>
           : false
         : false
     : false;
 
-/** The first labels of the parts, joined: how a composite step is called. */
+/**
+ * The label of a choice or a parallel: the first labels of its parts joined by `Bar`, as in
+ * `"Accept | Reject"`.
+ */
 type JoinLabels<Done, Bar extends string, After extends string = ""> =
   Done extends Snoc<infer Init, ItemsPart<infer L, unknown>>
     ? JoinLabels<Init, Bar, After extends "" ? L : `${L}${Bar}${After}`>
     : After;
 
-/** The label that names a part: that of its first step, however deep. */
+/**
+ * The label of the first step in `Items`, looking inside brackets. It names a branch or a block.
+ */
 type FirstLabel<Items> =
   FirstItem<Items> extends infer Head
     ? Head extends StepItem<infer L, Form, unknown, string>

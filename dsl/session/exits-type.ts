@@ -1,42 +1,50 @@
-/** Type level: how one comes out of a piece of a session, as `exitsOf` says it by value. */
+/**
+ * Control-flow analysis of a parsed session type, at the type level. `exits.ts` does the same for
+ * values.
+ */
 import type { Snoc } from "../model/global-type.ts";
 import type { CompositeItem, Form, ItemsPart, StepItem } from "./tree-type.ts";
 
 type PlainItem = StepItem<string, "step" | "star" | "step?" | "star?", unknown, string>;
 
-/** Whether some branch comes to its end. */
-export type SomeGoOn<Parts> =
+/** `true` if some part in `Parts` has a path that reaches its end without a jump or an abort. */
+export type SomeContinue<Parts> =
   Parts extends Snoc<infer Init, ItemsPart<string, infer Items>>
-    ? GoesOn<Items> extends true
+    ? Continues<Items> extends true
       ? true
-      : SomeGoOn<Init>
+      : SomeContinue<Init>
     : false;
 
-/** Whether all blocks come to their ends. */
-export type AllGoOn<Parts> =
+/** `true` if every part in `Parts` has a path that reaches its end. */
+export type AllContinue<Parts> =
   Parts extends Snoc<infer Init, ItemsPart<string, infer Items>>
-    ? GoesOn<Items> extends true
-      ? AllGoOn<Init>
+    ? Continues<Items> extends true
+      ? AllContinue<Init>
       : false
     : true;
 
-/** All items but the last go on: what follows them was judged before. */
-type GoesOn<Items> =
+/**
+ * `true` if some path through `Items` reaches their end. Only the last item is examined, because
+ * the parser rejects unreachable items.
+ */
+type Continues<Items> =
   Items extends Snoc<unknown, infer Last>
     ? Last extends PlainItem
       ? true
       : Last extends CompositeItem<string, infer F, infer Parts>
         ? F extends "parallel"
-          ? AllGoOn<Parts>
-          : SomeGoOn<Parts>
+          ? AllContinue<Parts>
+          : SomeContinue<Parts>
         : false
     : false;
 
-/** Whether some way through the recursion `X` does not go again. */
-export type IsLeft<Items, X extends string> =
-  GoesOn<Items> extends true ? true : [ExitsOf<Items, X>] extends [never] ? false : true;
+/**
+ * `true` if the loop `X` with the body `Items` has an exit: a path that does not jump back to `X`.
+ */
+export type HasExit<Items, X extends string> =
+  Continues<Items> extends true ? true : [ExitsOf<Items, X>] extends [never] ? false : true;
 
-/** Where jumps and aborts in `Items` lead, but for those to the recursions `Inside`. */
+/** The targets of the jumps and aborts in `Items`, except jumps to the loops in `Inside`. */
 type ExitsOf<Items, Inside extends string, Found = never> =
   Items extends Snoc<infer Init, infer Item>
     ? ExitsOf<Init, Inside, Item extends PlainItem ? Found : Found | ExitsOfItem<Item, Inside>>

@@ -1,10 +1,17 @@
-/** How one comes out of a piece of a session: whether something can follow it, and whether a recursion ends. */
+/**
+ * Control-flow analysis of a parsed session type. It determines whether a step can follow an item,
+ * and whether a loop has an exit.
+ */
 import type { SessionItem, SessionTree } from "./tree.ts";
 
-/** The ways out of `items`: `""` to their end, `abort`, or back to the recursion of a name. */
+/**
+ * Returns the exits of `items`: `""` for reaching their end, `"abort"`, or the name of a loop that
+ * they jump back to.
+ */
 function exitsOf(items: SessionTree): ReadonlySet<string> {
   const all = items.map(exitsOfItem);
-  // All but the last go on: what follows them was judged before.
+  // Only the last item can reach the end of the sequence. The parser has checked that the others
+  // continue.
   return new Set([
     ...all.flatMap((exits) => [...exits].filter((exit) => exit !== "")),
     ...(all.at(-1) ?? []),

@@ -1,11 +1,17 @@
 /**
- * The session notation at the type level: what a session expects next. `parseSession` reads the same
- * notation by value.
+ * Turns a session type's text into the states that `Chain` steps through. A state describes the
+ * next expected step, and its `next` is the following state. `parseSession` reads the same notation
+ * at run time.
  *
- * `A . B` then; `A*` every member of a family; `A?` may be missing; `{ A … | B … }` a choice, each
- * branch named by its first label; `rec X { … X … }` a recursion; `( A … || B … )` blocks side by
- * side, and with `first` before them a race; `abort` aborts the session; `A{p ∈ role}(Event)` the long form of a family's step, and
- * `A{role}`, `A{role → role}`, `A{calleeRole: role}` that of other steps.
+ * - `A . B`: sequence
+ * - `A*`: a step of every member of a family
+ * - `A?`: an optional step
+ * - `{ A … | B … }`: a choice, with each branch named by its first label
+ * - `rec X { … X … }`: a loop
+ * - `( A … || B … )`: parallel blocks, or a race if `first` precedes them
+ * - `abort`: aborts the session
+ * - `A{p ∈ role}(Event)`, `A{role}`, `A{role → role}`, `A{calleeRole: role}`: the long form, which
+ *   also names roles and events
  */
 import type { Nil, Snoc } from "../model/global-type.ts";
 import type { Misread, WrongVerb } from "./faults.ts";
@@ -23,8 +29,10 @@ import type {
 } from "./tree-type.ts";
 
 /**
- * What each kind of verb may be given as its label here: the label that is expected, or a sentence
- * that says what to write. Worked out once a step, whatever the number of passes of the compiler.
+ * The label argument that each verb accepts in this state: `Label` if the verb fits the form `F`,
+ * and otherwise an error message. `told` is for `broadcast`, `sent` for `send`, `star` for
+ * `collect` and `dealt` for `distribute`. As an interface, it is computed once per step rather than
+ * in every compiler pass.
  */
 interface LabelsByVerb<Label extends string, F extends Form> {
   readonly label: Label;
@@ -40,31 +48,34 @@ interface LabelsByVerb<Label extends string, F extends Form> {
   readonly again: LabelFor<Label, F, "again">;
   readonly parallel: LabelFor<Label, F, "parallel" | "race">;
   readonly abort: LabelFor<Label, F, "abort">;
-  /** What the option `onTimeout` may be. */
+  /**
+   * The type of the option `onTimeout`: `"absent"` for an optional step, and otherwise an error
+   * message.
+   */
   readonly late: F extends `${string}?`
     ? "absent"
     : NeverMissing<F extends "star" ? `${Label}*` : Label>;
-  /** The label, where its value may be missing. */
+  /** The step's label if it is optional, and otherwise `never`. */
   readonly missing: F extends `${string}?` ? Label : never;
-  /** The option that says so, for the local script. */
+  /** `"onTimeout"` if the step is optional, which the role's script must then also say. */
   readonly option: F extends `${string}?` ? "onTimeout" : never;
   readonly absence: F extends `${string}?` ? undefined : never;
-  /** The options that it needs: an event's, and of a call where it may be missing. */
+  /** The options that a message step requires in this state. */
   readonly needs: NeedsOf<F>;
-  /** The same, of all that a quorum is waited for. */
+  /** The options that `collect` and `distribute` require in this state. */
   readonly counted: NeedsOf<F> | "atLeast";
   readonly orAbort: F extends `${string}?` ? "onAbort" : never;
 }
 
-/** The options that a step needs, whatever verb writes it. */
+/** The options that every message step requires. */
 type Needs = "by" | "within";
 
 type NeedsOf<F extends Form> = Needs | (F extends `${string}?` ? "onTimeout" : never);
 
 /**
- * The session expects step `L` of one role next, and then what the items of `Tail` say. That is
- * worked out only when the chain comes to it: the compiler would compare the whole of it at once.
- * The commonest steps have their table written out, for the compiler looks up at every one.
+ * The state that expects the plain step `L`, followed by `Tail` and then `End`. `next` is evaluated
+ * lazily, so the compiler never compares the whole session type at once. The members of
+ * `LabelsByVerb` are written out for speed, since this is the most common state.
  */
 export interface ExpectStep<in out L extends string, in out Tail, in out End> {
   readonly label: L;
@@ -95,7 +106,10 @@ export interface ExpectStep<in out L extends string, in out Tail, in out End> {
   readonly parts: Nil;
 }
 
-/** The same, of every member of a family. */
+/**
+ * The state that expects `L*`, a step of every member of a family. It is written out for speed,
+ * like `ExpectStep`.
+ */
 export interface ExpectStar<in out L extends string, in out Tail, in out End> {
   readonly label: L;
   readonly form: "star";
@@ -126,8 +140,8 @@ export interface ExpectStar<in out L extends string, in out Tail, in out End> {
 }
 
 /**
- * The session expects a step `Label` next, and then what the items of `Tail` say. That is worked out
- * only when the chain comes to it: the compiler would compare the whole of it at once.
+ * The general state that expects a step `Label` of form `F`, followed by `Tail` and then `End`.
+ * `next` is evaluated lazily, so the compiler never compares the whole session type at once.
  */
 export interface Expect<
   in out Label extends string,
@@ -145,7 +159,10 @@ export interface Expect<
   readonly parts: Nil;
 }
 
-/** The same, where the long form says who: each verb that says as much takes it. */
+/**
+ * The state that expects a step written in the long form `P`, which also constrains the step's verb
+ * and roles.
+ */
 export interface ExpectLongForm<
   in out Label extends string,
   in out F extends Form,
@@ -184,7 +201,7 @@ export interface ExpectLongForm<
   readonly parts: Nil;
 }
 
-/** The session expects a choice, a recursion or blocks side by side, of these parts. */
+/** The state that expects a choice, a loop or a parallel with the parts `P`. */
 export interface ExpectParts<
   in out Label extends string,
   in out F extends Form,
@@ -201,7 +218,10 @@ export interface ExpectParts<
   readonly parts: P;
 }
 
-/** The session is at its end. Its `label` is what the compiler prints for a step too many. */
+/**
+ * The state at the end of the session type. The compiler prints its `label` if the chain has an
+ * extra step.
+ */
 export interface Ended extends LabelsByVerb<"no further step: the session type ends here", "end"> {
   readonly next: Ended;
   readonly by: string;
@@ -211,7 +231,7 @@ export interface Ended extends LabelsByVerb<"no further step: the session type e
   readonly parts: Nil;
 }
 
-/** A branch, a block or a recursion's body is at its end; what follows is outside of it. */
+/** The state at the end of a branch, a block or a loop body. */
 export interface PartEnded extends LabelsByVerb<
   "no further step: this branch of the session type ends here",
   "end"
@@ -224,7 +244,7 @@ export interface PartEnded extends LabelsByVerb<
   readonly parts: Nil;
 }
 
-/** A session type, or what is left of it. */
+/** Any state: the remainder of a session type. */
 export interface SessionRest extends LabelsByVerb<string, Form> {
   readonly next: SessionRest;
   readonly by: string;
@@ -234,7 +254,7 @@ export interface SessionRest extends LabelsByVerb<string, Form> {
   readonly parts: unknown;
 }
 
-/** The session type that the notation `S` denotes; `S` must be without fault. */
+/** The initial state of the session type `S`, which must be free of syntax errors. */
 export type ParseSession<S extends string> =
   ReadItems<S> extends infer Items
     ? Items extends Plain
@@ -244,11 +264,14 @@ export type ParseSession<S extends string> =
         : RestOf<Forward<Items, Nil>, Ended>
     : never;
 
-/** What is wrong with the notation `S`, as a sentence; `never` where nothing is. */
+/** The error message for the session type `S`, or `never` if it is valid. */
 export type SessionFault<S extends string> =
   ReadItems<S> extends Misread<infer Sentence> ? Sentence : never;
 
-/** The part named `L` of a choice, a recursion or blocks; its first step is taken by `By`. */
+/**
+ * The initial state of the part named `L` among the parts `P`. Unless `By` is `string`, that role
+ * must take the first step.
+ */
 export type PartRest<P, L, By extends string> =
   P extends Snoc<infer Init, ItemsPart<infer Name, infer Items>>
     ? L extends Name
@@ -258,7 +281,10 @@ export type PartRest<P, L, By extends string> =
       : PartRest<Init, L, By>
     : never;
 
-/** What these items expect, the first of them of `By`. */
+/**
+ * The initial state of a branch with the items `Items`, whose first step belongs to the decider
+ * `By`.
+ */
 type BranchRest<Items, By extends string> =
   Items extends Cons<StepItem<infer L, infer F, infer Who, infer Event>, infer Tail>
     ? BranchRestOfStep<L, FirstForm<F>, Who, Event, Tail, By>
@@ -279,12 +305,15 @@ type BranchRestOfStep<
 
 type FirstForm<F extends Form> = F extends "step" ? "first" : F;
 
-/** The first step of a branch is of the one who decides; the session may say so, too. */
+/**
+ * Restricts the long form `P` of a branch's first step to the decider `By`, or marks it as
+ * `WrongDecider` if it names another role.
+ */
 type DecidedBy<P extends AnyLongForm, By extends string> = By extends P["by"]
   ? LongFormType<By, P["to"], P["count"], P["roles"]>
   : LongFormType<P["by"], P["to"], P["count"], WrongDecider<By, P["by"]>>;
 
-/** A list whose first element is at hand. */
+/** A type-level list with constant-time access to its first element. */
 export interface Cons<Head, Tail> {
   readonly head: Head;
   readonly tail: Tail;
@@ -294,8 +323,8 @@ type Forward<Items, Done> =
   Items extends Snoc<infer Init, infer Item> ? Forward<Init, Cons<Item, Done>> : Done;
 
 /**
- * What a session of these items expects, or of labels as they are written, each with a dot after it;
- * and then `End`.
+ * The state that expects the first of `Items`, or `End` if there are none. `Items` is a `Cons` list
+ * or, on the fast path, unparsed text such as `"A . B* . "`.
  */
 type RestOf<Items, End> = Items extends `${infer Label} . ${infer Tail}`
   ? Label extends `${infer L}*`

@@ -1,12 +1,12 @@
 /**
- * Everything that can be wrong with a session notation: the number of the rule that it breaks, and the
- * sentence that says it, with `%` for what the author wrote. `parseSession` throws these sentences, and
- * the compiler prints them.
+ * The syntax errors of a session type, each with its rule number and message. `%` stands for the
+ * offending text. `parseSession` throws these messages, and the type-level parser makes the
+ * compiler print the same ones.
  */
 import { ProtocolError } from "../errors/errors.ts";
 
 const faults = {
-  // One label.
+  // Errors in a single label.
   empty: ["AURA1011", "the session has an empty step: write one label between two dots"],
   twice: ["AURA1012", "the session names the step '%' twice: a label stands for one step"],
   unreadable: [
@@ -15,7 +15,7 @@ const faults = {
   ],
   small: ["AURA1014", "the session's step '%' must start with a capital letter"],
 
-  // The order of items and brackets.
+  // Errors in the order of steps and brackets.
   race: ["AURA1013", "the session expects '(' after 'first': write a race as 'first ( A || B )'"],
   noStep: ["AURA1011", "the session expects a step before '%'"],
   noDot: ["AURA1013", "the session expects '.' before '%'"],
@@ -41,7 +41,7 @@ const faults = {
     "the session goes on after '%', which always repeats or aborts: let one path through it continue",
   ],
 
-  // Labels that do not go together.
+  // Conflicting labels and invalid jumps.
   sameFirst: [
     "AURA1018",
     "the session has a choice with two branches that start with '%': start each with its own",
@@ -61,18 +61,18 @@ const faults = {
     "the session goes back to '%' out of a parallel: its blocks end on their own",
   ],
 
-  // Its size, which the compiler does not look at.
+  // Size limits, which the type-level parser does not check.
   long: ["AURA1015", "the session is % characters long; 65536 at most"],
   deep: ["AURA1015", "the session nests brackets deeper than 64"],
 } as const;
 
 type Faults = typeof faults;
 
-/** The error of a notation that is wrong in the way of `fault`, at what the author wrote. */
+/** A syntax error in a session type. `fault` selects the rule and the message. */
 export class NotationError extends ProtocolError {
   /** The number of the rule that is broken. */
   readonly rule: Faults[keyof Faults][0];
-  /** What the author wrote there. */
+  /** The offending text in the session type. */
   readonly written: string;
 
   constructor(
@@ -91,12 +91,14 @@ export class NotationError extends ProtocolError {
   }
 }
 
-/** Type level: in the place of what a notation says, the sentence that says what is wrong with it. */
+/** The result of the type-level parser for an invalid session type. It holds the error message. */
 export interface Misread<Sentence extends string> {
   readonly fault: Sentence;
 }
 
-/** Type level: the notation is wrong in the way of `Name`, at what the author wrote. */
+/**
+ * The parser's error result for the entry `Name` of `faults`, with `Written` substituted for `%`.
+ */
 export type Wrong<Name extends keyof Faults, Written extends string = ""> = Misread<
   Filled<Faults[Name][1], Written>
 >;
@@ -108,7 +110,9 @@ type Filled<
   ? `${Before}${Written}${Filled<After, Written>}`
   : Sentence;
 
-/** What the session expects, and the verb that writes it: for a step that is written with another. */
+/**
+ * For each form of step, the message and the advice for a step that is written with the wrong verb.
+ */
 const verbs = {
   step: [
     "'%' is a step of one role",
@@ -131,7 +135,9 @@ const verbs = {
 
 type Verbs = typeof verbs;
 
-/** What is wrong, and what to do, where the step `label` is not written with the verb of its form. */
+/**
+ * Returns the error for the step `label` if its verb does not match its `form` in the session type.
+ */
 export function wrongVerb(
   form: keyof Verbs,
   label: string,
@@ -140,7 +146,7 @@ export function wrongVerb(
   return { what: what.replaceAll("%", () => label), todo: todo.replaceAll("%", () => label) };
 }
 
-/** Type level: the same, as one sentence. */
+/** The message of `wrongVerb` as a string literal type. */
 export type WrongVerb<
   Label extends string,
   Form extends string,

@@ -1,8 +1,14 @@
-/** Type level: which label a verb takes: the one that the session expects, or a sentence that says what to do. */
+/**
+ * Computes the type of a verb's label argument: the label that the session type expects, or an
+ * error message if the verb does not fit the step.
+ */
 import type { WrongVerb } from "./faults.ts";
 import type { AnyLongForm, Form } from "./tree-type.ts";
 
-/** The label `Label`, where a step of form `F` is written by a verb of the forms `V`; or what to do. */
+/**
+ * `Label` if the expected form `F` is among the forms `V` that the verb can write, and otherwise an
+ * error message.
+ */
 export type LabelFor<Label extends string, F extends Form, V extends Form> = string extends Label
   ? string
   : F extends V | "end"
@@ -10,8 +16,8 @@ export type LabelFor<Label extends string, F extends Form, V extends Form> = str
     : WrongVerb<Label, F>;
 
 /**
- * The same, where the long form says who takes the step: its verb must say as much. `Of` are the
- * kinds of long form that the verb fits.
+ * `LabelFor` for a step in the long form `P`. It also requires the kind of `P` to be among the
+ * kinds `Of` that the verb accepts.
  */
 export type LongFormLabelFor<
   Label extends string,
@@ -21,7 +27,10 @@ export type LongFormLabelFor<
   Of extends string,
 > = LongFormKind<P> extends Of ? LabelFor<Label, F, V> : WrongLongForm<Label, P>;
 
-/** What kind of long form it is. */
+/**
+ * Classifies a long form: `"role"` for `A{r}`, `"receiver"` for `A{r → s}`, `"roles"` for
+ * `A{callee: r}`, and `"undecided"` for a `WrongDecider`.
+ */
 type LongFormKind<P extends AnyLongForm> =
   P["roles"] extends WrongDecider<string, string>
     ? "undecided"
@@ -31,7 +40,10 @@ type LongFormKind<P extends AnyLongForm> =
         : "receiver"
       : "roles";
 
-/** Says in the place of the roles that a branch is not begun by the one who decides on it. */
+/**
+ * An error marker in a long form's `roles`: the branch's first step belongs to `By`, but `Decider`
+ * decides the choice.
+ */
 export interface WrongDecider<Decider extends string, By extends string> {
   readonly decider: Decider;
   readonly by: By;
@@ -46,6 +58,6 @@ type WrongLongForm<L extends string, P extends AnyLongForm> =
         : `'${L}' is for '${P["to"] & string}' in the session: write it with send, or of a family with distribute`
       : `'${L}' says in the session who plays whom: write it with call, acquire or release`;
 
-/** What to do where a step that the session always has is allowed to be missing. */
+/** The error message for `onTimeout` or `onAbort` on a step that has no `?` in the session type. */
 export type NeverMissing<L extends string> =
   `'${L}' cannot be missing: write '${L}?' in the session`;

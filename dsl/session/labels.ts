@@ -1,5 +1,8 @@
-/** Whether the labels of a session can be told apart, from the first to the last. */
-import { notationWithBeginnings } from "./beginnings.ts";
+/**
+ * The session parser's checks of labels: each must be well formed and unique on its path, and the
+ * branches of a choice must start differently.
+ */
+import { leftFactoredNotation } from "./beginnings.ts";
 import { NotationError } from "./faults.ts";
 import type {
   SessionAbort,
@@ -9,7 +12,7 @@ import type {
   SessionTree,
 } from "./tree.ts";
 
-/** Labels that were seen in a branch and before it. */
+/** The labels seen in the current branch, chained to those seen before the branch. */
 export class SeenLabels {
   readonly #before: SeenLabels | undefined;
   readonly #own = new Set<string>();
@@ -26,21 +29,26 @@ export class SeenLabels {
     this.#own.add(label);
   }
 
-  /** After a choice, the labels of all branches were seen. */
+  /** Adds the labels of a finished branch, so that steps after the choice cannot reuse them. */
   addAllOf(branch: SeenLabels): void {
     for (const label of branch.#own) this.#own.add(label);
   }
 }
 
-/** How one came to a place in the notation. */
+/** The labels and loops in scope at one position of a session type. */
 export interface LabelPath {
-  /** Labels of steps and of recursions before it. */
+  /** The labels of the steps and loops before this position. */
   readonly seen: SeenLabels;
-  /** The recursions around it, and whether one can go back to them. */
+  /**
+   * The enclosing loops. A jump to one is allowed only if it is `guarded`: not before its first
+   * step (`unguarded`) or from inside a parallel block (`blocked`).
+   */
   readonly bound: Map<string, "unguarded" | "guarded" | "blocked">;
 }
 
-/** Checks the label of a step, which is seen from then on; a step guards the recursions around. */
+/**
+ * Validates a step's label and records it as seen. The step also makes the enclosing loops guarded.
+ */
 export function checkStep(word: string, label: string, { seen, bound }: LabelPath): void {
   if (seen.has(label)) throw new NotationError("twice", label);
   if (seen.has(recursion(label))) throw new NotationError("loopAsStep", label);
@@ -48,13 +56,13 @@ export function checkStep(word: string, label: string, { seen, bound }: LabelPat
   if (/[*?]/.test(label)) throw new NotationError("unreadable", word);
   const first = label.charAt(0);
   if (first === first.toLowerCase()) throw new NotationError("small", label);
-  // Labels become steps on the ledger, whose names are of these characters.
+  // A label becomes a step name on the ledger, which allows only these characters.
   if (!/^[A-Z]\w*$/.test(label)) throw new NotationError("unreadable", word);
   seen.add(label);
   for (const [name, state] of bound) if (state === "unguarded") bound.set(name, "guarded");
 }
 
-/** Checks the name of a recursion, which is seen from then on. */
+/** Validates a loop's name and records it as seen. */
 export function nameRecursion(name: string, { seen, bound }: LabelPath): void {
   if (bound.has(name)) throw new NotationError("shadowed", name);
   if (seen.has(recursion(name))) throw new NotationError("twice", name);
@@ -63,21 +71,21 @@ export function nameRecursion(name: string, { seen, bound }: LabelPath): void {
   seen.add(recursion(name));
 }
 
-/** How a recursion's name is told from a step's label, which has no blank. */
+/** Returns a loop's key in `SeenLabels`. The space keeps it distinct from any step's label. */
 function recursion(name: string): string {
   return `rec ${name}`;
 }
 
 /**
- * Branches start differently, and with a step: from the last to the first, as the compiler goes.
- *
- * @param text what stands between the braces of the choice
+ * Checks that the branches start with distinct labels, and not with a jump. It goes from last to
+ * first, to report the same error as the type-level parser.
+ * @param text the text between the braces of the choice
  */
 export function checkFirstLabels(branches: readonly SessionBranch[], text: string): void {
   const later = new Set<string>();
   for (const { label, items } of branches.toReversed()) {
     if (later.has(label)) {
-      const better = notationWithBeginnings(text);
+      const better = leftFactoredNotation(text);
       const todo = better === undefined ? [] : [`Write what they have in common once: '${better}'`];
       throw new NotationError("sameFirst", label, ...todo);
     }
@@ -86,7 +94,7 @@ export function checkFirstLabels(branches: readonly SessionBranch[], text: strin
   }
 }
 
-/** What is first in the text of `items`. */
+/** Returns the first step, jump or abort of a sequence, looking inside brackets. */
 export function startsWith([first]: SessionTree):
   | SessionStep
   | SessionAgain

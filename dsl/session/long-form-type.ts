@@ -1,11 +1,17 @@
-/** Type level: what may stand after a label, apart from it: its marks and its long form. */
+/**
+ * The transitions of the type-level session parser for the suffixes of a step: `{roles}`,
+ * `(Event)`, and a detached `*` or `?`. See `parse-type.ts` for the type parameters.
+ */
 import type { Snoc } from "../model/global-type.ts";
 import type { Wrong } from "./faults.ts";
 import type { AfterItem, AfterLastItem } from "./parse-type.ts";
 import type { AnyLongForm, Form, Sign, StepItem } from "./tree-type.ts";
 import type { OfFamily, ReadLongForm } from "./words-type.ts";
 
-/** The long form says who: `Ask{app → server}`, `Commit{p ∈ participant}`, `Audit{chair: clerk}`. */
+/**
+ * Parses the roles of a long form, as in `Ask{app → server}`, `Commit{p ∈ participant}` or
+ * `Audit{chair: clerk}`, and adds them to the last item.
+ */
 export type LongRole<
   R extends string,
   Items,
@@ -25,7 +31,10 @@ type WithLongForm<P, R extends string, Items, Seen extends string, Bound extends
         : Wrong<"noDot", "{">
     : Wrong<"noDot", "{">;
 
-/** After `abort` or a way back, which nothing follows: `abort{role}` says who gives up. */
+/**
+ * Parses a `{` after `abort` or a jump. Only `abort{role}`, which names the role that aborts, is
+ * valid.
+ */
 export type LongAbort<R extends string, Items, Seen extends string, Bound extends string, F> =
   Items extends Snoc<infer Init, StepItem<infer L, infer Fo, infer Who, infer E>>
     ? [Fo, string, R] extends ["abort", Who, `${infer Inner} } ${infer Tail}`]
@@ -45,7 +54,7 @@ type FormOfFamily<F> = F extends "step"
       ? F
       : never;
 
-/** The long form names the event: `Commit(RecordCommitment)`. */
+/** Parses the event of a long form, as in `Commit(RecordCommitment)`. */
 export type LongEvent<
   R extends string,
   Items,
@@ -56,7 +65,10 @@ export type LongEvent<
   ? WithEvent<IsEvent<Event>, Event, Tail, Items, Seen, Bound, F>
   : Wrong<"noDot", "(">;
 
-/** One event, where none is there yet. */
+/**
+ * Adds `Event` to the last item. It is an error if the name is invalid or the item already has an
+ * event.
+ */
 type WithEvent<
   Is extends boolean,
   Event extends string,
@@ -78,7 +90,7 @@ export type IsEvent<W extends string> = W extends
   ? false
   : true;
 
-/** A star or a question mark that stands apart from its label. */
+/** Applies a `*` or `?` that is separated from its label to the last item. */
 export type AfterMark<
   W extends string,
   R extends string,

@@ -1,10 +1,14 @@
 /**
- * The session notation with its brackets, parsed by the TypeScript compiler: a machine over words.
- * The compiler takes 999 recursions in tail position, and a word is several: so the machine pauses
- * after each dot, and `Run` lets it go on. `parseSession` finds the same faults in the same order.
+ * A parser for session types that runs in the type system, as a state machine over tokens.
+ * `parseSession` reports the same errors in the same order. The state is `S` or `R` (the remaining
+ * input), `W` (the current token), `Items` (the current sequence), `Seen`, `Bound` and `F` (the
+ * stack of open brackets).
  *
- * Conditions stand side by side, each in an alias of its own: of a condition within the true branch
- * of another, the compiler asks the outer one again each time that it works the inner one out.
+ * The compiler allows 999 tail-recursive instantiations, and each token takes several. So the
+ * machine returns a `Pause` after each dot, and the trampoline `Run` resumes it.
+ *
+ * Each condition has its own alias, because the compiler evaluates an outer condition again
+ * whenever it evaluates one nested in the true branch.
  */
 import type { Nil, Snoc } from "../model/global-type.ts";
 import type {
@@ -30,13 +34,13 @@ import type {
 } from "./tree-type.ts";
 import type { OfFamily, ReadLongForm, Unmarked, Words } from "./words-type.ts";
 
-/** The machine from its start to its end. */
+/** The trampoline: resumes the parser after each `Pause` until it returns a result. */
 type Run<State> =
   State extends Pause<infer R, infer Items, infer Seen, infer Bound, infer F>
     ? Run<ParseItem<R, Items, Seen, Bound, F>>
     : State;
 
-/** After a dot. */
+/** The parser's suspended state after a dot. */
 interface Pause<
   out R extends string,
   out Items,
@@ -52,12 +56,12 @@ interface Pause<
 }
 
 /**
- * `S`, which is cut into `Words`, begins with an item. Most are of the whole long form, which is read
- * at once.
+ * Parses the item at the start of the tokenized input `S`. A step in the full long form is matched
+ * in one go, for speed.
  *
- * `Seen` are the words that are no label here any more: `A` of a step, `X` and `rec X` of a
- * recursion, "rec" and "abort". `Bound` are the recursions around: `! X` before any step of it,
- * `|| X` out of a block.
+ * `Seen` holds the words that cannot be a new label: `A` for an earlier step, `X` and `rec X` for a
+ * loop, "rec" and "abort". `Bound` holds the enclosing loops: `X` if a jump to it is allowed, `! X`
+ * before its first step, and `|| X` inside a parallel block.
  */
 export type ParseItem<
   S extends string,
@@ -115,10 +119,13 @@ type FirstWord<
     ? ParseBracket<W, R, Items, Seen, Bound, F>
     : Label<W, R, Items, Seen, Bound, F>;
 
-/** What is not a word. */
+/** Any punctuation token. */
 type Mark = Sign | "||" | "*" | "?";
 
-/** A way back, the start of a recursion, the end by giving up; or a label that stands there already. */
+/**
+ * Handles a word that is in `Seen`: a jump to a loop, the keyword `rec` or `abort`, or a duplicate
+ * label.
+ */
 type SeenWord<
   W extends string,
   R extends string,
@@ -144,7 +151,7 @@ type SeenLabel<L extends string, Seen extends string> = `rec ${L}` extends Seen
     ? Wrong<"small", L>
     : Wrong<"twice", L>;
 
-/** A step with a new label. */
+/** Handles a word that is not in `Seen`: the label of a new step, or the keyword `first`. */
 type Label<
   W extends string,
   R extends string,
@@ -162,7 +169,7 @@ type Label<
 
 type WithMark = `${string}*${string}` | `${string}?${string}`;
 
-/** The same, of a label with its marks. */
+/** Handles a new label that ends in `*`, `?` or `*?`. */
 type MarkedLabel<
   W extends string,
   R extends string,
@@ -189,7 +196,7 @@ type MarkedLabel<
               >
     : never;
 
-/** After `rec`: its name, and the bracket of its body. */
+/** Parses the name and the opening brace that follow `rec`. */
 type ParseRec<
   S extends string,
   Items,
@@ -239,7 +246,10 @@ type ParseRecBody<
     >
   : Wrong<"recursion", `rec ${X}`>;
 
-/** After `first`: the bracket of the blocks, which has that word as its name. */
+/**
+ * Parses the `(` that follows `first`. The frame is named `"first"`, which marks the parallel as a
+ * race.
+ */
 type ParseRace<
   S extends string,
   Items,
@@ -256,7 +266,10 @@ type ParseRace<
     >
   : Wrong<"race">;
 
-/** A bracket. */
+/**
+ * Handles punctuation at the start of an item: `{` opens a choice, `(` opens a parallel, and
+ * anything else is an error.
+ */
 type ParseBracket<
   W extends string,
   R extends string,
@@ -278,7 +291,7 @@ type ParseBracket<
       ? Wrong<"noStep", W>
       : Wrong<"empty">;
 
-/** After a step: then, its long form or its marks, or the end of a part. */
+/** Parses the token after a step: a dot, a suffix of the step, or the end of a part. */
 export type AfterItem<
   S extends string,
   Items,
@@ -310,7 +323,7 @@ type AfterItemWord<
           ? Pause<R, Items, Seen, Bound, F>
           : Wrong<"noDot", W>;
 
-/** After a way back, or after `abort`. */
+/** Parses the token after a jump or `abort`, where no further step may follow. */
 export type AfterLastItem<
   S extends string,
   Items,
@@ -327,15 +340,15 @@ export type AfterLastItem<
         : never
   : Finish<Items, F>;
 
-/** The items of the notation `S`, or what is wrong with it. */
+/** Parses the session type `S` into a list of items, or a `Misread` with the error message. */
 export type Parse<S extends string> =
   Words<S> extends infer W extends string
     ? Run<ParseItem<W, Nil, "rec" | "abort", never, NoBracket>>
     : never;
 
 /**
- * The same; but labels only, split at " . ", as most notations are written, are `Plain`: a session
- * reads them step by step as they are written.
+ * `Parse` with a fast path. A valid sequence without brackets, such as `"A . B* . C"`, gives
+ * `Plain`, and its states are then read directly from the text.
  */
 export type ReadItems<S extends string> = S extends `${string}${Bracket}${string}`
   ? Parse<S>
@@ -347,7 +360,10 @@ export interface Plain {
   readonly plain: true;
 }
 
-/** Two labels at a time, each with a dot after it. */
+/**
+ * `true` if `S` consists of distinct valid labels, each followed by `" . "`. It consumes two labels
+ * per recursion.
+ */
 type ArePlain<
   S extends string,
   Seen extends string,
@@ -363,7 +379,7 @@ type ArePlain<
       : true
     : true;
 
-/** What is not a label, or needs more care. */
+/** Matches the strings that are not simple labels, and so need the full parser. */
 type NotPlain =
   | `${string}${Blank | Sign | "*" | "?"}${string}`
   | ""

@@ -1,6 +1,6 @@
 /**
- * The session notation by value: what a choreography's steps must be, as a tree. `ParseSession`
- * reads the same in the type system, and both find the same first fault.
+ * A recursive-descent parser for session types such as `"Ask . { Accept | Reject }"`.
+ * `ParseSession` parses the same notation in the type system, and both report the same first error.
  */
 import { exitsOfItem } from "./exits.ts";
 import { NotationError } from "./faults.ts";
@@ -17,15 +17,17 @@ import type {
 import { eventAt, readLongForm, tokenAt, upToBrace } from "./words.ts";
 import type { NotationToken } from "./words.ts";
 
-/** Longest notation that is read, in characters; `faults.ts` says it, too. */
+/**
+ * The maximum length of a session type, in characters. The message in `faults.ts` repeats the
+ * number.
+ */
 const maxNotationLength = 65_536;
 
-/** Deepest nesting of brackets that is read; `faults.ts` says it, too. */
+/** The maximum nesting depth of brackets. The message in `faults.ts` repeats the number. */
 const maxDepth = 64;
 
 /**
- * Parses the notation by value.
- *
+ * Parses a session type into a tree.
  * @returns the expected items in order, frozen
  * @throws ProtocolError `InvalidDeclaration` with the sentence that the compiler prints
  */
@@ -37,7 +39,7 @@ export function parseSession(notation: string): SessionTree {
   return parseSequence(input, { kind: "top", depth: 0, seen: new SeenLabels(), bound: new Map() });
 }
 
-/** The notation, and the token that comes next. */
+/** The parser's input, with one token of lookahead. */
 interface Input {
   readonly notation: string;
   token: NotationToken;
@@ -47,13 +49,13 @@ function take(input: Input): void {
   input.token = tokenAt(input.notation, input.token.after);
 }
 
-/** The bracket around a sequence, and the way to it. */
+/** The kind and depth of the innermost open bracket, and the labels in scope there. */
 interface Frame extends LabelPath {
   readonly kind: "top" | "choice" | "parallel" | "rec";
   readonly depth: number;
 }
 
-/** Reads up to what ends the sequence, which is not taken. */
+/** Parses items separated by dots. It does not consume the token that ends the sequence. */
 function parseSequence(input: Input, frame: Frame): SessionTree {
   if (frame.depth > maxDepth) throw new NotationError("deep");
   const items: SessionItem[] = [];
@@ -70,7 +72,10 @@ function parseSequence(input: Input, frame: Frame): SessionTree {
   }
 }
 
-/** Whether the next token ends the sequence that `frame` is around. */
+/**
+ * Returns whether the next token ends the current sequence. Throws if the token does not match the
+ * open bracket.
+ */
 function endsSequence({ token }: Input, { kind }: Frame): boolean {
   switch (token.kind) {
     case "|":
@@ -140,14 +145,14 @@ function parseWord(word: string, input: Input, frame: Frame): SessionItem {
   return parseSuffixes(step, input);
 }
 
-/** The label of a word, without what marks it. */
+/** Strips a trailing `*`, `?` or `*?` from a word. */
 function withoutMarks(word: string): string {
   if (word.endsWith("*")) return word.slice(0, -1);
   if (!word.endsWith("?")) return word;
   return word.endsWith("*?") ? word.slice(0, -2) : word.slice(0, -1);
 }
 
-/** Marks that stand apart from the label, and the long form. */
+/** Parses a step's suffixes: a detached `*` or `?`, `{roles}` and `(Event)`. */
 function parseSuffixes(step: SessionStep, input: Input): SessionStep {
   const { kind, text, after } = input.token;
   if (kind === "*" || kind === "?") {
@@ -162,7 +167,7 @@ function parseSuffixes(step: SessionStep, input: Input): SessionStep {
   return Object.freeze(step);
 }
 
-/** The long form `Label{…}`. */
+/** Parses the roles of the long form `Label{…}`. */
 function withRoles(step: SessionStep, input: Input, at: number): SessionStep {
   const isGiven = step.role !== undefined || step.roles !== undefined;
   const found = isGiven ? undefined : upToBrace(input.notation, at);
@@ -172,7 +177,7 @@ function withRoles(step: SessionStep, input: Input, at: number): SessionStep {
   return { ...step, ...read.long, star: step.star || read.isFamily };
 }
 
-/** The long form `Label(Event)`. */
+/** Parses the event of the long form `Label(Event)`. */
 function withEvent(step: SessionStep, input: Input, at: number): SessionStep {
   const found = step.event === undefined ? eventAt(input.notation, at) : undefined;
   if (found === undefined) throw new NotationError("noDot", "(");
@@ -180,7 +185,7 @@ function withEvent(step: SessionStep, input: Input, at: number): SessionStep {
   return { ...step, event: found.name };
 }
 
-/** `abort`, or the long form `abort{role}`. */
+/** Parses the optional `{role}` after `abort`. */
 function parseAbort(input: Input): SessionAbort {
   const found = input.token.kind === "{" ? upToBrace(input.notation, input.token.after) : undefined;
   const read = found === undefined ? undefined : readLongForm(found.text);
@@ -244,7 +249,10 @@ function parseParallel(input: Input, frame: Frame): Extract<SessionItem, { kind:
   return Object.freeze({ kind: "parallel", label, blocks: Object.freeze(blocks) });
 }
 
-/** Within a bracket; its labels are on the same way unless they are given. */
+/**
+ * Returns the frame for a nested bracket. It shares the parent's seen labels unless `own` overrides
+ * them.
+ */
 function inside(frame: Frame, kind: Frame["kind"], own: Partial<LabelPath>): Frame {
   const { seen, depth } = frame;
   return { seen, bound: new Map(frame.bound), ...own, kind, depth: depth + 1 };
@@ -254,7 +262,7 @@ function branchOf(items: SessionTree): SessionBranch {
   return Object.freeze({ label: startsWith(items)?.label ?? "", items });
 }
 
-/** A step was taken: going back is allowed. */
+/** Marks the enclosing loops as guarded: a step has occurred in them, so a jump back is allowed. */
 function guard({ bound }: LabelPath): void {
   for (const [label, state] of bound) if (state === "unguarded") bound.set(label, "guarded");
 }

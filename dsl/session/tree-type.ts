@@ -1,9 +1,15 @@
-/** Type level: what a session notation is made of. */
+/**
+ * The syntax tree that the type-level session parser produces. `tree.ts` has the run-time
+ * equivalent.
+ */
 
-/** What kind of step a session expects next. */
+/**
+ * The kinds of item in a session type. `"star"` is a step of every member of a family, and `?`
+ * marks an optional step.
+ */
 export type Form =
   | "step"
-  /** The first step of a branch: its decider sends it. */
+  /** The first step of a branch, which the choice's decider must send. */
   | "first"
   | "star"
   | "step?"
@@ -16,7 +22,7 @@ export type Form =
   | "abort"
   | "end";
 
-/** Type level: one step of a session; `Who` are its `LongFormType`, or `string` where it has none. */
+/** One step of a session type. `Who` is its `LongFormType`, or `string` if it has no long form. */
 export interface StepItem<Label extends string, F extends Form, Who, Event extends string> {
   readonly step: Label;
   readonly form: F;
@@ -25,8 +31,8 @@ export interface StepItem<Label extends string, F extends Form, Who, Event exten
 }
 
 /**
- * Type level: what the long form says of a step: who takes it, for whom, how many, and who plays
- * whom. What it does not say is `string` of the first, and `unknown` of the others.
+ * The contents of a long form's braces: the author, the receiver, the quorum, and a call's role
+ * mapping. An unspecified `By` is `string`, and the others are `unknown`.
  */
 export interface LongFormType<By extends string, To, Count, Players> {
   readonly by: By;
@@ -35,23 +41,22 @@ export interface LongFormType<By extends string, To, Count, Players> {
   readonly roles: Players;
 }
 
-/** Any long form. */
 export type AnyLongForm = LongFormType<string, unknown, unknown, unknown>;
 
-/** Type level: a step with parts, each a `ItemsPart`, in a snoc list. */
+/** A choice, loop or parallel. `P` is a `Snoc` list of `ItemsPart`. */
 export interface CompositeItem<Label extends string, F extends Form, P> {
   readonly composite: Label;
   readonly form: F;
   readonly parts: P;
 }
 
-/** Type level: a branch, a block or a recursion's body, with the label that names it. */
+/** A branch, a block or a loop body, with the label that names it. */
 export interface ItemsPart<Label extends string, Items> {
   readonly label: Label;
   readonly items: Items;
 }
 
-/** How a label is written tells its form. */
+/** The `Form` given by a label's suffix: `FormOf<"A*?">` is `"star?"`. */
 export type FormOf<W extends string> = W extends `${string}*`
   ? "star"
   : W extends `${string}?`

@@ -1,12 +1,12 @@
-/** What a session expects, as a tree. */
+/** The syntax tree of a session type, as `parseSession` returns it. */
 
-/** One step that a session expects, with what its long form says. */
+/** One step of a session type, with any roles and event that its long form names. */
 export interface SessionStep extends LongForm {
   readonly kind: "step";
   readonly label: string;
-  /** Whether every member of a family takes it. */
+  /** Written `A*`: every member of a family takes the step. */
   readonly star: boolean;
-  /** Whether it may be missing. */
+  /** Written `A?`: the session continues if the step times out. */
   readonly optional: boolean;
   /** The event of the long form `Label(Event)`. */
   readonly event?: string;
@@ -39,7 +39,7 @@ interface SessionParallel {
   readonly kind: "parallel";
   readonly label: string;
   readonly blocks: readonly SessionBranch[];
-  /** Written `first ( A || B )`. */
+  /** Set for a race, written `first ( A || B )`. */
   readonly isRace?: true;
 }
 
@@ -58,17 +58,17 @@ export type SessionItem =
   | SessionParallel
   | SessionAbort;
 
-/** What a session expects, in order. */
+/** The items of a session type, or of one of its parts, in order. */
 export type SessionTree = readonly SessionItem[];
 
-/** All that a long form can say in its braces. */
+/** The contents of the braces in a step's long form, such as `Ask{app → server}`. */
 export interface LongForm {
-  /** The author of an event, or the place of a computation, a sleep or a look. */
+  /** The role that sends the event, or that runs the `local`, `wait` or `check`. */
   readonly role?: string;
-  /** Who waits for the event. */
+  /** The role that receives the event. */
   readonly to?: string;
-  /** Whether a wait takes the event of every member of the family, or of any one. */
+  /** Whether receivers wait for every member of the family, or for any one. */
   readonly quorum?: "all" | "any";
-  /** Role of the callee → role here that plays it. */
+  /** Maps each role of the callee to the caller's role that plays it. */
   readonly roles?: Readonly<Record<string, string>>;
 }

@@ -1,14 +1,20 @@
 /**
- * Type level: the session notation cut into words. It is done over the whole of a notation, symbol
- * by symbol, and not letter by letter: the compiler finds the next symbol in one step.
+ * The tokenizer of the type-level session parser. It pads each kind of symbol with spaces across
+ * the whole string, instead of scanning by character, because the compiler finds the next match in
+ * a single step.
  */
 import type { LongFormType, Sign } from "./tree-type.ts";
 
-/** `S` with one blank after each word and symbol, and none before the first. */
+/**
+ * Normalizes `S` so that every token is followed by one space: `"A.{B|C}"` becomes
+ * `"A . { B | C } "`.
+ */
 export type Words<S extends string> =
   SingleBlanks<` ${Signs<Brackets<Lines<S>>>} `> extends ` ${infer All}` ? All : never;
 
-/** `S` with a dot after each label, and without the marks before a dot: `?` stands after `*`. */
+/**
+ * Appends a dot to `S` and strips `*` and `?` from its labels: `"A* . B?"` becomes `"A . B . "`.
+ */
 export type Unmarked<S extends string> = ReplaceAll<
   ReplaceAll<`${S} . `, "? . ", " . ", "">,
   "* . ",
@@ -32,7 +38,10 @@ type Brackets<S extends string> = ReplaceAll<
   ""
 >;
 
-/** Bars last: those of blocks side by side are put together again. */
+/**
+ * Pads dots, arrows and bars with spaces. That splits `||` in two, so the last replacement joins it
+ * again.
+ */
 type Signs<S extends string> = ReplaceAll<
   ReplaceAll<ReplaceAll<ReplaceAll<S, ".", " . ", "">, "→", " → ", "">, "|", " | ", "">,
   " |  | ",
@@ -40,7 +49,10 @@ type Signs<S extends string> = ReplaceAll<
   ""
 >;
 
-/** `S` with `By` for each `Mark`: four of them at a time, for the compiler stops after 999 turns. */
+/**
+ * Replaces each `Mark` in `S` with `By`. It handles four matches per recursion, because the
+ * compiler stops after 999.
+ */
 type ReplaceAll<
   S extends string,
   Mark extends string,
@@ -59,7 +71,7 @@ type ReplaceRest<
   ? ReplaceRest<R, Mark, By, `${Done}${A}${By}`>
   : `${Done}${S}`;
 
-/** One blank for many. */
+/** Collapses each run of spaces into one. */
 type SingleBlanks<S extends string> = S extends `${infer A}        ${infer R}`
   ? SingleBlanks<`${A} ${R}`>
   : S extends `${infer A}  ${infer B}  ${infer C}  ${infer D}  ${infer E}  ${infer R}`
@@ -68,12 +80,17 @@ type SingleBlanks<S extends string> = S extends `${infer A}        ${infer R}`
       ? SingleBlanks<`${A} ${R}`>
       : S;
 
-/** What a step of a family says: it is a step of every member. */
+/**
+ * Wraps a long form `P` that ranges over a family (`p ∈ family`), which makes the step a `*` step.
+ */
 export interface OfFamily<P> {
   readonly family: P;
 }
 
-/** What the long form `S` says, which is cut into words; "misread" where it cannot be read. */
+/**
+ * Parses the tokenized contents `S` of a long form's braces into a `LongFormType`, or `"misread"`
+ * if they are invalid.
+ */
 export type ReadLongForm<S extends string> = S extends `${infer From} → ${infer To}`
   ? IsRole<To> extends true
     ? ReadAuthor<From, To>
@@ -101,7 +118,7 @@ type ReadMember<S extends string, Family extends string, To> =
         : "misread"
       : "misread";
 
-/** Role of the callee → role here, in pairs with a comma between. */
+/** Parses a call's role mapping, written `calleeRole: role, …`. */
 type ReadPlayers<S extends string, Done> = S extends `${infer Pair} , ${infer Rest}`
   ? ReadPlayer<Pair, Done> extends infer Players
     ? Players extends "misread"
@@ -129,10 +146,16 @@ type IsName<W extends string> = W extends
   ? false
   : true;
 
-/** A small letter tells a role from a step: so braces after a label are not taken for a choice. */
+/**
+ * `true` if `W` is a name that starts in lower case. That distinguishes a long form's braces from a
+ * choice, whose labels are capitalized.
+ */
 type IsRole<W extends string> = W extends Uncapitalize<W> ? IsName<W> : false;
 
-/** A colon and the sign of membership are not apart from their words. */
+/**
+ * Strips a space from one end of `S`. The tokenizer does not pad `:` and `∈`, so the spaces around
+ * them are optional.
+ */
 type Trim<S extends string> = S extends ` ${infer Rest}`
   ? Rest
   : S extends `${infer Rest} `

@@ -1,12 +1,12 @@
-/** The session notation cut into words and marks, and what stands in the braces of a long form. */
+/** The tokenizer of the run-time session parser, and the parser for the braces of a long form. */
 import type { LongForm } from "./tree.ts";
 
 export interface NotationToken {
-  /** `word` for a word, `end` for the end, or the mark itself. */
+  /** `word`, `end` for the end of the input, or the punctuation mark itself. */
   readonly kind: "word" | "end" | Mark;
-  /** As it is written. */
+  /** The token's source text. */
   readonly text: string;
-  /** Where what follows it begins. */
+  /** The offset just past the token. */
   readonly after: number;
 }
 
@@ -16,7 +16,10 @@ const blanks = /[ \n\t\r]*/y;
 
 const mark = /\|\||[.→{}()|,]/y;
 
-/** A star or a question mark is a mark of its own only where it stands apart from a label. */
+/**
+ * Matches a word. A `*` or `?` that touches a label is part of the word, and is a separate token
+ * only if it stands alone.
+ */
 const word = /[^ \n\t\r.→{}()|,]+/y;
 
 const marks: ReadonlyMap<string, Mark> = new Map([
@@ -33,7 +36,7 @@ const marks: ReadonlyMap<string, Mark> = new Map([
   ["?", "?"],
 ]);
 
-/** The token of `notation` from `at` on. */
+/** Returns the first token at or after the offset `at`. */
 export function tokenAt(notation: string, at: number): NotationToken {
   const start = at + (match(blanks, notation, at)?.[0].length ?? 0);
   const text = (match(mark, notation, start) ?? match(word, notation, start))?.[0];
@@ -45,7 +48,7 @@ const braces = /[^}]*\}/y;
 
 const named = /[ \n\t\r]*([^ \n\t\r.→{}()|,*?∈]+)[ \n\t\r]*\)/y;
 
-/** What is up to the brace that closes, from `at` on. */
+/** Returns the text from `at` up to the next `}`, and the offset just past that brace. */
 export function upToBrace(
   notation: string,
   at: number,
@@ -54,7 +57,7 @@ export function upToBrace(
   return found === undefined ? undefined : { text: found.slice(0, -1), after: at + found.length };
 }
 
-/** The event that a long form names, from `at` on: `Event)`. */
+/** Reads the `Event)` of a long form, starting at the offset `at`. */
 export function eventAt(
   notation: string,
   at: number,
@@ -77,8 +80,9 @@ const membership = /∈|[ \n\t\r]in[ \n\t\r](?![^∈]*∈)/;
 const quantified = /^(all|any)[ \n\t\r]+([^ \n\t\r]+)$/;
 
 /**
- * Reads `role`, `role → role`, `p ∈ family`, `all p ∈ family → family` or `calleeRole: role, …`;
- * `undefined` where it is nothing of that. A family's step is one with `isFamily`. `in` serves for `∈`.
+ * Parses `role`, `role → role`, `p ∈ family`, `all p ∈ family → family` or `calleeRole: role, …`,
+ * and returns `undefined` for anything else. `in` may replace `∈`. `isFamily` is set for the forms
+ * with `∈`.
  */
 export function readLongForm(
   text: string,
@@ -113,7 +117,10 @@ function readPlayers(
   return { long: { roles: Object.freeze(Object.fromEntries(roles)) }, isFamily: false };
 }
 
-/** A small letter tells a role from a step: so braces after a label are not taken for a choice. */
+/**
+ * Returns whether `text` is a name that starts in lower case. That distinguishes a long form's
+ * braces from a choice, whose labels are capitalized.
+ */
 function isRole(text: string): boolean {
   return roleName.test(text) && text.charAt(0) === text.charAt(0).toLowerCase();
 }
